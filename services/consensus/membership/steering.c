@@ -482,7 +482,8 @@ static bool reap(consensus *c, const membership *now, const bool *alive, uint64_
 }
 
 static void look(consensus *c, const membership *now, uint64_t now_us) {
-        RQ_CLEANUP(rq_freep) member_change *change = malloc(sizeof *change); /* 17 kB: cleared 50 times a second, it costs */
+        /* Not cleared: it has 17 kB, and a leader looks 50 times a second. */
+        RQ_CLEANUP(rq_freep) member_change *change = malloc(sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
         if (change == NULL)
                 return;
