@@ -1,4 +1,4 @@
-/* When is it too little, or too old. What a node says of itself and what rqd doctor finds have the same limits; the
+/* Thresholds for too little and too old. A node's own alarms and the findings of rqd doctor have the same limits; the
  * reasons are with them. Pure. */
 #ifndef RQ_BASE_HEALTH_H
 #define RQ_BASE_HEALTH_H
@@ -28,7 +28,7 @@ rq_health rq_health_of_inodes(uint64_t free_count, uint64_t total_count);
 /* Descriptors that a service may open: connections, and SQLite's files. */
 rq_health rq_health_of_open_files(uint64_t hard_limit);
 
-/* What becomes of data on a file system of this kind (f_type of statfs). NULL: the kind isn't known here. */
+/* The fate of data on a file system of this kind (f_type of statfs). NULL: the kind isn't known here. */
 typedef struct rq_file_system {
         unsigned long magic;
         const char *name;

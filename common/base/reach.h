@@ -1,4 +1,4 @@
-/* Who gets at a file. */
+/* Tells which users can reach a file. */
 #ifndef RQ_BASE_REACH_H
 #define RQ_BASE_REACH_H
 

@@ -36,7 +36,7 @@ typedef enum rq_flag_group {
         RQ_GROUP_COUNT,
 } rq_flag_group;
 
-/* Who uses a flag: bits of used_by. */
+/* The programs that use a flag: bits of used_by. */
 enum {
         RQ_USED_GATEWAY   = 1 << 0,
         RQ_USED_CONSENSUS = 1 << 1,

@@ -1,4 +1,4 @@
-/* What is printed: --help, --version, --print-config; and the file that rq_config_text() writes. */
+/* The output of --help, --version, --print-config; and the file that rq_config_text() writes. */
 #include <ctype.h>
 #include <sqlite3.h>
 #include <stdio.h>

@@ -25,7 +25,7 @@ static bool has_scheme(const char *address) {
         return strncasecmp(address, "http://", 7) == 0 || strncasecmp(address, "https://", 8) == 0;
 }
 
-/* What would be without effect is more likely a certificate that was forgotten. */
+/* Refuses a flag that would have no effect: most likely a certificate was forgotten. */
 static rq_err check_node_tls(const rq_config *c, rq_buf *problem) {
         static const char *const texts[] = { "node-ca-cert", "node-verify-server-name", "node-verify-common-name" };
         static const char *const switches[] = { "node-no-verify", "node-verify-client", "node-tls-transition" };
@@ -238,7 +238,7 @@ static rq_err check_founders(const rq_config *c, rq_buf *problem) {
 }
 
 /* Ours: who founds a cluster is said by every founder, and the same by all.
- * What isn't said could become two clusters. */
+ * Otherwise two clusters could form. */
 static rq_err check_founding(const rq_config *c, const join_list *list, rq_buf *problem) {
         long long expect = rq_config_int(c, "bootstrap-expect");
         if (expect == 0)

@@ -222,7 +222,7 @@ static char *unquote(char *value) {
         return *config_trim(end + 1) == '\0' ? value + 1 : NULL;
 }
 
-/* What the value, which has no quotes, may have been meant as: a comment of other programs behind it, or quotes that a
+/* Another reading of a value without quotes: a comment of other programs behind it, or quotes that a
  * word processor has made. NULL: nothing else. */
 static const char *other_meaning(const char *value) {
         static const char *const quotes[] = { "“", "”", "„", "«", "»", "‘", "’", "‚", "`" };

@@ -9,7 +9,7 @@
  *   0 "rqPA"   4 u32 page size   8 u64 index of the last entry that is in it. 0: the node doesn't know what has changed
  *              since, and no page comes: the copy has to compare
  *  16 16 bytes: the database's id   32 16 bytes: the node's notes of changed pages
- *  48 for each page that differs, ascending: u32 number, u32 CRC-32C, the page. Who compares always gets page 1
+ *  48 for each page that differs, ascending: u32 number, u32 CRC-32C, the page. A comparison always gives page 1
  *     u32 0, u32 number of all pages
  * All little-endian. */
 #ifndef RQ_DATABASE_PAGE_STREAM_H

@@ -1,5 +1,5 @@
-/* What every program of rq tells libcurl before a request: how long it waits, whom it trusts, and whether a
- * proxy stands between. */
+/* The settings that every program of rq gives libcurl before a request: how long it waits, whom it trusts, and whether
+ * a proxy stands between. */
 #ifndef RQ_HTTP_HANDLE_H
 #define RQ_HTTP_HANDLE_H
 

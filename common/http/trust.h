@@ -1,6 +1,6 @@
-/* Who vouches for the servers that a program connects to by libcurl, as Go's programs have it, and so rqlite:
- * SSL_CERT_FILE names a file that counts instead of the system's, SSL_CERT_DIR folders (with colons between) whose
- * files count instead of those of the system's folder. */
+/* The authorities that vouch for the servers that a program connects to by libcurl, as Go's programs have it, and so
+ * rqlite: SSL_CERT_FILE names a file that counts instead of the system's, SSL_CERT_DIR folders (with colons between)
+ * whose files count instead of those of the system's folder. */
 #ifndef RQ_HTTP_TRUST_H
 #define RQ_HTTP_TRUST_H
 

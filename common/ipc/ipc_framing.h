@@ -31,7 +31,7 @@ typedef struct ipc_scan {
         size_t pass_bytes;
         bool pass_more;
 
-        /* What came between its frames and isn't part of it: to be answered, cut out, and scanned again. */
+        /* Bytes that came between its frames and aren't part of it: to be answered, cut out, and scanned again. */
         size_t cut_at, cut_bytes;
 } ipc_scan;
 

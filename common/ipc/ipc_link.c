@@ -267,7 +267,7 @@ static void sent(ipc_link *link, size_t bytes) {
                 rq_task_post(&link->flush);
 }
 
-/* What the framing says by itself: no message. */
+/* Sends the framing's own bytes, which are no message. */
 static rq_err say(ipc_link *link, const uint8_t *words, size_t size) {
         if (size == 0)
                 return RQ_OK;

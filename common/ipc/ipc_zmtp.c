@@ -12,8 +12,8 @@
  * answer begins with the same (RFC 28). A first frame of 10 bytes is the envelope.
  *
  * PING is answered and never sent: a unix socket tells by itself that the other
- * side is gone. For the same reason a PING's time to live counts for nothing. Who
- * isn't wanted is hung up on: after an ERROR libzmq wouldn't come back. */
+ * side is gone. For the same reason a PING's time to live counts for nothing. We hang up on an unwanted peer: after an
+ * ERROR libzmq wouldn't come back. */
 #include <stdio.h>
 #include <strings.h>
 

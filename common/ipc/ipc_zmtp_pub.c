@@ -1,8 +1,8 @@
-/* What is said on a connection behind the READY of a SUB socket: to that one we are a PUB.
+/* The traffic on a connection after the READY of a SUB socket: to that one we are a PUB.
  *
  * It says which topics it wants, each as a command (ZMTP 3.1) or as a message of one frame that
  * begins with 1 or 0 (before it). Here that is IPC_SUBSCRIBE or IPC_UNSUBSCRIBE, with the topic as
- * body. What it gets are messages of two frames, without an envelope: topic and content, which are
+ * body. It gets messages of two frames, without an envelope: topic and content, which are
  * body and payload here. */
 #include "ipc/ipc_framing.h"
 #include "ipc/zmtp_frame.h"

@@ -14,7 +14,7 @@ bool json_histogram_read(const json_t *json, rq_histogram *ret); /* false: it is
 /* Finds a.b.c in a document. NULL: it isn't there. */
 json_t *json_find(json_t *document, const char *path);
 
-/* What this process takes: {"memory_bytes", "cpu_seconds"}. */
+/* The resources that this process uses: {"memory_bytes", "cpu_seconds"}. */
 json_t *json_process(void);
 
 #endif

@@ -34,7 +34,7 @@ rq_err json_file_text(const char *flag, const char *file, rq_buf *text, rq_buf *
         return complain(problem, "%s: larger than %d bytes", file, FILE_BYTES_MAX);
 }
 
-/* What people write that JSON doesn't have, outside of strings. NULL: nothing of it. */
+/* Finds a common mistake outside of strings, which JSON doesn't allow. NULL: none. */
 static const char *mistake_in(rq_bytes text, unsigned *ret_line) {
         bool in_string = false, behind_comma = false;
         *ret_line = 1;

@@ -69,7 +69,7 @@ rq_err variables_expand(rq_bytes text, rq_buf *ret_text, rq_buf *unset) {
                         if (r >= 0)
                                 r = put_value(value != NULL ? value : "", in_string, ret_text);
                 } else {
-                        /* What is escaped ends no string. */
+                        /* An escaped quote ends no string. */
                         skip = in_string && c == '\\' && i + 1 < text.size ? 2 : 1;
                         in_string = in_string != (c == '"');
                         if (c == '"')

@@ -33,7 +33,7 @@ static const char *day_text(int64_t at_s, char text[static 32]) {
         return text;
 }
 
-/* Says how to renew a certificate. What systemd hands over with LoadCredential= stays as it was
+/* Says how to renew a certificate. A file that systemd hands over with LoadCredential= stays as it was
  * when the service started. */
 static const char *remedy(const rq_tls_watch *watch) {
         return strncmp(rq_tls_cert_file(watch->tls), "/run/credentials/", 17) == 0

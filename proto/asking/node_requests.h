@@ -1,4 +1,4 @@
-/* What a service beside the database asks of its own node: who leads, a read, a write, a piece of a load. One request
+/* Requests of a service beside the database to its own node: who leads, a read, a write, a piece of a load. One request
  * at a time. All calls are the loop's. */
 #ifndef RQ_NODE_REQUESTS_H
 #define RQ_NODE_REQUESTS_H

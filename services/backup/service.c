@@ -208,7 +208,7 @@ static void free_service(void *arg) {
         free(b);
 }
 
-/* What isn't given stays NULL. */
+/* A configuration that isn't given stays NULL. */
 static rq_err read_configs(const rq_config *config, backup_config **ret_backup, restore_config **ret_restore,
                            rq_buf *problem) {
         rq_err r = RQ_OK;
@@ -409,7 +409,7 @@ static rq_err start(rq_service *service, void **ret_state) {
         return RQ_OK;
 }
 
-/* What is under way is given up: nothing of it stays, and the next start sees to it. */
+/* A stop gives up the running work: nothing of it stays, and the next start sees to it. */
 const rq_service_def backup_service = {
         .name = "rq-backup", .folder = "backup", .start = start, .check = check, .reload = reload,
         .free = free_service,

@@ -268,11 +268,11 @@ static bool hand_over(sender *s) {
         return true;
 }
 
-/* The place that is noted was that of the cluster from whose backup this one was made. What that one had delivered, and
- * what it had still to send, isn't known here. */
+/* The place that is noted was that of the cluster from whose backup this one was made. This node doesn't know which
+ * changes that one had delivered. */
 static bool begins_anew(const sender *s) { return s->noted.is_others && s->from.index == 0; }
 
-/* What is gone is said to whoever gets the changes, in their place. */
+/* Tells the receiver which changes are gone, in their place. */
 static rq_err tell_gap(sender *s, uint64_t oldest) {
         RQ_CLEANUP(rq_buf_done) rq_buf line = {0};
         const uint64_t first = s->from.index, last = oldest > first ? oldest - 1 : first;
@@ -351,7 +351,7 @@ static void on_changes(void *arg, const change_feed_answer *answer) {
 
 /* --- outwards ------------------------------------------------------------------------------------ */
 
-/* What comes after a pause goes at once. Behind that the next body waits until it is full, or max_batch_delay has
+/* The first change after a pause goes at once. After that the next body waits until it is full, or max_batch_delay has
  * passed: so a receiver gets no more requests than its configuration says. */
 static void send_next(sender *s) {
         const cdc_config *c = s->o.config;

@@ -116,7 +116,7 @@ static rq_err start(rq_service *service, void **ret_state) {
         return RQ_OK;
 }
 
-/* What is on its way is given up: the next leader, or the next start, sends it again. */
+/* A stop gives up the delivery in progress: the next leader, or the next start, sends it again. */
 const rq_service_def cdc_service = {
         .name = "rq-cdc", .start = start, .check = check, .begins_anew = true, .free = free_service,
 };

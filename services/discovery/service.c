@@ -223,7 +223,7 @@ static rq_err start(rq_service *service, void **ret_state) {
         return RQ_OK;
 }
 
-/* What is asked at the end is given up: the record of a leader that stops goes by itself. */
+/* A stop gives up open requests: the record of a leader that stops goes by itself. */
 const rq_service_def discovery_service = {
         .name = "rq-discovery", .start = start, .check = check, .begins_anew = true, .free = free_service,
 };

@@ -24,7 +24,7 @@ static const char *method_of(const http_conn *conn) {
         }
 }
 
-/* Whoever only looks isn't told of, unless he takes the whole database with him. */
+/* A request that only reads isn't logged, unless it copies the whole database. */
 static bool is_told(const http_conn *conn, const route *r) {
         const unsigned method = http_conn_request(conn)->method;
         if (r->needs == ROUTE_OPEN || (r->methods & method) == 0)
@@ -41,7 +41,7 @@ void audit_begin(http_conn *conn, const endpoint *e, rq_bytes path) {
 }
 
 void audit_body(const exchange *ex) {
-        /* What is sent for a copy are sums, which nobody can read. */
+        /* The body of a request for pages has sums, which nobody can read. */
         if (ex->text.size == 0 || http_conn_watched(ex->conn).size == 0 ||
             ex->endpoint->route.needs == RQ_MAY_BACKUP)
                 return;

@@ -1,4 +1,4 @@
-/* What the endpoints about changes of rows have in common: the parameter tables (names with commas between them), and
+/* Shared by the endpoints about changes of rows: the parameter tables (names with commas between them), and
  * the question to the store. */
 #ifndef RQ_GATEWAY_CHANGE_TABLES_H
 #define RQ_GATEWAY_CHANGE_TABLES_H

@@ -1,4 +1,4 @@
-/* What comes in, and who handles it: HTTP requests by the table of endpoints (api/endpoints.c), frames of
+/* Routes all input to its handler: HTTP requests by the table of endpoints (api/endpoints.c), frames of
  * the links by the table at the end. */
 #include <strings.h>
 

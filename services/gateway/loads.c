@@ -98,7 +98,7 @@ static void on_aborted(exchange *ex, unsigned status, rq_bytes result) {
         load_free(l);
 }
 
-/* Gives a load up of which nothing is on its way. What the store has of it is to go. */
+/* Gives a load up of which nothing is on its way. The store is told to drop its pieces. */
 static void give_up(load *l) {
         if (l->client != NULL)
                 (void) leave_client(l);
@@ -323,7 +323,7 @@ static rq_err gather_file(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES
         return r;
 }
 
-/* What the feed has given, and then it is asked for more. */
+/* Takes the feed's bytes, and asks it for more. */
 static rq_err gather_fed(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES]) {
         const size_t room = l->data.size < LOAD_CHUNK_DATA_BYTES ? LOAD_CHUNK_DATA_BYTES - l->data.size : 0,
                      size = l->text.size < room ? l->text.size : room;
@@ -409,7 +409,7 @@ static void send_next(load *l) {
                 on_failed(l, FAILED_REFUSED, 503, "too many requests are under way");
 }
 
-/* Was done before. What its client still sends of the file is for nothing, but most clients read no answer before. */
+/* The load was done before. Discards the rest of the file: most clients read no answer until they have sent it. */
 static void skip(load *l) {
         http_conn_throttle(l->client->conn, false);
         if (l->complete || l->feed != NULL)

@@ -134,7 +134,7 @@ void command_reap(session *s, int count, char **words) {
                 put_document(s->out, root, 0);
 }
 
-/* What one node says, or why it doesn't. */
+/* Writes one node's documents, or why it doesn't answer. */
 static void dump_node(session *s, FILE *file, const char *address) {
         static const char *const paths[] = { "status?pretty", "nodes?pretty", "readyz", "debug/vars" };
         http_client other = http_to_node(&s->http, address);

@@ -256,7 +256,8 @@ static FILE *open_source(session *s, const copy_line *line, const char *path) {
         return line->place == COPY_STREAM && s->reading != NULL ? s->reading : stdin;
 }
 
-/* What is refused here is missing in a transaction whose statements wait: that mustn't be committed without it. */
+/* A load that is refused here is missing in a transaction whose statements wait: that mustn't be committed without
+ * it. */
 static bool may_load(session *s, const copy_line *line) {
         if (!transaction_lets_load(s))
                 return false;

@@ -1,4 +1,4 @@
-/* What people who know psql type, and what has no dot here. */
+/* The commands of psql that have no dot command here. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>

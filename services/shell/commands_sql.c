@@ -36,7 +36,7 @@ void command_parameter(session *s, int count, char **words) {
         }
 }
 
-/* What it says is for people: a script goes on. */
+/* The command's failure is only shown: a script goes on. */
 void command_shell(session *s, const char *line) {
         (void) fflush(s->out);
         const int status = system(line);

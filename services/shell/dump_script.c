@@ -49,7 +49,7 @@ typedef enum part { PART_INSIDE, PART_OF_DUMP, PART_LAST, PART_OF_OTHERS } part;
 /* Where the lines of a dump are looked at one by one. */
 typedef struct dump_scan { statement_scan scan; rq_buf statement; } dump_scan;
 
-/* What the statement is that ends with this line. */
+/* The kind of the statement that ends with this line. */
 static part look_at(dump_scan *d, rq_bytes line) {
         static const char *const words[] = { "create", "insert", "delete from", "analyze", "pragma writable_schema",
                                              "pragma user_version", "pragma application_id" };

@@ -64,7 +64,7 @@ static const char *prompt(const session *s, bool open, char *text, size_t size) 
 
 static void on_idle(void *arg) { transaction_keep(arg); }
 
-/* What was typed since the last statement ended is remembered as one. */
+/* All lines typed since the last statement ended become one entry of the history. */
 static void talk(session *s) {
         input in = {0};
         known_words w = { .session = s, .begun = &in.text };

@@ -77,7 +77,7 @@ static rq_err set_mode(session *s, const char *name) {
         return RQ_EINVAL;
 }
 
-/* What stands by itself is SQL or a command. Until a node is named, a single word may be meant for one, or for a file
+/* A word without a flag is SQL or a command. Until a node is named, a single word may be meant for one, or for a file
  * as in sqlite3. */
 static rq_err take_word(const session *s, options *o, const char *word) {
         static const char *const statements[] = { "analyze", "reindex", "vacuum", NULL };

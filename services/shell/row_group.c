@@ -22,7 +22,7 @@ static bool says(rq_bytes sql, const char *word) {
 /* INSERT ... SELECT ... RETURNING may have any number of rows, and they aren't shown before all have come. */
 static bool may_show_many(rq_bytes sql) { return says(sql, "returning") && says(sql, "select"); }
 
-/* What shows something for each statement, or stops at one, needs their answers one after the other. */
+/* A setting that shows something for each statement, or stops at one, needs their answers one after the other. */
 static bool may_wait(const session *s, rq_bytes sql) {
         return !s->interactive && !s->bail && !s->explain && !s->timer && !s->echo && !s->once && !s->as_rqlite &&
                !s->force_writes && !transaction_is_open(s) && sql.size <= STATEMENT_BYTES &&

@@ -1,4 +1,4 @@
-/* What musl's sources find as <math.h>: our own names, and the operations that IEEE 754 defines to
+/* The <math.h> of musl's sources: our own names, and the operations that IEEE 754 defines to
  * the last bit. */
 #ifndef RQ_MATH_MUSL_MATH_H
 #define RQ_MATH_MUSL_MATH_H

@@ -20,7 +20,7 @@ typedef struct backup_target {
         object_place place;
         char *key;                  /* of the object, "path" or "name" in the file */
         char *encryption_key_file;  /* NULL: not encrypted */
-        /* What is allowed and looks like a mistake: variables that aren't set, keys that nobody knows. One line to be
+        /* Settings that are allowed but look wrong: variables that aren't set, keys that nobody knows. One line to be
          * logged, or NULL. */
         char *warning;
 } backup_target;

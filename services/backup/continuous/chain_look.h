@@ -1,4 +1,4 @@
-/* What an object store has of a chain: its newest base copy, and where its log ends. */
+/* Looks up a chain in an object store: its newest base copy, and where its log ends. */
 #ifndef RQ_BACKUP_CHAIN_LOOK_H
 #define RQ_BACKUP_CHAIN_LOOK_H
 

@@ -59,7 +59,7 @@ static bool is_chain(const char *text) {
                (size == RQ_UUID_TEXT_BYTES - 1 || size == CHAIN_ID_BYTES - 2);
 }
 
-/* What is read must come to the same text again: nothing else is one of our names. */
+/* A parsed name must print as the same text: nothing else is one of our names. */
 bool chain_parse_base(const char *object_key, chain_name *ret_name) {
         const char *part = last_part(object_key);
         char again[NAME_BYTES_MAX];

@@ -28,7 +28,7 @@ char *chain_time(uint64_t clock_us, char text[static CHAIN_TIME_BYTES]); /* retu
 /* Append the key and a NUL, which size doesn't count. Errors: RQ_ENOMEM. */
 rq_err chain_base_key(const char *key, const chain_name *name, rq_buf *out);
 rq_err chain_segment_key(const char *key, const chain_name *name, rq_buf *out);
-/* What the keys of all base copies, and of the segments of a chain from a time on, begin with. time: as many
+/* The prefix of the keys of all base copies, and of a chain's segments from a time on. time: as many
  * characters of one as are to be equal. */
 rq_err chain_base_prefix(const char *key, rq_buf *out);
 rq_err chain_segment_prefix(const char *key, const char *chain, const char *time, rq_buf *out);

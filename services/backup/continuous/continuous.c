@@ -27,7 +27,8 @@ enum {
 };
 #define BASE_AGE_US (24 * 3600 * (uint64_t) 1000000)
 
-/* What it does. Only one thing is under way at a time, but for a further base copy while segments are stored. */
+/* The present activity. Only one thing is under way at a time, but for a further base copy while segments are
+ * stored. */
 typedef enum phase {
         PHASE_AWAY,      /* rq-consensus isn't there, or this node is in no cluster */
         PHASE_LOOKING,   /* at what is stored */

@@ -22,7 +22,7 @@ typedef struct segment_upload_options {
 rq_err segment_upload_new(const segment_upload_options *options, segment_upload **ret_upload);
 segment_upload *segment_upload_free(segment_upload *s); /* after its worker */
 
-/* Behind this entry; chain: copied. What was gathered before is forgotten. */
+/* Behind this entry; chain: copied. Drops the entries gathered so far. */
 void segment_upload_begin(segment_upload *s, const chain_id *chain, uint64_t index, uint64_t term);
 void segment_upload_stop(segment_upload *s);
 /* Errors: RQ_EPROTO: they don't follow; RQ_ENOMEM. */

@@ -18,7 +18,7 @@ struct work {
 typedef struct worker worker;
 /* place outlives it. Errors: RQ_ENOMEM and the like. */
 rq_err worker_new(rq_loop *loop, const object_place *place, const char *thread_name, worker **ret_worker);
-/* What is under way ends soon, and all else at once, with RQ_ECANCELED; done() is called for each. */
+/* The running job ends soon, and all others at once, with RQ_ECANCELED; done() is called for each. */
 worker *worker_free(worker *w);
 void worker_stop(worker *w); /* the same without waiting: before worker_free() of several */
 void worker_add(worker *w, work *take_work);

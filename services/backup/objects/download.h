@@ -1,5 +1,5 @@
 /* An object that comes by HTTP in as many connections as it takes: each goes on where the one before broke, with the
- * same version of the object. What the request looks like is the store's. */
+ * same version of the object. The store builds the request. */
 #ifndef RQ_BACKUP_DOWNLOAD_H
 #define RQ_BACKUP_DOWNLOAD_H
 

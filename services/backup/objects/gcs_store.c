@@ -219,7 +219,7 @@ static rq_err check_object(gcs_put *put, const http_exchange *x, rq_buf *problem
                                put->key);
 }
 
-/* What the store has after a chunk; it may be less than was sent. Without a Range it has nothing. */
+/* The bytes that the store has after a chunk, maybe fewer than were sent. Without a Range it has nothing. */
 static uint64_t received(const http_exchange *x) {
         char range[64];
         return http_header(x, "Range", range, sizeof range) && strchr(range, '-') != NULL

@@ -134,7 +134,7 @@ static void set_silent(http_exchange *x, bool silent) {
         x->silent = silent;
 }
 
-/* What the system's buffers take of a body says nothing: only a try that gets further than those before it. */
+/* Bytes in the system's buffers are no progress. Only a try that gets further than all before it counts. */
 static void look_at_progress(http_exchange *x, uint64_t bytes) {
         const uint64_t now_us = rq_clock_mono_us();
         if (bytes > x->moved) {
@@ -252,7 +252,7 @@ static rq_err run_once(const http_client *client, http_exchange *x) {
 
 /* --- again ---------------------------------------------------------------------------- */
 
-/* What may pass by itself. Amazon says "slow down" with 503, others with 429. */
+/* Whether the failure may be temporary. Amazon says "slow down" with 503, others with 429. */
 static bool may_pass(rq_err r, const http_exchange *x) {
         if (x->taken > 0)
                 return false;

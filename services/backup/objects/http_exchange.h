@@ -53,7 +53,7 @@ rq_err http_client_open(http_client *client, const atomic_bool *cancelled, const
 void http_client_close(http_client *client);
 
 /* RQ_OK: there is an answer, also one that says no. Errors: RQ_ETIMEOUT, RQ_ETLS, RQ_EIO with x->failure; RQ_ECANCELED,
- * RQ_ENOMEM; those of on_piece and make_headers. What was in x of an earlier answer is forgotten. */
+ * RQ_ENOMEM; those of on_piece and make_headers. Clears an earlier answer in x. */
 rq_err http_exchange_run(http_client *client, http_exchange *x);
 void http_exchange_done(http_exchange *x);
 

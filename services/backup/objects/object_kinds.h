@@ -33,7 +33,7 @@ struct object_put {
         bool finished; /* tried, whatever came of it */
 };
 
-/* What came as an owner is one, or none is known. */
+/* Takes text as the owner if it is a valid one. Otherwise the owner is unknown. */
 void object_set_owner(object_meta *meta, const char *text);
 
 /* The one line that the caller shows; comes to the error itself. */

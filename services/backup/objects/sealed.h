@@ -15,9 +15,9 @@ sealed_put *sealed_put_free(sealed_put *p);
 uint64_t sealed_put_bytes(const sealed_put *p); /* that the store was given */
 
 /* With a key, nothing is taken that anybody could have put there. key_file: NULL: none; is read only if the object
- * wants it. on_piece: its error ends it. What is wrong with the content is appended to *cause, what the store says to
- * *problem. Errors: those of object_get() and opener_piece(); RQ_EACCES: the object is encrypted and there is no key,
- * or the other way round. */
+ * wants it. on_piece: its error ends it. Appends a fault of the content to *cause, and the store's words to *problem.
+ * Errors: those of object_get() and opener_piece(); RQ_EACCES: the object is encrypted and there is no key, or the
+ * other way round. */
 rq_err sealed_get(object_store *store, const char *key_file, const char *name, object_meta *ret_meta,
                   object_piece_fn *on_piece, void *arg, rq_buf *cause, rq_buf *problem);
 

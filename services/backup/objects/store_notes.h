@@ -1,5 +1,6 @@
-/* What is known of a store beyond its configuration: what it has taught, so that no request has to fail for it again,
- * and whether it is silent. Shared by all that speak with this place, from any thread; gone with the last of them. */
+/* Facts about a store beyond its configuration: those learnt from its answers, so that no request has to fail for it
+ * again, and whether it is silent. Shared by all that speak with this place, from any thread; gone with the last of
+ * them. */
 #ifndef RQ_BACKUP_STORE_NOTES_H
 #define RQ_BACKUP_STORE_NOTES_H
 

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-/* What is between the next <tag> and </tag>, as it stands there; *at goes on behind it. False: no more. */
+/* The text between the next <tag> and </tag>, as it stands there; *at goes on behind it. False: no more. */
 bool xml_next(rq_bytes *at, const char *tag, rq_bytes *ret_value);
 
 /* The first one's text with its entities replaced, cut where text is full; "": none. */

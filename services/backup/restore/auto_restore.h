@@ -1,6 +1,6 @@
 /* -auto-restore: a backup becomes the database of a new cluster, once, before anybody writes to it.
  *
- * Each node of the cluster has one of these. Who leads fetches the backup and loads it through the log, under the
+ * Each node of the cluster has one of these. The leader fetches the backup and loads it through the log, under the
  * condition that nobody has made a table before: so there is one outcome on all nodes, whoever leads meanwhile. It is
  * decided when the schema of the database has ever been changed, which the database itself remembers; rq-gateway
  * serves no client before (services/gateway/restore_wait.h). A failure is tried again, or, with continue_on_failure,

@@ -69,7 +69,7 @@ static rq_err make_part(const char *beside, size_t size, char part[static PATH_M
         return RQ_OK;
 }
 
-/* What is there stays until all is well. */
+/* An existing file stays until all is well. */
 static rq_err make_file(const fetch_source *source, const char *to, rq_buf *problem) {
         char part[PATH_MAX];
         struct stat st;

@@ -1,4 +1,4 @@
-/* What rqd does of restores by hand: "rqd restore" makes a database file, or the folder of a node that doesn't run;
+/* Restores by hand: "rqd restore" makes a database file, or the folder of a node that doesn't run;
  * "rqd verify-backup" proves a backup. Programs of their own: they read the configuration of backups, not that of a
  * node. */
 #ifndef RQ_BACKUP_COMMAND_H

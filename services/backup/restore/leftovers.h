@@ -1,4 +1,4 @@
-/* What a command has begun to make goes when the command is killed, even by SIGKILL: a process of its own waits for
+/* A command's unfinished files are deleted when the command is killed, even by SIGKILL: a process of its own waits for
  * that. The names of all such files and folders end in "PID-XXXXXX", with the command's pid. */
 #ifndef RQ_BACKUP_LEFTOVERS_H
 #define RQ_BACKUP_LEFTOVERS_H

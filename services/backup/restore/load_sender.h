@@ -26,12 +26,12 @@ typedef enum load_step {
 rq_err load_sender_init(load_sender *l, node_requests *node, int fd, uint64_t bytes);
 void load_sender_done(load_sender *l);
 
-/* What an earlier one has sent is given up, on all nodes: of a sender that was killed, maybe on another node. To be
+/* Gives up, on all nodes, the load of an earlier sender that was killed, maybe on another node. To be
  * answered before the first piece. Errors: those of node_requests_load(). */
 rq_err load_sender_clear(node_requests *node);
 /* Errors: likewise, RQ_EIO. */
 rq_err load_sender_send(load_sender *l);
-/* What the answer to the last piece means. text: at least LOAD_SENDER_TEXT_BYTES, for BAD and FAILED. */
+/* The meaning of the answer to the last piece. text: at least LOAD_SENDER_TEXT_BYTES, for BAD and FAILED. */
 enum { LOAD_SENDER_TEXT_BYTES = 512 };
 load_step load_sender_answer(load_sender *l, const node_answer *answer, char text[static LOAD_SENDER_TEXT_BYTES]);
 

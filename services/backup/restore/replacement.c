@@ -40,7 +40,7 @@ static rq_err lock_all(replacement *r, rq_buf *problem) {
         return RQ_OK;
 }
 
-/* Each service has a user of its own. What wasn't there gets the owner of the data directory. */
+/* Each service has a user of its own. A new folder gets the owner of the data directory. */
 static rq_err read_owners(replacement *r, rq_buf *problem) {
         struct stat own, st;
         if (fstat(r->data_fd, &own) < 0)

@@ -1,5 +1,5 @@
-/* The folder of a node that doesn't run gets what is restored: made in a folder inside of it, then swapped. What was
- * there is kept in DATA/before-TIME. */
+/* The folder of a node that doesn't run gets what is restored: made in a folder inside of it, then swapped. The old
+ * data are kept in DATA/before-TIME. */
 #ifndef RQ_BACKUP_REPLACEMENT_H
 #define RQ_BACKUP_REPLACEMENT_H
 
@@ -19,7 +19,7 @@ typedef struct replacement {
         struct { uid_t uid; gid_t gid; } owners[REPLACED_FOLDERS];
 } replacement;
 
-/* What an earlier restore has left half done is undone first. data_dir: borrowed. No node starts there until
+/* First undoes an earlier restore that is half done. data_dir: borrowed. No node starts there until
  * replacement_done(). Errors: RQ_EBUSY (a node runs there, or another restore), what errno names; with a sentence. */
 rq_err replacement_begin(const char *data_dir, replacement *ret_replacement, rq_buf *problem);
 /* All is as it was if it fails. */

@@ -1,4 +1,4 @@
-/* Bytes on their way from the loop's thread to the worker's. Who puts them in sees to it that they are few: it lets
+/* Bytes on their way from the loop's thread to the worker's. The producer keeps them few: it lets
  * rq-store send only as much as was taken out. */
 #ifndef RQ_BACKUP_BYTE_PIPE_H
 #define RQ_BACKUP_BYTE_PIPE_H

@@ -1,4 +1,4 @@
-/* What uploads need of the node: whether they are its task, which entry has changed the content last, and a copy of the
+/* Tells uploads about the node: whether they are its task, which entry has changed the content last, and a copy of the
  * database, which no later leader contradicts (a linearizable read). Keeps links to rq-consensus and rq-store. */
 #ifndef RQ_BACKUP_UPLOAD_NODE_LINK_H
 #define RQ_BACKUP_UPLOAD_NODE_LINK_H
@@ -37,7 +37,7 @@ bool node_link_is_up(const node_link *link); /* rq-consensus and rq-store are th
 /* on_changed follows, unless false: rq-store isn't there, or it breaks off. */
 bool node_link_ask_changed(node_link *link);
 
-/* What the database file and its WAL had when on_changed was called last. */
+/* The size of the database file and its WAL when on_changed was called last. */
 uint64_t node_link_database_bytes(const node_link *link);
 
 /* One at a time; nobody looks at pieces of the one before. False: a service isn't there. At most so many bytes come

@@ -11,7 +11,7 @@
 /* Appends, with a NUL behind it. Errors: RQ_ENOMEM. */
 rq_err stamped_name(const char *key, uint64_t wall_us, rq_buf *name);
 
-/* What all such names of the key begin with: appends, with a NUL behind it. Errors: RQ_ENOMEM. */
+/* Appends the prefix of all such names of the key, with a NUL behind it. Errors: RQ_ENOMEM. */
 rq_err stamped_prefix(const char *key, rq_buf *prefix);
 
 /* Is it one of the key? *ret_wall_us: when it was made. */

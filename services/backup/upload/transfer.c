@@ -93,7 +93,7 @@ static void gzip_freep(gzip **g) { *g = gzip_free(*g); }
 static void digest_freep(content_digest **d) { *d = content_digest_free(*d); }
 static void piece_freep(pipe_piece **piece) { free(*piece); }
 
-/* What was fed is known by its digest, to who proves the backup later; a packed one carries it. */
+/* Computes the digest of the content, by which the backup is proven later. A packed backup carries it. */
 static rq_err end_all(const sending *s, content_digest *content, uint8_t *digest, rq_buf *packed) {
         if (content != NULL)
                 content_digest_end(content, digest);

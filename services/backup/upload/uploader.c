@@ -155,7 +155,7 @@ static void copy(uploader *u) {
 
 static bool has_all(const uploader *u) { return u->has_newest && u->newest_id == u->changed_index; }
 
-/* What a leader before us was sending may have taken the place of a newer backup since. */
+/* An earlier leader's upload may have replaced a newer backup since. */
 static bool is_settled(const uploader *u) {
         return u->looked_us >= u->led_since_us + SETTLED_US || now_us() < u->led_since_us + SETTLED_US;
 }
@@ -297,7 +297,7 @@ static void on_again(void *arg) {
         failed(u, u->step == STEP_COMPARING ? "rq-store doesn't answer" : "rq-store sends no copy of the database");
 }
 
-/* The node is starting: no backup has failed. Who asks for one waits as long as a start may take. */
+/* The node is starting: no backup has failed. A request for one waits as long as a start may take. */
 static bool waits_for_node(uploader *u) {
         if (node_link_is_up(u->node) || (u->waiter_count > 0 && now_us() >= u->asked_us + START_WAIT_US))
                 return false;

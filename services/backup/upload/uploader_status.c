@@ -26,7 +26,7 @@ static json_t *duration(uint64_t us) {
 
 static json_t *number(uint64_t value) { return json_integer((json_int_t) value); }
 
-/* What would be lost with all nodes: nothing, or the writes since the newest backup. */
+/* The writes that would be lost with all nodes: none, or those since the newest backup. */
 static void put_lag(const uploader *u, json_t *o) {
         const bool behind = u->changed_index > 0 && !(u->has_newest && u->newest_id == u->changed_index);
         const uint64_t now_us = rq_clock_wall_us(), from = u->has_newest ? u->newest_id : 0;

@@ -17,7 +17,7 @@ static const char flag[] = "-cdc-config";
 
 /* --- where to ------------------------------------------------------------------------- */
 
-/* What people see of it has no password: rqlite masks it in this way, too. Nor has it what stands behind a '?', which
+/* The URL that people see has no password: rqlite masks it in this way, too. Nor has it what stands behind a '?', which
  * is often a token. */
 static rq_err show(cdc_config *c) {
         const char *host = c->sink == CDC_WEBHOOK ? strstr(c->endpoint, "://") + 3 : c->endpoint;

@@ -63,7 +63,7 @@ static queued_line *line_at(const change_queue *q, size_t number) {
         return (queued_line *) (void *) q->ends.data + number;
 }
 
-/* What was taken goes once it is more than the rest: so each byte moves once at the most. */
+/* Drops the taken bytes once they are more than the rest: so each byte moves once at the most. */
 static void drop_taken(change_queue *q) {
         const size_t count = line_count(q);
         if (q->sent < change_queue_bytes(q) || q->sent == 0)
@@ -75,7 +75,7 @@ static void drop_taken(change_queue *q) {
         q->sent = q->first = 0;
 }
 
-/* What follows the last line, as far as is known. */
+/* Notes the place after the last line, as far as is known. */
 static void set_next(change_queue *q, change_place next) {
         if (line_count(q) > 0)
                 line_at(q, q->first + line_count(q) - 1)->next = next;

@@ -1,4 +1,5 @@
-/* Who is to lead in the place of a node that lacks changes. Pure: the status of rq-consensus in, a name out. */
+/* Chooses the node that is to lead in the place of a node that lacks changes. Pure: the status of rq-consensus in, a
+ * name out. */
 #ifndef RQ_CDC_NEXT_LEADER_H
 #define RQ_CDC_NEXT_LEADER_H
 

@@ -12,7 +12,7 @@ typedef enum delivery_state {
         DELIVERY_BUSY,
         DELIVERY_DONE,      /* it was delivered. Told once; then the next one is at hand. So with the others: */
         DELIVERY_GIVEN_UP,  /* transmit_max_retries */
-        DELIVERY_TOO_LARGE, /* and it can be sent in parts. What waited behind it is cancelled */
+        DELIVERY_TOO_LARGE, /* and it can be sent in parts. Later bodies are cancelled */
         DELIVERY_CANCELLED,
 } delivery_state;
 

@@ -53,7 +53,7 @@ static int mend(const char *path, int fd, struct stat *st, rq_bytes line) {
         return ftruncate(fd, at) < 0 ? errno : 0;
 }
 
-/* What a full disk leaves of a line goes, so that each line is whole. */
+/* Removes the part of a line that a full disk has left, so that each line is whole. */
 static int append(const char *path, int fd, rq_bytes line) {
         struct stat st;
         if (fstat(fd, &st) < 0)

@@ -9,7 +9,7 @@
 #include "base/rng.h"
 #include "config/config.h"
 
-/* What rq-consensus says of its node. */
+/* The state of the node, as rq-consensus tells it. */
 typedef struct plan_node {
         bool known;               /* it has said something */
         bool formed;              /* in a cluster */

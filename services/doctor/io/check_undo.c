@@ -4,7 +4,7 @@
 
 #include "io/checks.h"
 
-/* Who has just deleted the wrong rows can't switch it on any more. */
+/* Warns early: once the wrong rows are deleted, it is too late to switch undo on. */
 void check_undo(findings *f, const json_t *status) {
         static const char check[] = "undo";
         const json_t *changes = json_object_get(json_object_get(status, "store"), "changes");

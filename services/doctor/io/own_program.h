@@ -1,4 +1,4 @@
-/* What another program of the package, which is beside this one, says of the node that is checked. */
+/* Asks another program of the package, which is beside this one, about the node that is checked. */
 #ifndef RQ_DOCTOR_IO_OWN_PROGRAM_H
 #define RQ_DOCTOR_IO_OWN_PROGRAM_H
 

@@ -1,4 +1,4 @@
-/* What is wrong in the whole cluster, in one list: this node's own alarms, and those that the other members have told
+/* The alarms of the whole cluster, in one list: this node's own alarms, and those that the other members have told
  * it. */
 #ifndef RQ_GATEWAY_CLUSTER_ALARMS_H
 #define RQ_GATEWAY_CLUSTER_ALARMS_H

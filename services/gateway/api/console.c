@@ -102,7 +102,7 @@ static void answer_file(http_conn *conn, rq_bytes name, const char *fields) {
         http_answer(conn, &head, rq_bytes_of(file->data, file->size), (rq_bytes) {0});
 }
 
-/* What follows beginning in text; size 0: it doesn't begin so. */
+/* The rest of text after beginning; size 0: it doesn't begin so. */
 static rq_bytes behind(rq_bytes text, const char *beginning) {
         const size_t size = strlen(beginning);
         if (text.size < size || memcmp(text.data, beginning, size) != 0)

@@ -1,6 +1,6 @@
 /* Adds members to /status and /debug/vars under the names by which rqlite's tools look for them.
- * The values come from what consensus and the store tell under their own names. What has no
- * equivalent here (parts of the Go runtime, and of its Raft library) is left out. */
+ * The values come from what consensus and the store tell under their own names. A member without an equivalent here
+ * (parts of the Go runtime, and of its Raft library) is left out. */
 #ifndef RQ_GATEWAY_FAMILIAR_H
 #define RQ_GATEWAY_FAMILIAR_H
 

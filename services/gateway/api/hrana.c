@@ -1,6 +1,6 @@
 /* /v2, /v3, /v3-protobuf, their /pipeline and /cursor, /v1/execute and /v1/batch: libSQL's protocol Hrana over HTTP,
- * for its clients and what is built on them. POST / and /version: what its server had before that. What a stream does
- * is in hrana/; here its requests come in and the answers go out. */
+ * for its clients and what is built on them. POST / and /version: what its server had before that. Streams run in
+ * hrana/; here its requests come in and the answers go out. */
 #include "api/endpoint.h"
 #include "base/cleanup.h"
 #include "clash.h"

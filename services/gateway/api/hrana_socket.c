@@ -246,7 +246,7 @@ static void take_bytes(exchange *ex, rq_bytes piece) {
                 hrana_socket_end(s, WEBSOCKET_TRY_LATER, "too many requests are under way, try again");
 }
 
-/* What has waited for the client to read goes on. */
+/* The client has read: the requests that waited for that go on. */
 static void on_drained(exchange *ex) {
         const uint64_t id = ex->id;
         gateway *gw = ex->gw;

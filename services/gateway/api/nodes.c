@@ -1,4 +1,4 @@
-/* /nodes, and who leads. What is known of other nodes is consensus' STATUS
+/* /nodes, and who leads. The facts about other nodes come from consensus' STATUS
  * document (proto/README.md). */
 #include <jansson.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What this node works on, for an administrator: statements are shown as they were sent.
+/* The requests that this node works on, for an administrator: statements are shown as they were sent.
  *
  *   GET    /requests       all requests in work
  *   DELETE /requests/ID    ends one

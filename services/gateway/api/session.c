@@ -41,7 +41,7 @@ static void begin_one(exchange *ex) {
         api_answer_try_later(ex, "out of memory, try again");
 }
 
-/* What stands behind /session/, perhaps with a slash at its end. */
+/* The name after /session/, perhaps with a slash at its end. */
 static rq_bytes name_in(const http_request *http) {
         const char *at = memmem(http->target, http->target_size, NAMED_PATH, sizeof NAMED_PATH - 1);
         if (at == NULL)

@@ -195,7 +195,7 @@ static void look(exchange *ex) {
         ask(ex);
 }
 
-/* What is taken back is what its client has seen: times would mean other requests by now. */
+/* Undoes the entries that the client has seen: times would mean other requests by now. */
 static void take_back(exchange *ex) {
         undo_request *r = exchange_own(ex);
         moment from, to;

@@ -134,7 +134,7 @@ sql_setting sql_setting_of(rq_bytes sql, sql_setting_act *ret_act) {
 const char *sql_setting_text(sql_setting setting, bool on) { return settings[setting].text[on]; }
 const char *sql_setting_answer(sql_setting setting, bool on) { return settings[setting].answer[on]; }
 
-/* Takes the next word, behind blanks and comments. What is quoted is taken as a whole. */
+/* Takes the next word, behind blanks and comments. A quoted text is one word. */
 static rq_bytes next_word(rq_bytes *rest) {
         *rest = skip_nothing(*rest);
         if (rest->size == 0 || strchr("'\"`[", rest->data[0]) == NULL)

@@ -1,4 +1,4 @@
-/* What a value of a CSV file looks like to a person: it tells rows from the names of columns. */
+/* The kind of a CSV value, as a person sees it. It tells rows from the names of columns. */
 #ifndef RQ_GATEWAY_CSV_KIND_H
 #define RQ_GATEWAY_CSV_KIND_H
 

@@ -15,7 +15,7 @@ enum {
         YEAR_MIN = 1800, YEAR_MAX = 2199,
 };
 
-/* What can be compared of a value. */
+/* The traits of a value that can be compared. */
 typedef struct look {
         uint32_t text, shape; /* hashes; equal values have equal ones */
 } look;
@@ -119,7 +119,7 @@ static bool has_digits_or_signs(rq_bytes text) {
         return false;
 }
 
-/* What one column says, the next ones repeat rather than add. */
+/* Evidence that a column has given. The same in later columns is a repetition, not more evidence. */
 typedef struct said { bool number, repeat; } said;
 
 /* Whether the text, and its shape, would be a surprise among those below. Equal values that follow each other count as
@@ -141,7 +141,7 @@ static int weigh_text(const column *c, rq_bytes first, bool has_repeats, bool *r
         return text > shape ? text : shape;
 }
 
-/* What the first line's value in this column says. */
+/* Weighs the evidence of the first line's value in this column. */
 static int weigh(const column *c, said *before) {
         const rq_bytes first = csv_trimmed(rq_bytes_of(c->first.at, c->first.size));
         bool repeats;

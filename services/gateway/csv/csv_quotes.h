@@ -1,4 +1,4 @@
-/* What a quote means in a file of a database, whose backslashes may change what follows them. */
+/* The meaning of a quote in a file of a database, whose backslashes may change what follows them. */
 #ifndef RQ_GATEWAY_CSV_QUOTES_H
 #define RQ_GATEWAY_CSV_QUOTES_H
 

@@ -128,7 +128,7 @@ static rq_err name_columns(csv_reader *r, rq_buf *groups, char problem[static CS
         return RQ_OK;
 }
 
-/* What the lines above the header say of each column. NULL: nothing. */
+/* Reads each column's group from the lines above the header. NULL: there are none. */
 static rq_err read_groups(csv_reader *r, rq_bytes in, rq_buf **ret_groups) {
         const csv_layout *l = &r->layout;
         if (l->groups_at == l->begins_at)

@@ -1,5 +1,5 @@
-/* Reads CSV as people and spreadsheets write it, in UTF-8 and piece by piece, and writes rows. What
- * it isn't told of the file it finds out (csv_layout.h). */
+/* Reads CSV as people and spreadsheets write it, in UTF-8 and piece by piece, and writes rows. It detects the settings
+ * that it isn't given (csv_layout.h). */
 #ifndef RQ_GATEWAY_CSV_READER_H
 #define RQ_GATEWAY_CSV_READER_H
 

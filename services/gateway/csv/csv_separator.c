@@ -84,7 +84,7 @@ static bool is_table(rq_bytes text, bool last, csv_syntax syntax, uint32_t lines
         return false;
 }
 
-/* What the values look like if the sign of the syntax separates them. */
+/* The traits of the values if the sign of the syntax separates them. */
 typedef struct looks {
         bool has_decimal_commas; /* what has a comma are numbers such as 21,5, but for the names in the first line */
         bool has_stray_quotes;   /* inside of a value that isn't in quotes, or behind one that is */
@@ -113,7 +113,7 @@ static looks look_at(rq_bytes text, bool last, const csv_syntax *syntax, uint32_
         return (looks) { .has_decimal_commas = numbers > others, .has_stray_quotes = has_stray_quotes };
 }
 
-/* Both signs are in all lines. Whoever writes CSV puts quotes around a value that has the separator or a quote in it,
+/* Both signs are in all lines. A writer of CSV puts quotes around a value that has the separator or a quote in it,
  * so only misplaced quotes and decimal commas tell. */
 static void judge_both(rq_bytes text, bool last, csv_syntax syntax, uint32_t columns, csv_line *line,
                        csv_separation *found) {

@@ -9,7 +9,7 @@
 typedef enum figure_type { FIGURE_COUNTER, FIGURE_GAUGE, FIGURE_HISTOGRAM } figure_type;
 
 enum { FIGURE_LABELS_MAX = 4 };
-/* What tells the figures of one name apart. The first name that is NULL ends them. */
+/* Labels tell the figures of one name apart. The first name that is NULL ends them. */
 typedef struct figure_labels { struct { const char *name, *value; } of[FIGURE_LABELS_MAX]; } figure_labels;
 
 typedef struct figure_writer figure_writer;

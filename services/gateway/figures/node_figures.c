@@ -239,7 +239,7 @@ static void put_alarms(const exchange *ex, figure_writer *w) {
         }
 }
 
-/* What clients were told: why requests weren't carried out, and errors of their SQL. */
+/* The errors that clients got: why requests weren't carried out, and errors of their SQL. */
 static void put_errors(const metrics *m, json_t *of_store, figure_writer *w) {
         static const char *const sides[] = { "reads", "writes" };
         const char *name;

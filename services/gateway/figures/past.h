@@ -1,4 +1,4 @@
-/* What the node did in the last hours: a sample every few seconds, in a ring of fixed size. Knows neither clocks nor
+/* The node's activity in the last hours: a sample every few seconds, in a ring of fixed size. Knows neither clocks nor
  * other services. */
 #ifndef RQ_GATEWAY_PAST_H
 #define RQ_GATEWAY_PAST_H
@@ -11,7 +11,7 @@ enum {
         PAST_SAMPLES = 6 * 3600 / PAST_EVERY_S,
 };
 
-/* What a sample says, and what its place is called for clients. Rates are of a second, times are in seconds. */
+/* The figures of a sample, and their names for clients. Rates are of a second, times are in seconds. */
 typedef enum past_figure {
         PAST_READS, PAST_WRITES, PAST_REQUESTS, PAST_ERRORS, PAST_HALF, PAST_MOST, PAST_BEHIND, PAST_OTHERS_BEHIND,
         PAST_FIGURES,

@@ -11,7 +11,7 @@
 #include "gateway.h"
 #include "json/json_figures.h"
 
-/* What the gateway counts itself costs next to nothing. How far the nodes are takes a question to the other services,
+/* The gateway's own counters cost next to nothing. How far the nodes are takes a question to the other services,
  * so that is asked once in so many samples, and holds for as many. */
 enum { ASK_EVERY = 60 / PAST_EVERY_S };
 

@@ -18,7 +18,7 @@ rq_err hrana_json_batch(rq_arena *arena, const json_node *node, hrana_request *r
 rq_err hrana_json_of_kind(rq_arena *arena, const json_node *node, hrana_kind kind, hrana_request *ret_request,
                           char problem[static HRANA_PROBLEM_BYTES]);
 
-/* What stands before a response's answer: ,"result": and the like. */
+/* The text before a response's answer: ,"result": and the like. */
 const char *hrana_json_key(hrana_kind kind);
 
 #endif

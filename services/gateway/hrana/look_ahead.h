@@ -1,4 +1,4 @@
-/* What a request of Hrana has for its session, before it is run. */
+/* Looks at the statements that a request of Hrana has for its session, before it runs. */
 #ifndef RQ_GATEWAY_HRANA_LOOK_AHEAD_H
 #define RQ_GATEWAY_HRANA_LOOK_AHEAD_H
 

@@ -11,13 +11,13 @@
  * stands. */
 enum { PLACE_BYTES = 8, SUFFIX_BYTES = 2 + PLACE_BYTES };
 
-/* What was told, each: u8 of TOLD_..., u16 status, u64 place, u32 size, the document. */
+/* The answers that the client got, each: u8 of TOLD_..., u16 status, u64 place, u32 size, the document. */
 enum { TOLD_HEAD_BYTES = 15, TOLD_BYTES_MAX = KEPT_ANSWER_BYTES_MAX * 3 / 4 };
 /* TOLD_NOT: the answer was large. TOLD_LOST: so was one within a transaction. TOLD_WRITE: the place of the write that
  * it all is kept for, if its key has 0 or there is nothing else. */
 enum { TOLD_GOES_ON, TOLD_ENDED, TOLD_NOT, TOLD_WRITE, TOLD_LOST };
 
-/* What is known, each: u64 place of the write, u32 size, what was kept for it (kept_answer.h). */
+/* The known writes, each: u64 place of the write, u32 size, what was kept for it (kept_answer.h). */
 enum { KNOWN_HEAD_BYTES = 12 };
 
 static const char no_table[] = "no such table";
@@ -154,7 +154,7 @@ rq_err hrana_memory_learn(hrana_memory *m, rq_bytes document) {
         return r;
 }
 
-/* What was kept for the next write from this place on. False: none was done. */
+/* Finds the kept answer of the next write from this place on. False: none was done. */
 static bool find_write(hrana_memory *m, uint64_t *ret_place, rq_bytes *ret_kept) {
         while (m->at < m->known.size) {
                 const uint8_t *head = m->known.data + m->at;
@@ -188,8 +188,8 @@ bool hrana_memory_answer(hrana_memory *m, bool in_transaction, call_answer *ret_
                 *ret_answer = (call_answer) { .status = one.status, .ended = one.kind == TOLD_ENDED,
                                               .document = one.kind == TOLD_NOT ? rq_bytes_text(too_large)
                                                                                : one.document };
-                /* What failed by itself, or had a large answer, wasn't a write, and is done now. Within a transaction
-                 * that is over it can't be. */
+                /* A statement that failed by itself, or had a large answer, wasn't a write, and runs now. Within a
+                 * transaction that is over it can't be. */
                 return in_transaction || (one.status == 200 && one.kind != TOLD_NOT);
         }
         return false;

@@ -1,10 +1,10 @@
-/* What a request of Hrana with an Idempotency-Key came to. When it is sent again, it gives the first answers and does
+/* The outcome of a request of Hrana with an Idempotency-Key. When it is sent again, it gives the first answers and does
  * nothing twice, and what the first attempt didn't come to is done.
  *
  * Each write that it brings into the log, a whole transaction or a statement by itself, has a key of its own: the
  * client's and its place in the request. With the write's answer the database keeps what the client was told since the
  * write before: of reads, and of the transaction's statements. So the calls of a second attempt find their answers
- * here, by their places. What isn't here wasn't done. */
+ * here, by their places. A call that isn't here wasn't done. */
 #ifndef RQ_GATEWAY_HRANA_MEMORY_H
 #define RQ_GATEWAY_HRANA_MEMORY_H
 

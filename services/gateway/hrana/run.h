@@ -33,7 +33,7 @@ struct hrana_run {
         bool undone;             /* the batch's transaction has failed, and its ROLLBACK is still to come */
 };
 
-/* What a run begins with. */
+/* Sets a run up. */
 void hrana_run_init(hrana_run *run, hrana_stream *stream, exchange *client, void (*done)(hrana_run *run));
 
 /* done is called later or at once. The request stays as it is until then. */

@@ -45,7 +45,7 @@ void hrana_socket_end(hrana_socket *s, unsigned code, const char *why);
 /* r: of putting the message together. */
 void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message);
 
-/* What a request came to. */
+/* Sends the outcome of a request. */
 void hrana_socket_respond(hrana_socket *s, const hrana_request *request, rq_bytes answer);
 void hrana_socket_fail(hrana_socket *s, const hrana_request *request, rq_bytes error);
 void hrana_socket_refuse(hrana_socket *s, const hrana_request *request, const char *text);

@@ -17,7 +17,7 @@ typedef struct hrana_message {
 rq_err hrana_message_read(rq_arena *arena, hrana_encoding encoding, rq_bytes text, hrana_message *ret_message,
                           bool *ret_readable);
 
-/* What is said. error: as JSON. Errors: RQ_ENOMEM; RQ_EPROTO: the store has answered in another form. */
+/* The server's messages. error: as JSON. Errors: RQ_ENOMEM; RQ_EPROTO: the store has answered in another form. */
 rq_err hrana_message_hello_ok(rq_buf *out, hrana_encoding encoding);
 rq_err hrana_message_hello_error(rq_buf *out, hrana_encoding encoding, rq_bytes error);
 rq_err hrana_message_response_error(rq_buf *out, hrana_encoding encoding, int32_t request_id, rq_bytes error);

@@ -1,4 +1,4 @@
-/* What readers of requests share, whatever the encoding: memory, and the first problem. */
+/* Shared by the readers of requests, whatever the encoding: memory, and the first problem. */
 #ifndef RQ_GATEWAY_HRANA_TAKER_H
 #define RQ_GATEWAY_HRANA_TAKER_H
 

@@ -308,7 +308,7 @@ static int on_body(llhttp_t *parser, const char *at, size_t size) {
         return conn->state == CONN_DEAD || conn_is_lingering(conn) ? HPE_USER : 0;
 }
 
-/* A request is complete. What follows is the next one, which isn't read before this one is
+/* A request is complete. The bytes after it are the next one, which isn't read before this one is
  * answered. */
 static int on_message_complete(llhttp_t *parser) {
         http_conn *conn = conn_of(parser);

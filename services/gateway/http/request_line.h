@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-/* What the parser is to see of data, which begins before the end of a request line. That is data
+/* The parser's view of data, which begins before the end of a request line. That is data
  * itself. If the line has more than ASCII, it is a copy of that line alone, and *size is the size
  * of the copy. NULL: out of memory. */
 const char *request_line_shown(rq_buf *copy, const char *data, size_t *size);

@@ -11,7 +11,7 @@
 #include "loop/loop.h"
 #include "tls/tls.h"
 
-/* What all TLS connections of a port share. */
+/* Shared by all TLS connections of a port. */
 typedef struct transport_tls {
         rq_tls *tls;              /* borrowed */
         unsigned steps;           /* how many steps of handshakes may still be made in this turn of the loop */
@@ -73,8 +73,8 @@ void transport_peer_of(const char *address, uint8_t key[static 9], char text[sta
 rq_buf *transport_out(transport *t);
 size_t transport_queued(const transport *t);
 
-/* Sends the output and two parts behind it at once. What the kernel doesn't take becomes output, the rest isn't copied:
- * for large parts. *ret_sent: as of transport_flush(), which tells of a lost connection. Errors: RQ_ENOMEM. */
+/* Sends the output and two parts behind it at once. Bytes that the kernel doesn't take become output, the rest isn't
+ * copied: for large parts. *ret_sent: as of transport_flush(), which tells of a lost connection. Errors: RQ_ENOMEM. */
 rq_err transport_send(transport *t, rq_bytes first, rq_bytes second, size_t *ret_sent);
 
 /* Sends what can be sent. If something is left, it waits for room by itself. *ret_sent: bytes that

@@ -535,8 +535,8 @@ rq_err json_body_begin(json_body *b, rq_buf *out) {
         return RQ_OK;
 }
 
-/* Skips a byte order mark, with which editors and programs on Windows begin a file. What is said
- * may not depend on how the body is cut into pieces. */
+/* Skips a byte order mark, with which editors and programs on Windows begin a file. The result may not depend on how
+ * the body is cut into pieces. */
 static rq_bytes skip_mark(json_body *b, rq_bytes piece) {
         static const uint8_t mark[MARK_BYTES] = { 0xEF, 0xBB, 0xBF };
         while (b->mark_bytes < MARK_BYTES && piece.size > 0 && piece.data[0] == mark[b->mark_bytes]) {

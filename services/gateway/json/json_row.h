@@ -11,7 +11,7 @@
 /* text: one object. NULL: it is none (error says why), or memory is out. */
 json_t *json_row_read(rq_bytes text, json_error_t *error);
 
-/* What a value of that object stands for. 1, -1: infinity; 0: another value. */
+/* Tells whether a value of that object stands for infinity. 1, -1: infinity; 0: another value. */
 int json_row_infinity(const json_t *value);
 /* Whether it is a BLOB, in base64. */
 bool json_row_is_blob(const json_t *value, rq_bytes *ret_base64);

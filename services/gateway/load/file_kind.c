@@ -61,7 +61,7 @@ static bool has(rq_bytes head, const char *text) {
         return head.size > 0 && memmem(head.data, head.size, text, strlen(text)) != NULL;
 }
 
-/* What to do with a dump of another database, whose texts SQLite would read otherwise or not at all.
+/* Advice for a dump of another database, whose texts SQLite would read otherwise or not at all.
  * NULL: it is none, or was converted. */
 static const char *advice_for_dump(rq_bytes head) {
         if (has(head, "PostgreSQL database dump") && (has(head, "\nSET ") || has(head, "\n\\restrict")))

@@ -31,7 +31,7 @@ static bool is_one_of(const char *key, const char *const *words) {
         return *words != NULL;
 }
 
-/* What speaks of rows beside it: "found": 2, "next": "https://…". "total": 12.5 is a price. */
+/* Whether a member describes the rows beside it: "found": 2, "next": "https://…". "total": 12.5 is a price. */
 static bool speaks_of_rows(const char *key, const json_t *value) {
         static const char *const names[] = { "found", "limit", "offset", "success", "ok", "took", "cursor", "schema",
                                              "columns", "pagination", "paging", NULL },
@@ -45,7 +45,7 @@ static bool speaks_of_rows(const char *key, const json_t *value) {
         return is_one_of(key, names);
 }
 
-/* What may stand beside such a sign, and also in a row. */
+/* Whether a key may stand beside such a sign, and also in a row. */
 static bool may_stand_beside(const char *key) {
         static const char *const names[] = { "type", "name", "crs", "bbox", "status", "kind", "etag", "version", "size",
                                              "timestamp", NULL };

@@ -7,7 +7,7 @@
 #include "base/json_text.h"
 #include "load_rows.h"
 
-/* What is left of a record. Beyond its end there are zeros, and it is marked as broken. */
+/* The rest of a record. Beyond its end there are zeros, and it is marked as broken. */
 typedef struct reader { rq_bytes left; bool is_broken; } reader;
 
 static rq_bytes take(reader *r, size_t size) {
@@ -33,7 +33,7 @@ static rq_err put_text(rq_buf *out, const char *before, rq_bytes text, const cha
         return e < 0 ? e : put(out, after);
 }
 
-/* A value as `typed` has it. What a column makes of it is added: a number for one of numbers, and whether nothing is an
+/* A value as `typed` has it. Adds the column's reading of it: a number for one of numbers, and whether nothing is an
  * empty text in one of texts. */
 static rq_err put_value(reader *r, rq_buf *out) {
         char text[64];

@@ -128,7 +128,7 @@ void rows_writer_empty(rows_writer *w, bool has_null) {
         put_tag(w, has_null ? LOAD_ROWS_NO_TEXT : LOAD_ROWS_EMPTY);
 }
 
-/* What follows a number is a comma and digits, other than three. */
+/* Whether a comma and digits follow the number, and not exactly three digits. */
 static bool is_decimal_comma(rq_bytes text, size_t at) {
         size_t end = at + 1;
         while (end < text.size && text.data[end] >= '0' && text.data[end] <= '9')

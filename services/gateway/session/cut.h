@@ -18,7 +18,7 @@ void cut_state_done(cut_state *state);
 void cut_pass(cut_state *state, rq_bytes text);
 
 /* Cuts a text of several statements where it ends the transaction that is open before it; or, without such a one, where
- * it begins one that it leaves open. What begins or ends it comes alone. false: it can be run as it is. */
+ * it begins one that it leaves open. That statement comes alone. false: it can be run as it is. */
 bool cut_text(rq_bytes text, bool open, const rq_buf *savepoints, rq_bytes *ret_first, rq_bytes *ret_later);
 
 #endif

@@ -46,7 +46,7 @@ void named_roll_back(named_session *n);
 void named_hold(named_session *n);
 void named_release(named_session *n);
 
-/* Ends it; its transaction, if it has one, is rolled back. What is under way on it goes on. */
+/* Ends it; its transaction, if it has one, is rolled back. A request in progress on it goes on. */
 void named_end(gateway *gw, named_session *n);
 
 /* Makes it the session of this work, once all who came before are done. begin is called then, at once or later, without

@@ -24,7 +24,7 @@ static void check(session_work *w, rq_err r) { w->no_memory |= r < 0; }
 
 static void run(session_work *w, rq_bytes sql, unsigned how);
 
-/* What follows of a text that was cut. */
+/* Runs the rest of a text that was cut. */
 static void run_later(session_work *w) {
         w->text = w->later;
         w->later = (rq_bytes) {0};
@@ -151,7 +151,7 @@ static rq_err take_move(const session_work *w, const call_answer *answer, bool f
 
 /* --- calls --------------------------------------------------------------------------- */
 
-/* What the session remembers now. Behind a clash it is what the transaction's statements have answered. */
+/* Takes the session's new notes. After a clash they are those that the transaction's statements have answered. */
 static void take_notes(session_work *w, call_answer *answer) {
         char as_before[SESSION_NOTES_BYTES];
         const bool may_be_done = answer->unknown || answer->status == 504 || answer->status == 500;

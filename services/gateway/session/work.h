@@ -11,7 +11,7 @@ typedef struct hrana_memory hrana_memory;
 typedef struct named_session named_session;
 typedef struct named_refusal named_refusal;
 
-/* What a statement came to. */
+/* The outcome of a statement. */
 typedef struct session_answer {
         const call_answer *call; /* of its results; NULL: it has none, or was refused */
         const char *refusal, *code; /* NULL: it wasn't refused */
@@ -68,7 +68,7 @@ void session_run_together(session_work *work, bool may_be_read, bool all_or_noth
 /* Refuses the statement at hand. */
 void session_refuse(session_work *work, const char *text, const char *code);
 
-/* Gives back its memory. What is under way goes on if it may be in the log, else it ends, and the session knows. */
+/* Gives back its memory. A running statement goes on if it may be in the log, else it ends, and the session knows. */
 void session_work_done(session_work *work);
 
 /* Something is under way, or it has yet to begin. */

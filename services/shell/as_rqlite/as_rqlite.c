@@ -248,7 +248,7 @@ static void reap(shell *sh) {
                               (const char *) wals->text.data);
 }
 
-/* What the cluster is to do. body: JSON, or NULL. */
+/* Sends an order to the cluster. body: JSON, or NULL. */
 static void order(shell *sh, const char *method, const char *path, const char *id) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};

@@ -1,4 +1,4 @@
-/* What nodes say of themselves, and tables made of it. */
+/* The nodes' status documents, and tables made of them. */
 #ifndef RQ_SHELL_CONTROL_DOCUMENTS_H
 #define RQ_SHELL_CONTROL_DOCUMENTS_H
 

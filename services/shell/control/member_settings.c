@@ -154,7 +154,7 @@ static rq_err take_setting(const char *folder, const char *key, const char *valu
         return r;
 }
 
-/* What opens the sandbox of this machine's services, as for backups in a folder. */
+/* Takes the drop-ins that open the sandbox of this machine's services, as for backups in a folder. */
 static rq_err take_drop_ins(int to_fd, member_settings *m) {
         glob_t found = {0};
         rq_err r = RQ_OK;

@@ -1,5 +1,5 @@
-/* What a node that joins takes over from a member: the lines of its rq.conf that aren't about the member itself, and
- * the files that they name. */
+/* The settings that a joining node takes over from a member: the lines of its rq.conf that aren't about the member
+ * itself, and the files that they name. */
 #ifndef RQ_SHELL_CONTROL_MEMBER_SETTINGS_H
 #define RQ_SHELL_CONTROL_MEMBER_SETTINGS_H
 

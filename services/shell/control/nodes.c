@@ -1,4 +1,4 @@
-/* What one node of the cluster is to be: a voter, or without work. */
+/* Commands for one node of the cluster: make it a voter, or drain it. */
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-/* What one node works on. */
+/* Shows the requests that one node works on. */
 #include "base/cleanup.h"
 #include "control/documents.h"
 

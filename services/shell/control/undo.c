@@ -1,4 +1,4 @@
-/* What was changed by mistake: which requests have changed most rows, and taking them back. */
+/* Commands for changes made by mistake: show which requests changed most rows, and take them back. */
 #include <stdlib.h>
 #include <time.h>
 
@@ -70,7 +70,7 @@ static bool ask(control *c, const char *method, const char *from, const char *to
         return answer->status == 200;
 }
 
-/* What lives as long as tree and answer. NULL: it is no JSON, which was said. */
+/* The result lives as long as tree and answer. NULL: it is no JSON, which was said. */
 static const json_value *read_answer(control *c, http_answer *answer, answer_tree *tree) {
         const json_value *root = NULL;
         if (answer_tree_read(tree, &answer->body, JSON_NO_BLOBS, &root) == RQ_OK)

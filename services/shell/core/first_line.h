@@ -1,4 +1,4 @@
-/* What is at the beginning of a file with rows, for .import. */
+/* Reads the beginning of a file with rows, for .import. */
 #ifndef RQ_SHELL_CORE_FIRST_LINE_H
 #define RQ_SHELL_CORE_FIRST_LINE_H
 

@@ -1,5 +1,5 @@
-/* Takes the rows out of a node's answer while it comes, so that it needn't fit into memory. What it gives back is JSON
- * again: pieces of rows, and each result without them. Pure. */
+/* Takes the rows out of a node's answer while it comes, so that it needn't fit into memory. Its output is JSON again:
+ * pieces of rows, and each result without them. Pure. */
 #ifndef RQ_SHELL_CORE_RESULT_STREAM_H
 #define RQ_SHELL_CORE_RESULT_STREAM_H
 

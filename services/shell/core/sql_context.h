@@ -1,4 +1,4 @@
-/* What belongs at a place of a statement, for completion: which tables it names, and what stands before the place. Pure
+/* The context of a place in a statement, for completion: which tables it names, and what stands before the place. Pure
  * text, which may be wrong or unfinished. */
 #ifndef RQ_SHELL_CORE_SQL_CONTEXT_H
 #define RQ_SHELL_CORE_SQL_CONTEXT_H

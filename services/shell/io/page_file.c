@@ -202,7 +202,7 @@ static bool open_once(page_file *f) {
         return attach(f) && get_number(f, "SELECT count(*) FROM m.sqlite_schema", &tables);
 }
 
-/* What a deleted file has left beside its place belongs to no file, and SQLite would take it for this one's. */
+/* Deletes the files that a deleted database has left beside its place. SQLite would take them for this one's. */
 static void delete_beside(const page_file *f) {
         static const char *const ends[] = { "-wal", "-shm", "-journal" };
         for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {

@@ -42,14 +42,14 @@ bool page_file_go_on(page_file *f, bool *ret_foreign);
 /* Leaves the file as it was before this update. */
 void page_file_undo(page_file *f);
 
-/* What waits in the WAL, since programs read what was before. Large ones are emptied if no program does. */
+/* The bytes that wait in the WAL, since programs read an earlier state. Large ones are emptied if no program does. */
 uint64_t page_file_wal_bytes(page_file *f, uint64_t large);
 
 /* A table that is STRICT: SQLite before 3.37 can't read anything of a file that has one. NULL: none is. The caller
  * frees the name. */
 char *page_file_strict_table(const char *path);
 
-/* What isn't complete leaves the file as it was. */
+/* An incomplete update leaves the file as it was. */
 void page_file_freep(page_file **f);
 
 #endif

@@ -69,7 +69,7 @@ static rq_err append_csv(rq_buf *to, const row_style *style, const json_value *v
 
 /* --- JSON ------------------------------------------------------------------------- */
 
-/* What would steer a terminal is escaped always: it is the same text to who reads JSON. */
+/* Always escapes characters that would steer a terminal: a reader of JSON gets the same text. */
 static rq_err append_json_text(rq_buf *to, rq_bytes text) {
         rq_err r = rq_buf_append(to, "\"", 1);
         while (r >= 0 && text.size > 0) {
