@@ -25,6 +25,7 @@ rq_unit_tests(common/base common rq_base)
 find_library(ZMQ_LIBRARY zmq REQUIRED) # of tests only: a peer to talk to
 rq_unit_tests(common/ipc common rq_ipc rq_log)
 target_link_libraries(common_ipc_test_zeromq PRIVATE ${ZMQ_LIBRARY})
+rq_unit_tests(common/loop common rq_loop)
 rq_unit_tests(common/gzip common rq_gzip PkgConfig::ZLIB)
 rq_unit_tests(common/log common rq_log)
 rq_unit_tests(common/config common rq_config)

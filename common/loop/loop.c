@@ -20,6 +20,7 @@ rq_err rq_loop_new(rq_loop **ret_loop) {
         struct event_config *config = event_config_new();
         if (config != NULL) {
                 (void) event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK);
+                (void) event_config_require_features(config, EV_FEATURE_ET); /* for rq_wake */
                 loop->base = event_base_new_with_config(config);
                 event_config_free(config);
         }
@@ -90,11 +91,10 @@ void rq_task_post(rq_task *task) {
 
 static void on_wake_readable(evutil_socket_t fd, short what, void *arg) {
         rq_wake *wake = arg;
-        uint64_t count;
+        (void) fd;
         (void) what;
-        /* Emptied before the handler looks at its queue: a signal that comes
-         * while it looks wakes it again. */
-        (void) !read(fd, &count, sizeof count);
+        /* Nobody reads the counter, which has 64 bits. Each write to it is an edge for epoll, so a signal that comes
+         * while the handler looks at its queue wakes it again. */
         wake->on_wake(wake->arg);
 }
 
@@ -103,7 +103,7 @@ rq_err rq_wake_init(rq_wake *wake, rq_loop *loop, void (*on_wake)(void *arg), vo
         wake->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         if (wake->fd < 0)
                 return rq_err_from_errno(errno);
-        wake->event = event_new(loop->base, wake->fd, EV_READ | EV_PERSIST, on_wake_readable, wake);
+        wake->event = event_new(loop->base, wake->fd, EV_READ | EV_PERSIST | EV_ET, on_wake_readable, wake);
         if (wake->event == NULL || event_add(wake->event, NULL) != 0) {
                 rq_wake_done(wake);
                 return RQ_ENOMEM;
@@ -122,7 +122,7 @@ void rq_wake_done(rq_wake *wake) {
 
 void rq_wake_signal(rq_wake *wake) {
         const uint64_t one = 1;
-        (void) !write(wake->fd, &one, sizeof one); /* EAGAIN: it is signalled already */
+        (void) !write(wake->fd, &one, sizeof one);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg) {

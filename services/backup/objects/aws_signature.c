@@ -6,12 +6,12 @@
 #include <time.h>
 
 #include "base/cleanup.h"
+#include "base/hex.h"
 
 enum { SHA256_BYTES = 32, DAY_BYTES = 8 };
 
 static void to_hex(const uint8_t *bytes, char hex[static SHA256_TEXT_BYTES]) {
-        for (size_t i = 0; i < SHA256_BYTES; i++)
-                (void) snprintf(hex + 2 * i, 3, "%02x", bytes[i]);
+        rq_hex_write(bytes, SHA256_BYTES, hex);
 }
 
 rq_err sha256_text(rq_bytes bytes, char hex[static SHA256_TEXT_BYTES]) {

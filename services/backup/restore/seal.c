@@ -1,6 +1,8 @@
 #include "restore/seal.h"
 
-#include <stdio.h>
+#include <string.h>
+
+#include "base/hex.h"
 
 static const char mark[] = "rq-blake2b=";
 
@@ -13,8 +15,7 @@ rq_err seal_append(const uint8_t digest[static CONTENT_DIGEST_BYTES], rq_buf *pa
         char *comment = (char *) member + sizeof head;
         memcpy(member, head, sizeof head);
         memcpy(comment, mark, sizeof mark);
-        for (size_t i = 0; i < CONTENT_DIGEST_BYTES; i++)
-                (void) snprintf(comment + sizeof mark - 1 + 2 * i, 3, "%02x", digest[i]);
+        rq_hex_write(digest, CONTENT_DIGEST_BYTES, comment + sizeof mark - 1);
         memcpy(comment + SEAL_COMMENT_BYTES, tail, sizeof tail);
         return rq_buf_append(packed, member, sizeof member);
 }

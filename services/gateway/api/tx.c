@@ -41,8 +41,7 @@ static bool read_name(rq_bytes text, rq_uuid *ret_id) {
 }
 
 static void write_name(const rq_uuid *id, char name[static NAME_BYTES + 1]) {
-        for (size_t i = 0; i < RQ_UUID_BYTES; i++)
-                (void) snprintf(name + 2 * i, 3, "%02x", id->bytes[i]);
+        rq_hex_write(id->bytes, RQ_UUID_BYTES, name);
 }
 
 static rq_uuid new_name(const gateway *gw) {

@@ -147,8 +147,7 @@ named_session *named_new(gateway *gw, rq_hash128 owner) {
 }
 
 void named_write(const named_session *n, char name[static NAMED_BYTES + 1]) {
-        for (size_t i = 0; i < RQ_UUID_BYTES; i++)
-                (void) snprintf(name + 2 * i, 3, "%02x", n->name.bytes[i]);
+        rq_hex_write(n->name.bytes, RQ_UUID_BYTES, name);
 }
 
 static bool read_name(rq_bytes text, rq_uuid *ret_name) {

@@ -129,7 +129,7 @@ rq_err entry_find_kept(entry_context *c, rq_bytes key, uint64_t clock_us, rq_buf
         bool found = false;
         if (c->level < SQL_RULES_0_2)
                 return RQ_OK;
-        const rq_err r = trouble_of(c, kept_answers_find(c->db, key, clock_us, &kept, &found));
+        const rq_err r = trouble_of(c, kept_answers_find(&c->kept, c->db, key, clock_us, &kept, &found));
         if (r < 0 || !found)
                 return r;
         kept_answer_split(rq_buf_bytes(&kept), &before, &json);
@@ -149,7 +149,7 @@ rq_err entry_keep(entry_context *c, bool alone, rq_bytes key, uint64_t clock_us,
                 code = sqlite3_reset(c->begin);
         }
         if (code == SQLITE_OK)
-                code = kept_answers_keep(c->db, key, &time, answer);
+                code = kept_answers_keep(&c->kept, c->db, key, &time, answer);
         if (code == SQLITE_OK && alone)
                 code = entry_commit(c);
         return trouble_of(c, code);
@@ -485,9 +485,11 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 .c = c, .entry = entry, .flush = asked ? spill : drop_large, .alone = alone, .spill_fd = -1,
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
         };
-        rq_err e = key.size > 0 ? trouble_of(c, kept_answers_find(c->db, key, header->clock_us, &kept, &again)) : RQ_OK;
+        rq_err e = RQ_OK;
+        if (key.size > 0)
+                e = trouble_of(c, kept_answers_find(&c->kept, c->db, key, header->clock_us, &kept, &again));
         if (e >= 0 && !again && second_key.size > 0)
-                e = trouble_of(c, kept_answers_find(c->db, second_key, header->clock_us, &kept, &again));
+                e = trouble_of(c, kept_answers_find(&c->kept, c->db, second_key, header->clock_us, &kept, &again));
         if (e < 0)
                 return e;
 

@@ -101,6 +101,7 @@ void entry_context_done(entry_context *c) {
         c->statements = statements_free(c->statements);
         c->old_sqlite = sqlite_3_40_free(c->old_sqlite);
         writer_functions_done(&c->functions);
+        kept_answers_done(&c->kept);
         sqlite3_stmt **own[] = { &c->begin, &c->commit, &c->rollback, &c->savepoint, &c->release, &c->rollback_to };
         for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
                 (void) sqlite3_finalize(*own[i]);

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "apply/applier.h"
+#include "apply/kept_answers.h"
 #include "apply/obstacle.h"
 #include "arena.h"
 #include "changes/capture.h"
@@ -40,6 +41,7 @@ typedef struct entry_context {
         sql_insert row;             /* the last INSERT of literals, whose statement others may share */
         writer_functions functions; /* they answer random(), changes() and the like in this entry */
         sqlite3_stmt *begin, *commit, *rollback, *savepoint, *release, *rollback_to;
+        kept_answers kept;
         bool committing;            /* we are committing; any other commit is refused */
         uint32_t level;             /* the SQL level by whose rules the entry runs (record.h) */
         sqlite_3_40 *old_sqlite;    /* for entries below SQL_RULES_0_2 */

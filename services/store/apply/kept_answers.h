@@ -25,9 +25,19 @@ enum { KEPT_KEY_BYTES_MAX = 255 };
 /* Up to where rq-cdc has delivered the changes of rows. */
 #define KEPT_DELIVERED_KEY "\0cdc"
 
+/* The prepared statements of one connection, and what they know of its schema. All zeros at first. */
+typedef struct kept_answers {
+        sqlite3_stmt *schema, *find, *forget, *taken, *keep, *keep_at;
+        bool known;        /* the next two are those of the schema that `schema` was prepared for */
+        bool there, named; /* the table exists; another object of the schema has its name in its text */
+} kept_answers;
+
+/* To be called before the connection is closed. */
+void kept_answers_done(kept_answers *k);
+
 /* *ret_found: the key was used. `answer` then has the kept answer; if it is empty, the answer was
  * too large to be kept. Returns SQLite's code. */
-int kept_answers_find(sqlite3 *db, rq_bytes key, uint64_t clock_us, rq_buf *answer, bool *ret_found);
+int kept_answers_find(kept_answers *k, sqlite3 *db, rq_bytes key, uint64_t clock_us, rq_buf *answer, bool *ret_found);
 /* How long an answer is kept. */
 typedef struct kept_time {
         uint64_t clock_us; /* of its entry, or KEPT_FOREVER */
@@ -37,6 +47,6 @@ typedef struct kept_time {
 
 /* An empty answer stands for one that was too large. Also forgets some answers that are old.
  * Returns SQLite's code. */
-int kept_answers_keep(sqlite3 *db, rq_bytes key, const kept_time *time, rq_bytes answer);
+int kept_answers_keep(kept_answers *k, sqlite3 *db, rq_bytes key, const kept_time *time, rq_bytes answer);
 
 #endif

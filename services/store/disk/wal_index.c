@@ -319,9 +319,9 @@ static void copy_region(void *to, const void *from, size_t first_page, uint32_t 
         memcpy(region + first_page, (const uint8_t *) from + first_page, REGION_BYTES - first_page);
         memset(region + first_page + frames * sizeof(uint32_t), 0,
                HASHES_OFFSET - first_page - frames * sizeof(uint32_t));
-        for (size_t i = 0; i < HASHES; i++)
-                if (hashes[i] > frames)
-                        hashes[i] = 0;
+        const uint16_t last = (uint16_t) frames;
+        for (size_t i = 0; i < HASHES; i++) /* without a branch, so that the compiler takes eight at once */
+                hashes[i] = hashes[i] > last ? 0 : hashes[i];
 }
 
 rq_err wal_index_fork(wal_index *of, wal_index_user *user, wal_index *into, uint32_t *ret_frames,
