@@ -1,4 +1,4 @@
-/* What the log costs: proposals a second and CPU for each, with so many in
+/* The cost of the log: proposals a second and CPU for each, with so many in
  * flight.   bench_consensus DIR [SECONDS [BODY BYTES [fresh]]] */
 #include <signal.h>
 #include <stdio.h>

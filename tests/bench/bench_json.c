@@ -1,4 +1,4 @@
-/* What reading a request's body costs, by body: CPU time per body and per byte, in pieces as they come from a socket.
+/* The cost of reading a request's body, by body: CPU time per body and per byte, in pieces as they come from a socket.
  */
 #include <stdio.h>
 #include <stdlib.h>

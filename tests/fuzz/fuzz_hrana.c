@@ -1,5 +1,5 @@
 /* Hrana: what clients send in both encodings, and answers that become Protobuf. First byte: which of them; the second:
- * the kind of an answer. What was taken lies where it may be read. */
+ * the kind of an answer. Accepted values lie in memory that may be read. */
 #include <stdlib.h>
 
 #include "base/assert.h"

@@ -1,4 +1,4 @@
-/* What the log says against the store: record headers, SqlEntry, the scans of
+/* The log's input to the store: record headers, SqlEntry, the scans of
  * SQL's text, preparing and binding. Bodies come from other nodes and old logs; what
  * they hold is a client's.
  *

@@ -1,4 +1,4 @@
-/* What object_stores.py tries the library of object stores with, by the configuration files that users write.
+/* With this program object_stores.py tries the library of object stores, by the configuration files that users write.
  *
  *     objects FILE put KEY [ID [OWNER [BYTES]]] <content    objects FILE give-up KEY <content
  *     objects FILE get KEY >content    objects FILE head|delete KEY    objects FILE list PREFIX

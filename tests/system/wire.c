@@ -88,7 +88,7 @@ static void receive(int from) {
         }
 }
 
-/* What is due; returns when the next one is, 0: none waits. */
+/* Delivers the bytes that are due; returns when the next one is, 0: none waits. */
 static uint64_t deliver(void) {
         uint64_t next_us = 0, at_us = now_us();
         for (int from = 0; from < device_count; from++)

@@ -1,4 +1,4 @@
-/* What a file becomes on its way into a table, as text. */
+/* The rows that a file becomes on its way into a table, as text. */
 #ifndef RQ_TESTS_LOADED_TEXT_H
 #define RQ_TESTS_LOADED_TEXT_H
 

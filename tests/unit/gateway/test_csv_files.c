@@ -114,7 +114,7 @@ static void test_line_ends(void **state) {
         gives("id,name\n1,\"a\rb\rc\rd\"\n", "2('1','a\rb\rc\rd') id:i,name:t");
 }
 
-/* What banks and people write above a table. */
+/* Titles that banks and people write above a table. */
 static void test_titles(void **state) {
         static const params yes = { .table = TEXT("t"), .header = TEXT("yes") },
                             no = { .table = TEXT("t"), .header = TEXT("no") };
@@ -170,7 +170,7 @@ static void test_lines_above_names(void **state) {
         gives("All accounts,,,\n\nname,city\nAnn,Berlin\n", "4('Ann','Berlin') name:t,city:t");
 }
 
-/* What stands above several names belongs to those that can't be told apart without it. */
+/* A text above several names belongs to those that can't be told apart without it. */
 static void test_names_over_two_lines(void **state) {
         (void) state;
         gives(",2025,,2026,\nShop,Sales,Cost,Sales,Cost\nBonn,5,6,7,8\nKiel,1,2,3,4\n",
@@ -231,7 +231,7 @@ static void test_names_above_texts(void **state) {
                                                              "Land:t,1700:t,1800:t,1900:i");
 }
 
-/* Whoever separates by tabs mostly puts no quotes around values, and no backslash before anything. */
+/* A program that separates by tabs mostly puts no quotes around values, and no backslash before anything. */
 static void test_tabs(void **state) {
         char *late = test_malloc(256 * 1024), *end = late;
         rq_buf text = {0};

@@ -193,7 +193,7 @@ static void consensus_has_the_first_word(void **state) {
         assert_in_range(fake_now().last_timeout_us, 1, 70000);
 }
 
-/* What the store is asked for, also where all of it is the default. */
+/* The request to the store, also where all of it is the default. */
 static void backups_name_format_and_tables(void **state) {
         static const struct { const char *target; int format; const char *tables;
         } rows[] = {
@@ -506,7 +506,7 @@ static void reads_are_sent_again(void **state) {
         assert_true(metrics_now().gateway.reads_sent_again >= 2);
 }
 
-/* What was collected of the first attempt isn't part of the answer. */
+/* The bytes collected in the first attempt aren't part of the answer. */
 static void a_collected_answer_begins_anew(void **state) {
         (void) state;
         expect_part(h, "POST", "/v2/pipeline",
@@ -525,7 +525,8 @@ static void a_write_whose_result_is_cut_is_answered(void **state) {
         harness_wait_linked(h);
 }
 
-/* A strong read behind the break overtakes the rest of a long answer. What is here proves that the write is done. */
+/* A strong read behind the break overtakes the rest of a long answer. The part that is here proves that the write is
+ * done. */
 static void a_write_whose_result_comes_late_is_answered(void **state) {
         client *c = client_new(h);
         (void) state;

@@ -119,7 +119,7 @@ static void expect_100_continue(void **state) {
         r = client_reply(c);
         assert_int_equal(r.status, 200);
         reply_done(&r);
-        /* What is refused by its headers is refused without the body. */
+        /* A request that is refused by its headers is refused without the body. */
         client_send(
                 c,
                 "POST /db/execute?timeout=x HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 17\r\n\r\n");
@@ -264,7 +264,7 @@ static void malformed_requests(void **state) {
                 expect_raw(requests[i], strlen(requests[i]), requests[i][0] == '\x16' ? 405 : 400);
 }
 
-/* What was wrapped in another coding is not the JSON that it would be taken for. */
+/* A body that was wrapped in another coding is not the JSON that it would be taken for. */
 static void transfer_codings_that_are_not_known(void **state) {
         static const char *const codings[] = { "gzip, chunked", "gzip\r\nTransfer-Encoding: chunked",
                                                "identity, chunked" };
@@ -286,7 +286,7 @@ static void transfer_codings_that_are_not_known(void **state) {
         client_free(c);
 }
 
-/* What isn't to the letter, and everybody reads alike. */
+/* Requests that break the letter of HTTP, but that all servers read alike. */
 static void what_clients_really_send(void **state) {
         static const char *const requests[] = {
                 "GET /db/query?q=SELECT%201,'\xc3\xa4\xf0\x9f\x98\x80' HTTP/1.1\r\nHost: x\r\n\r\n", /* curl, of a text

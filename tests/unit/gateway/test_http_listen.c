@@ -90,7 +90,7 @@ static void test_group(void **state) {
         assert_int_equal(listen_now(f), RQ_ECONFIG);
 }
 
-/* Who was killed leaves the file behind; who still listens keeps it. */
+/* A killed process leaves the file behind. A process that still listens keeps it. */
 static void test_stale_and_taken(void **state) {
         fixture *f = *state;
         http_socket others[HTTP_LISTENERS_MAX];

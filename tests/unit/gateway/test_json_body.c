@@ -1,5 +1,5 @@
 /* Request bodies: every body in one piece, byte by byte, and cut at every
- * place gives the same statements and the same words. What is written is held
+ * place gives the same statements and the same words. The output is held
  * against the generated protobuf code. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -160,7 +160,7 @@ static const body_case cases[] = {
         RAW("[[\"S\",\"\\uD83D\\uDE00\\uDE00\"]]", HALF(7)),
         RAW("[[\"S\",{\"\\ud800\":1}]]", HALF(8)),
         RAW("[[\"S\",{\"a\":\"\\udfff\"},\"b\"]]", HALF(12)),
-        /* What editors put before it. */
+        /* The byte order mark that editors put before it. */
         RAW("\xEF\xBB\xBF[\"S\"]", "S()"),
         RAW("\xEF\xBB\xBF", NO_JSON),
         RAW("\xEF\xBB[\"S\"]", NO_JSON),

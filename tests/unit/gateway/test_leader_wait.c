@@ -105,7 +105,7 @@ static void it_may_be_itself(void **state) {
         wait_for_in_work(0);
 }
 
-/* What came of a body before the leader was known isn't lost, and neither what comes after it. */
+/* No part of a body is lost, whether it came before the leader was known or after. */
 static void a_load_that_waited_is_whole(void **state) {
         (void) state;
         const uint64_t before = number_of(job_loaded);
@@ -121,7 +121,7 @@ static void a_load_that_waited_is_whole(void **state) {
         wait_for_in_work(0);
 }
 
-/* Who would have to send a body first is told before it does. */
+/* A client that would have to send a body first is told before it does. */
 static void a_load_waits_before_its_body(void **state) {
         (void) state;
         nobody_leads();

@@ -223,7 +223,7 @@ static void test_a_database_without_its_log(void **state) {
         becomes(rq_bytes_of(header, sizeof header), "", rq_bytes_of(header, sizeof header), LOAD_DATABASE);
 }
 
-/* What a name of something else stands in. */
+/* Texts that contain the name of something else. */
 static void test_text_with_marks(void **state) {
         char mustard[600], late[1200];
         (void) state;

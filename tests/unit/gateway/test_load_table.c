@@ -104,7 +104,7 @@ static void test_one_column(void **state) {
               "2!1 values, where there are 2 columns 3!1 values, where there are 2 columns id:t,name:t");
 }
 
-/* What a first line is, as spreadsheets, pandas and people write them. */
+/* First lines, as spreadsheets, pandas and people write them. */
 static void test_header(void **state) {
         static const params yes = { .table = TEXT("t"), .header = TEXT("yes") };
         (void) state;
@@ -342,7 +342,7 @@ static void test_json(void **state) {
               "1!two values for the same column, whose names differ in case only 2(NULL,3) id:t,n:i");
 }
 
-/* What web services put around the rows, and rows that look like it. */
+/* Objects that web services put around the rows, and rows that look like it. */
 static void test_json_around_rows(void **state) {
         (void) state;
         gives("{\"users\":[{\"a\":1}]}", "1(1) a:i");

@@ -91,7 +91,7 @@ static void a_path_may_have_several_rows(void **state) {
         assert_int_equal(endpoint_find(path, METHOD_DELETE)->route.methods, METHOD_GET);
 }
 
-/* What each row must have, so that dispatch can serve it. */
+/* Each row has all that dispatch needs to serve it. */
 static void rows_are_whole(void **state) {
         const endpoint *e;
         (void) state;

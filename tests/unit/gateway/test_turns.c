@@ -174,7 +174,7 @@ static void others_have_their_turns(void **state) {
         write = send_one("POST", "/db/execute", "[\"INSERT\"]");
         now_follows(true); /* in another term */
         expect_reply(write, 200, name);
-        /* Who has given up isn't granted anything. */
+        /* A transaction that has given up isn't granted anything. */
         say((word) { .member = OTHER, .word = TURN_GRANTED, .transaction = transaction });
         (void) hear(TURN_BACK, RQ__TURN__TO__LEADER);
 }

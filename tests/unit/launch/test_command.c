@@ -1,4 +1,4 @@
-/* What the first word of rqd's command line is taken for. */
+/* The meaning of the first word of rqd's command line. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

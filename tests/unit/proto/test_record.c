@@ -70,7 +70,8 @@ static void test_unknown_flags_are_a_newer_version(void **state) {
                 }
 }
 
-/* What existed at level 1 stays readable for a build of level 1. A control record means something since level 3. */
+/* A kind that existed at level 1 stays readable for a build of level 1. A control record means something since level
+ * 3. */
 static void test_kinds_have_the_level_that_brought_them(void **state) {
         (void) state;
         for (int kind = RECORD_NOOP; kind <= RECORD_CHANGES; kind++)

@@ -1,4 +1,4 @@
-/* What sessions remember, as the text that clients hold, and send back as they like. */
+/* The state of sessions, as the text that clients hold, and send back as they like. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>

@@ -13,7 +13,7 @@
 static int size_of(rq_bytes text) { return (int) text.size; }
 static const char *at(rq_bytes text) { return text.size > 0 ? (const char *) text.data : ""; }
 
-/* What the line says, or why it is refused. */
+/* The meaning of the line, or why it is refused. */
 static void says(const char *text, const char *expected) {
         char problem[COPY_PROBLEM_BYTES], found[512] = "";
         copy_line line;

@@ -81,7 +81,7 @@ static void with_types(void **state) {
         result_stream_done(&s);
 }
 
-/* What answers may be anything. */
+/* The server that answers may be no node at all. */
 static void no_answer_of_a_node(void **state) {
         static const char *const texts[] = { "<html>[[[[", "]]]]}}}}{{{{[[[[",
                                               "[[[[[[\"values\":[[[", "{\"results\":[{\"" };

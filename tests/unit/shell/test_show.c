@@ -87,7 +87,7 @@ static void forms(void **state) {
             "\"t\"(\"id\",\"na|me\") VALUES(4,x'00AB');\n");
 }
 
-/* What can be read again has the same values and types then. */
+/* Output that can be read again has the same values and types then. */
 static void exact_values(void **state) {
         static const char numbers[] = "{\"columns\":[\"r\"],\"values\":[[2.0],[-1e999],[1e+21],[9223372036854775807]]}";
         static const char *const wanted[] = {
@@ -107,7 +107,7 @@ static void exact_values(void **state) {
         }
 }
 
-/* Who reads CSV takes an empty line for no row. But a script that asks for one value expects nothing. */
+/* A reader of CSV takes an empty line for no row. But a script that asks for one value expects nothing. */
 static void rows_of_nulls(void **state) {
         const row_style csv = { .form = ROWS_CSV, .null_text = "NULL" };
         (void) state;

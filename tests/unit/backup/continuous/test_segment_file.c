@@ -183,7 +183,7 @@ static void write_golden(const char *name, rq_bytes bytes) {
         (void) fclose(file);
 }
 
-/* What was written once is read for ever. The packed bytes may be others with another zstd. */
+/* A format that was written once stays readable. The packed bytes may be others with another zstd. */
 static void test_golden_samples(void **state) {
         uint8_t bytes[4096], base[BASE_HEADER_BYTES];
         rq_buf records = {0}, file = {0}, out = {0};

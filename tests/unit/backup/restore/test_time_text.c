@@ -1,4 +1,4 @@
-/* time_text.h: what people type for a moment. What is mistyped must never be taken for another one. */
+/* time_text.h: what people type for a moment. A mistyped moment must never be taken for another one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* What counts as bad, at its limits. */
+/* The thresholds of health, at their borders. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -383,9 +383,9 @@ static void test_what_is_not_built_is_refused(void **state) {
         loads("-cpu-profile x d");
         loads("-compress-snap-transport d"); /* always done */
         loads("-raft-heartbeat-timeout 2s d"); /* beside the default of -raft-election-timeout, which has no effect */
-        /* What a rule asks for must not be what another one forbids. */
+        /* No rule may ask for a flag that another one forbids. */
         loads("-disco-mode dns -bootstrap-expect 3 d");
-        /* What the reference's end-to-end harness passes to a node. */
+        /* The flags that the reference's end-to-end harness passes to a node. */
         loads("-node-id 1 -http-addr localhost:1 -bootstrap-expect 0 -raft-addr localhost:2 -raft-snap 8192 "
               "-raft-snap-int 10s "
               "-raft-cluster-remove-shutdown=false -raft-non-voter=false -http-adv-addr localhost:1 -join-interval 1s "
@@ -466,7 +466,7 @@ static void without_effect(const char *line, const char *program, const char *na
         rq_buf_done(&got);
 }
 
-/* What rqd writes down of its start can be read again, wherever from. */
+/* The settings that rqd writes down at its start can be read again, wherever from. */
 static void test_what_was_set_can_be_read_again(void **state) {
         rq_buf text = {0};
         (void) state;

@@ -280,7 +280,7 @@ static void test_a_known_type_nobody_handles_here_closes_the_link(void **state) 
         TURN_UNTIL(w, w->server.downs == 2);
 }
 
-/* What a HELLO of so many bytes makes of a link; closed: whether it was refused. */
+/* The effect on a link of a HELLO of so many bytes; closed: whether it was refused. */
 static int stranger_says_hello(world *w, size_t size) {
         uint8_t bytes[IPC_HEADER_BYTES + 300] = {0};
         struct sockaddr_un address = { .sun_family = AF_UNIX };

@@ -78,7 +78,7 @@ static void add_envelope(stranger *p, int flags, uint16_t type, uint64_t id) {
         add_frame(p, flags, envelope, sizeof envelope, false);
 }
 
-/* What is to be said goes out in two writes, and the service works after each. */
+/* The bytes go out in two writes, and the service works after each. */
 static void say(stranger *p, size_t first) {
         for (size_t at = 0; at < p->out.size;) {
                 const size_t n = at == 0 && first > 0 && first < p->out.size ? first : p->out.size - at;
@@ -161,7 +161,7 @@ static void test_any_cut_is_the_same(void **state) {
         assert_true(size > 200);
 }
 
-/* What may be left out, and what stands before an answer. */
+/* Frames that may be left out, and frames that stand before an answer. */
 static void test_shapes_of_messages(void **state) {
         static const struct { const char *frames[4]; uint8_t sizes[4], count; } paths[] = {
                 { .count = 0 },                                                       /* DEALER */
@@ -263,7 +263,7 @@ static void test_who_breaks_the_protocol_is_hung_up_on(void **state) {
                 end_of_messages(*state, faults[i]);
 }
 
-/* What a SUB socket says: as a command since ZMTP 3.1, as a message before it. */
+/* The subscriptions of a SUB socket: as a command since ZMTP 3.1, as a message before it. */
 static void test_topics(void **state) {
         static const struct { uint8_t flags; const char *words; size_t size; rq_err result; uint16_t type; } cases[] = {
                 { COMMAND, "\11SUBSCRIBEusers", 15, RQ_OK, IPC_SUBSCRIBE },

@@ -17,7 +17,7 @@ static int real_stderr;
 static FILE *captured;
 static char line[16384];
 
-/* What was logged since the last call. */
+/* The lines logged since the last call. */
 static const char *logged(void) {
         size_t size = 0;
         rewind(captured);
@@ -172,7 +172,7 @@ static void test_floods_are_bounded(void **state) {
         assert_string_equal(logged_plain(), "p info: something else\n");
 }
 
-/* Who writes is in JSON and in the journal; a plain line has no room for it. */
+/* The node's name is in JSON and in the journal; a plain line has no room for it. */
 static void test_node_is_told(void **state) {
         (void) state;
         rq_log_open("p", RQ_LOG_PLAIN, LOG_INFO);

@@ -16,7 +16,7 @@
 
 static char dir[64], path[96];
 
-/* What stands for journald. */
+/* A socket in the place of journald. */
 static int listen_here(void) {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);

@@ -30,7 +30,7 @@ static void number_line(unsigned number) {
         (void) snprintf(line, sizeof line, "%08u%091d\n", number, 0);
 }
 
-/* What is there to be read now. */
+/* Reads all that is there now. */
 static size_t drain(void) {
         size_t size = 0;
         struct pollfd p = { .fd = reader, .events = POLLIN };

@@ -186,7 +186,7 @@ static void write_file(const char *path, const char *text) {
         assert_int_equal(fclose(file), 0);
 }
 
-/* Whoever starts it again doesn't do so after exit code 78: what is wrong must not end it. */
+/* A supervisor doesn't restart it after exit code 78, so a wrong configuration must not end it. */
 static void test_begins_anew_only_with_a_right_configuration(void **state) {
         char flag[80], named[64], right[128];
         const char *config = flag + strlen("-config=");

@@ -93,7 +93,7 @@ static int step(SSL *ssl, int result, char text[static 256]) {
         return -1;
 }
 
-/* What a client hears of a refusal comes behind its own part of the handshake (TLS 1.3). */
+/* A client hears of a refusal only after its own part of the handshake (TLS 1.3). */
 static void hear(pair *p) {
         char byte;
         if (p->client_result != 1 || p->server_result == 1)
@@ -374,7 +374,7 @@ static void test_files_that_change(void **state) {
         assert_int_equal(unlink(half), 0);
         assert_int_equal(rq_tls_refresh(tls, false, &problem), RQ_EAGAIN);
         assert_int_equal(rq_tls_refresh(tls, false, &problem), RQ_ECONFIG);
-        /* What was connected goes on. */
+        /* An existing connection goes on. */
         assert_int_equal(SSL_write(kept.server, "abc", 3), 3);
         assert_int_equal(SSL_read(kept.client, text, 3), 3);
         done(&kept);
