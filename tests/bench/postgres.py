@@ -23,22 +23,39 @@ def programs():
 
 
 class Postgres:
-    def __init__(self, folder, schema):
+    def __init__(self, folder, schema, standbys=0):
+        """With standbys a commit waits until one of them has it on disk, too."""
         self.port = free_port()
-        self.data = os.path.join(folder, "postgres")
-        os.mkdir(self.data)
         self.user = "postgres" if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
-        if os.geteuid() == 0:
-            os.chmod(folder, 0o755)
-            shutil.chown(self.data, "postgres")
+        self.running = []
+        self.data = self.new_folder(folder, "postgres")
         self.call("initdb", "-D", self.data, "-A", "trust", "-U", self.user)
-        self.call("pg_ctl", "-D", self.data, "-w", "-l", os.path.join(self.data, "log"), "-o",
-                  "-p %d -k %s -c listen_addresses=127.0.0.1" % (self.port, self.data), "start")
+        self.start(self.data, self.port)
         try:
             self.sql(schema)
+            for i in range(standbys):
+                data = self.new_folder(folder, "standby%d" % i)
+                self.call("pg_basebackup", *self.where()[:-1], "-D", data, "-R", "-c", "fast")
+                self.start(data, free_port())
+            if standbys:
+                self.sql("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'")
+                self.sql("SELECT pg_reload_conf()")
         except PostgresError:
             self.stop()
             raise
+
+    @staticmethod
+    def new_folder(parent, name):
+        data = os.path.join(parent, name)
+        os.mkdir(data, 0o700)
+        if os.geteuid() == 0:
+            os.chmod(parent, 0o755)
+            shutil.chown(data, "postgres")
+        return data
+
+    def start(self, data, port):
+        self.call("pg_ctl", "-D", data, "-s", "-w", "-l", os.path.join(data, "log"), "-o", "-p %d -k %s -c listen_addresses=127.0.0.1" % (port, data), "start")
+        self.running.append(data)
 
     def where(self):
         return "-h", "127.0.0.1", "-p", str(self.port), "-U", self.user, "postgres"
@@ -64,4 +81,5 @@ class Postgres:
         return float(re.search(r"tps = ([\d.]+)", text)[1])
 
     def stop(self):
-        self.call("pg_ctl", "-D", self.data, "-m", "immediate", "stop")
+        while self.running:
+            self.call("pg_ctl", "-D", self.running.pop(), "-s", "-m", "immediate", "stop")
