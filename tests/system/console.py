@@ -16,6 +16,7 @@ import threading
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from browser import Browser
 from cases import HERE, arguments, main
+from console_edits import exact_values, lost_answers, the_right_cell
 from console_page import MARKUP, BrowserCase, Console, console_of
 from console_rows import changes_of_rows, hostile_rows, long_values, pages_of_rows
 from console_sql import schema_forms, texts
@@ -358,4 +359,5 @@ def lacks(test):
 
 
 if __name__ == "__main__":
-    sys.exit(main([sql, texts, schema_forms, pages_of_rows, hostile_rows, long_values, changes_of_rows, data_in_and_out, cluster, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
+    sys.exit(main([sql, texts, schema_forms, pages_of_rows, hostile_rows, long_values, changes_of_rows, lost_answers, exact_values, the_right_cell,
+                   data_in_and_out, cluster, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, types], BrowserCase, arguments(__doc__).parse_args(), lacks))

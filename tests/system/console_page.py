@@ -2,6 +2,7 @@
 
 from browser import Browser
 from cases import Case
+from path_proxy import PathProxy
 from selenium.webdriver.common.keys import Keys
 
 MARKUP = '<img src=x onerror="document.title=1">'
@@ -37,10 +38,18 @@ class Console:
         return self.browser.js("[...document.querySelectorAll('.grid .row')].map(r => [...r.querySelectorAll('.cell')].map(c => c.textContent))")
 
 
-def console_of(c, node, **options):
+def console_of(c, node, login="", **options):
+    """login: name:password@"""
     browser = Browser(**options)
     c.browsers.append(browser)
-    return Console(browser, "http://" + node.address())
+    return Console(browser, "http://" + login + node.address())
+
+
+def console_below(c, node, path, login=""):
+    """The console through a proxy, and that proxy."""
+    proxy, browser = PathProxy(node, path), Browser()
+    c.browsers += [browser, proxy]
+    return Console(browser, "http://" + login + proxy.address), proxy
 
 
 class BrowserCase(Case):

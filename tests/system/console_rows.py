@@ -49,6 +49,10 @@ class Rows:
     def pick(self, row, column):
         self.browser.wait("a click", lambda: self.cell(row, column).click() is None)
 
+    def pick_all(self):
+        self.browser.js("document.querySelector('.grid').focus()")
+        self.browser.keys(Keys.CONTROL, "a")
+
     def type(self, row, column, text):
         """Over what is in the cell."""
         self.pick(row, column)
@@ -169,14 +173,15 @@ def long_values(c):
     b.one(".panel pre", '  "id": 9007199254740993,\n  "list": [\n    1.10,')
     b.one(".panel input").send_keys("NEEDLE")
     b.one(".panel .find small", "1 of 1")
-    view.pick(0, 2)
-    c.check(b.wait("the picture", lambda: b.js("document.querySelector('.panel img')?.naturalWidth")) == 1, "the picture is drawn")
     view.pick(0, 1)
+    b.keys(Keys.RIGHT)
+    c.check(b.wait("the picture", lambda: b.js("document.querySelector('.panel img')?.naturalWidth")) == 1, "the picture is drawn")
+    b.keys(Keys.LEFT)
     b.press(".panel button", "Edit")
     b.one(".panel textarea").send_keys(Keys.CONTROL, Keys.END)
     b.one(".panel textarea").send_keys("\n!")
     b.keys(Keys.TAB)
-    view.pick(1, 0)
+    view.pick(1, 1)
     view.commit()
     b.one(".message", "1 change written")
     c.check(query(node, "SELECT length(a), substr(a, -6) FROM t WHERE id = 1") == [(40012, " end\n!")], "the end of the long text")

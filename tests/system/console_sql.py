@@ -70,11 +70,15 @@ def texts(c):
         b.press("dialog button", "Save what")
         b.wait("it is saved", lambda: not b.all("dialog"))
     c.check(query(node, "SELECT name, sql FROM rq_saved_queries") == [("everybody's", "SELECT id, name FROM t LIMIT 20;")], "the table of queries")
-    console.page("Schema")
-    b.one(".names a", "rq_saved_queries")
-    console.page("SQL")
+    console.run("SELECT 'another';")
     b.press(".toolbar button", "Saved")
     b.one("dialog", "mine")
+    b.one("dialog input").send_keys("everybody's")
+    b.one("dialog select").send_keys("The database")
+    b.press("dialog button", "Save what")
+    b.press("dialog button", "Cancel")
+    b.one("dialog .error", "another name")
+    c.check(query(node, "SELECT sql FROM rq_saved_queries") == [("SELECT id, name FROM t LIMIT 20;",)], "a saved query isn't replaced without a question")
     b.press("dialog .entry", "everybody's")
 
 
@@ -91,7 +95,6 @@ def schema_forms(c):
     b.press(".names a[title=child]")
     b.press("tbody a", "parent")
     b.press(".detail p a", "child(parent)")
-    b.press(".detail button", "Sizes")
     b.one(".detail td.numeric", "KiB")
     c.check("deleted" in b.text(".detail summary"), "the trigger")
 

@@ -3,6 +3,8 @@ import { json } from "../base/api.js";
 
 /** at: seconds of the node's clock. values: null if the node doesn't know. @typedef {{at: number, values: (number | null)[]}} Sample */
 
+const KEPT_S = 6 * 3600;
+
 export class Past {
   constructor() {
     /** @type {Sample[]} */
@@ -18,6 +20,7 @@ export class Past {
     const last = this.samples.at(-1)?.at ?? 0, { every, now, figures, samples } = await json(`/console/figures/${last}`);
     if (now < last) this.samples = []; // the machine was started again
     for (const [at, ...values] of samples) this.samples.push({ at, values });
+    this.samples = this.samples.filter((s) => s.at > now - KEPT_S);
     Object.assign(this, { every, now, figures });
   }
 

@@ -17,12 +17,13 @@ export class ApiError extends Error {
  * @param {string} path
  */
 export function urlOf(path) {
-  return `${window.location.origin}${window.location.pathname.replace(/\/console\/.*$/, "")}${path}`;
+  return `${window.location.origin}${window.location.pathname.replace(/\/console\/[^/]*$/, "")}${path}`;
 }
 
 /** @param {number} status */
 function meaning(status) {
   if (status === 401) return "Your user may not do this.";
+  if (status === 502) return "The proxy got no answer from the node.";
   if (status === 404) return "The node doesn't know this path.";
   return `The node answered with status ${status}.`;
 }
@@ -42,7 +43,7 @@ export async function request(path, options = {}) {
   }
   if (answer.ok) return answer;
   const text = (await answer.text()).trim();
-  throw new ApiError(text === "" || text.startsWith("{") ? meaning(answer.status) : text, answer.status);
+  throw new ApiError(/^($|[{<])/.test(text) ? meaning(answer.status) : text, answer.status);
 }
 
 /**

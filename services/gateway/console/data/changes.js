@@ -1,27 +1,29 @@
 // Changes of rows that are gathered, of all tables, until they are written together or dropped.
 import { ApiError } from "../base/api.js";
 import { may } from "../base/session.js";
+import { remember } from "../sql/history.js";
 import { run } from "../sql/run.js";
 import { quoted } from "../sql/scan.js";
 import { literalOf } from "../table/cell.js";
-import { asItWas, fieldsOf, readAgain } from "./query.js";
+import { asItWas, fieldsOf, isPartial, readChanged } from "./query.js";
 
 /** @typedef {import("../sql/run.js").Cell} Cell */
 /** @typedef {import("../schema/catalog.js").Table} Table */
 /** @typedef {import("../schema/catalog.js").TableColumn} TableColumn */
 /** @typedef {import("./query.js").Row} Row */
 /**
- * values: by the places of their columns.
- * @typedef {{table: Table, row: Row, kind: "update" | "delete" | "insert", values: Map<number, Cell>}} Change
+ * values: by the names of their columns, whose places may change meanwhile.
+ * @typedef {{table: Table, row: Row, kind: "update" | "delete" | "insert", values: Map<string, Cell>}} Change
  * now: null if somebody has deleted the row.
  * @typedef {{change: Change, now: Row | null}} Conflict
  */
 
 /** Ends the request, and with it the transaction, unless the statement before it has changed its row. */
 const GUARD = "SELECT iif(changes() = 1, 1, json_extract('{}', 'changed'))";
+const ANSWER_LOST = /^done before under this key/; // the node has run a request under this key, and hasn't kept what it answered
 
 /** @param {Cell} a @param {Cell} b */
-const same = (a, b) => a.type === b.type && a.value === b.value && a.base64 === b.base64;
+const same = (a, b) => a.type === b.type && a.value === b.value && a.base64?.replace(/=+$/, "") === b.base64?.replace(/=+$/, "");
 
 /** Why nobody can change a value here; "": he can. @param {Table} table @param {TableColumn} [column] */
 export function refusalOf(table, column) {
@@ -33,8 +35,7 @@ export function refusalOf(table, column) {
 
 /** What a column of a new row gets if nothing is typed. @param {Table} table @param {TableColumn} column @returns {Cell} */
 function unset(table, column) {
-  const isCounted = table.key[0] === column.name && /^integer$/i.test(column.type) && !/\bWITHOUT\s+ROWID\b/i.test(table.sql);
-  return { type: "default", value: column.hidden > 1 ? "computed" : isCounted ? "next number" : column.initial ?? (column.notNull ? "to be given" : "NULL") };
+  return { type: "default", value: column.hidden > 1 ? "computed" : column.name === table.numbered ? "next number" : column.initial ?? (column.notNull ? "to be given" : "NULL") };
 }
 
 /** A name for this attempt. crypto.randomUUID() needs HTTPS. */
@@ -49,65 +50,115 @@ export class Changes {
     /** @type {Map<string, Change>} by the ids of the rows, in their order */
     this.all = new Map();
     this.added = 0;
-    this.unsure = { body: "", key: "" }; // a request that had no answer: with the same key it isn't done twice
+    /** @type {{key: string, isLost: boolean} | null} a commit without an answer yet. isLost: an attempt has ended without one */
+    this.sent = null;
+    this.isSending = false;
+  }
+
+  /**
+   * Why a row, or a value of it, can't be changed now; "": it can. Nothing can while a commit has no answer: the same
+   * request must be sent again, or new rows might be written twice.
+   * @param {Table} table
+   * @param {Row} [row]
+   * @param {TableColumn} [column]
+   */
+  refusal(table, row, column) {
+    if (this.sent) return "The commit has no answer yet.";
+    return row && this.all.get(row.id)?.kind === "delete" ? "This row is to be deleted." : refusalOf(table, column);
   }
 
   /** New rows of a table. @param {Table} table */
   newRows(table) {
-    return [...this.all.values()].filter((c) => c.kind === "insert" && c.table.name === table.name).map((c) => c.row);
+    return [...this.all.values()].filter((c) => c.kind === "insert" && c.table.name === table.name).map((c) => ({ ...c.row, cells: fieldsOf(table).map((column) => unset(table, column)) }));
   }
 
-  /** A value as it will be. @param {Row} row @param {number} place */
-  cell(row, place) {
-    return this.all.get(row.id)?.values.get(place) ?? row.cells[place];
+  /** What was typed over a value. @param {Row} row @param {TableColumn} column */
+  typed(row, column) {
+    return this.all.get(row.id)?.values.get(column.name);
   }
 
-  /** @param {Table} table @param {Row} row @param {number} place @param {Cell} cell */
-  set(table, row, place, cell) {
-    const change = this.all.get(row.id) ?? { table, row, kind: "update", values: new Map() };
-    change.values.set(place, cell);
-    if (change.kind === "update" && row.cells[place].size === undefined && same(row.cells[place], cell)) change.values.delete(place);
-    if (change.kind === "update" && change.values.size === 0) this.all.delete(row.id);
-    else this.all.set(row.id, change);
+  /** Gives values to cells, as far as they can be changed. @param {Table} table @param {{row: Row, place: number, cell: Cell}[]} cells */
+  set(table, cells) {
+    const fields = fieldsOf(table);
+    for (const { row, place, cell } of cells) {
+      const { name } = fields[place], change = this.all.get(row.id) ?? { table, row, kind: "update", values: new Map() };
+      if (this.refusal(table, row, fields[place]) !== "") continue;
+      change.values.set(name, cell);
+      if (change.kind === "update") {
+        // The page may have been read again since the row was first changed. What was seen first is what must still be there.
+        const first = fieldsOf(change.table).findIndex((c) => c.name === name), { cells: seen } = change.row;
+        if (first >= 0 && isPartial(seen[first]) && !isPartial(row.cells[place])) seen[first] = row.cells[place];
+        if (!isPartial(row.cells[place]) && same(row.cells[place], cell)) change.values.delete(name);
+      }
+      if (change.kind === "update" && change.values.size === 0) this.all.delete(row.id);
+      else this.all.set(row.id, change);
+    }
     this.onchange();
   }
 
-  /** Deletes a row; once more, and it stays. @param {Table} table @param {Row} row */
-  remove(table, row) {
-    const kind = this.all.get(row.id)?.kind;
-    this.all.delete(row.id);
-    if (kind !== "insert" && kind !== "delete") this.all.set(row.id, { table, row, kind: "delete", values: new Map() });
+  /** Deletes rows; once more, and they stay. @param {Table} table @param {Row[]} rows */
+  remove(table, rows) {
+    for (const row of this.refusal(table) === "" ? rows : []) {
+      const kind = this.all.get(row.id)?.kind;
+      this.all.delete(row.id);
+      if (kind !== "insert" && kind !== "delete") this.all.set(row.id, { table, row, kind: "delete", values: new Map() });
+    }
     this.onchange();
   }
 
-  /** @param {Table} table @param {Map<number, Cell>} [values] */
-  add(table, values = new Map()) {
-    const row = { id: `new ${++this.added}`, key: [], cells: fieldsOf(table).map((c) => unset(table, c)), sizes: [] };
-    this.all.set(row.id, { table, row, kind: "insert", values });
+  /** @param {Table} table @param {Map<string, Cell>[]} rows the values of each */
+  add(table, rows) {
+    for (const values of this.refusal(table) === "" ? rows : []) {
+      const row = { id: `new ${++this.added}`, key: [], cells: [], sizes: [] };
+      this.all.set(row.id, { table, row, kind: "insert", values });
+    }
     this.onchange();
   }
 
-  /** Takes back what was changed in a row. @param {Row} row */
-  undo(row) {
-    if (this.all.delete(row.id)) this.onchange();
+  /** Takes back what was changed in rows. @param {Row[]} rows */
+  undo(rows) {
+    for (const row of this.sent ? [] : rows) this.all.delete(row.id);
+    this.onchange();
   }
 
   clear() {
     this.all.clear();
+    this.sent = null;
     this.onchange();
   }
 
   /** @param {Change} change */
   sqlOf({ table, row, kind, values }) {
-    const name = quoted(table.name), places = [...values.keys()], fields = fieldsOf(table);
-    const literals = [...values.values()].map(literalOf), names = places.map((place) => quoted(fields[place].name));
+    const name = quoted(table.name), literals = [...values.values()].map(literalOf), names = [...values.keys()].map(quoted);
+    const or = /\bON\s+CONFLICT\b/i.test(table.sql) ? " OR ABORT" : ""; // the table's own rule might replace another row
     if (kind === "delete") return `DELETE FROM ${name} WHERE ${asItWas(table, row)}`;
-    if (kind === "update") return `UPDATE ${name} SET ${names.map((n, i) => `${n} = ${literals[i]}`).join(", ")} WHERE ${asItWas(table, row)}`;
-    return names.length === 0 ? `INSERT INTO ${name} DEFAULT VALUES` : `INSERT INTO ${name}(${names.join(", ")}) VALUES(${literals.join(", ")})`;
+    if (kind === "update") return `UPDATE${or} ${name} SET ${names.map((n, i) => `${n} = ${literals[i]}`).join(", ")} WHERE ${asItWas(table, row)}`;
+    return `INSERT${or} INTO ${name}${names.length === 0 ? " DEFAULT VALUES" : `(${names.join(", ")}) VALUES(${literals.join(", ")})`}`;
   }
 
   get statements() {
     return [...this.all.values()].map((change) => this.sqlOf(change));
+  }
+
+  /** One attempt. Until one has an answer, all have the same key. @param {string[]} statements */
+  async send(statements) {
+    const sent = this.sent ??= { key: newKey(), isLost: false };
+    this.isSending = true;
+    this.onchange();
+    try {
+      const answer = await run(JSON.stringify(statements), { transaction: true, key: sent.key });
+      if (!answer.error && !answer.results.some((r) => r.error) && answer.results.length < statements.length) throw new Error("The answer was cut off.");
+      this.sent = null;
+      return answer;
+    } catch (failure) {
+      sent.isLost ||= !(failure instanceof ApiError && (failure.status === 503 || (failure.status >= 400 && failure.status < 500)));
+      if (sent.isLost) throw new Error(`Nobody knows whether the changes were written. Commit once more: they aren't written twice. (${/** @type {Error} */ (failure).message})`);
+      this.sent = null;
+      throw failure;
+    } finally {
+      this.isSending = false;
+      this.onchange();
+    }
   }
 
   /**
@@ -115,14 +166,13 @@ export class Changes {
    * @returns {Promise<Conflict[]>}
    */
   async write() {
-    const statements = this.statements, body = JSON.stringify(statements.flatMap((sql) => [sql, GUARD]));
-    if (this.unsure.body !== body) this.unsure = { body, key: newKey() };
-    const { results, error } = await run(body, { transaction: true, key: this.unsure.key }).catch((failure) => {
-      const isUnsure = failure instanceof ApiError && (failure.status === 0 || failure.status === 504);
-      throw isUnsure ? new Error(`${failure.message} Nobody knows whether the changes were written. Commit once more: they aren't written twice.`) : failure;
-    });
-    this.unsure = { body: "", key: "" };
+    const { statements } = this, isAgain = this.sent !== null, { results, error } = await this.send(statements.flatMap((sql) => [sql, GUARD]));
     const failed = results.findIndex((r) => r.error);
+    if (isAgain && results.length === 0 && ANSWER_LOST.test(error)) {
+      await remember(statements.join(";\n"));
+      this.clear();
+      throw new Error("The node has run this commit, but hasn't kept its long answer. It wrote all changes or none: look at the rows. History, on the page SQL, has the statements.");
+    }
     if (failed < 0 && error) throw new Error(error);
     if (failed < 0) {
       this.clear();
@@ -130,15 +180,14 @@ export class Changes {
     }
     if (failed % 2 === 0) throw new Error(`${results[failed].error}. Nothing was written: ${statements[failed / 2].slice(0, 300)}`);
     const conflicts = await this.conflicts();
-    if (conflicts.length === 0) throw new Error(`Nothing was written: a trigger of the table has ignored ${statements[(failed - 1) / 2].slice(0, 300)}`);
-    return conflicts;
+    if (conflicts.length > 0) return conflicts;
+    throw new Error(`Nothing was written. A trigger ignores this statement, or an earlier one changes its row by a trigger or a foreign key: ${statements[(failed - 1) / 2].slice(0, 300)}`);
   }
 
   /** The changed rows that somebody else has changed, too. */
   async conflicts() {
-    const own = [...this.all.values()].filter((c) => c.kind !== "insert"), now = await readAgain(own);
-    return own.map((change, i) => ({ change, now: now[i] })).filter(({ change: { row }, now: there }) => there === null ||
-      there.cells.some((cell, i) => row.sizes[i] !== there.sizes[i] || (cell.size === undefined && row.cells[i].size === undefined && !same(cell, row.cells[i]))));
+    const own = [...this.all.values()].filter((c) => c.kind !== "insert"), rows = own.length > 0 ? await readChanged(own) : [];
+    return rows.flatMap((now, i) => (now === undefined ? [] : [{ change: own[i], now }]));
   }
 
   /** Puts own changes over what the rows have now, or gives them up. @param {Conflict[]} conflicts @param {boolean} own */

@@ -14,7 +14,7 @@ function conflictOf({ change: { table, row, kind, values }, now }) {
   const key = table.key.map((name, i) => `${visible(name)} ${shortOf(row.key[i])}`).join(", "), title = h("h3", {}, `${visible(table.name)}, ${key}`);
   if (now === null) return [title, h("p", {}, "Somebody has deleted this row.")];
   const rows = fieldsOf(table).map((column, i) => {
-    const own = values.get(i), was = shortOf(row.cells[i]), is = shortOf(now.cells[i]);
+    const own = values.get(column.name), was = shortOf(row.cells[i]), is = shortOf(now.cells[i]);
     return was === is && row.sizes[i] === now.sizes[i] && !own ? null : h("tr", {}, h("th", { scope: "row" }, visible(column.name)), h("td", {}, was), h("td", {}, is), h("td", {}, kind === "delete" ? "deleted" : own ? shortOf(own) : ""));
   });
   return [title, h("div.wide", {}, h("table", {}, h("thead", {}, h("tr", {}, ["Column", "Was", "Is now", "Yours"].map((t) => h("th", {}, t)))), h("tbody", {}, rows)))];
@@ -34,7 +34,8 @@ export async function commit(changes) {
   for (;;) {
     const { size } = changes.all, conflicts = await changes.write();
     if (conflicts.length === 0) return `${counted(size, "change")} written.`;
-    const whose = await show("Nothing was written: somebody else was quicker", conflicts.map(conflictOf), [
+    const whose = await show("Nothing was written: somebody else was quicker", [h("div.conflicts", {}, conflicts.map(conflictOf)),
+      size > conflicts.length ? h("p.quiet", {}, `With either choice, your ${counted(size - conflicts.length, "other change")} will be written.`) : null], [
       h("button", { value: "" }, "Not now"), h("button", { value: "theirs" }, "Keep theirs"), h("button.danger", { value: "mine", hidden: conflicts.every((c) => c.now === null) }, "Write mine over them"),
     ]);
     if (whose === "") return "Nothing was written.";

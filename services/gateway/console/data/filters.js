@@ -1,7 +1,7 @@
 // The conditions above a table: a column, how it is compared, and with what.
 import { h, fill } from "../base/dom.js";
 import { visible } from "../base/format.js";
-import { COMPARISONS, fieldsOf } from "./query.js";
+import { COMPARISONS, fieldsOf, takesValue } from "./query.js";
 
 /** @typedef {import("./view.js").Filter} Filter */
 
@@ -16,26 +16,35 @@ export class Filters {
 
   /** @param {import("../schema/catalog.js").Table} table @param {Filter[]} filters */
   show(table, filters) {
-    const columns = fieldsOf(table);
+    const columns = fieldsOf(table), focused = this.controls.indexOf(/** @type {HTMLElement} */ (document.activeElement));
     this.table = table;
     this.filters = filters;
     this.element.hidden = filters.length === 0;
     fill(this.element, filters.map((filter, i) => {
-      const change = (/** @type {Partial<Filter>} */ part) => this.change(i, { ...this.filters[i], ...part });
+      const change = (/** @type {Partial<Filter>} */ part) => this.take(this.filters.with(i, { ...this.filters[i], ...part }));
       const column = h("select", { "aria-label": "Column", onchange: () => change({ column: column.value }) }, columns.map((c) => h("option", { value: c.name }, visible(c.name))));
       const is = h("select", { "aria-label": "Comparison", onchange: () => change({ is: is.value }) }, Object.keys(COMPARISONS).map((name) => h("option", { value: name }, name)));
-      const value = h("input", { value: filter.value, "aria-label": "Value", spellcheck: "false", autocomplete: "off", hidden: filter.is.endsWith("NULL"), onchange: () => change({ value: value.value }) });
+      const value = h("input", { value: filter.value, "aria-label": "Value", spellcheck: "false", autocomplete: "off", hidden: !takesValue(filter.is), onchange: () => change({ value: value.value }) });
       column.value = filter.column;
       is.value = filter.is;
-      return h("span.filter", {}, column, is, value, h("button.plain", { "aria-label": "Remove this filter", onclick: () => this.onchange(this.filters.filter((_, k) => k !== i)) }, "×"));
+      return h("span.filter", {}, column, is, value, h("button.plain", { "aria-label": "Remove this filter", onclick: () => this.take(this.filters.toSpliced(i, 1)) }, "×"));
     }));
+    this.controls[focused]?.focus();
   }
 
-  /** Nothing is asked of the node until there is something to compare with. @param {number} i @param {Filter} filter */
-  change(i, filter) {
-    const filters = this.filters.with(i, filter);
-    if (filter.value === "" && !filter.is.endsWith("NULL") && this.filters[i].value === "") this.filters = filters;
-    else this.onchange(filters);
+  /** @returns {HTMLElement[]} */
+  get controls() {
+    return [...this.element.querySelectorAll("select, input, button")];
+  }
+
+  /** The node is asked only for those that have something to compare with. @param {Filter[]} filters */
+  take(filters) {
+    const complete = (/** @type {Filter[]} */ all) => all.filter((f) => f.value !== "" || !takesValue(f.is)), before = complete(this.filters);
+    const isOther = filters.length < this.filters.length || JSON.stringify(complete(filters)) !== JSON.stringify(before);
+    this.filters = filters;
+    if (isOther) this.onchange(complete(filters));
+    // Later: the browser may be about to move the focus to an element that is made anew here.
+    setTimeout(() => this.table && this.filters === filters && this.show(this.table, filters));
   }
 
   /** Another one, for a column. @param {string} column */

@@ -1,10 +1,10 @@
 // The rows of a table with the changes that are gathered. Cells are edited in their place.
-import { announce, h } from "../base/dom.js";
+import { h } from "../base/dom.js";
 import { Grid } from "../table/grid.js";
 import { textOf } from "../table/cell.js";
 import { guessedType, parsed } from "../table/value.js";
-import { refusalOf } from "./changes.js";
 import { outOf } from "./links.js";
+import { isPartial } from "./query.js";
 import { ValueField } from "./value_field.js";
 
 /** @typedef {import("../sql/run.js").Cell} Cell */
@@ -15,18 +15,21 @@ import { ValueField } from "./value_field.js";
  *   rows: Row[], added: number, skip: number, view: import("./view.js").View, changes: import("./changes.js").Changes}} Sheet
  * added: how many rows are new; they come first. skip: how many are before the page; NaN: nobody knows.
  * What the page does for its rows. look: shows the value beside the table; edits: for it to be changed there.
- * @typedef {{sort: (column: string) => void, turn: (isForward: boolean) => void, look: (edits: boolean) => void, moved: () => void}} Deeds
+ * @typedef {{sort: (column: string) => void, turn: (isForward: boolean) => void, look: (edits: boolean) => void, moved: () => void, refuse: (why: string) => void}} Deeds
  */
 
 const ROW = 26, LONG = 200, FIELD = 250;
+
+/** What was copied last. Its text alone doesn't tell NULL from 'NULL', nor 7 from '7'. @type {{text: string, cells: Cell[][]}} */
+let copied = { text: "", cells: [] };
 
 export class DataGrid extends Grid {
   /** @param {Sheet} sheet @param {Deeds} does */
   constructor(sheet, does) {
     const { fields, places, rows, changes, view } = sheet;
     super({
-      columns: places.map((place) => ({ name: fields[place].name, decltype: fields[place].type })), length: rows.length,
-      cells: (row) => places.map((place) => changes.cell(rows[row], place)),
+      columns: places.map((place) => ({ name: fields[place].name, decltype: fields[place].type, isKey: fields[place].key > 0 })), length: rows.length,
+      cells: (row) => places.map((place) => changes.typed(rows[row], fields[place]) ?? rows[row].cells[place]),
     });
     this.sheet = sheet;
     this.does = does;
@@ -59,7 +62,7 @@ export class DataGrid extends Grid {
   /** @param {number} row @param {number} column */
   classesOf(row, column) {
     const change = this.sheet.changes.all.get(this.sheet.rows[row].id);
-    return change?.kind === "delete" ? ".gone" : change?.values.has(this.sheet.places[column]) ? ".changed" : "";
+    return change?.kind === "delete" ? ".gone" : change?.values.has(this.result.columns[column].name) ? ".changed" : "";
   }
 
   /** @param {number} row @param {number} column */
@@ -85,14 +88,15 @@ export class DataGrid extends Grid {
 
   /** @param {KeyboardEvent} event */
   key(event) {
-    const ctrl = event.ctrlKey || event.metaKey, may = refusalOf(this.sheet.table) === "";
+    const ctrl = event.ctrlKey || event.metaKey, may = this.sheet.changes.refusal(this.sheet.table) === "";
     if (event.target !== this.element) return;
     if (event.key === " " && !ctrl) this.does.look(false);
-    else if (event.key === "s" && event.altKey) this.sort(this.at.column);
+    else if (event.code === "KeyS" && event.altKey) this.sort(this.at.column);
     else if (event.key === "PageDown" && this.at.row === this.result.length - 1) this.does.turn(true);
     else if (event.key === "PageUp" && this.at.row === 0) this.does.turn(false);
     else if (event.key === "F2") this.edit();
-    else if (event.key === "Delete" && may) this.put({ type: "null" });
+    else if (event.key === "Delete" && may) this.put(() => ({ type: "null" }));
+    else if (event.key === "z" && ctrl) this.sheet.changes.undo(this.selectedRows);
     else if (event.key.length === 1 && may && !ctrl && !event.altKey) this.edit(event.key);
     else {
       super.key(event);
@@ -101,37 +105,60 @@ export class DataGrid extends Grid {
     event.preventDefault();
   }
 
-  /** Changes all cells that are selected. @param {Cell} cell */
-  put(cell) {
-    const { table, fields, places, changes } = this.sheet, { left, right } = this.selection();
-    for (const row of this.selectedRows) {
-      for (const place of places.slice(left, right + 1)) {
-        if (refusalOf(table, fields[place]) === "" && changes.all.get(row.id)?.kind !== "delete") changes.set(table, row, place, cell);
+  /**
+   * Changes the cells that are selected, or so many rows and columns from the first of them on.
+   * @param {(down: number, across: number, row: number, column: number) => Cell | null} valueAt null: it stays
+   * @param {number} [height]
+   * @param {number} [width]
+   */
+  put(valueAt, height = 1, width = 1) {
+    const { table, places, rows, changes } = this.sheet, { top, bottom, left, right } = this.selection(), isOne = height * width === 1, cells = [];
+    for (let row = top; row <= (isOne ? bottom : top + height - 1) && row < rows.length; row++) {
+      for (let column = left; column <= (isOne ? right : left + width - 1) && column < places.length; column++) {
+        const cell = isOne ? valueAt(0, 0, row, column) : valueAt(row - top, column - left, row, column);
+        if (cell) cells.push({ row: rows[row], place: places[column], cell });
       }
     }
+    changes.set(table, cells);
   }
 
-  /** @param {ClipboardEvent} event */
+  /** Cells of this page keep their types. Other text with tabs is a block of cells, as spreadsheets give it. @param {ClipboardEvent} event */
   paste(event) {
-    const text = event.clipboardData?.getData("text/plain") ?? "", { type } = this.sheet.fields[this.place];
-    if (event.target !== this.element || refusalOf(this.sheet.table) !== "") return;
+    const text = event.clipboardData?.getData("text/plain") ?? "";
+    if (event.target !== this.element || (text === "" && copied.cells.length === 0)) return;
     event.preventDefault();
-    const cell = parsed(guessedType(text, type, this.cells(this.at.row)[this.at.column].type), text);
-    if (cell) this.put(cell);
+    if (text === copied.text) {
+      const { cells } = copied;
+      this.put((down, across) => (cells[down][across].type === "default" ? null : cells[down][across]), cells.length, cells[0].length);
+      return;
+    }
+    const bare = text.replace(/\r?\n$/, ""), texts = bare.includes("\t") ? bare.split(/\r?\n/).map((line) => line.split("\t")) : [[bare]];
+    this.put((down, across, row, column) => {
+      const own = texts[down][across];
+      if (own === undefined) return null;
+      return parsed(guessedType(own, this.result.columns[column].decltype ?? "", this.cells(row)[column].type), own) ?? { type: "text", value: own };
+    }, texts.length, texts[0].length);
   }
 
   /** @param {ClipboardEvent} event */
   copy(event) {
-    if (!(/** @type {Element} */ (event.target).closest(".edit"))) super.copy(event);
+    if (/** @type {Element} */ (event.target).closest(".edit") || !this.current) return;
+    const { top, left, right } = this.selection(), cells = this.selectedRows.map((_, i) => this.cells(top + i).slice(left, right + 1));
+    if (cells.flat().some(isPartial)) {
+      this.does.refuse("Nothing was copied: only a part of a value is here. Space reads all of it.");
+      return;
+    }
+    super.copy(event);
+    copied = { text: event.clipboardData?.getData("text/plain") ?? "", cells };
   }
 
   /** Puts a field over the cell. Long texts are edited beside the table. @param {string} [typed] in place of what is there */
   edit(typed) {
     const { table, fields, changes } = this.sheet, { row, column } = this.at, own = this.current, place = this.place;
     if (!own) return;
-    const cell = changes.cell(own, place), refusal = changes.all.get(own.id)?.kind === "delete" ? "This row is to be deleted." : refusalOf(table, fields[place]);
-    if (refusal !== "" || cell.size !== undefined || (typed === undefined && /^(text|blob)$/.test(cell.type) && (textOf(cell).length > LONG || textOf(cell).includes("\n")))) {
-      announce(refusal);
+    const cell = this.cells(row)[column], refusal = changes.refusal(table, own, fields[place]);
+    const isLong = /^(text|blob)$/.test(cell.type) && (textOf(cell).length > LONG || /[\r\n\ufffd]/.test(textOf(cell)));
+    if (refusal !== "" || cell.size !== undefined || (typed === undefined && isLong)) {
       this.does.look(refusal === "");
       return;
     }
@@ -141,17 +168,14 @@ export class DataGrid extends Grid {
       if (!isOpen) return;
       isOpen = false;
       box.remove();
-      if (keeps && field.isTouched && field.cell) changes.set(table, own, place, field.cell);
+      if (keeps && field.isTouched && field.cell) changes.set(table, [{ row: own, place, cell: field.cell }]);
     };
     const box = h("div.edit", {
       onfocusout: (/** @type {FocusEvent} */ event) => box.contains(/** @type {Node | null} */ (event.relatedTarget)) || end(true),
       onkeydown: (/** @type {KeyboardEvent} */ event) => {
-        if (!/^(Enter|Tab|Escape)$/.test(event.key)) return;
+        if (event.isComposing || !/^(Enter|Tab|Escape)$/.test(event.key)) return;
         event.preventDefault();
-        if (event.key !== "Escape" && field.cell === null) {
-          field.text.setAttribute("aria-invalid", "true");
-          return;
-        }
+        if (event.key !== "Escape" && field.checked() === null) return;
         end(event.key !== "Escape");
         this.element.focus();
         if (event.key === "Enter") this.go(row + 1, column, false);

@@ -1,6 +1,6 @@
 // Where a row leads: to the rows that its foreign keys name, and to those whose foreign keys name it.
 import { visible } from "../base/format.js";
-import { catalog, tableNamed } from "../schema/catalog.js";
+import { catalog, sameName, tableNamed } from "../schema/catalog.js";
 import { textToFind } from "../table/value.js";
 import { addressOf } from "./view.js";
 import { fieldsOf } from "./query.js";
@@ -21,8 +21,8 @@ import { fieldsOf } from "./query.js";
  */
 function link(text, table, columns, from, row, others) {
   const filters = columns.map((name, i) => {
-    const cell = row.cells[fieldsOf(from).findIndex((c) => c.name.toLowerCase() === others[i]?.toLowerCase())];
-    const column = table.columns.find((c) => c.name.toLowerCase() === name.toLowerCase());
+    const cell = row.cells[fieldsOf(from).findIndex((c) => i < others.length && sameName(c.name, others[i]))];
+    const column = table.columns.find((c) => sameName(c.name, name));
     return !cell || !column || /^(null|default)$/.test(cell.type) || cell.size ? null : { column: column.name, is: "=", value: textToFind(cell, column.type) };
   });
   return filters.every((f) => f !== null) ? { text, href: addressOf(table.name, { filters }) } : null;
@@ -35,7 +35,7 @@ function meant(reference, target) {
 
 /** To the row that a column refers to. @param {Table} table @param {Row} row @param {string} column */
 export function outOf(table, row, column) {
-  const reference = table.references.find((r) => r.from.some((name) => name.toLowerCase() === column.toLowerCase())), target = reference && tableNamed(reference.table);
+  const reference = table.references.find((r) => r.from.some((name) => sameName(name, column))), target = reference && tableNamed(reference.table);
   return target ? link(`Its row of ${visible(target.name)}`, target, meant(reference, target), table, row, reference.from) : null;
 }
 
@@ -45,7 +45,7 @@ export function linksOf(table, row) {
     const target = tableNamed(r.table);
     return target ? link(`${r.from.map(visible).join(", ")} → ${visible(target.name)}`, target, meant(r, target), table, row, r.from) : null;
   });
-  const into = catalog.flatMap((t) => t.references.filter((r) => r.table.toLowerCase() === table.name.toLowerCase())
+  const into = catalog.flatMap((t) => t.references.filter((r) => sameName(r.table, table.name))
     .map((r) => link(`${visible(t.name)} with this ${r.from.map(visible).join(", ")}`, t, r.from, table, row, meant(r, table))));
   return [...out, ...into].filter((l) => l !== null);
 }

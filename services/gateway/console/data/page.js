@@ -1,5 +1,6 @@
 // The page for looking at tables and changing their rows.
 import { h, fill } from "../base/dom.js";
+import { confirmed } from "../base/dialog.js";
 import { counted, visible } from "../base/format.js";
 import { may } from "../base/session.js";
 import { urlOf } from "../base/api.js";
@@ -7,16 +8,16 @@ import { catalog, readCatalog } from "../schema/catalog.js";
 import { addIndex } from "../schema/forms.js";
 import { Names } from "../schema/names.js";
 import { openSql } from "../sql/page.js";
-import { adviceOn } from "./advice.js";
+import { adviceOn, inOrderOfIndex } from "./advice.js";
 import { Changes, refusalOf } from "./changes.js";
 import { chooseColumns, shownPlaces } from "./columns.js";
 import { commit } from "./commit.js";
 import { Filters } from "./filters.js";
 import { DataGrid } from "./grid.js";
 import { linksOf } from "./links.js";
-import { Pager } from "./pager.js";
+import { COUNTED, Pager } from "./pager.js";
 import { Panel } from "./panel.js";
-import { COMPARISONS, countRows, fieldsOf, FIRST, readPage, readValue, wholeSql } from "./query.js";
+import { COMPARISONS, countRows, fieldsOf, FIRST, isPartial, readPage, readValue, wholeSql } from "./query.js";
 import { addressOf, viewOf } from "./view.js";
 
 /** @typedef {import("../schema/catalog.js").Table} Table */
@@ -30,11 +31,11 @@ class DataPage {
     this.changes = new Changes(() => this.changed());
     this.filters = new Filters((filters) => this.go({ filters }));
     this.panel = new Panel(() => this.grid?.element.focus());
-    this.pager = new Pager({ turn: (place) => this.load(place), stop: () => this.reading.abort(), count: (most) => countRows(this.shownTable, this.view, most, this.reading.signal) });
+    this.pager = new Pager({ turn: (place) => this.load(place), stop: () => this.reading.abort(), count: () => this.read((signal) => this.count(Infinity, signal)) });
     this.reading = new AbortController();
     /** @type {Table | undefined} */
     this.table = undefined;
-    this.view = viewOf("").view;
+    this.view = this.asked = viewOf("").view; // asked: as the address has it, which may leave the order open
     /** @type {import("./query.js").Row[]} */
     this.rows = [];
     this.title = h("h2");
@@ -42,10 +43,13 @@ class DataPage {
     this.message = h("p.message", { role: "alert", hidden: true });
     this.advice = h("p.advice.quiet", { hidden: true });
     this.place = h("div.place");
-    this.pending = h("div.pending", { hidden: true });
+    this.gathered = h("span", { role: "status" });
+    this.commitButton = h("button.primary", { onclick: () => this.commit(), title: "Ctrl-S" }, "Commit …");
+    this.discardButton = h("button", { onclick: () => this.discard() }, "Discard");
+    this.pending = h("div.pending", { hidden: true }, this.gathered, this.commitButton, this.discardButton);
     this.sheet = h("section.sheet", { "aria-label": "Rows" }, h("header", {}, h("a.back", { href: "#data" }, "‹ Tables"), this.title, h("span.gap"), this.tools),
       this.filters.element, this.message, h("div.beside", {}, this.place, this.panel.element), this.advice, this.pager.element, this.pending);
-    this.element = h("div.data", {}, this.names.element, this.sheet);
+    this.element = h("div.data", { onkeydown: (/** @type {KeyboardEvent} */ event) => this.key(event) }, this.names.element, this.sheet);
     window.addEventListener("beforeunload", (event) => this.changes.all.size > 0 && event.preventDefault());
   }
 
@@ -56,7 +60,7 @@ class DataPage {
 
   /** @param {AbortSignal} signal @param {string} address */
   async shown(signal, address) {
-    const { name, view } = viewOf(address), before = this.table?.name ?? "";
+    const { name, view } = viewOf(address), before = this.table;
     signal.addEventListener("abort", () => this.reading.abort());
     try {
       await readCatalog();
@@ -65,38 +69,51 @@ class DataPage {
       return;
     }
     if (signal.aborted) return;
-    this.table = catalog.find((t) => t.name === (name || before)) ?? (name === "" ? catalog[0] : undefined);
-    this.element.classList.toggle("chosen", name !== "");
-    this.names.show(this.table?.name ?? "");
-    this.sheet.hidden = !this.table;
-    if (!this.table) return;
-    const columns = new Set(this.table.columns.map((c) => c.name));
-    this.view = { filters: view.filters.filter((f) => columns.has(f.column) && f.is in COMPARISONS), sort: columns.has(view.sort) ? view.sort : "", down: view.down };
-    this.say("");
-    fill(this.title, visible(this.table.name));
-    this.showTools();
-    this.filters.show(this.table, this.view.filters);
+    const table = catalog.find((t) => t.name === (name || before?.name)) ?? (name === "" ? catalog[0] : undefined);
+    const isSame = table?.name === before?.name && table?.sql === before?.sql, hadFocus = this.place.contains(document.activeElement) || this.panel.element.contains(document.activeElement);
+    const column = isSame ? this.grid?.at.column ?? 0 : 0;
     if (this.panel.isOpen) this.panel.close();
-    fill(this.place);
     this.grid?.end();
     this.grid = undefined;
-    this.pager.forget();
-    await this.load(FIRST);
+    this.rows = [];
+    fill(this.place);
+    this.pager.clear();
+    this.advise({ text: "", index: [] });
+    this.table = table;
+    this.element.classList.toggle("chosen", name !== "" && table !== undefined);
+    this.names.show(table?.name ?? "");
+    this.sheet.hidden = !table;
+    if (!table) return;
+    const columns = new Set(table.columns.map((c) => c.name));
+    this.asked = { filters: view.filters.filter((f) => columns.has(f.column) && Object.hasOwn(COMPARISONS, f.is)), sort: columns.has(view.sort) ? view.sort : "", down: view.down };
+    this.view = inOrderOfIndex(table, this.asked);
+    fill(this.title, visible(table.name));
+    if (!isSame) this.showTools();
+    this.filters.show(table, this.view.filters);
+    await this.load(FIRST, { row: 0, column }, hadFocus);
   }
 
   /** Another view of the same table. @param {Partial<import("./view.js").View>} part */
   go(part) {
-    window.location.hash = addressOf(this.shownTable.name, { ...this.view, ...part });
+    window.location.hash = addressOf(this.shownTable.name, { ...this.asked, ...part });
+  }
+
+  /** @param {KeyboardEvent} event */
+  key(event) {
+    if (event.key !== "s" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    this.grid?.element.focus(); // what is being typed counts
+    if (this.changes.all.size > 0 && !this.changes.isSending) this.commit();
   }
 
   showTools() {
     const table = this.shownTable, refusal = refusalOf(table), sql = () => wholeSql(table, this.view);
     const row = (/** @type {string} */ text, /** @type {() => void} */ onclick) => h("button", { onclick, disabled: refusal !== "", title: refusal }, text);
-    const changing = may("execute") ? [row("Add row", () => this.changes.add(table)), row("Copy", () => this.copy()), row("Delete", () => this.grid?.selectedRows.forEach((r) => this.changes.remove(table, r)))] : [];
-    fill(this.tools, changing, h("button", { onclick: () => this.filters.add(this.grid ? fieldsOf(table)[this.grid.place].name : fieldsOf(table)[0].name) }, "Filter"),
-      h("button", { onclick: () => chooseColumns(table).then((isOther) => isOther && this.draw()) }, "Columns"), h("button", { onclick: () => this.look(false), title: "Space" }, "Value"),
-      h("button.plain", { onclick: () => openSql(`${sql()} LIMIT 1000;`) }, "SQL"),
-      h("a", { download: "", href: "#", onclick: (/** @type {Event} */ e) => (/** @type {HTMLAnchorElement} */ (e.currentTarget).href = urlOf(`/db/query?fmt=csv&for=spreadsheet&timeout=1h&q=${encodeURIComponent(sql())}`)), title: "All rows that fit, as a file for spreadsheets" }, "CSV"));
+    const changing = may("execute") ? [row("Add row", () => this.add([new Map()])), row("Copy row", () => this.copy()), row("Delete row", () => this.changes.remove(table, this.grid?.selectedRows ?? []))] : [];
+    fill(this.tools, changing, h("button", { onclick: () => this.filters.add(this.grid ? fieldsOf(table)[this.grid.place].name : fieldsOf(table)[0]?.name) }, "Filter"),
+      h("button", { onclick: () => chooseColumns(table).then((isOther) => isOther && this.grid && this.draw()) }, "Columns"), h("button", { onclick: () => this.look(false), title: "Space" }, "Value"),
+      h("button", { onclick: () => this.reload() }, "Reload"), h("button.plain", { onclick: () => openSql(`${sql()} LIMIT 1000;`) }, "SQL"),
+      h("a.file", { download: "", href: "#", onclick: (/** @type {Event} */ e) => (/** @type {HTMLAnchorElement} */ (e.currentTarget).href = urlOf(`/db/query?fmt=csv&for=spreadsheet&timeout=1h&q=${encodeURIComponent(sql())}`)), title: "All rows that fit, as a file for spreadsheets" }, "CSV"));
   }
 
   /** @param {string} text @param {boolean} [isError] */
@@ -106,108 +123,167 @@ class DataPage {
     this.message.classList.toggle("error", isError);
   }
 
-  /** Reads a page, and shows it in place of the one before. @param {Place} place */
-  async load(place) {
-    const table = this.shownTable, { view } = this, begin = performance.now(), took = () => (performance.now() - begin) / 1000;
+  /** Lets the node read, in place of what it reads now, with a clock and a button that stops it. @param {(signal: AbortSignal) => Promise<void>} work */
+  async read(work) {
     this.reading.abort();
     this.say("");
-    const reading = this.reading = new AbortController(), { signal } = reading;
-    const clock = setInterval(() => this.pager.wait(took()), LOOK_MS);
-    const advice = adviceOn(table, view, signal).then((told) => this.advise(told), () => {});
+    const reading = this.reading = new AbortController(), begin = performance.now();
+    const clock = setInterval(() => this.pager.wait((performance.now() - begin) / 1000), LOOK_MS);
     try {
-      const page = await readPage(table, view, place, signal);
-      if (this.reading !== reading) return;
-      if (place.backward && place.row !== null && !page.hasMore && page.rows.length > 0) {
-        await this.load(FIRST); // so that the first page is a full one
-        return;
-      }
-      this.rows = page.rows;
-      this.skip = place.skip;
-      this.pager.show({ place, ...page }, table.key.length > 0, took());
-      this.draw();
-      await advice;
-      if (this.advice.hidden) await this.pager.count();
+      await work(reading.signal);
     } catch (error) {
-      if (this.reading === reading && signal.aborted) this.say("Stopped.");
-      else if (this.reading === reading) this.say(/** @type {Error} */ (error).message, true);
+      if (this.reading === reading) this.say(reading.signal.aborted ? "Stopped." : /** @type {Error} */ (error).message, !reading.signal.aborted);
     } finally {
       clearInterval(clock);
-      if (this.reading === reading) this.pager.stop.hidden = true;
+      if (this.reading === reading) this.pager.rest();
     }
+  }
+
+  /**
+   * Reads a page, and shows it in place of the one before.
+   * @param {Place} place
+   * @param {{row: number, column: number}} [at] where the cursor is to be
+   * @param {boolean} [takesFocus]
+   */
+  load(place, at = { row: 0, column: this.grid?.at.column ?? 0 }, takesFocus = false) {
+    const table = this.shownTable, { view } = this, begin = performance.now();
+    return this.read(async (signal) => {
+      const advice = adviceOn(table, view, signal).then((told) => signal.aborted || this.advise(told), () => {});
+      let page = await readPage(table, view, place, signal);
+      // The first page is a full one, and a page whose rows are gone gives way to it.
+      if (place.row !== null && (page.rows.length === 0 || (place.backward && !page.hasMore))) page = await readPage(table, view, place = FIRST, signal);
+      signal.throwIfAborted();
+      this.rows = page.rows;
+      this.pager.show({ place, ...page }, table.key.length > 0, (performance.now() - begin) / 1000);
+      this.draw(at, takesFocus && document.activeElement === document.body);
+      await advice;
+      if (this.advice.hidden) await this.count(COUNTED + 1, signal);
+    });
+  }
+
+  /** The same page as it is now. After a change of the table's definition that is the first. */
+  async reload() {
+    const before = this.shownTable, now = (await readCatalog().catch(() => [before])).find((t) => t.name === before.name);
+    if (this.table !== before) return;
+    this.pager.forget();
+    if (JSON.stringify(now) === JSON.stringify(before)) await this.load(this.pager.page.place, this.grid?.at);
+    else window.dispatchEvent(new Event("hashchange"));
+  }
+
+  /** @param {number} most counting more than a few takes a while @param {AbortSignal} signal */
+  async count(most, signal) {
+    if (this.pager.isWhole) return;
+    const total = await countRows(this.shownTable, this.view, most, signal);
+    signal.throwIfAborted();
+    this.pager.counted(Math.min(total, most - 1), total < most);
   }
 
   /** @param {import("./advice.js").Advice} advice */
   advise({ text, index }) {
     this.advice.hidden = text === "";
-    fill(this.advice, text, " ", index.length > 0 && may("execute") ? h("button.link", { onclick: () => addIndex(this.shownTable, index).then((isDone) => (isDone ? this.load(FIRST) : undefined)) }, "Add an index …") : null);
+    fill(this.advice, text, " ", index.length > 0 && may("execute") ? h("button.link", { onclick: () => addIndex(this.shownTable, index).then((isDone) => (isDone ? this.reload() : undefined)) }, "Add an index …") : null);
   }
 
-  draw() {
+  /** @param {{row: number, column: number}} [at] where the cursor is to be @param {boolean} [takesFocus] */
+  draw(at = this.grid?.at, takesFocus = false) {
     const table = this.shownTable, added = this.changes.newRows(table), old = this.grid, hadFocus = old?.element.contains(document.activeElement) ?? false;
-    const sheet = { table, fields: fieldsOf(table), places: shownPlaces(table), rows: [...added, ...this.rows], added: added.length, skip: this.skip ?? 0, view: this.view, changes: this.changes };
+    const sheet = { table, fields: fieldsOf(table), places: shownPlaces(table), rows: [...added, ...this.rows], added: added.length, skip: this.pager.page.place.skip, view: this.view, changes: this.changes };
+    const { scrollTop = 0, scrollLeft = 0 } = old?.element ?? {};
     this.grid = new DataGrid(sheet, {
-      sort: (sort) => this.go(this.view.sort !== sort ? { sort, down: false } : this.view.down ? { sort: "", down: false } : { down: true }),
+      sort: (sort) => this.go(this.view.sort !== sort ? { sort, down: false } : this.view.down ? { sort: "", down: false } : { sort, down: true }),
       turn: (isForward) => {
         const place = isForward ? this.pager.after : this.pager.before;
         if (place) this.load(place);
       },
       look: (edits) => this.look(edits),
       moved: () => this.panel.isOpen && this.look(false),
+      refuse: (why) => this.say(why, true),
     });
     fill(this.place, this.grid.element);
     this.grid.grow();
     old?.end();
-    if (hadFocus) this.grid.element.focus();
+    this.grid.element.scrollTo(scrollLeft, scrollTop);
+    if (at) this.grid.go(at.row, at.column, false);
+    if (hadFocus || takesFocus) this.grid.element.focus();
   }
 
   /** Something was changed, and isn't written yet. */
   changed() {
-    const { size } = this.changes.all, sheet = this.grid?.sheet, added = this.table ? this.changes.newRows(this.table).length : 0;
+    const { all: { size }, sent, isSending } = this.changes, sheet = this.grid?.sheet, added = this.table ? this.changes.newRows(this.table).length : 0;
     this.pending.hidden = size === 0;
-    fill(this.pending, h("span", { role: "status" }, `${counted(size, "change")} not written yet`), h("button.primary", { onclick: () => this.commit() }, "Commit …"), h("button", { onclick: () => this.changes.clear() }, "Discard"));
+    this.gathered.textContent = `${counted(size, "change")} ${isSending ? "being written …" : sent ? "sent, without an answer" : "not written yet"}`;
+    this.commitButton.disabled = this.discardButton.disabled = isSending;
     if (sheet && sheet.added !== added) this.draw();
     else this.grid?.draw(true);
     if (this.panel.isOpen && !this.panel.element.contains(document.activeElement)) this.look(false);
   }
 
   async commit() {
+    let said, isError = false;
     try {
-      const said = await commit(this.changes);
-      if (said === "") return;
-      await this.load(this.pager.page.place);
-      this.say(said);
+      said = await commit(this.changes);
+    } catch (error) {
+      said = /** @type {Error} */ (error).message;
+      isError = true;
+    }
+    if (said === "") return;
+    this.grid?.element.focus();
+    if (!this.table || (isError && this.changes.all.size > 0)) {
+      this.say(said, isError);
+      return;
+    }
+    this.pager.forget();
+    await this.load(this.pager.page.place, this.grid?.at);
+    if (this.message.hidden) this.say(said, isError);
+    else this.say(`${said} ${this.message.textContent}`, true);
+  }
+
+  async discard() {
+    const { all: { size }, sent } = this.changes, lost = sent ? "They may have been written already. Commit finds that out." : "They are in no table yet, and can't be brought back.";
+    if ((size === 1 && !sent) || await confirmed(`Discard ${counted(size, "change")}?`, lost, "Discard")) this.changes.clear();
+    this.grid?.element.focus();
+  }
+
+  /** Adds rows, and puts the cursor into the last of them. @param {Map<string, import("../sql/run.js").Cell>[]} rows */
+  add(rows) {
+    this.changes.add(this.shownTable, rows);
+    this.grid?.go(this.grid.sheet.added - 1, this.grid.at.column, false);
+    this.grid?.element.focus();
+  }
+
+  /** Adds rows like those that are selected, without their key if the table numbers them. */
+  async copy() {
+    const table = this.shownTable, copies = [];
+    try {
+      for (const row of this.grid?.selectedRows ?? []) {
+        const values = new Map();
+        for (const [place, column] of fieldsOf(table).entries()) {
+          const typed = this.changes.typed(row, column), cell = typed ?? row.cells[place];
+          if (column.hidden > 1 || cell.type === "default" || column.name === table.numbered) continue;
+          values.set(column.name, !typed && isPartial(cell) ? await readValue(table, row, place) : cell);
+        }
+        copies.push(values);
+      }
+      if (this.table === table) this.add(copies);
     } catch (error) {
       this.say(/** @type {Error} */ (error).message, true);
     }
   }
 
-  /** Adds rows like those that are selected, without their key if the table counts it. */
-  async copy() {
-    const table = this.shownTable, fields = fieldsOf(table), counts = table.key.length === 1 && !/\bWITHOUT\s+ROWID\b/i.test(table.sql);
-    for (const row of this.grid?.selectedRows ?? []) {
-      const values = new Map();
-      for (const [place, column] of fields.entries()) {
-        const cell = this.changes.cell(row, place);
-        if (column.hidden > 1 || cell.type === "default" || (counts && column.name === table.key[0])) continue;
-        values.set(place, cell.size === undefined ? cell : await readValue(table, row, place));
-      }
-      this.changes.add(table, values);
-    }
-  }
-
   /** Shows the value at the cursor beside the table. @param {boolean} edits */
   async look(edits) {
-    const { grid } = this, table = this.shownTable, row = grid?.current;
+    const { grid, changes } = this, table = this.shownTable, row = grid?.current;
     if (!grid || !row) return;
     const { place } = grid, column = fieldsOf(table)[place];
     try {
-      if (this.changes.cell(row, place).size !== undefined) {
+      if (!changes.typed(row, column) && (row.key.length > 0 ? isPartial(row.cells[place]) : row.cells[place].size)) {
         this.panel.say("Reading the whole value …");
         const whole = await readValue(table, row, place);
-        if (grid.current !== row || grid.place !== place) return;
+        if (this.grid !== grid || grid.current !== row || grid.place !== place) return;
         row.cells[place] = whole;
       }
-      this.panel.show({ column, cell: this.changes.cell(row, place), refusal: refusalOf(table, column), links: linksOf(table, row), set: (cell) => this.changes.set(table, row, place, cell) }, edits);
+      const cell = changes.typed(row, column) ?? row.cells[place];
+      this.panel.show({ column, cell, refusal: changes.refusal(table, row, column), links: linksOf(table, row), set: (own) => changes.set(table, [{ row, place, cell: own }]) }, edits);
     } catch (error) {
       this.panel.say(/** @type {Error} */ (error).message);
     }

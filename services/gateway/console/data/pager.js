@@ -1,21 +1,20 @@
 // The foot of a table: which rows these are, what they cost, and buttons that turn pages.
-import { h, fill } from "../base/dom.js";
+import { h } from "../base/dom.js";
 import { count, seconds } from "../base/format.js";
 import { FIRST, PAGE_ROWS } from "./query.js";
 
 /** @typedef {import("./query.js").Place} Place */
 /** @typedef {import("./query.js").Row} Row */
 
-const COUNTED = 10_000;
+export const COUNTED = 10_000; // rows are counted up to here without being asked for
 
 export class Pager {
-  /** @param {{turn: (place: Place) => void, count: (most: number) => Promise<number>, stop: () => void}} does */
+  /** @param {{turn: (place: Place) => void, count: () => void, stop: () => void}} does */
   constructor(does) {
     const button = (/** @type {string} */ sign, /** @type {string} */ title, /** @type {() => Place | null} */ to) => h("button.plain", { title, "aria-label": title, onclick: () => {
       const place = to();
       if (place) does.turn(place);
     } }, sign);
-    this.does = does;
     /** @type {{place: Place, rows: Row[], hasMore: boolean}} */
     this.page = { place: FIRST, rows: [], hasMore: false };
     this.hasKey = true;
@@ -24,18 +23,26 @@ export class Pager {
     this.next = button("→", "Next page (Page Down in the last row)", () => this.after);
     this.last = button("⇥", "Last page", () => this.end);
     this.where = h("span", { role: "status" });
-    this.all = h("button.plain", { hidden: true, onclick: () => this.count(Infinity) }, "Count all");
+    this.all = h("button.plain", { hidden: true, onclick: () => does.count() }, "Count all");
     this.cost = h("span");
     this.stop = h("button", { hidden: true, onclick: () => does.stop() }, "Stop");
     this.element = h("div.pager", {}, this.first, this.previous, this.next, this.last, this.where, this.all, this.cost, this.stop);
+    this.took = "";
     this.total = NaN; // how many rows there are, or, unless isWhole, at least
     this.isWhole = false;
   }
 
-  /** Rows of another table, or others of the same, are to be counted anew. */
+  /** The rows are to be counted anew. */
   forget() {
     this.total = NaN;
     this.isWhole = false;
+  }
+
+  /** No page is shown. */
+  clear() {
+    this.forget();
+    this.show({ place: FIRST, rows: [], hasMore: false }, true, NaN);
+    this.where.textContent = this.cost.textContent = this.took = "";
   }
 
   /** @returns {Place} */
@@ -52,7 +59,7 @@ export class Pager {
 
   get after() {
     const { place, rows } = this.page, hasAfter = place.backward ? place.row !== null : this.page.hasMore;
-    return hasAfter ? { row: this.hasKey ? rows.at(-1) ?? null : null, backward: false, skip: place.skip + rows.length } : null;
+    return hasAfter && rows.length > 0 ? { row: this.hasKey ? rows.at(-1) ?? null : null, backward: false, skip: place.skip + rows.length } : null;
   }
 
   /** @param {{place: Place, rows: Row[], hasMore: boolean}} page @param {boolean} hasKey @param {number} took seconds */
@@ -66,8 +73,8 @@ export class Pager {
     this.first.disabled = this.previous.disabled = this.before === null;
     this.next.disabled = this.after === null;
     this.last.disabled = !hasKey || this.after === null;
-    this.cost.textContent = `· ${seconds(took)}`;
-    this.stop.hidden = true;
+    this.took = `· ${seconds(took)}`;
+    this.rest();
     this.tell();
   }
 
@@ -78,19 +85,22 @@ export class Pager {
     this.all.hidden = this.isWhole || rows.length === 0;
   }
 
-  /** @param {number} [most] counting more than a few takes a while */
-  async count(most = COUNTED + 1) {
-    if (this.isWhole) return;
-    this.all.textContent = "Counting …";
-    const total = await this.does.count(most).finally(() => (this.all.textContent = "Count all"));
-    this.isWhole = total < most;
-    this.total = this.isWhole ? total : COUNTED;
+  /** @param {number} total @param {boolean} isWhole else there are more */
+  counted(total, isWhole) {
+    this.total = total;
+    this.isWhole = isWhole;
     this.tell();
   }
 
   /** @param {number} s how long the node has been reading */
   wait(s) {
     this.stop.hidden = false;
-    fill(this.where, `Reading for ${seconds(s)} …`);
+    this.cost.textContent = `Reading for ${seconds(s)} …`;
+  }
+
+  /** The node no longer reads. */
+  rest() {
+    this.stop.hidden = true;
+    this.cost.textContent = this.took;
   }
 }

@@ -1,6 +1,7 @@
 // One value beside the table: a long text, JSON, a picture; a larger field to edit it; and where its row leads.
 import { h, fill } from "../base/dom.js";
 import { bytes, counted, visible } from "../base/format.js";
+import { may } from "../base/session.js";
 import { blobOf, cellOfBlob, hex, textOf } from "../table/cell.js";
 import { save } from "../table/export.js";
 import { TextView } from "../table/text_view.js";
@@ -59,18 +60,21 @@ export class Panel {
   /** @param {Subject} subject @param {boolean} edits */
   show(subject, edits) {
     const { column, cell, refusal, links } = subject, type = TYPES.find(([name]) => name === cell.type)?.[1] ?? "";
-    const edit = h("button", { disabled: refusal !== "", title: refusal, onclick: () => this.show(subject, true) }, "Edit");
+    const edit = h("button", { onclick: () => this.show(subject, true) }, "Edit");
     const isBlob = cell.type === "blob", canEdit = edits && refusal === "";
     this.leave();
     URL.revokeObjectURL(this.picture);
     this.element.hidden = false;
+    const field = canEdit ? this.field(subject) : null;
     fill(this.element, h("header", {}, h("h3", {}, visible(column.name)), h("button.plain", { onclick: () => this.close(), "aria-label": "Close" }, "×")),
       h("p.quiet", {}, `${type}${sizeOf(cell)}${column.type ? `, declared ${column.type}` : ""}`),
-      canEdit ? this.field(subject) : isBlob ? this.blob(cell) : new TextView(textOf(cell)).element,
-      h("div.buttons", {}, canEdit ? this.file(subject) : edit, isBlob ? h("button", { onclick: () => save(new Blob([blobOf(cell)]), column.name.replace(/[^\w.-]+/g, "_")) }, "Save as a file") : null),
+      field?.element ?? (isBlob ? this.blob(cell) : new TextView(textOf(cell)).element), field?.warning ? h("p.quiet", {}, field.warning) : null,
+      refusal !== "" && may("execute") ? h("p.quiet", {}, refusal) : null,
+      h("div.buttons", {}, field ? [h("button.primary", { onclick: () => field.checked() && this.close() }, "Keep"), this.file(subject)] : refusal === "" ? edit : null,
+        isBlob ? h("button", { onclick: () => save(new Blob([blobOf(cell)]), column.name.replace(/[^\w.-]+/g, "_")) }, "Save as a file") : null),
       links.length > 0 ? h("h3", {}, "Where this row leads") : null,
       links.length > 0 ? h("ul.links", {}, links.map((l) => h("li", {}, h("a", { href: l.href }, l.text)))) : null);
-    if (canEdit) this.element.querySelector("textarea")?.focus();
+    field?.text.focus();
   }
 
   /** @param {Subject} subject */
@@ -85,14 +89,18 @@ export class Panel {
       field.text.toggleAttribute("aria-invalid", field.cell === null);
       this.keep();
     });
-    return field.element;
+    return field;
   }
 
   /** Takes the content of a file, as a BLOB. @param {Subject} subject */
-  file({ set }) {
+  file(subject) {
     const input = h("input", { type: "file", "aria-label": "Take the content of a file", onchange: async () => {
       const file = input.files?.[0];
-      if (file) set(cellOfBlob(new Uint8Array(await file.arrayBuffer())));
+      if (!file) return;
+      const cell = cellOfBlob(new Uint8Array(await file.arrayBuffer()));
+      this.leave();
+      subject.set(cell);
+      this.show({ ...subject, cell }, false);
     } });
     return h("label.file", {}, "From a file ", input);
   }

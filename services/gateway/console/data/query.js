@@ -18,8 +18,10 @@ import { comparedAs } from "../table/value.js";
  */
 
 export const PAGE_ROWS = 200, FIRST = { row: null, backward: false, skip: 0 };
-const WHOLE = 8192, BEGINNING = 200; // of a longer value only the beginning comes
-const ARGUMENTS = 100, TIMEOUT = "1h";
+const BEGINNING = 200, ARGUMENTS = 100, TIMEOUT = "1h";
+
+/** Of a longer value only the beginning comes. Without a key, nothing can fetch the rest. @param {Table} table */
+const wholeBytes = (table) => (table.key.length > 0 ? 8192 : 256 * 1024);
 
 /** @param {string} text */
 const like = (text) => literalOf({ type: "text", value: `%${text.replace(/[\\%_]/g, "\\$&")}%` });
@@ -36,9 +38,16 @@ export const COMPARISONS = {
   "≥": (name, value) => `${name} >= ${value}`,
   "contains": (name, _, typed) => `${name} LIKE ${like(typed)} ESCAPE '\\'`,
   "begins with": (name, _, typed) => `${name} GLOB ${glob(typed)}`,
+  "is empty": (name) => `${name} = ''`,
   "is NULL": (name) => `${name} IS NULL`,
   "isn't NULL": (name) => `${name} IS NOT NULL`,
 };
+
+/** Whether a comparison needs something to compare with. @param {string} is */
+export const takesValue = (is) => !is.startsWith("is");
+
+/** Whether it finds a range of values, as an index can. @param {string} is */
+export const isRange = (is) => /^([<>≤≥]|begins with)$/.test(is);
 
 /** The columns that a SELECT * has. @param {Table} table */
 export function fieldsOf(table) {
@@ -82,26 +91,37 @@ function behind(table, view, row, down) {
   return down ? [same, `${name} < ${value}`, `${name} IS NULL`] : [same, `${name} > ${value}`];
 }
 
-/** The columns that are needed whole to find the next page. @param {Table} table @param {View} [view] */
-const wholeOf = (table, view) => new Set([...table.key, view?.sort]);
+/** What isn't UTF-8 in a text comes as U+FFFD. Only its bytes find such a text again. @param {Cell} cell */
+const isDoubtful = (cell) => cell.type === "text" && cell.value.includes("\ufffd");
 
-/** What is read of a table: its key, its columns, and how long the values are. @param {Table} table @param {View} [view] */
+/** @param {string} name */
+const bytesSql = (name) => `iif(typeof(${quoted(name)}) = 'text', hex(${quoted(name)}), NULL)`;
+
+/** The columns that a page is sorted by. @param {Table} table @param {View} [view] */
+const sortedBy = (table, view) => (view?.sort ? [...table.key, view.sort] : table.key);
+
+/** What is read of a table: its key, its columns, the bytes of the texts that it is sorted by, and how long the values are. @param {Table} table @param {View} [view] */
 function selected(table, view) {
-  const whole = wholeOf(table, view), names = fieldsOf(table).map((c) => quoted(c.name));
-  const values = fieldsOf(table).map((c, i) => (whole.has(c.name) ? names[i] : `iif(octet_length(${names[i]}) > ${WHOLE}, substr(${names[i]}, 1, ${BEGINNING}), ${names[i]})`));
+  const whole = sortedBy(table, view), names = fieldsOf(table).map((c) => quoted(c.name));
+  const values = fieldsOf(table).map((c, i) => (whole.includes(c.name) ? names[i] : `iif(octet_length(${names[i]}) > ${wholeBytes(table)}, substr(${names[i]}, 1, ${BEGINNING}), ${names[i]})`));
   const sizes = [];
   for (let at = 0; at < names.length; at += ARGUMENTS) sizes.push(`json_array(${names.slice(at, at + ARGUMENTS).map((name) => `octet_length(${name})`).join(", ")})`);
-  return `SELECT ${[...table.key.map(quoted), ...values, ...sizes].join(", ")} FROM ${quoted(table.name)}`;
+  return `SELECT ${[...table.key.map(quoted), ...values, ...whole.map(bytesSql), ...sizes].join(", ")} FROM ${quoted(table.name)}`;
 }
 
 /** @param {Table} table @param {string} line @param {View} [view] @returns {Row} */
 function rowOf(table, line, view) {
-  const all = cellsOf(line), fields = fieldsOf(table), whole = wholeOf(table, view);
-  const key = all.slice(0, table.key.length), cells = all.slice(key.length, key.length + fields.length);
+  const all = cellsOf(line), fields = fieldsOf(table), whole = sortedBy(table, view);
+  const key = all.splice(0, table.key.length), cells = all.splice(0, fields.length), bytes = all.splice(0, whole.length);
   /** @type {number[]} */
-  const sizes = all.slice(key.length + fields.length).flatMap((cell) => JSON.parse(cell.value));
+  const sizes = all.flatMap((cell) => JSON.parse(cell.value));
   cells.forEach((cell, i) => {
-    if (sizes[i] > WHOLE && !whole.has(fields[i].name)) cell.size = sizes[i];
+    const place = whole.indexOf(fields[i].name);
+    if (place < 0 && sizes[i] > wholeBytes(table)) cell.size = sizes[i];
+    if (place >= 0 && isDoubtful(cell)) cell.bytes = bytes[place].value;
+  });
+  key.forEach((cell, i) => {
+    if (isDoubtful(cell)) cell.bytes = bytes[i].value;
   });
   return { id: JSON.stringify([table.name, key]), key, cells, sizes };
 }
@@ -122,7 +142,7 @@ export async function read(sql, signal) {
 }
 
 /**
- * The statement of a page. condition: what behind() says.
+ * The statement of a page. condition: what behind() says. It stands first, so that SQLite begins there in an index, and not where a filter does.
  * @param {Table} table
  * @param {View} view
  * @param {Place} place
@@ -131,7 +151,7 @@ export async function read(sql, signal) {
  */
 export function pageSql(table, view, place, condition = [], rows = PAGE_ROWS) {
   const offset = table.key.length === 0 && place.skip > 0 ? ` OFFSET ${place.skip}` : "";
-  return `${selected(table, view)}${where([...conditions(table, view), ...condition])}${order(table, view, view.down !== place.backward)} LIMIT ${rows}${offset}`;
+  return `${selected(table, view)}${where([...condition, ...conditions(table, view)])}${order(table, view, view.down !== place.backward)} LIMIT ${rows}${offset}`;
 }
 
 /**
@@ -172,22 +192,32 @@ function byKey(table, row) {
 }
 
 /**
- * The rows as they are now; null: it is gone.
+ * The rows as they are now; null: it is gone; undefined: it is as it was.
  * @param {{table: Table, row: Row}[]} all
- * @returns {Promise<(Row | null)[]>}
+ * @returns {Promise<(Row | null | undefined)[]>}
  */
-export async function readAgain(all) {
-  const { results, error } = await run(JSON.stringify(all.map(({ table, row }) => `${selected(table)}${where(byKey(table, row))}`)));
-  const failed = error || results.find((r) => r.error)?.error;
+export async function readChanged(all) {
+  const statements = all.flatMap(({ table, row }) => [`SELECT 1 FROM ${quoted(table.name)} WHERE ${asItWas(table, row)}`, `${selected(table)}${where(byKey(table, row))}`]);
+  const { results, error } = await run(JSON.stringify(statements)), failed = error || results.find((r) => r.error)?.error;
   if (failed) throw new Error(failed);
-  return results.map((r, i) => (r.length > 0 ? rowOf(all[i].table, r.lines[0]) : null));
+  return all.map(({ table }, i) => {
+    const same = results[2 * i], now = results[2 * i + 1];
+    return same.length > 0 ? undefined : now.length > 0 ? rowOf(table, now.lines[0]) : null;
+  });
 }
+
+/** Whether a value can't be written again as it was read. @param {Cell} cell */
+export const isPartial = (cell) => cell.size !== undefined || (isDoubtful(cell) && !cell.bytes);
 
 /** The whole of a value. @param {Table} table @param {Row} row @param {number} place of its column */
 export async function readValue(table, row, place) {
-  const result = await read(`SELECT ${quoted(fieldsOf(table)[place].name)} FROM ${quoted(table.name)}${where(byKey(table, row))}`);
+  const { name } = fieldsOf(table)[place], from = `FROM ${quoted(table.name)}${where(byKey(table, row))}`;
+  if (table.key.length === 0) throw new Error("This value is too long to come with its row, and no key finds the row again. Read it on the page SQL.");
+  let result = await read(`SELECT ${quoted(name)} ${from}`);
+  if (result.length > 0 && isDoubtful(result.cells(0)[0])) result = await read(`SELECT ${quoted(name)}, ${bytesSql(name)} ${from}`);
   if (result.length === 0) throw new Error("Somebody has deleted this row.");
-  return result.cells(0)[0];
+  const [cell, bytes] = result.cells(0);
+  return bytes?.value ? { ...cell, bytes: bytes.value } : cell;
 }
 
 /**
@@ -201,7 +231,7 @@ export function asItWas(table, row) {
   const values = fieldsOf(table).flatMap((c, i) => {
     const cell = row.cells[i], name = quoted(c.name);
     if (c.hidden !== 0 || (table.key.includes(c.name) && (exactly === "" || cell.type !== "text"))) return [];
-    if (cell.size !== undefined || (cell.type === "text" && cell.value.includes("\ufffd"))) return [`octet_length(${name}) = ${row.sizes[i]}`];
+    if (isPartial(cell)) return [`octet_length(${name}) = ${row.sizes[i]}`];
     return [`${name} IS ${literalOf(cell)}${cell.type === "text" ? exactly : ""}`];
   });
   return [...byKey(table, row), ...values].join(" AND ");

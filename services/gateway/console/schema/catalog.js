@@ -10,8 +10,8 @@ import { literalOf } from "../table/cell.js";
  * @typedef {{from: string[], table: string, to: string[]}} Reference
  * columns: "" stands for an expression.
  * @typedef {{name: string, isUnique: boolean, origin: string, sql: string, columns: string[]}} Index
- * key: the columns that tell its rows apart; none: nothing does.
- * @typedef {{name: string, kind: string, sql: string, columns: TableColumn[], key: string[], references: Reference[], indexes: Index[], triggers: {name: string, sql: string}[]}} Table
+ * key: the columns that tell its rows apart; none: nothing does. numbered: the column that numbers new rows by itself, if there is one.
+ * @typedef {{name: string, kind: string, sql: string, columns: TableColumn[], key: string[], numbered?: string, references: Reference[], indexes: Index[], triggers: {name: string, sql: string}[]}} Table
  */
 
 const OWN = `name NOT LIKE 'sqlite\\_%' ESCAPE '\\'`;
@@ -27,10 +27,17 @@ const INDEXES = `SELECT m.name, i.name, i."unique", i.origin, c.name
 
 /** @type {Table[]} */
 export let catalog = [];
+let definitions = ""; // of what it was read from
+
+/** Whether SQLite takes two names for the same: it knows no capitals but A to Z. @param {string} a @param {string} b */
+export function sameName(a, b) {
+  const small = (/** @type {string} */ name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  return a.length === b.length && small(a) === small(b);
+}
 
 /** @param {string} name of a table or view, in any case */
 export function tableNamed(name) {
-  return catalog.find((t) => t.name.toLowerCase() === name.toLowerCase());
+  return catalog.find((t) => sameName(t.name, name));
 }
 
 /** Whether a table is without rowid stands in withoutRowid. @param {Table} table @param {boolean} withoutRowid */
@@ -43,13 +50,18 @@ function keyOf(table, withoutRowid) {
   return ["rowid", "_rowid_", "oid"].filter((name) => !names.has(name)).slice(0, 1);
 }
 
-/** Reads it anew. A view that is broken has no columns. */
-export async function readCatalog() {
+/**
+ * Reads it anew. A view that is broken has no columns.
+ * @param {string} [level] "weak" after a write: this node may not have applied it yet
+ */
+export async function readCatalog(level = "none") {
   if (!may("query")) return catalog;
-  const [found, objects, references, indexes] = await rowsOfAll([TABLES, OBJECTS, REFERENCES, INDEXES]);
+  const [found, objects, references, indexes] = await rowsOfAll([TABLES, OBJECTS, REFERENCES, INDEXES], { level });
+  const now = JSON.stringify([found, objects]);
+  if (now === definitions) return catalog;
   // Views and virtual tables each have a statement of their own: one that is broken has no columns, and the others have theirs.
   const alone = found.filter(([, kind]) => kind !== "table").map(([name]) => `${COLUMNS} WHERE m.name = ${literalOf({ type: "text", value: name })} ORDER BY c.cid`);
-  const columns = await rowsOfAll([`${COLUMNS} WHERE m.type = 'table' AND m.sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY m.name, c.cid`, ...alone], true);
+  const columns = await rowsOfAll([`${COLUMNS} WHERE m.type = 'table' AND m.sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY m.name, c.cid`, ...alone], { isLenient: true, level });
   /** @type {Map<string, Table>} */
   const tables = new Map();
   for (const [name, kind, , sql] of found) tables.set(name, { name, kind, sql: sql ?? "", columns: [], key: [], references: [], indexes: [], triggers: [] });
@@ -73,7 +85,9 @@ export async function readCatalog() {
   for (const [name, , withoutRowid] of found) {
     const table = /** @type {Table} */ (tables.get(name));
     table.key = keyOf(table, withoutRowid === 1);
+    if (withoutRowid !== 1) table.numbered = table.columns.find((c) => c.name === table.key[0])?.name;
   }
   catalog = [...tables.values()];
+  definitions = now;
   return catalog;
 }

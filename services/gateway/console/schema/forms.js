@@ -38,7 +38,7 @@ async function form(title, fields, statements, note) {
     try {
       const { results, error } = await run(JSON.stringify(statements()), { transaction: true, timeout: TIMEOUT }), failed = error || results.find((r) => r.error)?.error;
       if (failed) throw new Error(failed);
-      await readCatalog();
+      await readCatalog("weak");
       close("done");
     } catch (error) {
       problem.textContent = /** @type {Error} */ (error).message;

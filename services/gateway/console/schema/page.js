@@ -5,11 +5,13 @@ import { may } from "../base/session.js";
 import { quoted } from "../sql/scan.js";
 import { rowsOf } from "../sql/run.js";
 import { literalOf } from "../table/cell.js";
-import { catalog, readCatalog, tableNamed } from "./catalog.js";
+import { catalog, readCatalog, sameName, tableNamed } from "./catalog.js";
 import { addColumn, addIndex, changeColumn, drop, rename } from "./forms.js";
 import { Names, placeOf } from "./names.js";
 
 /** @typedef {import("./catalog.js").Table} Table */
+
+const SMALL_PAGES = 5000; // up to so many pages in the database, sizes are measured without being asked for
 
 /** @param {import("./catalog.js").TableColumn} c */
 function marks(c) {
@@ -46,7 +48,7 @@ class SchemaPage {
       return;
     }
     const change = (/** @type {string} */ text, /** @type {() => Promise<boolean>} */ form, kind = "button") => h(kind, { onclick: () => form().then((isDone) => (isDone ? this.shown(new AbortController().signal, "") : undefined)) }, text);
-    const canChange = may("execute"), isTable = canChange && table.kind === "table", into = catalog.flatMap((t) => t.references.filter((r) => r.table.toLowerCase() === table.name.toLowerCase()).map(({ from }) => ({ name: t.name, from })));
+    const canChange = may("execute"), isTable = canChange && table.kind === "table", into = catalog.flatMap((t) => t.references.filter((r) => sameName(r.table, table.name)).map(({ from }) => ({ name: t.name, from })));
     const kind = table.kind === "view" ? "VIEW" : "TABLE";
     fill(this.detail, h("header", {}, h("h2", {}, visible(table.name)), h("span.gap"),
       isTable ? [change("Add column …", () => addColumn(table)), change("Add index …", () => addIndex(table)), change("Rename …", () => rename(table))] : null,
@@ -67,7 +69,7 @@ class SchemaPage {
   indexes(table, change) {
     const places = new Map([table.name, ...table.indexes.map((i) => i.name)].map((name) => [name, h("td.numeric")])), own = h("p.quiet");
     const measure = h("button", { title: "The node reads the whole table for it", onclick: async () => {
-      measure.disabled = true;
+      measure.hidden = true;
       own.textContent = "Measuring …";
       try {
         const names = [...places.keys()].map((name) => `SELECT name, pgsize FROM dbstat('main', 1) WHERE name = ${literalOf({ type: "text", value: name })}`);
@@ -75,9 +77,11 @@ class SchemaPage {
         own.textContent = `The rows take ${places.get(table.name)?.textContent || "the room of their key"}.`;
       } catch (error) {
         own.textContent = /** @type {Error} */ (error).message;
+        measure.hidden = false;
       }
     } }, "Sizes");
     if (table.kind !== "table") return null;
+    rowsOf("PRAGMA page_count").then(([[pages]]) => pages <= SMALL_PAGES && measure.click(), () => {});
     return [h("h3", {}, "Indexes"), table.indexes.length === 0 ? h("p.quiet", {}, "None beside the key.") : h("div.wide", {}, h("table", {}, h("thead", {}, h("tr", {}, ["Index", "Columns", "", "Size"].map((t) => h("th", {}, t)), h("td"))),
       h("tbody", {}, table.indexes.map((i) => h("tr", { "data-name": i.name }, h("th", { scope: "row", title: i.sql }, visible(i.name)), h("td", {}, i.columns.map((name) => (name === "" ? "an expression" : visible(name))).join(", ")),
         h("td.quiet", {}, [i.isUnique ? "unique" : "", /\)\s*WHERE\b/i.test(i.sql) ? "some rows" : ""].filter(Boolean).join(", ")), places.get(i.name),

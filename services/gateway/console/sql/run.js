@@ -4,9 +4,9 @@ import { request } from "../base/api.js";
 import { may } from "../base/session.js";
 
 /**
- * size: in bytes, of a value of which only the beginning is here.
- * @typedef {{type: string, value?: any, base64?: string, size?: number}} Cell
- * @typedef {{name: string, decltype: string | null}} Column
+ * size: in bytes, of a value of which only the beginning is here. bytes: in hex, of a text that may not be UTF-8.
+ * @typedef {{type: string, value?: any, base64?: string, size?: number, bytes?: string}} Cell
+ * @typedef {{name: string, decltype: string | null, isKey?: boolean}} Column
  */
 
 export const ROWS_MAX = 500_000; // more are too high for a page
@@ -123,11 +123,11 @@ export async function run(body, { level = "weak", transaction = false, session, 
 /**
  * The rows of each statement as arrays of texts, numbers, null. For what the console itself wants to know.
  * @param {string[]} statements
- * @param {boolean} [isLenient] a statement that fails has no rows
+ * @param {{isLenient?: boolean, level?: string}} [options] isLenient: a statement that fails has no rows
  * @returns {Promise<any[][][]>}
  */
-export async function rowsOfAll(statements, isLenient = false) {
-  const { results, error } = await run(JSON.stringify(statements), { level: "none" });
+export async function rowsOfAll(statements, { isLenient = false, level = "none" } = {}) {
+  const { results, error } = await run(JSON.stringify(statements), { level });
   const failed = error || (!isLenient && results.find((r) => r.error)?.error);
   if (failed) throw new Error(failed);
   return results.map((r) => r.lines.map((line) => cellsOf(line).map((cell) => (cell.type === "integer" ? Number(cell.value) : cell.value ?? null))));

@@ -1,9 +1,9 @@
 // Queries with a name: in this browser, or, if somebody wants it, in a table of the database, for all who may read it.
 import { h } from "../base/dom.js";
-import { show } from "../base/dialog.js";
+import { confirmed, show } from "../base/dialog.js";
 import { keep, kept } from "../base/keep.js";
 import { may } from "../base/session.js";
-import { tableNamed } from "../schema/catalog.js";
+import { readCatalog, tableNamed } from "../schema/catalog.js";
 import { literalOf } from "../table/cell.js";
 import { rowsOf, run } from "./run.js";
 
@@ -15,7 +15,7 @@ const text = (value) => literalOf({ type: "text", value });
 /** @returns {Promise<{name: string, sql: string, where: string}[]>} */
 async function all() {
   const own = (await kept("saved")).map(({ key, sql }) => ({ name: key, sql, where: BROWSER }));
-  const shared = tableNamed(TABLE) ? await rowsOf(`SELECT name, sql FROM ${TABLE} ORDER BY name`).catch(() => []) : [];
+  const shared = may("query") && await readCatalog().then(() => tableNamed(TABLE), () => null) ? await rowsOf(`SELECT name, sql FROM ${TABLE} ORDER BY name`).catch(() => []) : [];
   return [...own, ...shared.map(([name, sql]) => ({ name, sql, where: DATABASE }))];
 }
 
@@ -23,6 +23,7 @@ async function all() {
 async function write(...statements) {
   const { results, error } = await run(JSON.stringify(statements), { transaction: true }), failed = error || results.find((r) => r.error)?.error;
   if (failed) throw new Error(failed);
+  await readCatalog("weak");
 }
 
 /** @param {string} name @param {string} sql @param {string} where */
@@ -58,6 +59,8 @@ export async function savedQueries(sql) {
     entry.where === BROWSER || may("execute") ? h("button.plain", { type: "button", "aria-label": `Forget ${entry.name}`, onclick: act(() => drop(entry.name, entry.where)) }, "×") : null));
   const saving = h("div.toolbar", { hidden: sql.trim() === "" }, name, where, h("button", { onclick: act(async () => {
     if (name.value.trim() === "") throw new Error("Give it a name.");
+    const there = (await all()).find((entry) => entry.name === name.value.trim() && entry.where === where.value);
+    if (there && there.sql !== sql && !await confirmed(`Replace ${there.name}?`, "A query with this name is saved there already.", "Replace it")) throw new Error("Give it another name.");
     await save(name.value.trim(), sql, where.value);
   }) }, "Save what is in the editor"));
   const answer = await show("Saved queries", [saving, problem, found.length > 0 ? h("div.entries", {}, entries) : h("p.quiet", {}, "None is saved yet.")], [h("button.primary", { value: "" }, "Close")]);

@@ -120,7 +120,7 @@ export class SqlTab {
   async start(all, found = this.chosen(all).found) {
     if (found.length === 0 || this.running) return;
     const isPlan = found.every((s) => /^EXPLAIN/i.test(s.sql));
-    if (!isPlan && !await this.meansAll(found)) return;
+    if ((!isPlan && !await this.meansAll(found)) || this.running) return;
     const writes = !isPlan && found.some((s) => mayWrite(s.tokens));
     const names = found.map((s) => parameters(s.tokens)), typed = names.flat();
     if (all) this.fields.show(typed);
@@ -149,7 +149,7 @@ export class SqlTab {
       });
       this.point(results, found);
       this.results.show(results, found.map((s) => s.sql), error, took());
-      if (writes) readCatalog().catch(() => {});
+      if (writes) readCatalog("weak").catch(() => {});
     } catch (error) {
       const stopped = this.running.signal.aborted;
       const text = stopped ? (writes ? "Stopped waiting. A write that is on its way already may still be made." : "Stopped.") : /** @type {Error} */ (error).message;

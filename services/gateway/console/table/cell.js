@@ -24,6 +24,7 @@ export function hex(data) {
 /** @param {number} value a REAL, which keeps its point */
 export function real(value) {
   if (!Number.isFinite(value)) return value > 0 ? "Infinity" : "-Infinity";
+  if (Object.is(value, -0)) return "-0.0";
   return Number.isInteger(value) && Math.abs(value) < 1e21 ? `${value}.0` : String(value);
 }
 
@@ -46,7 +47,7 @@ export function textOf(cell) {
 export function literalOf(cell) {
   if (cell.type === "float" && !Number.isFinite(cell.value)) return cell.value > 0 ? "1e999" : "-1e999";
   if (cell.type !== "text") return textOf(cell);
-  if (cell.value.includes("\0")) return `CAST(x'${hex(new TextEncoder().encode(cell.value))}' AS TEXT)`;
+  if (cell.bytes || cell.value.includes("\0")) return `CAST(x'${cell.bytes ?? hex(new TextEncoder().encode(cell.value))}' AS TEXT)`;
   return `'${cell.value.replaceAll("'", "''")}'`;
 }
 

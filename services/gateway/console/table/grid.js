@@ -25,6 +25,9 @@ function sizeOf(cell) {
   return cell.type === "blob" ? `, ${counted(blobOf(cell).length, "byte")}` : "";
 }
 
+/** What stands beside the name of a column. @param {import("../sql/run.js").Column} column */
+const noteOf = (column) => `${column.isKey ? "key " : ""}${(column.decltype ?? "").toLowerCase().slice(0, 16)}`.trim();
+
 export class Grid {
   /** @param {Rows} result */
   constructor(result) {
@@ -46,7 +49,7 @@ export class Grid {
       role: "grid", tabindex: "0", "aria-label": "Rows", "aria-colcount": result.columns.length,
       "aria-multiselectable": "true", onscroll: () => this.soon(), onkeydown: (/** @type {KeyboardEvent} */ e) => this.key(e),
       oncopy: (/** @type {ClipboardEvent} */ e) => this.copy(e), onpointerdown: (/** @type {PointerEvent} */ e) => this.press(e),
-      ondblclick: (/** @type {Event} */ e) => this.cellAt(e) && this.open(),
+      onclick: (/** @type {Event} */ e) => this.click(e), ondblclick: (/** @type {Event} */ e) => this.cellAt(e) && this.open(),
     }, this.head, this.body);
     this.onsort = () => {};
     this.watch = new ResizeObserver(() => this.soon());
@@ -69,7 +72,7 @@ export class Grid {
 
   measure() {
     const { columns, length } = this.result;
-    const widest = columns.map((c) => c.name.length + 2);
+    const widest = columns.map((c) => c.name.length + 2 + noteOf(c).length * 0.9);
     /** @type {boolean[]} */
     this.numeric = columns.map(() => false);
     for (let row = 0; row < Math.min(length, SAMPLE); row++) {
@@ -159,7 +162,7 @@ export class Grid {
     const cell = h(`span.cell${this.numeric?.[column] ? ".numeric" : ""}`, {
       role: "columnheader", "aria-colindex": column + 1, "data-sort": column, title: `${name}${decltype ? `, ${decltype}` : ""}`,
       "aria-sort": isSorted ? (this.sorted.down ? "descending" : "ascending") : undefined,
-    }, h("b", {}, visible(name)), h("i.edge", { "data-edge": column }));
+    }, h("b", {}, visible(name)), h("small", {}, noteOf(this.result.columns[column])), h("i.edge", { "data-edge": column }));
     cell.style.left = `${left}px`;
     cell.style.width = `${this.widths[column]}px`;
     return cell;
@@ -246,12 +249,16 @@ export class Grid {
     return /** @type {HTMLElement | null} */ (/** @type {Element} */ (event.target).closest(".row .cell"));
   }
 
+  /** A finger that only moves the headings sorts nothing. @param {Event} event */
+  click(event) {
+    const target = /** @type {HTMLElement} */ (event.target), heading = /** @type {HTMLElement | null} */ (target.closest("[data-sort]"));
+    if (heading && !target.dataset.edge) this.sort(Number(heading.dataset.sort));
+  }
+
   /** @param {PointerEvent} event */
   press(event) {
     const target = /** @type {HTMLElement} */ (event.target), cell = this.cellAt(event);
-    const heading = /** @type {HTMLElement | null} */ (target.closest("[data-sort]"));
     if (target.dataset.edge) this.resize(event, Number(target.dataset.edge));
-    else if (heading) this.sort(Number(heading.dataset.sort));
     else if (target.dataset.number) this.goRow(Number(target.dataset.number), event.shiftKey);
     else if (cell) this.go(Number(cell.dataset.row), Number(cell.dataset.column), event.shiftKey);
     if ((cell || target.dataset.number) && event.button === 0 && event.pointerType === "mouse") this.drag(Boolean(cell));

@@ -17,7 +17,7 @@ const BEYOND = 2n ** 63n;
 export function affinityOf(type) {
   if (/int/i.test(type)) return "integer";
   if (/char|clob|text/i.test(type)) return "text";
-  if (type === "" || /blob/i.test(type)) return "none";
+  if (/^$|^any$|blob/i.test(type)) return "none";
   return /real|floa|doub/i.test(type) ? "real" : "numeric";
 }
 
@@ -60,6 +60,8 @@ export function guessedType(text, declared, before) {
   if (text === "") return before === "text" || (affinity === "text" && before !== "null") ? "text" : "null";
   if (before === "blob" && parsed("blob", text) !== null) return "blob";
   if (affinity === "text" || (affinity === "none" && before === "text")) return "text";
+  // An integer beyond 64 bits is refused: as a REAL it would lose digits.
+  if (before !== "float" && INTEGER.test(text.trim())) return "integer";
   return /^(integer|float)$/.test(before) && parsed(before, text) !== null ? before : plainType(text);
 }
 
