@@ -214,6 +214,10 @@ def other_pages(c, console, nodes):
     picture(c, b, "activity")
 
 
+def as_a_phone(browser):
+    browser.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": 390, "height": 800, "deviceScaleFactor": 1, "mobile": True})
+
+
 def on_a_phone(c, console):
     """Rex sees what Ada did, and no button that would fail."""
     b, view = console.browser, Rows(console)
@@ -221,12 +225,12 @@ def on_a_phone(c, console):
     def look(name):
         outside = b.js("[...document.querySelectorAll('main :is(button, select, input, .grid)')].filter((e) => !e.closest('.wide, .tabs') && e.getBoundingClientRect().right > innerWidth).map((e) => e.outerHTML.slice(0, 80))")
         c.check(not outside and b.js("document.documentElement.scrollWidth") <= 390, "%s is wider than the phone: %s" % (name, outside))
-        writing = [e.text for e in b.all("main button") if e.is_displayed() and e.text.startswith(("Add", "Copy row", "Delete", "Edit", "Drop", "Rename", "Change", "Remove", "Make", "Count anew"))]
+        writing = [e.text for e in b.all("main button") if e.is_displayed() and e.is_enabled() and e.text.startswith(("Add", "Copy row", "Delete", "Edit", "Drop", "Rename", "Change", "Remove", "Make", "Count anew"))]
         c.check(not writing, "%s offers %s" % (name, writing))
         c.check(not b.all("main :is(img, script)"), "%s: markup became elements" % name)
         picture(c, b, "phone-" + name)
 
-    b.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": 390, "height": 800, "deviceScaleFactor": 1, "mobile": True})
+    as_a_phone(b)
     b.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": "dark"}]})
     c.check(b.js("getComputedStyle(document.body).backgroundColor") == "rgb(20, 23, 21)", "the page is dark")
     b.press(".toolbar button", "Saved")
@@ -237,7 +241,7 @@ def on_a_phone(c, console):
     look("sql")
     console.page("Data")
     b.press(".names a", "DROP TABLE")
-    b.wait("hostile values", lambda: [row[0] for row in console.rows()] == TEXTS)
+    b.wait("hostile values", lambda: [row[0] for row in console.rows()] == [text.replace("\u202e", "·") for text in TEXTS])
     view.pick(2, 0)
     b.press(".tools button", "Value")
     b.one(".panel pre", TEXTS[2])
@@ -264,17 +268,23 @@ def on_a_phone(c, console):
 
 
 def without_the_leader(c, console, nodes, own):
-    """The day goes on when another node dies: the leader, unless that is Ada's own."""
+    """The day goes on when another node dies: the leader, unless that is Ada's own. She has a phone now, too."""
     b, view = console.browser, Rows(console)
+    as_a_phone(b)
     view.open("customers")
-    view.type(0, 2, "Cork")
+    view.pick(0, 1)
+    b.press(".tools button", "Value")
+    b.press(".panel button", "Edit")
+    b.one(".panel textarea").send_keys(Keys.END, " & Co")
+    picture(c, b, "phone-edit")
+    b.press(".panel button", "Keep")
     leader = led(nodes)
     dying = leader if leader is not own else next(n for n in nodes if n is not own)
     dying.kill_tree()
     led([n for n in nodes if n is not dying], 120)
     view.commit()
     b.one(".message", "1 change written")
-    c.check(sql(own, "SELECT city FROM customers WHERE id = 1") == [["Cork"]], "written without " + dying.node_id)
+    c.check(sql(own, "SELECT name FROM customers WHERE id = 1") == [["Customer 1 & Co"]], "written without " + dying.node_id)
 
 
 def a_day(c):
@@ -282,7 +292,7 @@ def a_day(c):
     nodes = open_shop(c)
     print("that took %.0f s" % (time.monotonic() - begin), flush=True)
     own, other = nodes.followers()[:2]
-    ada = console_of(c, own, "ada:secret@", size=(1280, 860))
+    ada = console_of(c, own, "ada:secret@", size=(1440, 860))
     quick_pages(c, ada)
     print("the load of this machine: %.1f" % os.getloadavg()[0], flush=True)
     slow_pages(c, ada, own)
@@ -295,7 +305,7 @@ def a_day(c):
         b = console.browser
         origins = b.js("[...new Set(performance.getEntriesByType('resource').map((e) => new URL(e.name).origin))]")
         c.check(origins == [b.js("location.origin")], "who was asked: %s" % origins)
-        complaints = b.complaints()
+        complaints = [m for m in b.complaints() if "405" not in m]    # before a load, a GET finds out whether it takes a password
         c.check(not complaints, "the browser complains: %s" % complaints)
     without_the_leader(c, ada, nodes, own)
 

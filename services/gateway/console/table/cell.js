@@ -56,7 +56,7 @@ export function literalOf(cell) {
  * @param {Cell} cell
  */
 export function shortOf(cell) {
-  if (cell.type === "text") return cell.value.slice(0, SHOWN).replace(/\r?\n/g, " ↵ ").replace(/\t/g, " → ").replace(/[\0-\x1f\x7f]/g, "·");
+  if (cell.type === "text") return cell.value.slice(0, SHOWN).replace(/\r?\n/g, " ↵ ").replace(/\t/g, " → ").replace(/[\0-\x1f\x7f\u202d\u202e]/g, "·");
   if (cell.type !== "blob") return textOf(cell);
   const size = cell.size ?? Math.floor(((cell.base64 ?? "").length * 3) / 4);
   const begin = hex(blobOf({ type: "blob", base64: (cell.base64 ?? "").slice(0, 16) }));

@@ -26,7 +26,7 @@ function sizeOf(cell) {
 }
 
 /** What stands beside the name of a column. @param {import("../sql/run.js").Column} column */
-const noteOf = (column) => `${column.isKey ? "key " : ""}${(column.decltype ?? "").toLowerCase().slice(0, 16)}`.trim();
+const noteOf = (column) => (column.isKey ? "key" : (column.decltype ?? "").toLowerCase().slice(0, 16));
 
 export class Grid {
   /** @param {Rows} result */
