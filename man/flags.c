@@ -115,7 +115,7 @@ static void put_choices(const char *choices, char between) {
 }
 
 /* An arm of a case for each way to complete a value; then a list of flags for
- * each program. What is not available yet is not offered. */
+ * each program. A flag that is not available yet is not offered. */
 static void put_bash(void) {
         static const struct { value_kind kind; const char *arm; } arms[] = {
                 { VALUE_FILE, "_rq_files -f" }, { VALUE_FOLDER, "_rq_files -d" }, { VALUE_FREE, ":" },

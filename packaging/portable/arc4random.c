@@ -1,4 +1,4 @@
-/* What libevent takes from glibc 2.36, where there is an older one. */
+/* The functions that libevent takes from glibc 2.36, for systems with an older one. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -72,7 +72,7 @@ static bool is_folder(const char *path) {
         return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* What a file says wrong shows before a service has founded a cluster, not after. A file that changes in
+/* A mistake in a file shows before a service has founded a cluster, not after. A file that changes in
  * between, and one that isn't there any more at a restart, the service itself refuses. A node with data serves also if
  * its backups can't be made: under systemd, too. */
 static rq_err check_files(const rq_config *config, char **argv, const char *bin_dir) {
