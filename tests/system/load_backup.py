@@ -162,6 +162,12 @@ class Case(cases.Case):
 
 def formats_there_and_back(case):
     node = case.started(1)[0]
+    of_new_node = {params: ask(node, "GET", "/db/backup" + params)[2] for params in ("", "?fmt=delete", "?vacuum", "?compress", "?fmt=sql")}
+    for params, body in of_new_node.items():
+        status, said = case.load(node, body)
+        case.check(status == 200 and b"error" not in said, "backup%s of a new node is loaded: %d %r" % (params, status, said))
+        said = ask(node, "POST", "/db/execute", b'["CREATE TABLE first(v)", "INSERT INTO first VALUES(1)", "DROP TABLE first"]')[2]
+        case.check(b"error" not in said, "and takes a table: %r" % said)
     source = make_database(case.path("source.db"), 500)
     wanted = digest(source)
     case.check(case.load(node, read(source)) == (200, RESULTS), "a file is loaded")

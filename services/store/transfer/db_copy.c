@@ -260,9 +260,15 @@ rq_err db_copy_out(sqlite3 *from, const extensions *e, bool vacuumed, const atom
         return RQ_OK;
 }
 
+/* A database that never had a table names no encoding. In WAL mode it then looks like a file whose content is all in a
+ * WAL that is missing, and a load refuses such a file. So the copy names UTF-8. */
 static void mark_journal(uint8_t *piece, size_t size, uint64_t at, db_journal journal) {
-        if (at == 0 && size >= DB_HEADER_BYTES)
-                piece[DB_VERSIONS_AT] = piece[DB_VERSIONS_AT + 1] = (uint8_t) journal;
+        enum { ENCODING_LOW_BYTE_AT = 59, ENCODING_UTF8 = 1 };
+        if (at != 0 || size < DB_HEADER_BYTES)
+                return;
+        piece[DB_VERSIONS_AT] = piece[DB_VERSIONS_AT + 1] = (uint8_t) journal;
+        if (journal == DB_WAL && piece[ENCODING_LOW_BYTE_AT] == 0)
+                piece[ENCODING_LOW_BYTE_AT] = ENCODING_UTF8;
 }
 
 typedef struct source {
