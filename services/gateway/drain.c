@@ -83,14 +83,17 @@ bool drain_is_closed(const gateway *gw) {
         return gw->drain.on && rq_clock_mono_us() - gw->drain.since_us >= NOTICE_US;
 }
 
+static bool target_has(const http_request *request, const char *text) {
+        return memmem(request->target, request->target_size, text, strlen(text)) != NULL;
+}
+
 bool drain_refuses(const gateway *gw, const http_conn *conn, const endpoint *e) {
-        static const char step[] = "/db/tx/";
         const http_request *request = http_conn_request((http_conn *) (uintptr_t) conn);
         if (!gw->drain.on || !has_data(e) || !drain_is_closed(gw))
                 return false;
         if (is_hrana(e) && gw->hrana->by_baton.count > 0) /* which stream it is for stands in its body */
                 return false;
-        return memmem(request->target, request->target_size, step, sizeof step - 1) == NULL;
+        return !target_has(request, "/db/tx/") && !target_has(request, "session=t"); /* hrana/streams.c */
 }
 
 uint32_t drain_in_work(const gateway *gw) {

@@ -95,6 +95,36 @@ class ByUrl:
         return stream.run(*statements, last={"type": "close"})
 
 
+class ByName(ByRequests):
+    """The same, but what BEGIN begins is a transaction of /db/tx, in the session."""
+
+    def __init__(self, node):
+        super().__init__(node)
+        self.name = None
+
+    def step(self, method, path, *statements):
+        answer = self.client.request(method, "/db/tx" + path, json.dumps(statements) if statements else None)
+        document = json.loads(answer.body)
+        self.session = document.get("session", self.session)
+        self.name = None if document.get("ended") else document.get("transaction", self.name)
+        return results(document)
+
+    def one(self, sql):
+        if self.name is None and sql.startswith("BEGIN") and not self.session.startswith("t"):
+            self.step("POST", "?session=" + self.session + "&write" * ("IMMEDIATE" in sql))
+            return []
+        if self.name is None:
+            return super().run(sql)[0]
+        if sql not in ("COMMIT", "ROLLBACK"):
+            return self.step("POST", "/" + self.name, sql)[0]
+        said = self.step("POST", "/%s/commit" % self.name) if sql == "COMMIT" else self.step("DELETE", "/" + self.name)
+        self.name = None
+        return said[0]
+
+    def run(self, *statements):
+        return [self.one(sql) for sql in statements]
+
+
 def results(document):
     return [None if "error" in r else r.get("values", []) for r in document["results"]]
 
@@ -144,7 +174,7 @@ def walk(c, node, kind, seed, length, verbose):
 def walks(c):
     node = ready(c)
     for seed in range(c.args.seed, c.args.seed + c.args.seeds):
-        for kind in (ByStream, ByRequests, ByUrl):
+        for kind in (ByStream, ByRequests, ByUrl, ByName):
             if not walk(c, node, kind, seed, c.args.length, c.args.verbose):
                 return
 

@@ -78,6 +78,66 @@ def lost_answers(c):
     c.check(query(node, "SELECT v FROM t") == [(3,), (3,)], "what is there: %s" % query(node, "SELECT v FROM t"))
 
 
+class Requests:
+    """/db/request?session."""
+
+    def __init__(self, node):
+        self.node, self.text = node, ""
+
+    def send(self, *statements, more=""):
+        """The status, or the errors."""
+        answer = self.node.client().request("POST", "/db/request?session=" + self.text + more, json.dumps(statements))
+        if answer.status != 200:
+            return answer.status
+        document = json.loads(answer.body)
+        self.text = document["session"]
+        return [r["error"] for r in document["results"] if "error" in r]
+
+
+def refusals(c):
+    """A request that is refused as a whole ends no transaction, and a node that is drained lets one end."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v)")
+    s = Requests(node)
+    s.send("BEGIN", "INSERT INTO t VALUES(1)")
+    c.check(s.send("INSERT INTO t VALUES(2)", more="&transaction") == 400 and s.send("INSERT INTO t VALUES(3)") == [], "it goes on behind a 400")
+    node.client().request("POST", "/drain")
+    wait_for("refusals", 60, lambda: Requests(node).send("SELECT 1") == 503)
+    c.check(s.send("INSERT INTO t VALUES(4)") == [] and s.send("COMMIT") == [] and s.send("SELECT 1") == 503, "it ends at a drained node")
+    node.client().request("DELETE", "/drain")
+    c.check(query(node, "SELECT v FROM t") == [(1,), (3,), (4,)], "what is there: %s" % query(node, "SELECT v FROM t"))
+
+
+def by_name(c):
+    """Where /db/tx differs from a session, as it was released (docs/decisions/0090)."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v UNIQUE)")
+
+    def step(method, path, *statements):
+        answer = node.client().request(method, "/db/tx" + path, json.dumps(statements) if statements else None)
+        return answer.status, answer.body.decode()
+
+    def begin():
+        return "/" + json.loads(step("POST", "", "SELECT 1")[1])["transaction"], Requests(node)
+
+    name, s = begin()
+    step("POST", name, "INSERT INTO t VALUES(1)")
+    s.send("BEGIN", "SELECT 1", "INSERT INTO t VALUES(2)")
+    signal_all(processes(node, "rq-gateway"), signal.SIGKILL)
+    node.wait_ready()
+    c.check(step("POST", name + "/commit")[0] == 200 and "nothing" in s.send("COMMIT")[0], "only the name outlives the gateway")
+    c.check(step("POST", name + "/commit")[0] == 200 and "no transaction" in s.send("COMMIT")[0], "a second commit")
+    status, text = step("DELETE", name)
+    c.check(status == 404 and "rolled back" not in text, "a rollback behind the commit isn't done: %d %s" % (status, text))
+    name, s = begin()
+    status, text = step("POST", name, "INSERT INTO t VALUES(3)", "COMMIT")
+    c.check(status == 200 and '"error"' in text and '"ended"' not in text, "COMMIT as a statement: %d %s" % (status, text))
+    status, text = step("POST", name, "INSERT OR ROLLBACK INTO t VALUES(1)", "INSERT INTO t VALUES(4)")
+    c.check('"ended":true' in text and step("POST", name, "INSERT INTO t VALUES(5)")[0] == 404, "nothing runs behind OR ROLLBACK: %s" % text)
+    c.check(len(s.send("BEGIN", "INSERT OR ROLLBACK INTO t VALUES(1)", "INSERT INTO t VALUES(6)")) == 1, "in a session it does, as in SQLite")
+    c.check(query(node, "SELECT v FROM t") == [(1,), (6,)], "what is there: %s" % query(node, "SELECT v FROM t"))
+
+
 def unknown_commits(c):
     """Nobody answers in time. Whether it happened is told by the next COMMIT or ROLLBACK."""
     node = ready(c)
@@ -258,4 +318,4 @@ def what_nothing_heeds(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((lost_transactions, lost_answers, unknown_commits, new_gateway, at_another_node, commits_with_a_key, another_leader, recovered, what_nothing_heeds), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, new_gateway, at_another_node, commits_with_a_key, another_leader, recovered, what_nothing_heeds), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -98,6 +98,26 @@ def gone(c):
     c.check(Stream(node).rows("SELECT v FROM t") == [["of the database"]], "the table of the database")
 
 
+def behind_a_lost_transaction(c):
+    """A session that has lost a transaction still knows that it has temporary tables: their names never mean others."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v)", "INSERT INTO t VALUES('of the database')")
+    s = Stream(node)
+    s.send(execute("CREATE TEMP TABLE t(v)"), execute("INSERT INTO t VALUES('temporary')"), execute("BEGIN"), execute("DELETE FROM t"))
+    baton = s.baton
+    s.send(execute("SELECT 1"))
+    s.baton = baton
+    c.check(codes(s.send(execute("ROLLBACK"))) == [None] and s.rows("SELECT v FROM t") == [["temporary"]], "behind a lost answer")
+    s.send(execute("BEGIN"), execute("DELETE FROM t"))
+    node.stop()
+    node.start()
+    node.wait_ready()
+    s.client = node.client()
+    said = s.send(execute("ROLLBACK"), execute("DELETE FROM t"))
+    c.check(codes(said) == [None, "SQLITE_ABORT"] and "gone" in said[1]["message"], "behind a restart: %s" % said)
+    c.check(query(node, "SELECT v FROM t") == [("of the database",)], "the table of the database")
+
+
 def killed(c):
     """The store ends at any moment of a write that brings its tables along. What was acknowledged is there, once, and with the rows that the tables had then."""
     node = ready(c)
@@ -138,4 +158,4 @@ def limits(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((scripts, three_nodes, transactions, gone, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((scripts, three_nodes, transactions, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -123,8 +123,9 @@ static bool take_idle(rq_bytes baton, hrana_stream *ret_stream) {
         return true;
 }
 
-/* "tID-NUMBER-SETTINGS-ON". If the transaction isn't here any more, or has gone on without its client, nobody knows
- * what became of it: the last request may have been its COMMIT. */
+/* "tID-NUMBER-SETTINGS-ON.NOTES". If the transaction isn't here any more, or has gone on without its client, nobody
+ * knows what became of it: the last request may have been its COMMIT. The session then goes on with the baton's notes.
+ * Without them it would forget its temporary tables, and their names would mean tables of the database. */
 static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_stream *ret_stream) {
         char text[HRANA_BATON_BYTES];
         unsigned number, said, on;
@@ -136,6 +137,10 @@ static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_strea
         text[baton.size] = '\0';
         if (sscanf(text + 1 + NAME_DIGITS, "-%8x-%2x-%2x", &number, &said, &on) != 3)
                 return false;
+        const char *dot = strchr(text, '.');
+        session_notes notes = {0};
+        if (dot != NULL && !session_notes_read(rq_bytes_text(dot + 1), &notes))
+                return false;
         kept_stream *k = find(streams, &id);
         if (k != NULL)
                 remove_kept(streams, k, ret_stream);
@@ -146,6 +151,7 @@ static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_strea
         s->in_transaction = s->lost = s->unsure = true;
         s->transaction = id;
         ret_stream->batons = number;
+        session_notes_write(&notes, s->notes);
         notes_lose(s->notes);
         take_settings(ret_stream, said, on);
         return true;
@@ -173,8 +179,8 @@ static void write_baton(const hrana_stream *stream, const rq_uuid *name, uint64_
         const session *s = &stream->session;
         const unsigned said = s->settings, on = s->settings_on;
         char digits[NAME_DIGITS + 1];
+        const bool plain = s->notes[0] == '\0' || node_view_lacks_sessions(&s->gw->node);
         if (hrana_stream_is_idle(stream)) {
-                const bool plain = s->notes[0] == '\0' || node_view_lacks_sessions(&s->gw->node);
                 (void) snprintf(baton, HRANA_BATON_BYTES, plain ? "%s-%x-%x-%llx" : "n%s.%x.%x.%llx",
                                 plain ? "" : s->notes, said | (s->forgives ? FORGIVES : 0), on,
                                 (unsigned long long) count);
@@ -182,7 +188,8 @@ static void write_baton(const hrana_stream *stream, const rq_uuid *name, uint64_
         }
         write_bytes(name->bytes, sizeof name->bytes, digits);
         if (s->in_transaction)
-                (void) snprintf(baton, HRANA_BATON_BYTES, "t%s-%x-%x-%x", digits, (unsigned) stream->batons, said, on);
+                (void) snprintf(baton, HRANA_BATON_BYTES, "t%s-%x-%x-%x%s%s", digits, (unsigned) stream->batons, said,
+                                on, plain ? "" : ".", plain ? "" : s->notes);
         else
                 (void) snprintf(baton, HRANA_BATON_BYTES, "%s", digits);
 }
@@ -210,4 +217,10 @@ rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton
         streams->text_bytes += k->stream.text_bytes;
         *take_stream = (hrana_stream) { .session = { .gw = gw } };
         return RQ_OK;
+}
+
+void hrana_streams_put_back(gateway *gw, hrana_stream *take_stream) {
+        char baton[HRANA_BATON_BYTES];
+        take_stream->batons--;
+        (void) hrana_streams_keep(gw, take_stream, baton);
 }

@@ -18,7 +18,7 @@ typedef struct hrana_streams {
 } hrana_streams;
 
 enum {
-        HRANA_BATON_BYTES  = 160,
+        HRANA_BATON_BYTES  = 64 + SESSION_NOTES_BYTES,
         HRANA_STREAMS_MAX  = 10000,
         HRANA_KEPT_TEXT_BYTES_MAX = 256 * 1024 * 1024, /* then the longest unused is ended */
         HRANA_KEPT_S       = 600,
@@ -33,5 +33,8 @@ bool hrana_streams_take(gateway *gw, rq_bytes baton, hrana_stream *ret_stream);
 
 /* Keeps *take_stream, which is empty then, for the client's next request. Errors: RQ_ENOMEM; the stream has ended. */
 rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton[static HRANA_BATON_BYTES]);
+
+/* The same for a stream in a transaction whose client gets no new baton: the one that it has stays good. */
+void hrana_streams_put_back(gateway *gw, hrana_stream *take_stream);
 
 #endif

@@ -232,6 +232,8 @@ static void answer(exchange *ex) {
         rq_err e = r->work.no_memory ? RQ_ENOMEM : RQ_OK;
         if (r->status != 0 && e >= 0 && rq_buf_append(&r->refusal, "", 1) >= 0) {
                 RQ_CLEANUP(rq_buf_done) rq_buf refusal = RQ_TAKE(r->refusal, (rq_buf) {0});
+                if (r->stream.session.in_transaction) /* a refusal doesn't end it */
+                        hrana_streams_put_back(ex->gw, &r->stream);
                 api_answer_text(ex, r->status, (const char *) refusal.data);
                 return;
         }
