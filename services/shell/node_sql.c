@@ -72,8 +72,8 @@ static rq_err put_request(const session *s, const char *path, rq_bytes statement
 }
 
 /* Sends a request. If the answer has the status 200, take gets its text. Returns whether it has that status. */
-static bool send(session *s, const char *path, rq_bytes statements, rq_err (*take)(void *arg, rq_bytes piece),
-                 void *arg, http_answer *answer) {
+static bool send(session *s, const char *path, rq_bytes statements, bool in_session,
+                 rq_err (*take)(void *arg, rq_bytes piece), void *arg, http_answer *answer) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0}, target = {0};
         const rq_err r = put_request(s, path, statements, &target, &body);
         if (r < 0) {
@@ -85,7 +85,10 @@ static bool send(session *s, const char *path, rq_bytes statements, rq_err (*tak
                                        .type = "application/json",
                                        .body = rq_buf_bytes(&body),
                                        .take = take,
-                                       .take_arg = arg };
+                                       .take_arg = arg,
+                                       .one_host = in_session && transaction_is_at_node(s) };
+        if (request.one_host) /* requests in between, such as that of .nodes, may have gone to another host */
+                s->http.host = s->at_host;
         http_send(&s->http, &request, answer);
         return answer->status == 200;
 }
@@ -282,7 +285,7 @@ static void take_session(session *s, const json_value *text) {
 }
 
 /* Reads the end of the document, and shows what concerns the whole answer. */
-static void say_rest(session *s, showing *v, double begun, bool *ret_ended) {
+static void say_rest(session *s, showing *v, double begun) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL;
         const rq_err r = answer_tree_read(&tree, &v->stream.text, JSON_NO_BLOBS, &root);
@@ -290,8 +293,6 @@ static void say_rest(session *s, showing *v, double begun, bool *ret_ended) {
         if (r < 0)
                 say_no_json(s, r);
         take_session(s, json_member(root, "session"));
-        if (ret_ended != NULL)
-                *ret_ended = json_member(root, "ended") != NULL;
         if (error != NULL)
                 session_error(s, "%.*s", (int) error->text.size, (const char *) error->text.data);
         if (error != NULL && v->sql->may_write && !v->sql->transaction && !v->sql->tunes)
@@ -317,23 +318,30 @@ static void lose_numbers(session *s) {
                 (void) strcpy(s->at_node, "-0-0-0-0-0-0-0-7");
 }
 
-bool node_sql_lacks_sessions(session *s, const http_answer *answer) {
+/* The text of a session with a transaction ends with a dot and the notes. */
+void node_sql_leave_transaction(session *s) {
+        if (!transaction_is_at_node(s))
+                return;
+        const char *dot = strchr(s->at_node, '.'), *notes = dot != NULL ? dot + 1 : "";
+        memmove(s->at_node, notes, strlen(notes) + 1);
+        lose_numbers(s);
+}
+
+/* Whether the node has refused a request since a member of its cluster is of an older version. Then nothing was done,
+ * and the shell goes on without a session. A statement of a transaction never does. */
+static bool lacks_sessions(session *s, const http_answer *answer) {
         static const char text[] = "knows no sessions";
-        if (s->has_no_sessions || answer->status != 503 ||
+        if (s->has_no_sessions || transaction_is_at_node(s) || answer->status != 503 ||
             memmem(answer->body.data, answer->body.size, text, sizeof text - 1) == NULL)
                 return false;
         s->has_no_sessions = true;
         return true;
 }
 
-rq_err node_sql_put_session(rq_buf *path, const session *s) {
-        return s->as_rqlite || s->has_no_sessions ? RQ_OK : rq_buf_printf(path, "&session=%s", s->at_node);
-}
-
 static rq_err put_path(rq_buf *path, const session *s, const node_sql *sql) {
         const rq_err r = rq_buf_printf(path, "%s?timings&typed&blob_array%s", sql->path,
                                        sql->transaction ? "&transaction" : "");
-        return r < 0 ? r : node_sql_put_session(path, s);
+        return r < 0 || s->as_rqlite || s->has_no_sessions ? r : rq_buf_printf(path, "&session=%s", s->at_node);
 }
 
 static void begin_showing(showing *v, session *s, const node_sql *sql) {
@@ -344,19 +352,19 @@ static void begin_showing(showing *v, session *s, const node_sql *sql) {
 
 /* Shows the end of an answer, or why there is none. answered: the results that came were shown. */
 /* NOLINTNEXTLINE(misc-no-recursion): once more, without a session */
-static long end_showing(showing *v, const http_answer *answer, bool answered, double begun, bool *ret_ended) {
+static long end_showing(showing *v, const http_answer *answer, bool answered, double begun) {
         session *s = v->s;
         const node_sql *sql = v->sql;
         end_rows(v, false); /* if their end hasn't come */
         s->line = v->line;
-        if (!answered && node_sql_lacks_sessions(s, answer)) {
+        if (!answered && lacks_sessions(s, answer)) {
                 result_stream_done(&v->stream);
-                return node_sql_run(s, sql, ret_ended);
+                return node_sql_run(s, sql);
         }
         if (!answered && sql->may_write && (answer->status == 0 || answer->status >= 500) && answer->status != 503)
                 lose_numbers(s);
         if (answered)
-                say_rest(s, v, begun, ret_ended);
+                say_rest(s, v, begun);
         else if (!ferror(s->out) && !(sql->again && is_passing(answer))) /* else nobody reads the output any more */
                 session_refused(s, answer, sql->may_write);
         if (answered && sql->transaction && v->failed)
@@ -367,25 +375,59 @@ static long end_showing(showing *v, const http_answer *answer, bool answered, do
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): once more, without a session */
-long node_sql_run(session *s, const node_sql *sql, bool *ret_ended) {
+long node_sql_run(session *s, const node_sql *sql) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
         showing v;
         const double begun = now_s();
         begin_showing(&v, s, sql);
-        if (ret_ended != NULL)
-                *ret_ended = false;
         if (put_path(&path, s, sql) < 0) {
                 session_error(s, "out of memory");
                 return 0;
         }
-        if (transaction_is_of_savepoint(s))
-                s->http.host = s->at_host;
-        bool answered = send(s, (const char *) path.data, sql->statements, take, &v, &answer);
-        /* The commit of a transaction has failed, and a document says why. */
-        if (answer.status == 409 && answer.body.size > 0 && answer.body.data[0] == '{')
-                answered = take(&v, rq_buf_bytes(&answer.body)) == RQ_OK;
-        return end_showing(&v, &answer, answered, begun, ret_ended);
+        const bool answered = send(s, (const char *) path.data, sql->statements, true, take, &v, &answer);
+        return end_showing(&v, &answer, answered, begun);
+}
+
+/* Returns the first error of an answer, or NULL. */
+static const json_value *first_error(const json_value *root) {
+        const json_value *results = json_member(root, "results");
+        for (const json_value *r = results != NULL ? results->first : NULL; r != NULL; r = r->next)
+                if (json_member(r, "error") != NULL)
+                        return json_member(r, "error");
+        return json_member(root, "error");
+}
+
+/* Reads an answer whose results aren't shown. Returns its document; NULL after a message, or without one if quiet. */
+static const json_value *read_answer(session *s, bool answered, bool quiet, http_answer *answer, answer_tree *tree,
+                                     bool in_session) {
+        const json_value *root = NULL;
+        if (!answered) {
+                if (!quiet)
+                        session_refused(s, answer, false);
+                return NULL;
+        }
+        const rq_err r = answer_tree_read(tree, &answer->body, in_session ? JSON_NO_BLOBS : JSON_BLOBS_IN_ROWS, &root);
+        if (r < 0 && !quiet)
+                say_no_json(s, r);
+        if (in_session)
+                take_session(s, json_member(root, "session"));
+        const json_value *error = first_error(root);
+        if (error != NULL && !quiet)
+                session_error(s, "%.*s", (int) error->text.size, (const char *) error->text.data);
+        return error == NULL ? root : NULL;
+}
+
+bool node_sql_run_own(session *s, const char *path, const char *statements, bool quiet) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
+        if (put_path(&target, s, &(node_sql) { .path = path }) < 0) {
+                session_error(s, "out of memory");
+                return false;
+        }
+        const bool answered = send(s, (const char *) target.data, rq_bytes_text(statements), true, NULL, NULL, &answer);
+        return lacks_sessions(s, &answer) || read_answer(s, answered, quiet, &answer, &tree, true) != NULL;
 }
 
 /* --- one that is under way while the shell reads on ------------------------------- */
@@ -477,7 +519,7 @@ void node_sql_end(node_sql_ahead *a) {
                 answer->status = 0;
                 answer->sent = true;
         }
-        (void) end_showing(&v, answer, answer->status == 200, a->begun, NULL);
+        (void) end_showing(&v, answer, answer->status == 200, a->begun);
         http_answer_done(answer);
         rq_buf_done(&a->target);
         rq_buf_done(&a->body);
@@ -486,22 +528,9 @@ void node_sql_end(node_sql_ahead *a) {
 
 const json_value *node_sql_read(session *s, rq_bytes sql, bool quiet, http_answer *answer, answer_tree *tree) {
         RQ_CLEANUP(rq_buf_done) rq_buf statements = {0};
-        const json_value *root = NULL;
         if (node_sql_add(&statements, NULL, sql) < 0)
                 return NULL;
-        if (!send(s, "db/query?blob_array", rq_buf_bytes(&statements), NULL, NULL, answer)) {
-                if (!quiet)
-                        session_refused(s, answer, false);
-                return NULL;
-        }
-        const rq_err r = answer_tree_read(tree, &answer->body, JSON_BLOBS_IN_ROWS, &root);
-        if (r < 0 && !quiet)
-                say_no_json(s, r);
-        const json_value *results = json_member(root, "results"), *result = results != NULL ? results->first : NULL;
-        const json_value *error = json_member(result, "error");
-        if (error == NULL)
-                error = json_member(root, "error");
-        if (error != NULL && !quiet)
-                session_error(s, "%.*s", (int) error->text.size, (const char *) error->text.data);
-        return error == NULL ? result : NULL;
+        const bool answered = send(s, "db/query?blob_array", rq_buf_bytes(&statements), false, NULL, NULL, answer);
+        const json_value *results = json_member(read_answer(s, answered, quiet, answer, tree, false), "results");
+        return results != NULL ? results->first : NULL;
 }

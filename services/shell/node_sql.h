@@ -13,12 +13,8 @@ rq_err node_sql_add(rq_buf *statements, const session *s, rq_bytes sql);
 rq_err statement_list_add(statement_list *list, const session *s, rq_bytes sql);
 void statement_list_done(statement_list *list);
 
-/* Whether the node has refused a request since a member of its cluster is of an older version. Then nothing was done,
- * and the shell goes on without a session. */
-bool node_sql_lacks_sessions(session *s, const http_answer *answer);
-
-/* Appends the notes of the session, as a parameter for the node. Errors: RQ_ENOMEM. */
-rq_err node_sql_put_session(rq_buf *path, const session *s);
+/* Gives up a transaction whose end the node hasn't answered. The session goes on without it. */
+void node_sql_leave_transaction(session *s);
 
 /* Appends text as a literal of SQL. Errors: RQ_ENOMEM. */
 rq_err node_sql_quote(rq_buf *sql, rq_bytes text);
@@ -34,12 +30,16 @@ typedef struct node_sql {
         size_t line_count;      /* 0: all begin where the session is */
 } node_sql;
 
-/* Shows the results, or why there are none. Returns the status of the answer, 0 without one. ret_ended may be NULL: a
- * statement has ended the transaction that it belongs to. */
-long node_sql_run(session *s, const node_sql *sql, bool *ret_ended);
+/* Shows the results, or why there are none. Returns the status of the answer, 0 without one. */
+long node_sql_run(session *s, const node_sql *sql);
 
-/* The same in parts, for requests that show few rows. The shell reads on while the request is under way, but asks
- * the node for nothing else before node_sql_wait(). The memory that sql points to must stay until node_sql_end(). */
+/* Runs statements of the shell's own in the session, and shows no results. statements: strings of JSON, with commas
+ * between them. False: one has failed, which was said unless quiet. */
+bool node_sql_run_own(session *s, const char *path, const char *statements, bool quiet);
+
+/* node_sql_run() in parts, for requests that show few rows. The shell reads on while the request is under way, but
+ * asks the node for nothing else before node_sql_wait(). The memory that sql points to must stay until
+ * node_sql_end(). */
 typedef struct node_sql_ahead node_sql_ahead;
 
 /* NULL: it can't be sent, which was said. */

@@ -31,9 +31,7 @@ typedef struct row_group {
 /* transaction.h */
 typedef struct open_transaction {
         bool open;                      /* since BEGIN */
-        char name[64];                  /* of the node's transaction; "": its statements wait here: */
-        size_t host;                    /* the node where it is open, of http.hosts */
-        statement_list waiting;
+        statement_list waiting;         /* its statements, unless the node's session has it open */
         bool spoiled;                   /* one of them couldn't be taken */
 } open_transaction;
 

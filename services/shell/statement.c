@@ -31,9 +31,9 @@ static void run(session *s, rq_bytes sql) {
         /* Reads go to a path that is open to users who may only read. */
         const node_sql request = { .path = s->force_writes ? "db/execute" : may_write ? "db/request" : "db/query",
                                    .statements = rq_buf_bytes(&statements),
-                                   .may_write = may_write,
+                                   .may_write = may_write && !s->transaction.open, /* else COMMIT decides */
                                    .tunes = statement_tunes(sql) };
-        (void) node_sql_run(s, &request, NULL);
+        (void) node_sql_run(s, &request);
 }
 
 void statement_run(session *s, rq_bytes sql) {
@@ -54,18 +54,17 @@ void statement_run(session *s, rq_bytes sql) {
                 transaction_spoil(s);
                 session_error(s, "the statement isn't UTF-8 (%s ): convert it, as iconv -f LATIN1 -t UTF-8 does",
                               bytes);
-        } else if (transaction_is_of_savepoint(s)) {
-                run(s, sql);
         } else if (kind == STATEMENT_BEGIN && !transaction_is_open(s)) {
                 transaction_begin(s, statement_begins_write(sql));
         } else if (kind == STATEMENT_COMMIT && transaction_is_open(s)) {
                 transaction_commit(s);
         } else if (kind == STATEMENT_ROLLBACK && transaction_is_open(s)) {
                 transaction_roll_back(s);
-        } else if (transaction_is_open(s)) {
+        } else if (transaction_waits_here(s)) {
                 transaction_take(s, sql);
         } else {
                 run(s, sql);
+                transaction_note_statement(s);
         }
         if (kind == STATEMENT_SCHEMA || kind == STATEMENT_COMMIT)
                 s->schema_version++;

@@ -1,8 +1,8 @@
 /* What stands between BEGIN and COMMIT.
  *
- * People have a transaction on the node (/db/tx): each statement answers at once, and nobody waits for them. In a
- * script, and with a node that has no such transactions, the statements wait here and go as one request at COMMIT: so
- * they can't clash with other writes. */
+ * People have a transaction in the node's session: each statement answers at once, and nobody waits for them. In a
+ * script, and with a node that has no sessions, the statements wait here and go as one request at COMMIT: so they can't
+ * clash with other writes. A transaction that a savepoint begins is always the session's. */
 #ifndef RQ_SHELL_TRANSACTION_H
 #define RQ_SHELL_TRANSACTION_H
 
@@ -10,21 +10,20 @@
 
 enum { TRANSACTION_KEEP_S = 20 }; /* a node ends one of which it hears nothing for a minute */
 
-/* Whether a savepoint has begun one: the node's session has it open. */
-static inline bool transaction_is_of_savepoint(const session *s) { return s->at_node[0] == 't'; }
+/* Whether the node's session has one open. */
+static inline bool transaction_is_at_node(const session *s) { return s->at_node[0] == 't'; }
 
-static inline bool transaction_is_open(const session *s) {
-        return s->transaction.open || transaction_is_of_savepoint(s);
-}
+static inline bool transaction_is_open(const session *s) { return s->transaction.open || transaction_is_at_node(s); }
 
 /* Whether its statements have no results before COMMIT. */
 static inline bool transaction_waits_here(const session *s) {
-        return s->transaction.open && s->transaction.name[0] == '\0';
+        return s->transaction.open && !transaction_is_at_node(s);
 }
 
 /* writes: others are to wait with their writes, as BEGIN IMMEDIATE asks. */
 void transaction_begin(session *s, bool writes);
-void transaction_take(session *s, rq_bytes sql);
+void transaction_take(session *s, rq_bytes sql); /* of one that waits here */
+void transaction_note_statement(session *s);     /* to be called behind a statement that ran at the node */
 void transaction_commit(session *s);
 void transaction_roll_back(session *s);
 

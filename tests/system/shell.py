@@ -192,6 +192,11 @@ def around_transactions(t, s):
     w.sees(r"\d> $")
     w.type("drop table ch; drop table pa;\n")
     w.sees(r"\d> $")
+    w.type("begin; delete from tx where a = 79;\n")
+    w.sees(r"\*> $")
+    t.check(s.run("DELETE FROM tx WHERE a = 79", "--http-timeout", "30s")[0] == 0, "nobody waits for a plain BEGIN")
+    w.type("rollback;\n")
+    w.sees(r"\d> $")
     w.type("begin immediate;\n")
     w.sees(r"\*> $")
     other = subprocess.Popen([s.program, "-p", str(s.node.http_port), "-e", "DELETE FROM tx WHERE a = 79"], stdout=subprocess.DEVNULL)
@@ -571,7 +576,7 @@ def deferred_keys(t, args):
 
 def lost_commit(t, s):
     """A transaction is open at one node: no other one is asked about it, whatever happens to that."""
-    port, document = free_port(), '{"version":"1","results":[{"rows_affected":1}],"transaction":"name"}'
+    port, document = free_port(), '{"version":"1","results":[{"rows_affected":1}],"session":"tname"}'
     Double(port, lambda request: (document, "insert" in request))
     w = Terminal(s, "-H", "127.0.0.1:%d" % port, "-a", "127.0.0.1:%d" % s.node.http_port, where=False)
     w.sees("> $")
@@ -580,11 +585,24 @@ def lost_commit(t, s):
         w.sees(r"\*> $")
     w.type(".ready\n")
     t.check(w.sees(r"Connection refused.*ready\r\n.*\*> $"), "another node answers what is no part of it: %r" % w.seen)
-    Double(port, lambda request: (None, True) if "/commit" in request else (document, False))
+    Double(port, lambda request: (None, True) if "COMMIT" in request else (document, False))
     w.type("commit;\n")
     if t.check(w.sees("doesn't say yet"), "the node gets the commit and goes: %r" % w.seen):
-        Double(port, lambda request: (document, "/commit" in request))
+        Double(port, lambda request: (document.replace("tname", "-0"), "COMMIT" in request))
         t.check(w.sees(r"1 row affected.*\d> $"), "it is asked again when it is back: %r" % w.seen)
+    w.leave()
+
+
+def without_sessions(t, s):
+    """A node of rqlite would keep a lone BEGIN for all its clients: it gets none."""
+    port, got = free_port(), []
+    Double(port, lambda request: (got.append(request) or '{"results":[{"rows_affected":1}]}', "insert" in request))
+    w = Terminal(s, "-H", "127.0.0.1:%d" % port, where=False)
+    w.sees("> $")
+    w.type("begin;\n")
+    t.check(w.sees(r"wait here.*\*> $"), "the statements wait: %r" % w.seen)
+    w.type("insert into t values(1); commit;\n")
+    t.check(w.sees(r"1 row affected.*\d> $") and "&transaction" in got[-1] and not any("BEGIN" in request.upper() for request in got), "and go together: %r" % got)
     w.leave()
 
 
@@ -634,7 +652,7 @@ def main():
         node.start()
         node.wait_ready()
         s = Shell(args.rqsql, node, node.work_dir)
-        for part in (scripts, transactions, around_transactions, broken_off, groups, repeated, data, of_psql, large, cluster, hosts, as_rqlite, typing, lost_commit):
+        for part in (scripts, transactions, around_transactions, broken_off, groups, repeated, data, of_psql, large, cluster, hosts, as_rqlite, typing, lost_commit, without_sessions):
             part(t, s)
         if t.failed:
             node.dump_log()

@@ -290,15 +290,9 @@ static bool did_nothing(const http_answer *answer) {
                memmem(answer->body.data, answer->body.size, words, sizeof words - 1) != NULL;
 }
 
-/* Of a transaction, which is open at one node only. */
-static bool is_step(const http_request *request) {
-        static const char step[] = "db/tx/";
-        return request->path.size >= sizeof step - 1 && memcmp(request->path.data, step, sizeof step - 1) == 0;
-}
-
 /* What came from a pipe is gone. */
 static bool may_go_elsewhere(const http_request *request) {
-        return !is_step(request) && (request->upload == NULL || fseeko(request->upload, 0, SEEK_SET) == 0);
+        return !request->one_host && (request->upload == NULL || fseeko(request->upload, 0, SEEK_SET) == 0);
 }
 
 /* A node of the package may serve its local socket and no port of the loopback. Where that node has answered once it is
@@ -341,7 +335,7 @@ void http_send(http_client *client, const http_request *request, http_answer *an
                         continue;
                 }
                 answer->sent = !never_arrived(code) && !wants_certificate(answer->problem);
-                if (is_step(request))
+                if (request->one_host)
                         return;
                 if (code == CURLE_COULDNT_CONNECT && !http_cancelled && tried >= hosts)
                         send_locally(client, request, answer);

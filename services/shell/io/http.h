@@ -36,6 +36,7 @@ typedef struct http_request {
         void *take_arg;
         bool progress;          /* shown on the terminal */
         bool endless;           /* no time limit */
+        bool one_host;          /* it belongs to a transaction, which is open at one node only */
 } http_request;
 
 typedef struct http_answer {
@@ -55,8 +56,8 @@ extern volatile sig_atomic_t http_cancelled;
 rq_err http_open(http_client *client);
 void http_close(http_client *client);
 
-/* Tries the other hosts if one can't be reached, but not for what belongs to a transaction (db/tx/). What may have been
- * sent isn't sent again. The answer is the caller's. */
+/* Tries the other hosts if one can't be reached. What may have been sent isn't sent again. The answer is the
+ * caller's. */
 void http_send(http_client *client, const http_request *request, http_answer *answer);
 
 void http_answer_done(http_answer *answer);
