@@ -230,9 +230,21 @@ bool sql_next_statement(sql_walk *w, rq_bytes *ret_at, sql_move *ret_move, rq_by
         return false;
 }
 
-bool sql_says_temporary(rq_bytes text) {
-        const uint8_t *end = text.data + text.size;
-        for (const uint8_t *at = text.data; end - at >= 4; at++)
+bool sql_only_changes_rows(rq_bytes sql) {
+        rq_bytes rest = skip_nothing(sql);
+        const rq_bytes word = take_word(&rest);
+        if (!word_is(word, "insert") && !word_is(word, "replace") && !word_is(word, "update") &&
+            !word_is(word, "delete"))
+                return false;
+        const uint8_t *semicolon = memchr(rest.data, ';', rest.size);
+        return semicolon == NULL || semicolon + 1 == rest.data + rest.size || is_alone(sql);
+}
+
+bool sql_may_make_temporary(rq_bytes sql) {
+        if (sql.size == 0 || sql_only_changes_rows(sql))
+                return false;
+        const uint8_t *end = sql.data + sql.size;
+        for (const uint8_t *at = sql.data; end - at >= 4; at++)
                 if ((at[0] | 0x20) == 't' && (at[1] | 0x20) == 'e' && strncasecmp((const char *) at, "temp", 4) == 0)
                         return true;
         return false;

@@ -59,7 +59,11 @@ typedef struct sql_walk {
 /* The next one: the text from it on, and as sql_move_of(). false: there is none. */
 bool sql_next_statement(sql_walk *walk, rq_bytes *ret_at, sql_move *ret_move, rq_bytes *ret_name);
 
-/* Whether statements say TEMP or TEMPORARY anywhere. Where that means nothing, they take a detour. */
-bool sql_says_temporary(rq_bytes text);
+/* Whether the text is one INSERT, REPLACE, UPDATE or DELETE. It makes nothing, and begins or ends no transaction. */
+bool sql_only_changes_rows(rq_bytes sql);
+
+/* Whether the text says TEMP or TEMPORARY, and does more than change rows. If the word means nothing there, the text
+ * takes a detour. */
+bool sql_may_make_temporary(rq_bytes sql);
 
 #endif

@@ -62,13 +62,15 @@ static size_t find_end(rq_bytes run, size_t at, rq_bytes *ret_sql) {
         return at;
 }
 
-static bool all_may_be_read(rq_bytes run) {
+static bool holds_for_all(rq_bytes run, bool (*holds)(rq_bytes sql)) {
         rq_bytes sql;
-        bool may = true;
-        for (size_t at = 0; may && statements_next(run, &at, &sql);)
-                may = sql_may_be_read(sql);
-        return may;
+        bool all = true;
+        for (size_t at = 0; all && statements_next(run, &at, &sql);)
+                all = holds(sql);
+        return all;
 }
+
+static bool all_may_be_read(rq_bytes run) { return holds_for_all(run, sql_may_be_read); }
 
 static rq_bytes at_hand(const session_request *r) { return rq_bytes_of(r->run.data + r->at, r->next - r->at); }
 
@@ -282,8 +284,11 @@ bool session_request_is_needed(const exchange *ex) {
         sql_setting_act act = SQL_ASKS;
         rq_bytes sql = {0};
         size_t next = 0;
-        if ((text.size > 0 && (!session_notes_read(text, &notes) || notes.temporary != 0)) ||
-            find_cut(run, 0) < run.size || (!all_may_be_read(run) && sql_says_temporary(run)))
+        if (text.size > 0 && (!session_notes_read(text, &notes) || notes.temporary != 0))
+                return true;
+        if (holds_for_all(run, sql_only_changes_rows))
+                return false;
+        if (find_cut(run, 0) < run.size || (!all_may_be_read(run) && session_may_make_temporary(run)))
                 return true;
         /* A setting alone needs no entry in the log. */
         return statements_next(run, &next, &sql) && next == run.size && sql_setting_of(sql, &act) != SQL_SETTINGS &&

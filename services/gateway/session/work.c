@@ -216,6 +216,14 @@ static bool needs_notes(const session_work *w, bool may_be_read) {
         return is_followed(w);
 }
 
+bool session_may_make_temporary(rq_bytes statements) {
+        rq_bytes sql;
+        bool may = false;
+        for (size_t at = 0; !may && statements_next(statements, &at, &sql);)
+                may = sql_may_make_temporary(sql);
+        return may;
+}
+
 /* Temporary tables are at the store of one node, which runs what needs them. Without anything behind it a statement
  * that makes one goes the usual way, and is refused. */
 static bool needs_temporary(const session_work *w, bool may_be_read) {
@@ -223,7 +231,7 @@ static bool needs_temporary(const session_work *w, bool may_be_read) {
         if (session_has_temporary(rq_bytes_text(s->notes)))
                 return true;
         return !may_be_read && !node_view_lacks_sessions(&s->gw->node) && is_followed(w) &&
-               sql_says_temporary(rq_buf_bytes(&w->statements));
+               session_may_make_temporary(rq_buf_bytes(&w->statements));
 }
 
 static rq_err keep_commit_key(session *s, rq_bytes key) {

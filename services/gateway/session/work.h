@@ -65,6 +65,9 @@ void session_describe(session_work *work);
  * words. */
 void session_run_together(session_work *work, bool may_be_read, bool all_or_nothing);
 
+/* Whether one of them may make a temporary object. statements: a run of messages/statement.h. */
+bool session_may_make_temporary(rq_bytes statements);
+
 /* Refuses the statement at hand. */
 void session_refuse(session_work *work, const char *text, const char *code);
 

@@ -49,6 +49,19 @@ static void first_words(void **state) {
                      reads("BEGIN") || reads("(SELECT 1)"));
 }
 
+static bool only_rows(const char *sql) { return sql_only_changes_rows(rq_bytes_text(sql)); }
+static bool temporary(const char *sql) { return sql_may_make_temporary(rq_bytes_text(sql)); }
+
+static void statements_that_only_change_rows(void **state) {
+        (void) state;
+        assert_true(only_rows("INSERT INTO t VALUES(1)") && only_rows("/* ; */ delete from t;") &&
+                    only_rows("UPDATE t SET v = ';BEGIN'; -- the end"));
+        assert_false(only_rows("INSERT INTO t VALUES(1); BEGIN") || only_rows("REPLACE INTO t VALUES(1); BEGIN;") ||
+                     only_rows("") || only_rows("inserts") || only_rows("CREATE TABLE t(v)"));
+        assert_true(temporary("create Temp table t(v)") && temporary("DELETE FROM t; CREATE TABLE temp.k(v)"));
+        assert_false(temporary("INSERT INTO readings(temp) VALUES('temporary')") || temporary("CREATE TABLE t(v)"));
+}
+
 static bool refused(const char *sql) { return sql_is_refused_pragma(rq_bytes_text(sql)); }
 
 static void refused_pragmas(void **state) {
@@ -186,6 +199,7 @@ int main(void) {
                 cmocka_unit_test(levels),
                 cmocka_unit_test(levels_resolve_by_role),
                 cmocka_unit_test(first_words),
+                cmocka_unit_test(statements_that_only_change_rows),
                 cmocka_unit_test(refused_pragmas),
                 cmocka_unit_test(failures_tell_whether_something_happened),
                 cmocka_unit_test(every_failure_has_an_answer),
