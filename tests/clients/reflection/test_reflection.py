@@ -1,0 +1,3 @@
+"""The tests are SQLAlchemy's."""
+
+from sqlalchemy.testing.suite.test_reflection import *  # noqa: F403
