@@ -74,7 +74,7 @@ static bool is_indefinite(long status) {
 }
 
 /* Commits, and sends the commit again while there is no definite answer: the node knows what became of it. Returns
- * whether the transaction is over. It stays open if a deferred foreign key is violated: the missing row can be added. */
+ * whether the transaction is over. It stays open if a deferred foreign key is violated: the row can be added. */
 static bool commit_at_node(session *s) {
         node_sql commit = { .path = for_all, .statements = rq_bytes_text("\"COMMIT\""), .may_write = true };
         long status = 0;

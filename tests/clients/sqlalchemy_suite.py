@@ -34,7 +34,7 @@ def install(folder):
 def results(interpreter, url, work, only):
     """{name of a test: (passed, skipped or failed; what it said)}"""
     path = os.path.join(work, "results.xml")
-    done = subprocess.run([interpreter, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--dburi", url, "--junit-xml", path, "-k", only],
+    done = subprocess.run([interpreter, "-B", "-m", "pytest", "-q", "-c", "setup.cfg", "--dburi", url, "--junit-xml", path, "-k", only],
                           cwd=os.path.join(HERE, "reflection"), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=RUN_SECONDS, check=False)
     found = {}

@@ -2,7 +2,8 @@
 """Proves that the checkers of the simulator check: builds it with one seeded bug after the
 other (tests/sim/mutants/*.patch) and runs seeds until a checker or an assertion finds it.
 
-Each patch begins with a line that says what it breaks. Prints one table row a mutant; ends with
+Each patch begins with a line that says what it breaks. The simulator has no real store, so a patch of the store names the
+unit test that must fail, as "Test: store_test_NAME". Prints one table row a mutant; ends with
 "N passed, M failed": failed is a mutant that survived, or a patch that doesn't apply any more.
 """
 import argparse
@@ -31,8 +32,8 @@ def copy_tree(target):
             shutil.copy2(source, target / name)
 
 
-def build(tree):
-    done = run(["ninja", "-C", "build", "rq-sim"], tree)
+def build(tree, target="rq-sim"):
+    done = run(["ninja", "-C", "build", target], tree)
     return done.returncode == 0, done.stdout
 
 
@@ -59,6 +60,14 @@ def hunt(tree, seconds, first_seed):
         return False, "", "", taken
     seed, checker = verdict_of(done.stdout)
     return True, seed, checker, taken
+
+
+def run_test(tree, test):
+    """As hunt(), by a unit test."""
+    started = time.monotonic()
+    done = run(["build/tests/" + test], tree)
+    failed = re.search(r"\[  FAILED  \] (test_\w+)", done.stdout)
+    return failed is not None, failed.group(1) if failed else "", test, time.monotonic() - started
 
 
 def main():
@@ -88,10 +97,11 @@ def main():
             if options.names and not any(patch.name.startswith(n) for n in options.names):
                 continue
             what = patch.read_text().split("\n", 1)[0]
+            test = re.search(r"^Test: (\w+)$", patch.read_text(), re.M)
             applied = run(["patch", "-p1", "--no-backup-if-mismatch", "-i", str(patch)], tree)
-            good, output = build(tree) if applied.returncode == 0 else (False, applied.stdout)
+            good, output = build(tree, test[1] if test else "rq-sim") if applied.returncode == 0 else (False, applied.stdout)
             if good:
-                killed, seed, checker, taken = hunt(tree, options.seconds, options.from_seed)
+                killed, seed, checker, taken = run_test(tree, test[1]) if test else hunt(tree, options.seconds, options.from_seed)
                 passed, failed = passed + killed, failed + (not killed)
                 print(f"| {patch.stem} | {what} | {checker + ', ' + seed if killed else 'SURVIVED'} | {taken:.0f} s |", flush=True)
             else:

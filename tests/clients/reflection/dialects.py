@@ -2,8 +2,12 @@
 
 from libsql_client import dbapi2
 from sqlalchemy import pool
+from sqlalchemy.dialects import registry
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.testing import exclusions, provision, requirements
+
+registry.register("sqlite.plain", __name__, "Plain")
+registry.register("sqlite.rq", __name__, "OfNode")
 
 
 class Plain(SQLiteDialect_pysqlite):
