@@ -18,6 +18,8 @@ TEST_PACKAGES+=(etcd-server dnsmasq-base)
 TEST_PACKAGES+=(prometheus)
 # For version 0.1, from which upgrades are tried.
 TEST_PACKAGES+=(libsystemd-dev libhttp-parser-dev libyajl-dev)
+# For disks that lose power.
+TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 # For the web console.
 TEST_PACKAGES+=(chromium chromium-driver)
 

@@ -1,4 +1,4 @@
-"""Writes that take a store with them, or would keep it for ever: for obstacles.py and faults.py."""
+"""Writes that take a store with them, or would keep it for ever: for obstacles.py and tests/prove."""
 
 import os
 import shutil

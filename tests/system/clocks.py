@@ -20,13 +20,16 @@ LONG = 60.0
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clock_ahead.c")
 
 
-def another_clock(c):
+def build_clock(folder):
     """The library that gives a process another clock."""
-    compiler = shutil.which("cc") or shutil.which("gcc")
-    c.need(compiler, "no C compiler")
-    library = os.path.join(c.nodes[0].work_dir, "clock_ahead.so")
-    subprocess.run([compiler, "-shared", "-fPIC", "-o", library, SOURCE], check=True)
+    library = os.path.join(folder, "clock_ahead.so")
+    subprocess.run([shutil.which("cc") or "gcc", "-shared", "-fPIC", "-o", library, SOURCE], check=True)
     return library
+
+
+def another_clock(c):
+    c.need(shutil.which("cc") or shutil.which("gcc"), "no C compiler")
+    return build_clock(c.nodes[0].work_dir)
 
 
 def start_with_clock(node, library, ahead):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Clusters of real processes: they form, answer on every node, lose nodes, come back, are cut apart,
-and keep what they promised. What happens under load and chance is faults.py's.
+and keep what they promised. What happens under load and chance is tried by tests/prove.
 
 Each test has a cluster of its own. Tests that cut links need root and network namespaces; they are
 skipped, with a word, where there are none. --peer-server is for a server that is not rq.

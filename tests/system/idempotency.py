@@ -5,6 +5,7 @@ while leaders and services are killed."""
 import json
 import os
 import random
+import signal
 import sqlite3
 import sys
 import tempfile
@@ -13,11 +14,10 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
-from cluster_nodes import execute, led, query, wait_for
+from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
 from hrana import batch
 from hrana import execute as step
 from rqnode import HttpFailure
-from transactions import disturb
 
 SECONDS, WORKERS = 15, 6
 OK = {"type": "ok", "step": 0}
@@ -231,6 +231,25 @@ class Worker(threading.Thread):
             self.again += 1
             time.sleep(0.1)
         return None
+
+
+def disturb(cluster, rng, until):
+    """Leaders hand over or die, services die."""
+    count = 0
+    while time.monotonic() < until:
+        time.sleep(rng.uniform(0.3, 1.0))
+        count += 1
+        node = rng.choice(cluster.nodes)
+        what = rng.choice(("transfer", "rq-consensus", "rq-store", "rq-gateway"))
+        if what == "transfer":
+            try:
+                ask(node, "POST", "/leader", timeout=5.0)
+            except HttpFailure:
+                pass
+        else:
+            signal_all(processes(node, what), signal.SIGKILL)
+            cluster.wait_ready(60)
+    return count
 
 
 def while_services_die(c):

@@ -1,27 +1,18 @@
 #!/usr/bin/env python3
-"""Transactions over several requests (/db/tx): what one node answers, and that on three nodes those that are kept are
-serializable, while leaders and services are killed.
-
-The proof: each transaction reads the newest version of some of a few things, and writes the next one, with its own name.
-So for each thing the order of all versions is known, and with it who must come before whom. A circle would mean that no
-order of the transactions explains what their clients saw; a version that is there twice, a lost update.
-"""
+"""Transactions over several requests (/db/tx): what one node answers. tests/prove checks that they are serializable under faults."""
 
 import argparse
 import json
 import os
-import random
-import signal
 import sys
 import threading
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster_nodes import Cluster, Refused, ask, execute, led, processes, query, signal_all, wait_for
+from cluster_nodes import Refused, ask, execute, query, wait_for
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-THINGS = 6
 
 
 class Transaction:
@@ -51,8 +42,6 @@ class Transaction:
     def roll_back(self):
         return self.send("DELETE", "/" + self.name)
 
-
-# ---------------------------------------------------------------------------- one node
 
 PATIENT = ["-transaction-idle-timeout", "60s", "-transaction-turn-timeout", "5s"]      # nothing ends because the machine is busy
 HASTY = ["-transaction-idle-timeout", "5s", "-transaction-turn-timeout", "1s"]
@@ -237,186 +226,15 @@ def limits(node, client, tally):
         tally.check(status == wanted, "POST /db/tx%s: %d %s" % (path, status, text))
 
 
-# ---------------------------------------------------------------------------- three nodes
-
-class Worker(threading.Thread):
-    """Transactions one after the other, at one node."""
-
-    def __init__(self, node, number, seed):
-        super().__init__(daemon=True)
-        self.node, self.number, self.rng = node, number, random.Random(seed)
-        self.quit = threading.Event()
-        self.kept, self.clashed, self.failed, self.asked = [], 0, 0, 0
-        self.surprise = None
-
-    def run(self):
-        client, n = self.node.client(20.0), 0
-        while not self.quit.is_set():
-            n += 1
-            name = "%d-%d" % (self.number, n)
-            try:
-                self.one(client, name)
-            except (HttpFailure, Refused):
-                self.failed += 1
-                client.close()
-                time.sleep(0.05)
-            except (KeyError, ValueError, IndexError) as e:
-                self.surprise = self.surprise or "%s: %r" % (name, e)
-        client.close()
-
-    def one(self, client, name):
-        things = self.rng.sample(range(THINGS), self.rng.randint(1, 3))
-        tx = Transaction(self.node, client)
-        seen = {}
-        for thing in things:
-            rows = tx.run(["SELECT coalesce(max(version), 0) FROM history WHERE thing = ?", thing])
-            seen[thing] = rows[0]["values"][0][0]
-        for thing in things[:self.rng.randint(1, len(things))]:
-            tx.run(["INSERT INTO history VALUES(?, ?, ?, ?)", thing, seen[thing] + 1, name, json.dumps(seen)])
-        status = self.outcome(tx)
-        if status == 200:
-            self.kept.append(name)
-        elif status == 409:
-            self.clashed += 1
-        else:
-            self.failed += 1
-
-
-    def outcome(self, tx):
-        """Of the commit; without an answer it is asked for, until there is one."""
-        for _ in range(200):
-            try:
-                status, _ = tx.commit()
-                if status in (200, 404, 409):
-                    return status
-            except HttpFailure:
-                pass
-            self.asked += 1
-            time.sleep(0.1)
-        raise ValueError("no definite answer")
-
-
-def circle(edges):
-    """Some transactions that come before themselves; None: there is an order."""
-    state = {}
-    for start in edges:
-        stack = [(start, iter(edges[start]))] if start not in state else []
-        while stack:
-            name, followers = stack[-1]
-            state[name] = 1
-            for other in followers:
-                if state.get(other) == 1:
-                    return [n for n, _ in stack]
-                if other not in state:
-                    stack.append((other, iter(edges.get(other, ()))))
-                    break
-            else:
-                state[name] = 2
-                stack.pop()
-    return None
-
-
-def before(history):
-    """Who comes before whom: {name: names behind it}, by what each has read and written."""
-    writers = {(thing, version): name for thing, version, name, _ in history}
-    edges = {name: set() for name in writers.values()}
-    for _, _, name, seen in history:
-        for thing, version in json.loads(seen).items():
-            read, following = writers.get((int(thing), version)), writers.get((int(thing), version + 1))
-            if read is not None and read != name:
-                edges[read].add(name)
-            if following is not None and following != name:
-                edges[name].add(following)
-    return edges
-
-
-def check_checker(tally):
-    """It sees a write skew: each has read what the other one wrote."""
-    skew = [(1, 1, "a", '{"1": 0, "2": 0}'), (2, 1, "b", '{"1": 0, "2": 0}')]
-    order = [(1, 1, "a", '{"1": 0, "2": 0}'), (2, 1, "b", '{"1": 1, "2": 0}')]
-    tally.check(circle(before(skew)) is not None and circle(before(order)) is None, "the checker tells skews from orders")
-
-
-def disturb(cluster, rng, until):
-    """Leaders hand over or die, services die."""
-    count = 0
-    while time.monotonic() < until:
-        time.sleep(rng.uniform(0.3, 1.0))
-        count += 1
-        node = rng.choice(cluster.nodes)
-        what = rng.choice(("transfer", "rq-consensus", "rq-store", "rq-gateway"))
-        if what == "transfer":
-            try:
-                ask(node, "POST", "/leader", timeout=5.0)
-            except HttpFailure:
-                pass
-        else:
-            signal_all(processes(node, what), signal.SIGKILL)
-            cluster.wait_ready(60)
-    return count
-
-
-def three_nodes(args, tally):
-    cluster = Cluster(args.rqd, 3, args.dir, args.flag)
-    workers = []
-    try:
-        cluster.start()
-        cluster.wait_ready(60)
-        execute(cluster[0], "CREATE TABLE history(thing INTEGER, version INTEGER, name TEXT, seen TEXT)")
-        workers = [Worker(cluster[i % 3], i, args.seed * 100 + i) for i in range(6)]
-        for w in workers:
-            w.start()
-        count = disturb(cluster, random.Random(args.seed), time.monotonic() + args.seconds)
-        time.sleep(1)
-        for w in workers:
-            w.quit.set()
-        for w in workers:
-            w.join(60)
-        cluster.wait_ready(60)
-        led(cluster.nodes)
-        judge(cluster, workers, count, tally)
-        tally.check(not any(cluster.stop()), "the nodes don't stop well")
-    except (NodeError, HttpFailure, Refused) as e:
-        tally.check(False, "stopped: %s" % e)
-    for w in workers:
-        w.quit.set()
-    if tally.failed:
-        cluster.dump_logs(30)
-    cluster.remove()
-
-
-def judge(cluster, workers, disturbances, tally):
-    contents = [query(node, "SELECT thing, version, name, seen FROM history ORDER BY rowid", "strong") for node in cluster]
-    tally.check(contents[0] == contents[1] == contents[2], "the nodes hold different transactions")
-    history = contents[0]
-    there = {name for _, _, name, _ in history}
-    kept = {name for w in workers for name in w.kept}
-    tally.check(len(kept) > 20, "only %d transactions were kept" % len(kept))
-    tally.check(kept <= there, "acknowledged and lost: %s" % sorted(kept - there)[:5])
-    tally.check(there <= kept, "kept, though their clients were told otherwise: %s" % sorted(there - kept)[:5])
-    versions = sorted((thing, version) for thing, version, _, _ in history)
-    tally.check(len(set(versions)) == len(versions), "lost updates: a version is there twice")
-    found = circle(before(history))
-    tally.check(found is None, "no order explains what these saw: %s" % found)
-    for w in workers:
-        tally.check(w.surprise is None, "worker %d: %s" % (w.number, w.surprise))
-    print("  %d kept, %d clashed, %d ended by a disturbance, %d commits asked again; %d disturbances"
-          % (len(kept), *(sum(getattr(w, what) for w in workers) for what in ("clashed", "failed", "asked")), disturbances))
-
-
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
-    parser.add_argument("--seconds", type=float, default=15, help="of disturbances")
-    parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")
     args = parser.parse_args()
     tally = Tally()
-    check_checker(tally)
     one_node(args, tally)
-    three_nodes(args, tally)
     return tally.finish()
 
 

@@ -1,15 +1,20 @@
 #!/usr/bin/env python3
-"""The checker of faults.py must see each kind of damage. Run: python3 test_faults_checker.py"""
+"""The checkers of tests/prove must see each kind of damage, and none where there is none."""
 
 import itertools
+import os
 import random
 import sys
 import time
 import unittest
 
-import faults_checker as fc
-from faults_checker import (ACKED, APPEND, FAILED, LIST, READ, SWAP, TOTAL, TRANSFER, UNKNOWN, WRITE,
-                            Op)
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
+from check_bank import check_bank
+from check_lists import check_changes, check_lists, check_sets
+from check_registers import check_registers
+from check_transactions import check_transactions
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from trial import compare_dumps
 
 BANK = (2, 200)
 
@@ -47,10 +52,11 @@ def transfer(value, parties, outcome=ACKED):
 
 class CheckerTest(unittest.TestCase):
     def find(self, ops, register=None, rows=(), accounts=None, transfers=(), bank=BANK):
-        found = fc.check(ops, {0: register}, {0: list(enumerate(rows, 1))},
-                         {1: 100, 2: 100} if accounts is None else accounts, list(transfers), bank)
-        self.assertEqual(set(found), {"registers", "lists", "bank"})
-        return found
+        def of(*kinds):
+            return [o for o in ops if o.kind in kinds]
+        return {"registers": check_registers(of(WRITE, SWAP, READ), {0: register}),
+                "lists": check_lists(of(APPEND, LIST), {0: list(enumerate(rows, 1))}),
+                "bank": check_bank(of(TRANSFER, TOTAL), {1: 100, 2: 100} if accounts is None else accounts, list(transfers), bank)}
 
     def good(self, *args, **more):
         found = self.find(*args, **more)
@@ -290,6 +296,88 @@ class ListTest(CheckerTest):
         self.bad("lists", "own write", [append(0, 1, "a"),
                                         seen(2, 3, [], "none", expected="a")], rows=["a"])
 
+    def test_two_answers_to_one_write(self):
+        again = append(0, 1, "a", told=1)
+        again.rowids = (1, 1)
+        self.good([again], rows=["a"])
+        again.rowids = (1, 2)
+        self.bad("lists", "another answer", [again], rows=["a"])
+
+
+def words(problems):
+    return sorted({problem.split(":")[0] for problem in problems})
+
+
+class SetTest(unittest.TestCase):
+    def test_each_kind(self):
+        a, b, c = op(ADD, 0, 1, "a"), op(ADD, 2, 3, "b", outcome=UNKNOWN), op(ADD, 2, 3, "c", outcome=FAILED)
+
+        def members(begin, told, level="linearizable"):
+            return op(MEMBERS, begin, begin + 0.5, told=list(told), level=level)
+        for wanted, reads, final in (
+                ([], [members(4, "a"), members(5, "ba"), members(6, "", "none")], "ba"), ([], [members(4, "a")], "a"),
+                (["lost"], [], "b"), (["duplicate"], [], "aa"), (["ghost"], [], "ac"), (["unasked"], [], "az"),
+                (["stale"], [members(4, "")], "a"), (["stale"], [members(4, "ab"), members(5, "a")], "ab"),
+                (["dirty"], [members(4, "ab", "none")], "a"), (["future"], [members(1.1, "ab", "none")], "ab")):
+            self.assertEqual(words(check_sets([a, b, c, *reads], {0: list(final)})), wanted, (reads, final))
+
+
+class ChangesTest(unittest.TestCase):
+    def test_each_kind(self):
+        """Rows 1, 2 and 3 were written at the indexes 10, 20 and 30. Only the writer of row 2 was told so."""
+        written = append(0, 1, "b", told=2)
+        written.index = 20
+        a, b, c = (10, 1, 0, "a"), (20, 2, 0, "b"), (30, 3, 0, "c")
+
+        def events(first, last, *told):
+            made = op(CHANGES, first, last, first, list(told))
+            made.index = last
+            return made
+        for wanted, reads in (
+                ([], [events(1, 15, a), events(16, 19), events(20, 35, b, c)]), ([], [events(1, 15, a), events(25, 35, c)]),
+                (["missed"], [events(1, 25, a)]), (["missed"], [events(1, 35, a, c)]), (["missed"], [events(1, 25, a, (21, 2, 0, "b"))]),
+                (["twice"], [events(1, 15, a), events(16, 19, a)]), (["wrong event"], [events(1, 15, (10, 1, 0, "z"))])):
+            self.assertEqual(words(check_changes(reads, [written], {0: [(1, "a"), (2, "b"), (3, "c")]})), wanted, reads)
+
+
+def transaction(begin, end, *steps, outcome=ACKED):
+    """Steps: (key, number) appends, (key, [numbers]) reads."""
+    told = [(READ if isinstance(value, list) else APPEND, key, value) for key, value in steps]
+    return op(TRANSACTION, begin, end, [(kind, key, None if kind == READ else value) for kind, key, value in told], told, outcome)
+
+
+class TransactionTest(unittest.TestCase):
+    def finds(self, wanted, *ops, **final):
+        self.assertEqual(words(check_transactions(ops, final)), [wanted] if wanted else [])
+
+    def test_sound(self):
+        self.finds("", transaction(0, 1, ("x", 1), ("x", [1])), transaction(2, 9, ("x", [1]), ("y", 2)), transaction(3, 4, ("y", []), ("x", 3), outcome=UNKNOWN),
+                   transaction(5, 6, ("x", [1]), ("x", 4), ("x", [1, 4]), outcome=FAILED), transaction(5, 6, ("y", 5), outcome=UNKNOWN), x=[1, 3], y=[2])
+
+    def test_writes(self):
+        self.finds("lost", transaction(0, 1, ("x", 1)))
+        self.finds("duplicate", transaction(0, 1, ("x", 1)), x=[1, 1])
+        self.finds("unasked", x=[1])
+        self.finds("ghost", transaction(0, 1, ("x", 1), outcome=FAILED), x=[1])
+        self.finds("torn", transaction(0, 1, ("x", 1), ("y", 2), outcome=UNKNOWN), x=[1])
+
+    def test_reads(self):
+        self.finds("dirty", transaction(0, 9, ("x", 1), outcome=FAILED), transaction(1, 2, ("x", [1]), outcome=FAILED))
+        self.finds("own write missed", transaction(0, 1, ("x", 1), ("x", [])), x=[1])
+        self.finds("diverged", transaction(0, 9, ("x", 1)), transaction(0, 9, ("x", 2)), transaction(0, 9, ("x", [2])), x=[1, 2])
+
+    def test_circles(self):
+        self.finds("not serializable", transaction(0, 9, ("x", 1), ("y", 2)), transaction(0, 9, ("x", 3), ("y", 4)), x=[1, 3], y=[4, 2])
+        self.finds("not serializable", transaction(0, 9, ("x", 1), ("x", 2)), transaction(0, 9, ("x", [1])), x=[1, 2])
+        self.finds("not serializable", transaction(0, 9, ("x", []), ("x", 1)), transaction(0, 9, ("x", []), ("x", 2)), x=[1, 2])
+        self.finds("not serializable", transaction(0, 9, ("x", []), ("y", 1)), transaction(0, 9, ("y", []), ("x", 2)), x=[2], y=[1])
+
+    def test_real_time(self):
+        self.finds("not strictly serializable", transaction(0, 1, ("x", 1)), transaction(1.2, 1.5, ("y", [])), transaction(2, 3, ("x", [])), x=[1])
+        self.finds("not strictly serializable", transaction(0, 1, ("x", [1])), transaction(2, 3, ("x", 1), outcome=UNKNOWN), x=[1])
+        self.finds("", transaction(0, 2.5, ("x", 1)), transaction(2, 3, ("x", [])), x=[1])
+        self.finds("", transaction(0, 1, ("x", 1), outcome=UNKNOWN), transaction(2, 3, ("x", [])), x=[1])
+
 
 class BankTest(CheckerTest):
     def test_sound(self):
@@ -329,11 +417,11 @@ class BankTest(CheckerTest):
 
 class DumpTest(unittest.TestCase):
     def test_equal(self):
-        self.assertEqual(fc.compare_dumps({"n1": {"t": [(1,)]}, "n2": {"t": [(1,)]}}), [])
+        self.assertEqual(compare_dumps({"n1": {"t": [(1,)]}, "n2": {"t": [(1,)]}}), [])
 
     def test_different(self):
         for rows in ([(2,)], [], [(1,), (2,)], None):
-            found = fc.compare_dumps({"n1": {"t": [(1,)]}, "n2": {} if rows is None else {"t": rows}})
+            found = compare_dumps({"n1": {"t": [(1,)]}, "n2": {} if rows is None else {"t": rows}})
             self.assertEqual(len(found), 1, found)
 
 

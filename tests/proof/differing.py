@@ -1,4 +1,4 @@
-"""A write of faults.py that comes to something else on one node: watched until that node is healed.
+"""A write that comes to something else on one node: watched until that node is healed.
 
 What must hold: only that node has the wrong value, and none is read of it once it has said that it differs; it says so by
 itself, gets the database of a healthy node while the other faults go on, and then has what all have.

@@ -1,0 +1,63 @@
+"""A client's requests, and what their answers mean for the outcome of an operation."""
+
+import json
+
+from history import ACKED, FAILED, UNKNOWN
+from rqnode import HttpFailure, HttpTimeout
+
+# The server's limit is below the client's: also when something hangs, the answer is the server's.
+SERVER_TIMEOUT = "4s"
+CLIENT_TIMEOUT = 20.0
+
+
+class NoResult(Exception):
+    """The answer isn't 200, or there is none. outcome: what became of the request, by the contract."""
+
+    def __init__(self, outcome, text, status=None, hung=False):
+        super().__init__(text)
+        self.outcome, self.text, self.status, self.hung = outcome, text, status, hung
+
+    def tell(self, op, outcome=None):
+        op.outcome, op.text, op.hung = outcome or self.outcome, self.text, self.hung
+
+
+class Connections:
+    """Those of one client, one to each node.
+
+    rq's contract: 503 means that nothing happened, 504 that nobody knows, and 500 with "committed at" that it did happen and the
+    result is lost. rqlite doesn't say what an error means for a write, so each one counts as unknown there.
+    """
+
+    def __init__(self, is_rq, surprises):
+        self.is_rq = is_rq
+        self.surprises = surprises      # a Counter of answers that no fault explains
+        self.clients = {}
+
+    def text(self, node, method, target, body=None, headers=None, normal=()):
+        """The body of an answer with status 200. normal: more statuses that are no surprise. Raises NoResult."""
+        if node not in self.clients:
+            self.clients[node] = node.client(CLIENT_TIMEOUT)
+        try:
+            response = self.clients[node].request(method, target, None if body is None else json.dumps(body),
+                                                  {"Content-Type": "application/json", **(headers or {})})
+        except HttpFailure as e:
+            raise NoResult(UNKNOWN if e.sent else FAILED, str(e), hung=e.sent and isinstance(e, HttpTimeout)) from None
+        status, text = response.status, response.body.decode("utf-8", "replace").strip()
+        if status == 200:
+            return text
+        words = "%d %s" % (status, text[:400])
+        if status not in (500, 503, 504, *normal):
+            self.surprises[words] += 1
+        outcome = FAILED if status == 503 else ACKED if status == 500 and text.startswith("committed at") else UNKNOWN
+        raise NoResult(outcome if self.is_rq else UNKNOWN, words, status)
+
+    def post(self, node, target, body, headers=None, normal=()):
+        """The answer, which has results and no error of the whole request. Raises NoResult."""
+        text = self.text(node, "POST", target, body, headers, normal)
+        try:
+            answer = json.loads(text)
+            if not answer.get("error") and isinstance(answer["results"], list):
+                return answer
+        except (ValueError, KeyError, AttributeError):
+            self.surprises["not an answer: " + text[:200]] += 1
+        raise NoResult(UNKNOWN, "200 " + text[:200])

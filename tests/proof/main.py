@@ -1,0 +1,163 @@
+"""Starts a cluster of its own, has clients work on it while nodes are killed, paused, cut off and without power, and checks the whole
+history. docs/proof.md says what is checked.
+
+The faults and their lengths follow from the seed; how requests interleave doesn't. Faults of the network and of disks need root, and
+are left out, with a word, where they can't be made.
+"""
+
+import argparse
+import contextlib
+import os
+import random
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(1, os.path.join(HERE, "../system"))
+import bad_writes
+import cluster_net
+import edn
+import load
+import power
+import published
+from cluster_nodes import Cluster, Refused
+from disks import Disks
+from nemesis import Clocks
+from poor_links import tls_flags
+from report import write_report
+from rqnode import HttpFailure, NodeError, exit_on_sigterm
+from trial import Trial
+
+BUILD = os.path.normpath(os.path.join(HERE, "../../build"))
+STEP_BUDGET = "20000000"    # an endless write ends within the time of a fault
+
+
+def arguments():
+    parser = argparse.ArgumentParser(prog="tests/prove", description=__doc__)
+    parser.add_argument("--rqd", default=os.path.join(BUILD, "bin/rqd"))
+    parser.add_argument("--rqlited", metavar="PATH", help="try rqlite instead, with the workloads that it has")
+    parser.add_argument("--nodes", type=int, choices=(1, 3, 4, 5), default=3)
+    parser.add_argument("--seconds", type=float, default=3300, help="of faults (default: 55 minutes)")
+    parser.add_argument("--faults", type=int, help="so many faults, however long they take")
+    parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
+    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--clients", type=int, help="default: 3 a node")
+    parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
+    parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all)")
+    parser.add_argument("--only", action="append", default=[], help="only faults with this in their names")
+    parser.add_argument("--no-network", action="store_true", help="without namespaces, and so without faults of the network or of power")
+    parser.add_argument("--no-power", action="store_true", help="without power cuts; one node has a small disk, which fills up")
+    parser.add_argument("--tls", action="store_true", help="between the nodes, with client certificates")
+    parser.add_argument("--elle", metavar="JAR", default=os.environ.get("RQ_TEST_ELLE"), help="Elle judges the transactions, too (default: $RQ_TEST_ELLE)")
+    parser.add_argument("--porcupine", action="store_true", help="porcupine judges the registers, too; Go fetches and builds it")
+    parser.add_argument("--out", help="folder for report and histories (default: a new one in build/proof)")
+    parser.add_argument("--verbose", action="store_true", help="tell each fault")
+    parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
+    parser.add_argument("--flag", action="append", default=[], help="passed to the servers, for example --flag=-raft-snap=100")
+    args = parser.parse_args()
+    args.clients = args.clients or 3 * args.nodes
+    possible = load.OF_RQLITE if args.rqlited else tuple(load.WORKLOADS)
+    args.workloads = args.workloads or possible
+    args.server = args.rqlited or args.rqd
+    if set(args.workloads) - set(possible):
+        parser.error("rqlite has only these workloads: " + ", ".join(possible))
+    if not 0 < args.clients < 99:
+        parser.error("--clients: 1 to 98")
+    if not os.access(args.server, os.X_OK):
+        parser.error("there is no program " + args.server)
+    if args.elle and not (os.path.isfile(args.elle) and shutil.which("java")):
+        parser.error("--elle needs java and the file " + args.elle)
+    return args
+
+
+def set_up(args, stack, skipped):
+    """The trial, with its cluster, which hasn't started yet. stack takes down what is made here."""
+    def can(what, why_not):
+        if why_not:
+            skipped.append("%s: %s" % (what, why_not))
+            print("SKIP " + skipped[-1], flush=True)
+        return not why_not
+    folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="rqprove-", dir=args.dir))
+    network = disks = clocks = None
+    if can("faults of network, disks and power", None if cluster_net.inside() else "--no-network" if args.no_network else cluster_net.missing()):
+        network = (cluster_net.PoorNetwork if can("poor links", cluster_net.poor_links_missing()) else cluster_net.Network)(args.nodes)
+        forgetful = not args.no_power and can("power cuts", power.missing())
+        disks = power.ForgetfulDisks(args.nodes, args.dir) if forgetful else Disks(1, args.dir)
+        stack.callback(disks.remove)
+    flags = tls_flags(folder, [network.host(i) for i in range(args.nodes)] if network else ["127.0.0.1"]) if args.tls else []
+    compiles = not args.rqlited and can("moving clocks, and writes that end stores", None if bad_writes.has_compiler() else "needs a C compiler")
+    if compiles:
+        flags += [*bad_writes.fragile(folder), "-write-step-budget", STEP_BUDGET]
+    cluster = Cluster(args.server, args.nodes, args.dir, [*args.flag, *flags], network, disks.data() if disks else None)
+    stack.callback(cluster.kill)
+    if compiles:
+        clocks = Clocks(cluster.nodes, folder, not args.tls)
+    elif args.rqlited:
+        can("moving clocks", "a program in Go doesn't ask the C library for the time")
+    for i, node in enumerate(cluster) if isinstance(disks, power.ForgetfulDisks) else ():
+        node.command[:0] = disks.prefix(i)
+    return Trial(args, cluster, disks, clocks)
+
+
+def conclude(args, trial, skipped):
+    """Histories, the published checkers, the report."""
+    os.makedirs(args.out or os.path.join(BUILD, "proof"), exist_ok=True)
+    out = args.out or tempfile.mkdtemp(prefix="%d-" % args.seed, dir=os.path.join(BUILD, "proof"))
+    rows = trial.rows or {"reg": [], "txn": []}
+    edn.write_histories(out, trial.history(), trial.nemesis.faults, trial.begin, {row[1]: row[2] for row in rows["reg"]}, load.final_transactions(rows))
+    verdicts = {("porcupine", "registers"): published.porcupine(out) if args.porcupine else None,
+                ("Elle", "transactions"): published.elle(out, args.elle) if args.elle else None}
+    for (checker, _), problems in verdicts.items():
+        if problems is not None and trial.tally.check(not problems, "%s: %s" % (checker, "".join(problems))):
+            print("  %s finds nothing" % checker)
+    version = subprocess.run([args.server, "-version"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
+    command = shlex.join(["tests/prove", *sys.argv[1:], *(["--seed", str(args.seed)] if "--seed" not in sys.argv else [])])
+    write_report(os.path.join(out, "report.html"), trial, " ".join(version.split()[:2]), command, verdicts, skipped)
+    print("seed %d; the report and the histories: %s" % (args.seed, os.path.join(out, "report.html")))
+    for node in trial.cluster:
+        shutil.copy(node.log_path, os.path.join(out, node.node_id + ".log"))
+
+
+def main():
+    args = arguments()
+    if args.porcupine and not cluster_net.inside():
+        published.build_porcupine()
+    if not args.no_network and not cluster_net.inside() and cluster_net.missing() is None:
+        cluster_net.enter()
+    exit_on_sigterm()
+    print("seed %d" % args.seed, flush=True)
+    skipped = []
+    with contextlib.ExitStack() as stack:
+        trial = set_up(args, stack, skipped)
+        try:
+            trial.run()
+        except (NodeError, HttpFailure, Refused) as e:
+            trial.check(False, "stopped: %s" % e)
+            trial.end = time.monotonic()
+        finally:
+            if trial.load:
+                trial.load.quit.set()
+        trial.cluster.kill()
+        for i, node in enumerate(trial.cluster) if trial.tally.failed and trial.disks else ():
+            if i in trial.disks.data():     # the disk goes with this program
+                subprocess.run(["cp", "-a", "--sparse=always", node.data_dir, node.work_dir], check=False)
+    if trial.load and trial.history():
+        trial.summary()
+        conclude(args, trial, skipped)
+    if trial.tally.failed:
+        trial.cluster.dump_logs()
+        print("seed %d, data kept in %s" % (args.seed, " ".join(node.work_dir for node in trial.cluster)))
+    else:
+        trial.cluster.remove()
+    return trial.tally.finish(len(skipped))
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except NodeError as failure:
+        sys.exit("tests/prove: %s" % failure)

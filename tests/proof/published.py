@@ -1,0 +1,38 @@
+"""Checkers that others have published, on the histories of edn.py. Each returns a list of problems, as ours do."""
+
+import os
+import subprocess
+
+from rqnode import NodeError
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+PORCUPINE = os.path.normpath(os.path.join(HERE, "../../build/porcupine"))
+
+
+def build_porcupine():
+    """Go fetches it in the version of porcupine/go.mod, and checks it against porcupine/go.sum."""
+    try:
+        done = subprocess.run(["go", "build", "-buildvcs=false", "-o", PORCUPINE, "."], cwd=os.path.join(HERE, "porcupine"), capture_output=True, text=True, check=False)
+    except OSError:
+        raise NodeError("--porcupine needs Go, and there is no program go") from None
+    if done.returncode:
+        raise NodeError("Go can't build porcupine: " + done.stderr.strip())
+
+
+def _judge(command, history):
+    if os.path.getsize(history) == 0:
+        return None
+    done = subprocess.run([*command, history], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    with open(history.removesuffix(".edn") + ".verdict", "w", encoding="utf-8") as f:
+        f.write(done.stdout)
+    return ["exit code %d: %s" % (done.returncode, " ".join(done.stdout.split())[:600])] if done.returncode else []
+
+
+def porcupine(folder):
+    """None: there is nothing to judge."""
+    return _judge([PORCUPINE], os.path.join(folder, "registers.edn"))
+
+
+def elle(folder, jar):
+    """None: there is nothing to judge. The jar's default is strict serializability."""
+    return _judge(["java", "-jar", jar, "--model", "list-append"], os.path.join(folder, "transactions.edn"))

@@ -1,0 +1,153 @@
+"""Transactions that append to lists and read them, in each way that the API has."""
+
+import time
+
+from connection import SERVER_TIMEOUT, NoResult
+from history import ACKED, APPEND, FAILED, UNKNOWN
+
+TABLE = "CREATE TABLE txn(k INTEGER PRIMARY KEY, v TEXT NOT NULL)"
+# A transaction that only reads is as current as its level says.
+PARAMS = "level=linearizable&timeout=" + SERVER_TIMEOUT
+BREAKS = "INSERT INTO txn VALUES(-1, NULL)"
+ASK_AGAIN_SECONDS = 60.0
+
+
+class Refusal(Exception):
+    """A statement has failed. clashed: it says that nothing of the transaction is kept."""
+
+    def __init__(self, text, clashed):
+        super().__init__(text)
+        self.clashed = clashed
+
+
+def statement(step):
+    kind, key, number = step
+    if kind == APPEND:
+        return "INSERT INTO txn VALUES(%d, '%d') ON CONFLICT(k) DO UPDATE SET v = v || ' ' || excluded.v" % (key, number)
+    return "SELECT v FROM txn WHERE k = %d" % key
+
+
+def numbers(text):
+    return [int(word) for word in text.split()]
+
+
+def answered(step, rows):
+    return step if step[0] == APPEND else (*step[:2], numbers(rows[0][0]) if rows else [])
+
+
+def rows_of(result):
+    if "error" in result:
+        raise Refusal(result["error"], "database is locked" in result["error"])
+    return result.get("values")
+
+
+class Named:
+    """/db/tx"""
+
+    def __init__(self, connections, node):
+        self.connections, self.node, self.path = connections, node, None
+
+    def begin(self):
+        self.path = "/db/tx/" + self.connections.post(self.node, "/db/tx?" + PARAMS, None)["transaction"]
+
+    def run(self, sql):
+        return rows_of(self.connections.post(self.node, "%s?timeout=%s" % (self.path, SERVER_TIMEOUT), [sql], normal=(404,))["results"][0])
+
+    def commit(self):
+        """It is sent again until the answer is definite, as the manual says."""
+        deadline = time.monotonic() + ASK_AGAIN_SECONDS
+        while True:
+            try:
+                self.connections.post(self.node, "%s/commit?timeout=%s" % (self.path, SERVER_TIMEOUT), None, normal=(404, 409))
+                return
+            except NoResult as e:
+                if e.status in (404, 409):
+                    raise Refusal(e.text, True) from None
+                if time.monotonic() > deadline:
+                    self.connections.surprises["no definite answer to a commit within %.0f s" % ASK_AGAIN_SECONDS] += 1
+                    raise NoResult(UNKNOWN, e.text) from None
+            time.sleep(0.1)
+
+    def roll_back(self):
+        if self.path:
+            self.connections.text(self.node, "DELETE", "%s?timeout=%s" % (self.path, SERVER_TIMEOUT), normal=(404,))
+
+
+class InSession:
+    """BEGIN and COMMIT as requests of a session."""
+
+    def __init__(self, connections, node):
+        self.connections, self.node, self.state = connections, node, None
+
+    def run(self, sql):
+        answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS, "=" + self.state if self.state else ""), [sql])
+        self.state = answer["session"]
+        return rows_of(answer["results"][0])
+
+    def begin(self):
+        self.run("BEGIN")
+
+    def commit(self):
+        self.run("COMMIT")
+
+    def roll_back(self):
+        if self.state:
+            self.run("ROLLBACK")
+
+
+class InStream(InSession):
+    """The same in libSQL's protocol."""
+
+    def run(self, sql):
+        requests = [{"type": "execute", "stmt": {"sql": sql}}, *[{"type": "close"}] * (sql in ("COMMIT", "ROLLBACK"))]
+        answer = self.connections.post(self.node, "/v2/pipeline?" + PARAMS, {"baton": self.state, "requests": requests})
+        self.state = answer.get("baton")
+        result = answer["results"][0]
+        if result["type"] != "ok":
+            raise Refusal("%(code)s: %(message)s" % result["error"], result["error"]["code"] in ("SQLITE_BUSY", "SQLITE_ABORT"))
+        return [[cell["value"] for cell in row] for row in result["response"]["result"]["rows"]]
+
+
+WAYS = {"/db/tx": Named, "session": InSession, "Hrana": InStream}
+ONE_REQUEST = "one request"
+
+
+def transact(connections, node, op, keeps):
+    """Runs op.value in the way op.how, and sets the outcome. keeps: else it is rolled back at its end."""
+    op.told = []
+    if op.how == ONE_REQUEST:
+        _in_one_request(connections, node, op, keeps)
+        return
+    transaction = WAYS[op.how](connections, node)
+    try:
+        transaction.begin()
+        for step in op.value:
+            op.told.append(answered(step, transaction.run(statement(step))))
+        op.text = "" if keeps else "rolled back"
+    except (NoResult, Refusal) as e:
+        op.text = str(e)
+    op.outcome = FAILED     # nothing is kept without a commit
+    try:
+        if op.text:
+            transaction.roll_back()
+        else:
+            transaction.commit()
+            op.outcome = ACKED
+    except (NoResult, Refusal) as e:
+        if not op.text:
+            op.text = str(e)
+            op.outcome = FAILED if (e.clashed if isinstance(e, Refusal) else e.outcome == FAILED) else UNKNOWN
+
+
+def _in_one_request(connections, node, op, keeps):
+    try:
+        results = connections.post(node, "/db/request?transaction&" + PARAMS, [*map(statement, op.value), *[BREAKS] * (not keeps)])["results"]
+        op.told = [answered(step, rows_of(results[n])) for n, step in enumerate(op.value)]
+        rows_of(results[-1])
+        op.outcome = ACKED
+    except NoResult as e:
+        e.tell(op, FAILED if e.outcome == FAILED else UNKNOWN)
+    except Refusal as e:
+        op.outcome, op.text = FAILED, str(e)
+        if "NOT NULL" not in op.text:
+            connections.surprises[op.text] += 1

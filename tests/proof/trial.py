@@ -1,0 +1,280 @@
+"""One trial: clients work on all nodes while the nemesis strikes, and then everything is checked."""
+
+import itertools
+import random
+import re
+import time
+from collections import Counter
+
+import bad_writes
+import differing
+import load
+from cluster_nodes import ask, dump, execute, query, wait_for
+from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
+from history import ACKED, ADD, APPEND, FAILED, SWAP, TRANSFER, UNKNOWN, WRITE
+from nemesis import STOP_SECONDS_MAX, Nemesis
+from power import ForgetfulDisks
+from rqnode import NodeError, Tally
+
+RECOVERY_DEADLINE = 40.0    # after the last fault has ended: a write through every node
+GOES_ON_AFTER = 3.0         # of a fault of a minority: somebody takes writes
+QUIET_EVERY = 6             # faults; then all is healed and recovery is measured
+HEALED_AFTER = 60.0         # a node whose content differs, when all other faults have ended
+NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge")
+
+
+def compare_dumps(dumps):
+    """{node: {table: rows}}: one problem for each table that differs from the first node's."""
+    names = sorted(dumps)
+    problems = []
+    for other in names[1:]:
+        for table, rows in dumps[names[0]].items():
+            theirs = dumps[other].get(table)
+            if theirs == rows:
+                continue
+            problems.append("diverged: table %s: %s has %d rows, %s has %d; first difference %s" % (
+                table, names[0], len(rows), other, len(theirs or ()),
+                next(((a, b) for a, b in zip(rows, theirs or ()) if a != b), "in the length")))
+    return problems
+
+
+class Trial:
+    def __init__(self, args, cluster, disks, clocks):
+        self.args = args
+        self.cluster = cluster
+        self.disks = disks
+        self.clocks = clocks
+        self.tally = Tally()
+        self.rng = random.Random(args.seed)
+        self.surprises = Counter()
+        self.recovery = []
+        self.findings = {}          # workload: what its checker found
+        self.failures = []          # all else that is wrong
+        self.remarks = []
+        self.load = self.rows = None
+        self.begin = self.end = time.monotonic()
+
+    def check(self, ok, text):
+        if not self.tally.check(ok, text):
+            self.failures.append(text)
+
+    def expect(self, ok, text):
+        """A promise that rq makes and rqlite doesn't: of rqlite it is only noted."""
+        if not self.args.rqlited:
+            self.check(ok, text)
+        elif not ok:
+            self.remarks.append(text)
+            print("NOTE " + text, flush=True)
+
+    def setup(self):
+        self.cluster.start()
+        print("formed after %.2f s" % self.cluster.wait_ready(60), flush=True)
+        self.nemesis = Nemesis(self.cluster, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag))
+        if self.nemesis.draw(self.args.only) is None:
+            print("no fault that can be made here is among %s" % self.args.only)
+        is_rq = not self.args.rqlited
+        if "changes" in self.args.workloads:
+            wait_for("changes are switched on", 60, lambda: ask(self.cluster[0], "PUT", "/db/changes").status == 200, 0.1)
+        first = execute(self.cluster[0], *load.schema(is_rq), bad_writes.TABLE, differing.TABLE, params="raft_index").get("raft_index", 0) + 1
+        for node in self.cluster:       # else a local read may rightly find no table
+            query(node, "SELECT count(*) FROM xfer", "strong")
+            wait_for("the tables", 10, lambda node=node: query(
+                node, "SELECT count(*) FROM acct", "none") == [(load.ACCOUNTS,)])
+        shared = load.Shared(self.cluster.nodes, self.args.workloads, is_rq, first, self.surprises)
+        # What probes for recovery belongs to the history like the rest.
+        *workers, self.prober = (load.Worker(i, shared, self.args.seed) for i in range(self.args.clients + 1))
+        self.load = load.Load(workers, self.args.rate)
+        self.begin = time.monotonic()
+        self.load.start()
+
+    def history(self):
+        return [op for s in [*self.load.workers, self.prober] for op in s.history]
+
+    # -- one fault
+
+    def strike(self):
+        n = self.nemesis
+        kind = n.draw(self.args.only)
+        if kind is None:
+            time.sleep(1.0)
+            return
+        fault = n.strike(kind)
+        held = self.rng.uniform(0.2, 2.0) if self.rng.random() < 0.7 else self.rng.uniform(2.0, 8.0)
+        held = min(held, self.args.hold)
+        if kind.startswith("stop"):
+            held = min(held, STOP_SECONDS_MAX)
+        second = None
+        if kind != "full disk" and not self.args.only and self.rng.random() < 0.25:
+            time.sleep(held / 2)
+            held /= 2
+            kinds = {k: w for k, w in n.kinds.items() if k.startswith(("kill", "stop")) and k.endswith(("node", "process")) or k == "transfer"}
+            second = n.strike(self.rng.choices(list(kinds), list(kinds.values()))[0])
+        time.sleep(held)
+        self.watch(fault, second)
+        # What was stopped must run again before anything is started anew in its place.
+        for one in (second, fault):
+            if one and one.undo:
+                one.undo()
+            if one:
+                one.end = time.monotonic()
+        code = getattr(fault, "exit_code", 0)
+        self.expect(code == 0 or second, "%s: exit code %s, or processes remain" % (fault.text, code))
+        if self.args.verbose:
+            print("  %7.2f %s%s, %.1f s" % (fault.begin - self.begin, fault.text,
+                                           ", " + second.text if second else "",
+                                           time.monotonic() - fault.begin), flush=True)
+        if kind.startswith("power"):        # else the next cut finds nothing that was written since this one
+            self.recover()
+        time.sleep(self.rng.uniform(0, 1.0))
+
+    def watch(self, fault, second):
+        """While a minority is away somebody takes writes; no launcher ends by itself."""
+        for node in self.cluster:
+            if node not in self.nemesis.down:
+                self.expect(node.root.poll() is None, "during %s: the launcher of %s ended with %s"
+                           % (fault.text, node.node_id, node.root.returncode))
+        seconds = time.monotonic() - fault.begin
+        hit = {*fault.hit, self.nemesis.differs()} - {None}
+        if second or len(hit) > (len(self.cluster) - 1) // 2 or seconds < GOES_ON_AFTER:
+            return
+        healthy = [n for n in self.cluster if n not in hit]
+        begin, n, op = time.monotonic(), 0, None
+        while time.monotonic() - begin < 5.0 and not (op and op.outcome == ACKED):
+            op = self.probe(healthy[n % len(healthy)], "500ms")
+            n += 1
+        self.expect(op.outcome == ACKED, "during %s: no write acknowledged after %.1f s, last answer "
+                   "of %s: %s" % (fault.text, seconds, op.node, op.text))
+
+    def probe(self, node, timeout=SERVER_TIMEOUT):
+        """An append that belongs to the history like others."""
+        return self.prober.probe(node, timeout)
+
+    def recover(self):
+        begin = time.monotonic()
+        for node in self.cluster:
+            while True:
+                op = self.probe(node)
+                if op.outcome == ACKED:
+                    break
+                if time.monotonic() - begin > RECOVERY_DEADLINE:
+                    self.check(False, "%s takes no write %.0f s after all faults have ended, last "
+                               "answer: %s" % (node.node_id, RECOVERY_DEADLINE, op.text))
+                    raise NodeError("not recovered")
+                time.sleep(0.02)
+        self.check(True, "")
+        self.recovery.append(time.monotonic() - begin)
+        for one in self.nemesis.differing[-1:]:
+            self.check(one.over.is_set() or one.wait(HEALED_AFTER), "%s isn't healed %.0f s after all other faults have ended"
+                       % (one.victim.node_id, HEALED_AFTER))
+
+    # -- the end
+
+    def same_content(self, when):
+        """A strong read makes each node apply everything; then all have the same rows."""
+        def dumps():
+            for node in self.cluster:
+                query(node, "SELECT count(*) FROM reg", "strong")
+            found = {node.node_id: dump(node, (*load.TABLES, "differing")) for node in self.cluster}
+            problems.clear()
+            problems.extend(compare_dumps(found))
+            return None if problems else found
+
+        problems = []
+        try:
+            found = wait_for("the same content everywhere", 60, dumps, 0.2)
+        except NodeError as e:
+            self.check(False, "%s: %s: %s" % (when, e, "; ".join(problems[:3])))
+            return None
+        self.check(True, "")
+        for node in self.cluster:
+            answer = query(node, "PRAGMA integrity_check", "none")
+            self.check(answer == [("ok",)], "%s: %s: integrity_check: %s"
+                       % (when, node.node_id, answer[:5]))
+        return next(iter(found.values()))
+
+    def check_history(self, rows):
+        begin = time.monotonic()
+        history = self.history()
+        self.findings = load.verify(history, rows, self.args.workloads)
+        for name, problems in self.findings.items():
+            self.tally.check(not problems, "%s: %d problems, first: %s" % (name, len(problems), "\n    ".join(problems[:5])))
+            self.check(any(op.workload == name and op.outcome == ACKED for op in history),
+                       "%s: nothing was acknowledged, so nothing is checked" % name)
+        away = self.nemesis.stopped + [(n.node_id, *t) for t in self.load.stalls for n in self.cluster]
+        hung = [op for op in history if op.hung and not any(
+            op.node == node and op.begin < end and op.end > since for node, since, end in away)]
+        self.expect(not hung, "%d requests got no answer within %.0f s, first: %r"
+                   % (len(hung), CLIENT_TIMEOUT, hung[:1]))
+        self.check(not self.load.broken, "clients broke: %s" % self.load.broken[:3])
+        self.expect(not self.surprises, "answers that no fault explains: %s"
+                         % self.surprises.most_common(5))
+        print("checked %d operations in %.1f s" % (len(history), time.monotonic() - begin))
+
+    def check_logs(self):
+        differed = {one.victim for one in self.nemesis.differing}
+        for node in self.cluster:
+            with open(node.log_path, errors="replace") as f:
+                lines = [l.strip() for l in f if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and self.nemesis.count["bad write"])
+                         and not (node in differed and differing.SAID + ":" in l)]
+            self.check(not lines or not self.nemesis.split,
+                             "log of %s: %d lines like %s" % (node.node_id, len(lines), lines[:2]))
+
+    def run(self):
+        self.setup()
+        strikes = 0
+        while strikes < self.args.faults if self.args.faults else time.monotonic() - self.begin < self.args.seconds:
+            self.strike()
+            strikes += 1
+            if strikes % QUIET_EVERY == 0:
+                self.recover()
+                self.progress(strikes)
+        self.recover()
+        self.load.stop()
+        self.end = time.monotonic()
+        self.progress(strikes)
+        for node in self.cluster:       # a queue tries its writes again until they are made
+            wait_for("an empty queue at " + node.node_id, RECOVERY_DEADLINE, lambda: execute(node, params="queue&wait"), 0.1)
+        rows = self.rows = self.same_content("in the end")
+        if rows is not None:
+            self.check_history(rows)
+        for one in self.nemesis.differing:
+            self.check(not one.problems, "%d wrong values, first: %s" % (len(one.problems), one.problems[:1]))
+        acked = sum(op.outcome == ACKED for op in self.history())
+        self.check(acked > min(20, self.args.rate / 20) * (self.args.faults or self.args.seconds), "only %d acknowledged" % acked)
+        codes = self.cluster.stop()
+        self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
+        self.cluster.start()
+        self.cluster.wait_ready(60)
+        again = self.same_content("after a restart of all")
+        self.check(rows is None or again == rows, "a restart of all has changed the content")
+        codes = self.cluster.stop()
+        self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
+        self.check_logs()
+
+    def progress(self, strikes):
+        count = Counter(op.outcome for op in self.history())
+        print("%4.0f s, %d faults: %d acked, %d failed, %d unknown; slowest recovery %.2f s; %d failures"
+        % (time.monotonic() - self.begin, strikes, count[ACKED], count[FAILED], count[UNKNOWN],
+                 max(self.recovery, default=0), self.tally.failed), flush=True)
+
+    def summary(self):
+        print("  faults: " + ", ".join("%d %s" % (n, k) for k, n in self.nemesis.count.most_common()))
+        if self.recovery:
+            times = sorted(self.recovery)
+            print("  recovery: %d times, median %.2f s, max %.2f s"
+            % (len(times), times[len(times) // 2], times[-1]))
+        for one in self.nemesis.differing:
+            print("  %s differed: it said so %s, %d wrong reads until then" % (one.victim.node_id, "never" if one.known_after is None
+                  else "after %.1f s" % one.known_after, one.wrong_reads))
+        if isinstance(self.disks, ForgetfulDisks):
+            print("  " + self.disks.summary())
+        writes = sorted(op.end for op in self.history() if op.outcome == ACKED and op.kind in (WRITE, SWAP, APPEND, ADD, TRANSFER))
+        for begin, end in self.load.stalls:
+            print("  the test itself did not run for %.2f s from %.2f" % (end - begin, begin - self.begin))
+        gaps = sorted(((b - a, a - self.begin) for a, b in itertools.pairwise(writes)), reverse=True)
+        print("  longest times without an acknowledged write: %s" % ", ".join(
+            "%.2f s from %.2f" % gap for gap in gaps[:5]))
+        texts = Counter((op.outcome, re.sub(r"\d{2,}", "N", op.text)) for op in self.history()
+                        if op.outcome != ACKED)
+        for (outcome, text), n in texts.most_common(12):
+            print("  %6d times %s: %s" % (n, outcome, text[:150]))
