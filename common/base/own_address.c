@@ -1,5 +1,6 @@
 #include "base/own_address.h"
 
+#include <errno.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -8,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
+#include "base/address.h"
 #include "base/cleanup.h"
 
 enum { ROOM = 16 }; /* addresses that may come between two questions */
@@ -70,4 +72,16 @@ bool rq_host_is_own(const char *host) {
         const bool is_own = rq_address_is_own(address->ai_addr);
         freeaddrinfo(address);
         return is_own;
+}
+
+bool rq_address_is_refused(const char *address) {
+        const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST };
+        char host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX];
+        struct addrinfo *a = NULL;
+        if (rq_address_split(address, host, port) < 0 || getaddrinfo(host, NULL, &hints, &a) != 0)
+                return false;
+        RQ_CLEANUP(rq_closep) int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        const bool is_refused = fd >= 0 && bind(fd, a->ai_addr, a->ai_addrlen) < 0 && errno == EADDRNOTAVAIL;
+        freeaddrinfo(a);
+        return is_refused;
 }

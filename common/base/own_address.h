@@ -12,4 +12,8 @@ bool rq_address_is_own(const struct sockaddr *address);
 /* The same of "10.0.0.1" or "fd00::1". False for a name. */
 bool rq_host_is_own(const char *host);
 
+/* Whether the kernel refuses to listen at "10.0.0.1:4002", because the machine lacks that IP address. False for a name,
+ * and if it can't be known. */
+bool rq_address_is_refused(const char *address);
+
 #endif

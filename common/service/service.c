@@ -17,8 +17,10 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/address.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/own_address.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "service/startup.h"
@@ -169,6 +171,18 @@ static bool reload_config(rq_service *s) {
         }
         (void) rq_config_free(config);
         return r >= 0;
+}
+
+rq_err rq_service_check_addresses(rq_service *s, const rq_config *next, const char *flag, rq_buf *problem) {
+        const char *list = rq_config_string(next, flag);
+        char address[RQ_ADDRESS_BYTES_MAX];
+        if (strcmp(list, rq_config_string(s->config, flag)) == 0)
+                return RQ_OK;
+        for (size_t at = 0; rq_address_next(list, &at, address);)
+                if (rq_address_is_refused(address))
+                        return rq_buf_printf(problem, "%s is %s, and this machine has no such address", flag,
+                                             address) < 0 ? RQ_ENOMEM : RQ_ECONFIG;
+        return RQ_OK;
 }
 
 static void look_at_next_start(rq_service *s) {

@@ -56,6 +56,8 @@ typedef struct rq_next_start {
         const char *refusal;    /* why it would be refused; "": it wouldn't be */
 } rq_next_start;
 rq_next_start rq_service_next_start(rq_service *service);
+/* For next(): refuses a flag that was changed to an address at which nobody can listen here. Errors: as there. */
+rq_err rq_service_check_addresses(rq_service *service, const rq_config *next, const char *flag, rq_buf *problem);
 
 /* Tells the supervisor READY=1 (once) and STATUS=text. The text is for operators. */
 void rq_service_ready(rq_service *service, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
+#include "base/health.h"
 
 enum {
         FILE_BYTES_MAX      = 1024 * 1024,
@@ -21,6 +22,7 @@ enum {
         HOST_BYTES_MAX      = 256,
 };
 
+#define HOST_FLAGS (X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT)
 #define SUITES_OF_1_2 "ECDHE+AESGCM:ECDHE+CHACHA20:!aNULL"
 
 typedef struct file_mark {
@@ -42,6 +44,7 @@ struct rq_tls {
         bool verify_client, no_verify, resumption;
         SSL_CTX *context;
         int64_t valid_from_s, expires_s;
+        rq_buf authorities;    /* an array of rq_tls_authority */
         file_marks loaded;
         file_marks refused;    /* what was there when it couldn't be loaded */
         bool is_refused, refusal_told;
@@ -145,9 +148,22 @@ static int64_t time_of(const ASN1_TIME *time) {
         return (int64_t) timegm(&parts);
 }
 
+static rq_err note_authority(const rq_tls *tls, tls_file file, SSL_CTX *context, X509 *cert, rq_buf *authorities) {
+        rq_tls_authority a = { .file = tls->files[file],
+                               .valid_from_s = time_of(X509_get0_notBefore(cert)),
+                               .expires_s = time_of(X509_get0_notAfter(cert)) };
+        if (X509_cmp(cert, SSL_CTX_get0_certificate(context)) == 0)
+                return RQ_OK; /* ours vouches for itself */
+        (void) X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, a.name, sizeof a.name);
+        for (char *p = a.name; *p != '\0'; p++)
+                if (*p < ' ' || *p > '~')
+                        *p = '?';
+        return rq_buf_append(authorities, &a, sizeof a);
+}
+
 /* Loads the certificates of a file: this node's own first, then those that lead from it to a root. */
 static rq_err load_cert(const rq_tls *tls, SSL_CTX *context, int64_t *ret_valid_from_s, int64_t *ret_expires_s,
-                        rq_buf *problem) {
+                        rq_buf *authorities, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
         rq_err r = read_file(tls, CERT, &content, problem);
         if (r < 0)
@@ -170,7 +186,8 @@ static rq_err load_cert(const rq_tls *tls, SSL_CTX *context, int64_t *ret_valid_
                 X509 *next = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL);
                 if (next == NULL)
                         break;
-                if (SSL_CTX_add0_chain_cert(context, next) != 1) {
+                if (note_authority(tls, CERT, context, next, authorities) < 0 ||
+                    SSL_CTX_add0_chain_cert(context, next) != 1) {
                         X509_free(next);
                         return RQ_ENOMEM;
                 }
@@ -204,7 +221,7 @@ static rq_err load_key(const rq_tls *tls, SSL_CTX *context, rq_buf *problem) {
         return used ? RQ_OK : refuse(tls, KEY, problem, "can't be used");
 }
 
-static rq_err load_ca(const rq_tls *tls, SSL_CTX *context, rq_buf *problem) {
+static rq_err load_ca(const rq_tls *tls, SSL_CTX *context, rq_buf *authorities, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
         size_t count = 0;
         if (tls->files[CA] == NULL)
@@ -219,7 +236,8 @@ static rq_err load_ca(const rq_tls *tls, SSL_CTX *context, rq_buf *problem) {
                 X509 *cert = PEM_read_bio_X509_AUX(bio, NULL, no_passphrase, NULL);
                 if (cert == NULL)
                         break;
-                const bool added = X509_STORE_add_cert(SSL_CTX_get_cert_store(context), cert) == 1 &&
+                const bool added = note_authority(tls, CA, context, cert, authorities) >= 0 &&
+                                   X509_STORE_add_cert(SSL_CTX_get_cert_store(context), cert) == 1 &&
                                    (!tls->verify_client || SSL_CTX_add_client_CA(context, cert) == 1);
                 X509_free(cert);
                 if (!added)
@@ -259,17 +277,18 @@ static rq_err configure(const rq_tls *tls, SSL_CTX *context) {
 }
 
 static rq_err load(rq_tls *tls, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf authorities = {0};
         int64_t valid_from_s = 0, expires_s = 0;
         SSL_CTX *context = SSL_CTX_new(TLS_method());
         if (context == NULL)
                 return RQ_ENOMEM;
         rq_err r = configure(tls, context);
         if (r >= 0)
-                r = load_cert(tls, context, &valid_from_s, &expires_s, problem);
+                r = load_cert(tls, context, &valid_from_s, &expires_s, &authorities, problem);
         if (r >= 0)
                 r = load_key(tls, context, problem);
         if (r >= 0)
-                r = load_ca(tls, context, problem);
+                r = load_ca(tls, context, &authorities, problem);
         if (r < 0) {
                 SSL_CTX_free(context);
                 ERR_clear_error();
@@ -279,6 +298,8 @@ static rq_err load(rq_tls *tls, rq_buf *problem) {
         tls->context = context;
         tls->valid_from_s = valid_from_s;
         tls->expires_s = expires_s;
+        rq_buf_done(&tls->authorities);
+        tls->authorities = RQ_TAKE(authorities, ((rq_buf) {0}));
         return RQ_OK;
 }
 
@@ -324,6 +345,7 @@ rq_tls *rq_tls_free(rq_tls *tls) {
         SSL_CTX_free(tls->context);
         for (size_t i = 0; i < FILES; i++)
                 free(tls->files[i]);
+        rq_buf_done(&tls->authorities);
         free(tls->flags);
         free(tls->client_common_name);
         free(tls->server_name);
@@ -404,8 +426,7 @@ static bool expect_host(SSL *ssl, const char *host) {
         X509_VERIFY_PARAM *param = SSL_get0_param(ssl);
         if (is_literal(host))
                 return X509_VERIFY_PARAM_set1_ip_asc(param, host) == 1;
-        X509_VERIFY_PARAM_set_hostflags(param,
-                                        X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+        X509_VERIFY_PARAM_set_hostflags(param, HOST_FLAGS);
         return X509_VERIFY_PARAM_set1_host(param, host, 0) == 1 && SSL_set_tlsext_host_name(ssl, host) == 1;
 }
 
@@ -500,6 +521,31 @@ const char *rq_tls_failure(const SSL *ssl, char *text, size_t size) {
 int64_t rq_tls_valid_from_s(const rq_tls *tls) { return tls->valid_from_s; }
 int64_t rq_tls_expires_s(const rq_tls *tls) { return tls->expires_s; }
 const char *rq_tls_cert_file(const rq_tls *tls) { return tls->files[CERT]; }
+
+const rq_tls_authority *rq_tls_worst_authority(const rq_tls *tls, int64_t now_s) {
+        const rq_tls_authority *all = (const void *) tls->authorities.data, *worst = NULL;
+        rq_health worst_health = RQ_HEALTH_OK;
+        for (size_t i = 0; i < tls->authorities.size / sizeof *all; i++) {
+                int64_t days;
+                const rq_health health = rq_health_of_certificate(now_s, all[i].valid_from_s, all[i].expires_s, &days);
+                if (worst == NULL || health > worst_health ||
+                    (health == worst_health && all[i].expires_s < worst->expires_s)) {
+                        worst = &all[i];
+                        worst_health = health;
+                }
+        }
+        return worst;
+}
+
+bool rq_tls_is_for(const rq_tls *tls, const char *host) {
+        const char *expected = tls->server_name != NULL ? tls->server_name : host;
+        X509 *cert = SSL_CTX_get0_certificate(tls->context);
+        const bool fits = tls->no_verify ||
+                          (is_literal(expected) ? X509_check_ip_asc(cert, expected, 0)
+                                                : X509_check_host(cert, expected, 0, HOST_FLAGS, NULL)) == 1;
+        ERR_clear_error();
+        return fits;
+}
 
 const char *rq_tls_describe(const rq_tls *tls, char *text, size_t size) {
         const char *ca = tls->files[CA], *name = tls->client_common_name;

@@ -67,6 +67,20 @@ const char *rq_tls_failure(const struct ssl_st *ssl, char *text, size_t size);
 /* For log and status: from when and until when our certificate is valid, in seconds since 1970. */
 int64_t rq_tls_valid_from_s(const rq_tls *tls);
 int64_t rq_tls_expires_s(const rq_tls *tls);
+
+/* A certificate of an authority: an intermediate one behind ours, or one of ca_file. */
+typedef struct rq_tls_authority {
+        const char *file;
+        char name[64]; /* its common name, in ASCII */
+        int64_t valid_from_s, expires_s;
+} rq_tls_authority;
+/* The one whose dates are worst at now_s, by rq_health_of_certificate(). Borrowed until the next refresh. NULL: there
+ * is none but our own certificate. */
+const rq_tls_authority *rq_tls_worst_authority(const rq_tls *tls, int64_t now_s);
+
+/* Whether a node with the same options, which dials host, finds the name that it expects in our certificate. */
+bool rq_tls_is_for(const rq_tls *tls, const char *host);
+
 const char *rq_tls_cert_file(const rq_tls *tls);
 /* "cert: C, key: K, CA cert: A, mutual TLS enabled, …", as rqlited says it. Returns text. */
 const char *rq_tls_describe(const rq_tls *tls, char *text, size_t size);

@@ -37,7 +37,7 @@ groups:
       # A node of version 0.2 has rq_alarm alone, without words.
       - alert: RqAlarm
         expr: |
-          rq_alarm_raised{level="critical", alarm!~"no_leader|member_away|backups_late|backup_unproven|(node_)?certificate_expires"}
+          rq_alarm_raised{level="critical", alarm!~"no_leader|member_away|backups_late|backup_unproven"}
             or (rq_alarm{alarm!~"no_leader|backups_late"} == 1 unless on (instance, alarm) rq_alarm_raised)
         for: 1m
         labels: {severity: critical}

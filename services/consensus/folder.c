@@ -151,6 +151,12 @@ static rq_err check_joins(const consensus *c, const founding *f) {
                                         "-join, or with an empty data directory");
 }
 
+bool folder_was_always_alone(const consensus *c) {
+        raft_index index = 0;
+        const membership *m = driver_membership(c->driver, &index);
+        return m != NULL && !c->unformed && !c->folder->joined && index <= 1 && m->count == 1;
+}
+
 /* Finishes what a snapshot had begun to change in the folder. A folder without an identity is new,
  * and has nothing to finish. */
 static rq_err finish_rebase(consensus *c) {

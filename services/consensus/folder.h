@@ -24,6 +24,9 @@ void folder_reopen(consensus *c);
  * promised nothing to anybody. */
 bool folder_is_virgin(const consensus *c);
 
+/* Whether the node has founded a cluster of itself, and never had another member. A start with -join refuses it. */
+bool folder_was_always_alone(const consensus *c);
+
 /* To be called when more is known of other nodes. Several nodes may have been founded as different clusters at once. If
  * most members of this one's are in another cluster for good, nobody can ever lead here: the service starts anew, in no
  * cluster, and joins the others. */

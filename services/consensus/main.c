@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "condition.h"
+#include "folder.h"
 #include "log/log.h"
 #include "membership/recovery.h"
 #include "membership/restored.h"
@@ -101,8 +102,16 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
 }
 
 static rq_err next(void *arg, const rq_config *config, rq_buf *problem) {
-        (void) arg;
-        return check(config, NULL, problem);
+        const state *s = arg;
+        consensus_config c;
+        rq_err r = consensus_config_read(config, &c);
+        if (r >= 0 && c.joins && folder_was_always_alone(s->consensus))
+                return rq_buf_append_text(problem, "this node has a cluster of its own, and join names another one. "
+                                                   "Take join away, or empty the data directory to join without its "
+                                                   "data") < 0 ? RQ_ENOMEM : RQ_ECONFIG;
+        if (r >= 0)
+                r = rq_service_check_addresses(s->service, config, "raft-addr", problem);
+        return r < 0 ? r : check(config, NULL, problem);
 }
 
 static void reload(void *arg) {

@@ -180,7 +180,8 @@ static void on_removed(void *arg, const peer_hello *from, raft_index configurati
                 rq_log_event(LOG_WARNING, RQ_MSG_REMOVED,
                              "This node \"%s\" was removed from the cluster, says node \"%s\" at %s (entry %" PRIu64
                              " of the log): it takes no part in it "
-                             "any more. To bring it back, start it again with -join",
+                             "any more. If another machine has its name now, stop it for good. Otherwise, to bring it "
+                             "back, start it again with -join",
                              c->identity.node_id, from->node_id, from->raft_addr, configuration);
                 c->removed = c->state_dirty = true;
                 driver_refuse_waiting(c->driver, REASON_NO_LEADER, "this node was removed from the cluster");

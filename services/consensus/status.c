@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <sys/vfs.h>
 
+#include "base/address.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/folder_fault.h"
 #include "base/health.h"
 #include "compare/comparison.h"
 #include "compare/divergence.h"
@@ -227,6 +229,16 @@ static json_t *tls_object(const consensus *c) {
         (void) json_object_set_new(o, "transition", json_boolean(c->o.config.tls_transition));
         (void) json_object_set_new(o, "valid_from_s", json_integer((json_int_t) rq_tls_valid_from_s(c->tls)));
         (void) json_object_set_new(o, "expires_s", json_integer((json_int_t) rq_tls_expires_s(c->tls)));
+        const rq_tls_authority *a = rq_tls_worst_authority(c->tls, (int64_t) (rq_clock_wall_us() / 1000000));
+        if (a != NULL)
+                (void) json_object_set_new(o, "authority",
+                                           json_pack("{s:o?, s:s, s:I, s:I}", "file", json_string(a->file), "name",
+                                                     a->name, "valid_from_s", (json_int_t) a->valid_from_s,
+                                                     "expires_s", (json_int_t) a->expires_s));
+        char host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX];
+        if (rq_address_split(c->o.config.raft_addr, host, port) >= 0 && !rq_tls_is_for(c->tls, host))
+                (void) json_object_set_new(o, "not_for",
+                                           json_string(options->server_name[0] != '\0' ? options->server_name : host));
         return o;
 }
 
@@ -355,6 +367,7 @@ static json_t *raft_figures(const consensus *c) {
         if (free_bytes >= 0)
                 (void) json_object_set_new(o, "log", json_pack("{s:I}", "disk_free_bytes", (json_int_t) free_bytes));
         add_file_system(c, o);
+        (void) json_object_set_new(o, "num_peers", number(other_voters(c)));
         (void) json_object_set_new(o, "clock", clock_object(c));
         (void) json_object_set_new(o, "queues", queues_object(c));
         (void) json_object_set_new(o, "tls", tls_object(c));
@@ -391,7 +404,6 @@ static json_t *raft_object(const consensus *c) {
         (void) json_object_set_new(o, "first_log_index", number(t->base_index + 1));
         (void) json_object_set_new(o, "last_snapshot_index", number(s->checkpoint));
         (void) json_object_set_new(o, "last_snapshot_term", number(raft_trail_term_at(t, s->checkpoint)));
-        (void) json_object_set_new(o, "num_peers", number(other_voters(c)));
         (void) json_object_set_new(o, "fsm_pending",
                                    number(raft_commit_of(r) > s->applied ? raft_commit_of(r) - s->applied : 0));
         (void) json_object_set_new(o, "voter", json_boolean(old_copies_may_vote(c)));
@@ -487,6 +499,9 @@ static json_t *alarms_object(const consensus *c) {
 }
 
 static rq_err append_document(const consensus *c, json_t *document, rq_buf *ret_document) {
+        char fault[RQ_FOLDER_FAULT_BYTES];
+        (void) json_object_set_new(document, "folder_fault",
+                                   json_string(rq_folder_fault(c->o.dir_fd, c->o.dir_path, fault)));
         (void) json_object_set_new(document, "leader_changes", number(leader_changes(c)));
         (void) json_object_set_new(document, "alarms", alarms_object(c));
         if (c->o.next_refusal != NULL)

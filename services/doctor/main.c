@@ -101,7 +101,7 @@ static void read_credentials(findings *f, const char *file_name, http_user *user
         const int error = errno;
         bool got = file != NULL && fgets(user->name_password, sizeof user->name_password, file) != NULL;
         if (got && fstat(fileno(file), &st) == 0 && (st.st_mode & 077) != 0)
-                finding_remedy(findings_add(f, "files", FINDING_CRITICAL,
+                finding_remedy(findings_add(f, "files", CRITICAL_AS(own_arguments),
                                             "--credentials %s has mode %04o: others can read the password", file_name,
                                             st.st_mode & 07777u),
                                "chmod 0600 %s", file_name);
@@ -109,10 +109,11 @@ static void read_credentials(findings *f, const char *file_name, http_user *user
                 (void) fclose(file);
         user->name_password[strcspn(user->name_password, "\r\n")] = '\0';
         if (file == NULL) {
-                (void) findings_add(f, "files", FINDING_CRITICAL, "--credentials %s: %s", file_name, strerror(error));
+                (void) findings_add(f, "files", CRITICAL_AS(own_arguments), "--credentials %s: %s", file_name,
+                                    strerror(error));
         } else if (!got || strchr(user->name_password, ':') == NULL) {
-                (void) findings_add(f, "files", FINDING_CRITICAL, "--credentials %s: there is no line name:password",
-                                    file_name);
+                (void) findings_add(f, "files", CRITICAL_AS(own_arguments),
+                                    "--credentials %s: there is no line name:password", file_name);
                 user->name_password[0] = '\0';
         }
 }
@@ -190,8 +191,8 @@ static bool configure(int argc, char ***argv_place, findings *f, rq_config **ret
         *ret_done = r == RQ_OK && action == RQ_CONFIG_DONE;
         if (r == RQ_OK)
                 return !*ret_done;
-        finding *found = findings_add(f, "config", r == RQ_ECONFIG ? FINDING_CRITICAL : FINDING_UNKNOWN, "%.*s",
-                                      r == RQ_ECONFIG ? (int) problem.size : (int) strlen(rq_err_text(r)),
+        finding *found = findings_add(f, "config", r == RQ_ECONFIG ? CRITICAL_AS(config_invalid) : FINDING_UNKNOWN,
+                                      "%.*s", r == RQ_ECONFIG ? (int) problem.size : (int) strlen(rq_err_text(r)),
                                       r == RQ_ECONFIG ? (const char *) problem.data : rq_err_text(r));
         if (nothing_said && is_lost)
                 finding_remedy(found, "put it back: it says who needs a password for the data in /var/lib/rq");

@@ -95,7 +95,7 @@ static rq_err next(void *arg, const rq_config *config, rq_buf *problem) {
         else if (rq_config_bool(config, "fk") != s->config.foreign_keys)
                 r = rq_buf_printf(problem, "the database was created with fk = %s, which can't be changed",
                                   s->config.foreign_keys ? "true" : "false");
-        else
+        else if ((r = rq_service_check_addresses(s->service, config, "http-addr", problem)) >= 0)
                 return gateway_config_check(config, NULL, problem);
         return r < 0 ? r : RQ_ECONFIG;
 }

@@ -1,5 +1,12 @@
 #include "config.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+
 /* Each reader is a thread with a connection and up to 2 MiB of cache. */
 enum { READERS_MAX = 256 };
 #define TRANSACTION_WAL_BYTES_MAX (UINT64_C(1024) * 1024 * 1024)
@@ -31,4 +38,14 @@ void store_config_read(const rq_config *config, store_config *ret_config) {
                         .checkpoint_interval_ms = interval_ms >= UINT32_MAX ? UINT32_MAX - 1 : (uint32_t) interval_ms,
                 },
         };
+}
+
+rq_err store_config_next(void *state, const rq_config *config, rq_buf *problem) {
+        RQ_CLEANUP(rq_freep) char *paths = strdup(rq_config_string(config, "extensions-path"));
+        (void) state;
+        for (char *rest = paths, *path; (path = strsep(&rest, ",")) != NULL;)
+                if (path[0] != '\0' && access(path, R_OK) < 0)
+                        return rq_buf_printf(problem, "extensions-path: %s: %s", path, strerror(errno)) < 0
+                                       ? RQ_ENOMEM : RQ_ECONFIG;
+        return RQ_OK;
 }

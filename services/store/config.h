@@ -23,4 +23,8 @@ typedef struct store_config {
 
 void store_config_read(const rq_config *config, store_config *ret_config);
 
+/* Looks whether the files of -extensions-path can still be read. It loads none, since the store runs. Errors: as
+ * next() of rq_service_def. */
+rq_err store_config_next(void *state, const rq_config *config, rq_buf *problem);
+
 #endif

@@ -726,6 +726,7 @@ const rq_service_def store_service = {
         .folder = "store",
         .start = store_start,
         .check = store_check,
+        .next = store_config_next,
         .shutdown = store_shutdown,
         .free = store_free,
 };

@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
+#include "base/folder_fault.h"
 #include "change_links.h"
 #include "changes/change_log.h"
 #include "json/json_figures.h"
@@ -316,7 +317,7 @@ static json_t *alarms(const store *s, const apply_status *apply) {
                          "database_refused", s->misfit[0] != '\0');
 }
 
-/* For /metrics, which is asked for again and again: no pragma, and no call of the system but for process and disk. */
+/* For /metrics, which is asked for again and again: no pragma, and few calls of the system. */
 static void add_figures(json_t *o, const store *s, const reads_stats *reading, const files_stats *sizes,
                         const apply_status *apply) {
         (void) json_object_set_new(o, "applied_index", number(s->state.index));
@@ -327,6 +328,10 @@ static void add_figures(json_t *o, const store *s, const reads_stats *reading, c
         (void) json_object_set_new(o, "counters", counters(s, reading, of_reads));
         (void) json_object_set_new(o, "checkpoints", checkpoints(sizes));
         (void) json_object_set_new(o, "alarms", alarms(s, apply));
+        char fault[RQ_FOLDER_FAULT_BYTES];
+        (void) rq_folder_fault(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), fault);
+        (void) json_object_set_new(o, "folder_fault", json_string(fault));
+        (void) json_object_set_new(o, "next_start", json_string(rq_service_next_start(s->service).refusal));
         (void) json_object_set_new(o, "stages", stages(s));
         (void) json_object_set_new(o, "process", json_process());
         (void) json_object_set_new(o, "changes", changes(s));

@@ -259,6 +259,24 @@ def handbook_quotes_lines():
             check(len(longest) < 8 or longest in source, f"docs/troubleshooting.md: nobody writes \"{longest}\" (of: {line})")
 
 
+def critical_findings_are_alarms():
+    """What rqd doctor calls critical names the alarm that says the same (decision 0060). Each alarm is in the manual."""
+    table = (ROOT / "services/gateway/alarms/alarms.c").read_text().split("static const row rows[]")[1].split("};")[0]
+    alarms, manual = set(re.findall(r'^ {8}\{ "(\w+)"', table, re.M)), (ROOT / "docs/monitoring.md").read_text()
+    check(len(alarms) > 20, "services/gateway/alarms/alarms.c: the rows of its table aren't found any more")
+    for alarm in sorted(alarms):
+        check(f"`{alarm}`" in manual, f"docs/monitoring.md doesn't name the alarm {alarm}")
+    doctor = ROOT / "services/doctor"
+    for path in [doctor / "main.c", *sorted(doctor.glob("io/*.c"))]:
+        if path.name in ("print.c", "check_alarms.c"): # they only pass on what others have judged
+            continue
+        for number, line in enumerate(path.read_text().splitlines(), 1):
+            if re.search(r"FINDING_CRITICAL|\(finding_state\)", line):
+                check(False, f"{rel(path)}:{number}: say by which alarm a node tells of this: CRITICAL_AS() or HEALTH_AS() of core/findings.h")
+            for alarm in re.findall(r"(?:CRITICAL|HEALTH)_AS\((\w*)", line):
+                check(alarm in alarms | {"node_down", "own_arguments"}, f"{rel(path)}:{number}: there is no alarm {alarm}")
+
+
 def formats_are_announced():
     """Packages refuse a downgrade by RQ_READERS_SINCE: who changes what is on disk says from which version on it can be read."""
     sums = hashlib.sha256()
@@ -467,7 +485,7 @@ def openapi_is_the_api():
 
 def main():
     for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, sentences_say_who_acts, file_names, lines_fit, no_dead_files, core_is_tested,
-                 flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, formats_are_announced, paths_of_one_machine,
+                 flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
                  references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, openapi_is_the_api):
         rule()
     for text in problems:

@@ -12,6 +12,7 @@ tests:
       - {series: 'rq_alarm{alarm="no_leader", instance="b"}', values: '1x25'}
       - {series: 'rq_alarm{alarm="clock_off", instance="c"}', values: '0x5 1x20'}
       - {series: 'rq_alarm_raised{alarm="clock_off", level="critical", problem="the clock is off", remedy="set it", instance="c"}', values: '_x5 1x20'}
+      - {series: 'rq_alarm_raised{alarm="certificate_expires", level="critical", problem="it expires", remedy="renew it", instance="d"}', values: '_x5 1x20'}
     alert_rule_test:
       - {eval_time: 5m, alertname: RqNodeDown, exp_alerts: []}
       - eval_time: 10m
@@ -49,6 +50,10 @@ tests:
             exp_annotations:
               summary: "c: the clock is off"
               description: "What to do: set it. `rqctl status` says more."
+          - exp_labels: {severity: critical, alarm: certificate_expires, level: critical, problem: it expires, remedy: renew it, instance: d}
+            exp_annotations:
+              summary: "d: it expires"
+              description: "What to do: renew it. `rqctl status` says more."
 
   - interval: 1m
     input_series:

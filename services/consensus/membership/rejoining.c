@@ -84,7 +84,7 @@ static rq_err put_aside(int data_fd, int dir_fd, const char *data_dir, const suc
                 r = change_over(data_fd, kept_fd);
         if (r < 0)
                 return rq_log_error(r, "Cannot put the node in %s aside, to %s/%s", data_dir, data_dir, kept);
-        printf("Done. Start the node as before: it joins %s at %s.\n"
+        printf("Done. When the node starts, it joins %s at %s.\n"
                "What it had is in %s/%s. Delete that when you miss nothing in the cluster; to go back, stop the node "
                "and put both folders in their places again.\n",
                whose, s->addresses, data_dir, kept);

@@ -18,7 +18,9 @@ static const struct { const char *alarm, *check; } names[] = {
         { "node_certificate_expires", NULL }, { "member_away", NULL },
         { "config_invalid", NULL },           { "secret_readable", NULL },
         { "disk_unfit", NULL },               { "few_open_files", NULL },
-        { "log_slow", "disk.sync" },
+        { "log_slow", "disk.sync" },          { "authority_expires", NULL },
+        { "node_certificate_misfit", NULL },  { "folder_unusable", "folders" },
+        { "socket_missing", "sockets" },
 };
 
 static const char *check_of(const char *alarm) {

@@ -63,8 +63,9 @@ void check_backup(findings *f, const rq_config *config, char *const *argv, const
                 finding_remedy(findings_add(f, check, FINDING_WARNING,
                                             "automatic backups can't be looked at from here: %s", said),
                                "rq-backup itself tells of no failure; the credentials may be in its environment alone");
-        else
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL, "automatic backups: %s", said),
+        else /* a node that runs warns, too, and raises backups_late once a backup is missing */
+                finding_remedy(findings_add(f, check, status != NULL ? FINDING_WARNING : CRITICAL_AS(node_down),
+                                            "automatic backups: %s", said),
                                "correct %s, or what it names", rq_config_string(config, "auto-backup"));
         if (advice != NULL && advice[0] != '\0')
                 finding_remedy(findings_add(f, check, FINDING_WARNING, "%.*s", (int) strcspn(advice, "\n"), advice),

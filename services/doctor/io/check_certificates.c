@@ -40,10 +40,12 @@ static void judge_one(findings *f, const char *flag, const char *path, const X50
         char subject[256] = "";
         (void) X509_NAME_oneline(X509_get_subject_name(x), subject, sizeof subject);
         if (!read_asn1_time(X509_get0_notBefore(x), &from) || !read_asn1_time(X509_get0_notAfter(x), &to)) {
-                (void) findings_add(f, check, FINDING_CRITICAL, "-%s %s: %s has no valid dates", flag, path, subject);
+                (void) findings_add(f, check, CRITICAL_AS(config_invalid), "-%s %s: %s has no valid dates", flag, path,
+                                    subject);
                 return;
         }
-        finding_state state = (finding_state) rq_health_of_certificate(now, from, to, &days);
+        /* Or node_certificate_expires, or authority_expires: that depends on the file and on the place in it. */
+        finding_state state = HEALTH_AS(certificate_expires, rq_health_of_certificate(now, from, to, &days));
         finding *found;
         if (now < from)
                 found = findings_add(f, check, state, "-%s %s: %s isn't valid yet", flag, path, subject);
@@ -70,8 +72,8 @@ static void check_file(findings *f, const char *flag, const char *path, X509 **r
         size_t count = 0;
         X509 *x;
         if (file == NULL) {
-                (void) findings_add(f, check, errno == EACCES ? FINDING_UNKNOWN : FINDING_CRITICAL, "-%s %s: %s", flag,
-                                    path, strerror(errno));
+                (void) findings_add(f, check, errno == EACCES ? FINDING_UNKNOWN : CRITICAL_AS(config_invalid),
+                                    "-%s %s: %s", flag, path, strerror(errno));
                 return;
         }
         for (; (x = PEM_read_X509(file, NULL, NULL, NULL)) != NULL; count++) {
@@ -85,7 +87,7 @@ static void check_file(findings *f, const char *flag, const char *path, X509 **r
         bool ended = ERR_GET_LIB(error) == ERR_LIB_PEM && ERR_GET_REASON(error) == PEM_R_NO_START_LINE;
         ERR_clear_error();
         if (count == 0 || !ended)
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL, "-%s %s: %s", flag, path,
+                finding_remedy(findings_add(f, check, CRITICAL_AS(config_invalid), "-%s %s: %s", flag, path,
                                             count == 0 ? "no certificate is in it" : "a certificate in it is damaged"),
                                "it must be PEM: BEGIN CERTIFICATE");
 }
@@ -102,17 +104,18 @@ static void check_key(findings *f, const char *flag, const char *path, X509 *cer
         RQ_CLEANUP(fclosep) FILE *file = fopen(path, "re");
         RQ_CLEANUP(pkey_freep) EVP_PKEY *key = NULL;
         if (file == NULL) {
-                (void) findings_add(f, check, errno == EACCES ? FINDING_UNKNOWN : FINDING_CRITICAL, "-%s %s: %s", flag,
-                                    path, strerror(errno));
+                (void) findings_add(f, check, errno == EACCES ? FINDING_UNKNOWN : CRITICAL_AS(config_invalid),
+                                    "-%s %s: %s", flag, path, strerror(errno));
                 return;
         }
         key = PEM_read_PrivateKey(file, NULL, no_password, NULL);
         if (key == NULL)
-                (void) findings_add(f, check, FINDING_CRITICAL,
+                (void) findings_add(f, check, CRITICAL_AS(config_invalid),
                                     "-%s %s: no private key is in it, or one with a password", flag, path);
         else if (certificate != NULL && X509_check_private_key(certificate, key) != 1)
                 finding_remedy(
-                        findings_add(f, check, FINDING_CRITICAL, "-%s %s belongs to another certificate", flag, path),
+                        findings_add(f, check, CRITICAL_AS(config_invalid), "-%s %s belongs to another certificate",
+                                     flag, path),
                         "certificate and key must be made together");
         else
                 (void) findings_add(f, check, FINDING_OK, "-%s %s fits its certificate", flag, path);
@@ -143,7 +146,8 @@ static void check_use(findings *f, const char *flag, const char *path, const X50
         struct tm tm;
         if (gmtime_r(&end, &tm) != NULL)
                 (void) strftime(day, sizeof day, "%Y-%m-%dT%H:%M:%SZ", &tm);
-        finding_remedy(findings_add(f, check, in_use < now + 7 * 86400 ? FINDING_CRITICAL : FINDING_WARNING,
+        finding_remedy(findings_add(f, check,
+                                    in_use < now + 7 * 86400 ? CRITICAL_AS(certificate_expires) : FINDING_WARNING,
                                     "-%s %s: the node still uses another certificate, which ends at %s", flag, path,
                                     day),
                        "systemctl reload rq-gateway rq-consensus (or SIGHUP to rqd), which says what is wrong with the "
@@ -171,7 +175,7 @@ static void check_names(findings *f, const rq_config *config, X509 *x, const jso
                                       NULL) == 1)
                 return;
         finding_remedy(
-                findings_add(f, check, has_others ? FINDING_CRITICAL : FINDING_WARNING,
+                findings_add(f, check, has_others ? CRITICAL_AS(node_certificate_misfit) : FINDING_WARNING,
                              "-node-cert %s: it isn't for %s, by which other nodes call this one: they refuse it", path,
                              name),
                 "a certificate with %s:%s among its subject alternative names", literal ? "IP" : "DNS", name);

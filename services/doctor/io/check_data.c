@@ -39,7 +39,7 @@ static bool is_missing(const rq_config *config, const char *name) {
 static void check_node_id(findings *f, const rq_config *config, const char *own) {
         if (!rq_config_is_set(config, "node-id") || rq_config_is_same_node(rq_config_node_id(config), own))
                 return;
-        finding_remedy(findings_add(f, check, FINDING_CRITICAL,
+        finding_remedy(findings_add(f, check, CRITICAL_AS(config_invalid),
                                     "the node in %s is \"%s\", not \"%s\": the next start fails",
                                     rq_config_data_dir(config), own, rq_config_node_id(config)),
                        "node-id = %s; or, to begin anew without its data, empty that folder", own);
@@ -69,12 +69,12 @@ static void check_join(findings *f, const rq_config *config, bool is_member) {
         if (!is_member && !forms && rq_config_string(config, "join")[0] == '\0' &&
             is_missing(config, "consensus/aside"))
                 finding_remedy(
-                        findings_add(f, check, FINDING_CRITICAL,
+                        findings_add(f, check, CRITICAL_AS(no_cluster),
                                      "the node in %s is in no cluster yet, and there is no -join: the next start fails",
                                      rq_config_data_dir(config)),
                         "join (and bootstrap-expect) as before; or, for a cluster of its own, empty that folder");
         else if (is_member && asks_to_join(config) && was_always_alone(config))
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL,
+                finding_remedy(findings_add(f, check, CRITICAL_AS(config_invalid),
                                             "the node in %s has a cluster of its own, and -join names another one: the "
                                             "next start fails",
                                             rq_config_data_dir(config)),
@@ -84,7 +84,7 @@ static void check_join(findings *f, const rq_config *config, bool is_member) {
 static void check_first_start(findings *f, const rq_config *config) {
         if (rq_config_bool(config, "raft-non-voter") && rq_config_string(config, "join")[0] == '\0')
                 finding_remedy(
-                        findings_add(f, check, FINDING_CRITICAL,
+                        findings_add(f, check, CRITICAL_AS(node_down),
                                      "a new read replica (-raft-non-voter) has no cluster to join: the start fails"),
                         "join = the Raft addresses of the cluster's nodes");
 }
@@ -116,7 +116,7 @@ static void check_foreign_keys(findings *f, const rq_config *config) {
                 const bool was = (rq_get_u32(bytes + at + STATE_SECTION_BYTES) & STATE_FOREIGN_KEYS) != 0;
                 if (was != rq_config_bool(config, "fk"))
                         finding_remedy(
-                                findings_add(f, check, FINDING_CRITICAL,
+                                findings_add(f, check, CRITICAL_AS(config_invalid),
                                              "the database in %s was created with -fk=%s, not %s: the next start fails",
                                              rq_config_data_dir(config), was ? "true" : "false",
                                              was ? "false" : "true"),
@@ -132,7 +132,7 @@ static void check_whole(findings *f, const rq_config *config) {
         struct stat st;
         if ((size_t) snprintf(path, sizeof path, "%s/%s", data_dir, RQ_HALF_RESTORED) < sizeof path &&
             lstat(path, &st) == 0)
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL,
+                finding_remedy(findings_add(f, check, CRITICAL_AS(node_down),
                                             "%s holds half of a restored node, since the restore was killed: the next "
                                             "start fails", data_dir),
                                "run it again: rqd restore --from CONFIG --replace %s", data_dir);

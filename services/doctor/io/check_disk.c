@@ -36,8 +36,8 @@ static void check_kind(findings *f, const char *path) {
         }
         const rq_file_system *kind = rq_file_system_of((unsigned long) fs.f_type);
         if (kind != NULL) {
-                finding *found = findings_add(f, "disk.type", (finding_state) kind->health, "%s is on %s%s%s", path,
-                                              kind->name, kind->why[0] != '\0' ? ": " : "", kind->why);
+                finding *found = findings_add(f, "disk.type", HEALTH_AS(disk_unfit, kind->health), "%s is on %s%s%s",
+                                              path, kind->name, kind->why[0] != '\0' ? ": " : "", kind->why);
                 if (kind->health != RQ_HEALTH_OK)
                         finding_remedy(found, "put the data directory on a local disk (ext4, xfs, btrfs or zfs)");
                 return;
@@ -51,20 +51,21 @@ static void check_space(findings *f, const char *path) {
         if (statvfs(path, &fs) < 0)
                 return; /* as above */
         uint64_t free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize, total_bytes = (uint64_t) fs.f_blocks * fs.f_frsize;
-        finding_state state = (finding_state) rq_health_of_space(free_bytes, total_bytes);
+        finding_state state = HEALTH_AS(disk_low, rq_health_of_space(free_bytes, total_bytes));
         finding *found = findings_add(f, "disk.space", state, "%" PRIu64 " of %" PRIu64 " MiB are free",
                                       free_bytes >> 20, total_bytes >> 20);
         finding_value(found, "free_bytes", (int64_t) free_bytes);
         finding_value(found, "total_bytes", (int64_t) total_bytes);
         if (state != FINDING_OK)
                 finding_remedy(found, "make space: a full disk refuses writes");
-        state = (finding_state) rq_health_of_inodes(fs.f_favail, fs.f_files);
+        state = HEALTH_AS(disk_low, rq_health_of_inodes(fs.f_favail, fs.f_files));
         found = findings_add(f, "disk.inodes", state, "%llu of %llu inodes are free", (unsigned long long) fs.f_favail,
                              (unsigned long long) fs.f_files);
         if (state != FINDING_OK)
                 finding_remedy(found, "remove small files: without inodes no file can be made");
         if ((fs.f_flag & ST_RDONLY) != 0)
-                finding_remedy(findings_add(f, "disk.type", FINDING_CRITICAL, "%s is mounted read-only", path),
+                finding_remedy(findings_add(f, "disk.type", CRITICAL_AS(folder_unusable), "%s is mounted read-only",
+                                            path),
                                "look for I/O errors in the kernel's messages (journalctl -k), mount it writable");
 }
 
@@ -102,7 +103,7 @@ static void check_sync(findings *f, const rq_config *config, const char *path) {
         RQ_CLEANUP(rq_closep)
         int fd = open(path, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600); /* has no name: nothing can be left behind */
         if (fd < 0) {
-                finding *found = findings_add(f, check, errno == EROFS ? FINDING_CRITICAL : FINDING_UNKNOWN,
+                finding *found = findings_add(f, check, errno == EROFS ? CRITICAL_AS(folder_unusable) : FINDING_UNKNOWN,
                                               "can't measure in %s: %s", path, strerror(errno));
                 if (errno == EACCES)
                         finding_remedy(found, "run rqd doctor as root or as the user of the services");
@@ -110,12 +111,13 @@ static void check_sync(findings *f, const rq_config *config, const char *path) {
         }
         size_t count = measure(fd, times, &error);
         if (count == 0) {
-                (void) findings_add(f, check, FINDING_CRITICAL, "writing into %s failed: %s", path, strerror(error));
+                (void) findings_add(f, check, CRITICAL_AS(log_failed), "writing into %s failed: %s", path,
+                                    strerror(error));
                 return;
         }
         uint64_t p50 = judge_percentile(times, count, 500), p99 = judge_percentile(times, count, 990),
                  max = times[count - 1];
-        finding_state state = (finding_state) rq_health_of_sync(p99, rq_config_raft_times(config).election_us);
+        finding_state state = HEALTH_AS(log_slow, rq_health_of_sync(p99, rq_config_raft_times(config).election_us));
         finding *found = findings_add(
                 f, check, state,
                 "fdatasync of 4 KiB: half of them take up to %.2f ms, 99%% up to %.2f ms, the longest %.2f ms (%zu)",

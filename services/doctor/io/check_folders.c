@@ -1,5 +1,4 @@
-#include <dirent.h>
-#include <fcntl.h>
+#include <errno.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -7,17 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/cleanup.h"
+#include "base/folder_fault.h"
 #include "base/reach.h"
 #include "io/checks.h"
 #include "io/reach.h"
 
 static const char check[] = "folders";
-
-static void close_dirp(DIR **dir) {
-        if (*dir != NULL)
-                (void) closedir(*dir);
-}
 
 static const char *user_name(uid_t uid, char *buf, size_t size) {
         const struct passwd *user = getpwuid(uid);
@@ -31,25 +25,14 @@ static const char *user_name(uid_t uid, char *buf, size_t size) {
 /* A service that was once started by root leaves files behind that it can't
  * open as its own user. */
 static void check_owners(findings *f, const char *path, uid_t owner) {
-        RQ_CLEANUP(close_dirp) DIR *dir = opendir(path);
         char of_file[64], of_folder[64];
-        struct stat st;
-        size_t others = 0;
-        if (dir == NULL)
-                return; /* was said */
-        if (owner == 0)
-                return; /* root opens them all; and under the units each folder below root's has an owner of its own */
-        for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
-                if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-                    fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || st.st_uid == owner)
-                        continue;
-                if (++others > 1) /* one is enough to know */
-                        continue;
-                finding *found = findings_add(f, check, FINDING_CRITICAL, "%s/%s belongs to %s, its folder to %s", path,
-                                              entry->d_name, user_name(st.st_uid, of_file, sizeof of_file),
-                                              user_name(owner, of_folder, sizeof of_folder));
-                finding_remedy(found, "chown -R %s %s", of_folder, path);
-        }
+        rq_foreign_file file;
+        if (!rq_folder_has_foreign(path, &file))
+                return;
+        finding *found = findings_add(f, check, CRITICAL_AS(folder_unusable), "%s/%s belongs to %s, its folder to %s",
+                                      path, file.name, user_name(file.owner, of_file, sizeof of_file),
+                                      user_name(owner, of_folder, sizeof of_folder));
+        finding_remedy(found, "chown -R %s %s", of_folder, path);
 }
 
 /* Returns whether it is there. */
@@ -66,7 +49,7 @@ static bool check_folder(findings *f, const char *path, bool is_private) {
                 return false;
         }
         if (!S_ISDIR(st.st_mode)) {
-                (void) findings_add(f, check, FINDING_CRITICAL, "%s is no folder", path);
+                (void) findings_add(f, check, CRITICAL_AS(folder_unusable), "%s is no folder", path);
                 return false;
         }
         if (is_private && (st.st_mode & 077) != 0 && rq_reach_is_open(path, S_IXOTH | S_IXGRP)) {
@@ -78,8 +61,8 @@ static bool check_folder(findings *f, const char *path, bool is_private) {
                 (void) findings_add(f, check, FINDING_OK, "%s belongs to %s, mode %04o", path,
                                     user_name(st.st_uid, user, sizeof user), st.st_mode & 07777u);
         } else if (geteuid() == st.st_uid || errno == EROFS) {
-                (void) findings_add(f, check, FINDING_CRITICAL, "%s can't be written by its owner: %s", path,
-                                    strerror(errno));
+                (void) findings_add(f, check, CRITICAL_AS(folder_unusable), "%s can't be written by its owner: %s",
+                                    path, strerror(errno));
         } else {
                 finding *found = findings_add(f, check, FINDING_UNKNOWN,
                                               "%s belongs to %s, and isn't open to this user", path,
@@ -100,7 +83,7 @@ static void check_parent(findings *f, const char *data_dir) {
                 (void) findings_add(f, check, FINDING_OK, "%s doesn't exist yet; it can be made in %s", data_dir,
                                     parent);
         else
-                (void) findings_add(f, check, errno == EROFS ? FINDING_CRITICAL : FINDING_WARNING,
+                (void) findings_add(f, check, errno == EROFS ? CRITICAL_AS(node_down) : FINDING_WARNING,
                                     "%s doesn't exist, and this user can't make it in %s: %s", data_dir, parent,
                                     strerror(errno));
 }
@@ -109,7 +92,7 @@ static void check_parent(findings *f, const char *data_dir) {
 static void check_pair(findings *f, const char *data_dir, bool consensus, bool store) {
         if (consensus == store)
                 return;
-        finding *found = findings_add(f, check, FINDING_CRITICAL, "%s has %s but not %s", data_dir,
+        finding *found = findings_add(f, check, CRITICAL_AS(folder_unusable), "%s has %s but not %s", data_dir,
                                       consensus ? "consensus/" : "store/", consensus ? "store/" : "consensus/");
         finding_remedy(found,
                        "restore both from one copy, or begin this node anew in its cluster with an empty folder");
@@ -121,10 +104,10 @@ static void check_file_mode(findings *f, const rq_config *config, const char *fl
         if (path[0] == '\0')
                 return;
         if (stat(path, &st) < 0) {
-                (void) findings_add(f, "files", errno == EACCES ? FINDING_UNKNOWN : FINDING_CRITICAL, "-%s %s: %s",
-                                    flag, path, strerror(errno));
+                (void) findings_add(f, "files", errno == EACCES ? FINDING_UNKNOWN : CRITICAL_AS(config_invalid),
+                                    "-%s %s: %s", flag, path, strerror(errno));
         } else if ((st.st_mode & 007) != 0 && rq_reach_is_open(path, S_IXOTH)) {
-                finding *found = findings_add(f, "files", FINDING_CRITICAL,
+                finding *found = findings_add(f, "files", CRITICAL_AS(secret_readable),
                                               "-%s %s has mode %04o: every user can %s it", flag, path,
                                               st.st_mode & 07777u, (st.st_mode & 002) != 0 ? "change" : "read");
                 if (reach_is_by_units(config)) /* without "others" the service can't read a file of root */

@@ -17,7 +17,7 @@ static void check_clock(findings *f) {
         int state = adjtimex(&t);
         int64_t error_us = t.maxerror;
         if (rq_clock_wall_us() < UINT64_C(1700000000000000)) {
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL, "the clock is years behind"),
+                finding_remedy(findings_add(f, check, CRITICAL_AS(clock_off), "the clock is years behind"),
                                "set it, and keep it set (timedatectl set-ntp true)");
                 return;
         }
@@ -45,7 +45,7 @@ static void check_limits(findings *f) {
         struct rlimit files;
         if (getrlimit(RLIMIT_NOFILE, &files) < 0)
                 return;
-        finding_state state = (finding_state) rq_health_of_open_files(files.rlim_max);
+        finding_state state = HEALTH_AS(few_open_files, rq_health_of_open_files(files.rlim_max));
         finding *found = findings_add(f, check, state, "a process started from here may open %llu files",
                                       (unsigned long long) files.rlim_max);
         finding_value(found, "open_files", (int64_t) (files.rlim_max > INT64_MAX ? INT64_MAX : files.rlim_max));

@@ -16,6 +16,7 @@ typedef struct node_report {
         char name[NAME_BYTES], version[VERSION_BYTES], sqlite[VERSION_BYTES], leader[NAME_BYTES];
         int64_t clock_us; /* ahead of ours */
         bool answered, has_clock;
+        json_t *members;  /* if it leads: what it knows of each member */
 } node_report;
 
 static const char *text_of(json_t *object, const char *key) {
@@ -83,6 +84,8 @@ static void ask_node(findings *f, const http_user *user, const char *status_url,
                         text_of(json_object_get(json_object_get(status, "store"), "sqlite3"), "version"));
         (void) snprintf(n->leader, sizeof n->leader, "%s",
                         text_of(json_object_get(json_object_get(status, "store"), "leader"), "node_id"));
+        if (strcmp(n->leader, n->name) == 0)
+                n->members = json_incref(json_object_get(json_object_get(status, "store"), "nodes"));
         if (read_time(text_of(json_object_get(status, "node"), "current_time"), &time_us)) {
                 n->has_clock = true;
                 n->clock_us = time_us - middle_us;
@@ -120,7 +123,7 @@ static void check_clocks(findings *f, const node_report *nodes, size_t count) {
         for (size_t i = 0; i < count; i++) {
                 if (!nodes[i].has_clock)
                         continue;
-                finding_state state = (finding_state) rq_health_of_clock(nodes[i].clock_us);
+                finding_state state = HEALTH_AS(clock_off, rq_health_of_clock(nodes[i].clock_us));
                 if (state == FINDING_OK)
                         continue;
                 finding *found = findings_add(f, "clock", state, "the clock of %s differs from this one by %.1f s",
@@ -130,21 +133,37 @@ static void check_clocks(findings *f, const node_report *nodes, size_t count) {
         }
 }
 
+static bool leader_reaches(const node_report *nodes, size_t count, const char *name) {
+        json_t *member;
+        size_t at;
+        for (size_t i = 0; i < count; i++)
+                json_array_foreach(nodes[i].members, at, member)
+                        if (strcmp(text_of(member, "id"), name) == 0)
+                                return json_is_true(json_object_get(member, "reachable"));
+        return false;
+}
+
+/* A broken way between two followers costs nothing until one of them leads. */
+static void check_reach(findings *f, json_t *node, const node_report *nodes, size_t count) {
+        if (json_is_true(json_object_get(node, "reachable")))
+                return;
+        const bool is_led = leader_reaches(nodes, count, text_of(node, "id"));
+        finding *found = findings_add(f, "nodes", is_led ? FINDING_WARNING : CRITICAL_AS(member_away),
+                                      "%s at %s can't be reached by this node%s: %s", text_of(node, "id"),
+                                      text_of(node, "addr"), is_led ? ", but by the leader" : "",
+                                      text_of(node, "error"));
+        finding_remedy(found,
+                       "does it run, and can its Raft port be reached? With a majority away no writes are taken");
+}
+
 /* One of /nodes?ver=2; the report's name is set in any case. */
 static void check_member(findings *f, const rq_config *config, const http_user *user, const own_node *own, json_t *node,
                          node_report *n, bool *ret_leader) {
         char url[OWN_NODE_URL_BYTES];
         (void) snprintf(n->name, sizeof n->name, "%s", text_of(node, "id"));
         *ret_leader = *ret_leader || json_is_true(json_object_get(node, "leader"));
-        if (!json_is_true(json_object_get(node, "reachable"))) {
-                finding *found = findings_add(f, "nodes", FINDING_CRITICAL,
-                                              "%s at %s can't be reached by this node: %s", n->name,
-                                              text_of(node, "addr"), text_of(node, "error"));
-                finding_remedy(
-                        found,
-                        "does it run, and can its Raft port be reached? With a majority away no writes are taken");
+        if (!json_is_true(json_object_get(node, "reachable")))
                 return;
-        }
         if (strcmp(n->name, rq_config_node_id(config)) == 0) {
                 own_node_url(config, own, "/status", url);
                 ask_node(f, user, url, own->way, n);
@@ -161,7 +180,7 @@ static finding *check_leaderless(findings *f, const rq_config *config, const nod
                 if (nodes[i].leader[0] == '\0' || strcmp(nodes[i].leader, rq_config_node_id(config)) == 0)
                         continue;
                 finding *found = findings_add(
-                        f, "cluster", FINDING_CRITICAL,
+                        f, "cluster", CRITICAL_AS(no_leader),
                         "%zu of %zu members answer; %s leads, says %s, but doesn't reach this node", answered, count,
                         nodes[i].leader, nodes[i].name);
                 finding_remedy(found,
@@ -171,7 +190,7 @@ static finding *check_leaderless(findings *f, const rq_config *config, const nod
                                rq_config_raft_adv_addr(config), nodes[i].leader);
                 return found;
         }
-        return findings_add(f, "cluster", FINDING_CRITICAL,
+        return findings_add(f, "cluster", CRITICAL_AS(no_leader),
                             "%zu of %zu members answer, none leads: no writes are taken", answered, count);
 }
 
@@ -184,7 +203,7 @@ void check_nodes(findings *f, const rq_config *config, const http_user *user, co
         own_node_url(config, own, "/nodes?ver=2&nonvoters", url);
         (void) snprintf(who, sizeof who, "this node (%s)", rq_config_node_id(config));
         RQ_CLEANUP(json_decrefp)
-        json_t *root = get_json(f, "nodes", user, url, own->way, who, FINDING_CRITICAL, &answers);
+        json_t *root = get_json(f, "nodes", user, url, own->way, who, CRITICAL_AS(node_down), &answers);
         if (root == NULL)
                 return;
         json_t *list = json_object_get(root, "nodes");
@@ -193,8 +212,10 @@ void check_nodes(findings *f, const rq_config *config, const http_user *user, co
                 check_member(f, config, user, own, node, &reports[count], &leader);
         }
         size_t answered = 0;
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; i < count; i++) {
                 answered += reports[i].answered;
+                check_reach(f, json_array_get(list, i), reports, count);
+        }
         finding *found = leader ? findings_add(f, "cluster", FINDING_OK, "%zu of %zu members answer, one leads",
                                                answered, count)
                                 : check_leaderless(f, config, reports, count, answered);
@@ -202,4 +223,6 @@ void check_nodes(findings *f, const rq_config *config, const http_user *user, co
         finding_value(found, "answering", (int64_t) answered);
         check_versions(f, reports, count);
         check_clocks(f, reports, count);
+        for (size_t i = 0; i < count; i++)
+                json_decref(reports[i].members);
 }

@@ -58,7 +58,8 @@ static void check_sockets(findings *f, const rq_config *config, bool running) {
                 (void) snprintf(path, sizeof path, "%s/%s", rq_config_run_dir(config), names[i]);
                 if (stat(path, &st) < 0) {
                         if (running)
-                                (void) findings_add(f, check, errno == EACCES ? FINDING_UNKNOWN : FINDING_CRITICAL,
+                                (void) findings_add(f, check,
+                                                    errno == EACCES ? FINDING_UNKNOWN : CRITICAL_AS(socket_missing),
                                                     "%s: %s", path, strerror(errno));
                 } else if ((st.st_mode & 007) != 0 && rq_reach_is_open(path, S_IXOTH)) {
                         finding *found = findings_add(f, check, FINDING_WARNING,
@@ -77,7 +78,7 @@ static void check_sockets(findings *f, const rq_config *config, bool running) {
 static void check_unix(findings *f, const char *path, bool running) {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         if (strlen(path) >= sizeof address.sun_path) {
-                (void) findings_add(f, "ports", FINDING_CRITICAL, "unix:%s is longer than %zu bytes", path,
+                (void) findings_add(f, "ports", CRITICAL_AS(config_invalid), "unix:%s is longer than %zu bytes", path,
                                     sizeof address.sun_path - 1);
                 return;
         }
@@ -88,10 +89,20 @@ static void check_unix(findings *f, const char *path, bool running) {
         else if (errno == EACCES)
                 (void) findings_add(f, "ports", FINDING_UNKNOWN, "unix:%s isn't open to this user", path);
         else if (running)
-                (void) findings_add(f, "ports", FINDING_CRITICAL, "the gateway runs, but nobody listens on unix:%s",
-                                    path);
+                (void) findings_add(f, "ports", CRITICAL_AS(socket_missing),
+                                    "the gateway runs, but nobody listens on unix:%s", path);
         else
                 (void) findings_add(f, "ports", FINDING_OK, "unix:%s is free", path);
+}
+
+/* Whether the node says that this flag was changed since its start. */
+static bool waits_for_restart(const json_t *status, const char *flag) {
+        const char *changed = json_string_value(json_object_get(status, "settings_for_restart"));
+        char name[RQ_ADDRESS_BYTES_MAX];
+        for (size_t at = 0; changed != NULL && rq_address_next(changed, &at, name);)
+                if (strcmp(name, flag) == 0)
+                        return true;
+        return false;
 }
 
 /* The node runs, and that port is free. */
@@ -108,9 +119,13 @@ static void say_closed(findings *f, const char *flag, const char *address, const
                                             flag, address, opened != NULL ? opened : own->way),
                                "systemd opens it: ListenStream= with a numeric address, by systemctl edit of the "
                                "node's rq-gateway socket unit, then restart that unit");
+        else if (waits_for_restart(status, flag))
+                finding_remedy(findings_add(f, check, FINDING_WARNING,
+                                            "-%s %s is closed: the node takes it with its next start", flag, address),
+                               "restart the node");
         else
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL, "the node runs, but nobody listens on -%s %s",
-                                            flag, address),
+                finding_remedy(findings_add(f, check, CRITICAL_AS(own_arguments),
+                                            "the node runs, but nobody listens on -%s %s", flag, address),
                                "if the flag was changed, restart the node; else give rqd doctor the flags of the node");
 }
 
@@ -144,14 +159,16 @@ static void check_port(findings *f, const char *flag, const char *address, const
         } else if (r == RQ_OK) {
                 say_closed(f, flag, address, own, status);
         } else if (r != RQ_EBUSY) {
-                finding *found = findings_add(f, check, FINDING_CRITICAL, "-%s %s: %s", flag, address, problem);
+                const bool is_idle = is_http && own->of_unit; /* the node listens where its socket unit says */
+                finding *found = findings_add(f, check, is_idle ? FINDING_WARNING : CRITICAL_AS(config_invalid),
+                                              "-%s %s: %s", flag, address, problem);
                 finding_remedy(found,
                                "take an address of this machine (ip address), and -%s-adv-addr for what others see",
                                is_http ? "http" : "raft");
         } else if (own->running) {
                 (void) findings_add(f, check, FINDING_OK, "-%s %s is this node's", flag, address);
         } else {
-                finding *found = findings_add(f, check, FINDING_CRITICAL,
+                finding *found = findings_add(f, check, CRITICAL_AS(node_down),
                                               "-%s %s is taken, and not by a node that answers", flag, address);
                 finding_remedy(found, "find by whom (ss -ltnp), stop it, or take another port");
         }
@@ -165,7 +182,7 @@ void check_ports(findings *f, const rq_config *config, const own_node *own, cons
                         check_port(f, "http-addr", address, own, status);
         for (size_t at = 0; rq_address_next(http, &at, address);)
                 if (strncmp(address, "unix:", 5) == 0)
-                        check_unix(f, address + 5, own->running);
+                        check_unix(f, address + 5, own->running && !waits_for_restart(status, "http-addr"));
         check_port(f, "raft-addr", rq_config_string(config, "raft-addr"), own, status);
         check_sockets(f, config, own->running);
 }

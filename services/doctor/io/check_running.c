@@ -59,8 +59,8 @@ static void check_absent(findings *f, const rq_config *config) {
         /* Below the place of the disk may be what the node had before it got that. */
         if (is_in_table("/etc/fstab", rq_config_data_dir(config), place) &&
             !is_in_table("/proc/self/mounts", place, NULL)) {
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL, "the node waits for its disk: %s isn't mounted",
-                                            place),
+                finding_remedy(findings_add(f, check, CRITICAL_AS(node_down),
+                                            "the node waits for its disk: %s isn't mounted", place),
                                "mount %s; journalctl -b says why it wasn't", place);
                 return;
         }
@@ -71,8 +71,8 @@ static void check_absent(findings *f, const rq_config *config) {
                 finding_remedy(findings_add(f, check, FINDING_WARNING, "the node is stopped"),
                                "start it again, if it should run");
         } else {
-                finding *found = findings_add(f, check, FINDING_CRITICAL, "there is a node in %s, and it doesn't run",
-                                              rq_config_data_dir(config));
+                finding *found = findings_add(f, check, CRITICAL_AS(node_down),
+                                              "there is a node in %s, and it doesn't run", rq_config_data_dir(config));
                 finding_remedy(found,
                                "start it (systemctl start rq.target, or rqd); its last records say why it ended");
         }
@@ -95,7 +95,7 @@ static void last_line(const rq_buf *body, char *ret, size_t ret_size) {
 static bool is_member(findings *f, const json_t *status) {
         const json_t *alarms = json_object_get(json_object_get(status, "store"), "alarms");
         if (own_node_lacks_consensus(status)) {
-                finding_remedy(findings_add(f, check, FINDING_CRITICAL,
+                finding_remedy(findings_add(f, check, CRITICAL_AS(service_down),
                                             "rq-consensus doesn't answer: it is starting, or can't start"),
                                "if it stays so, its log says why: journalctl -t rq-consensus, or its standard error");
                 return false;
@@ -126,12 +126,13 @@ bool check_running(findings *f, const rq_config *config, const http_user *user, 
                 finding_remedy(findings_add(f, check, FINDING_UNKNOWN, "this node can't be asked: %s", problem),
                                HTTP_GET_FILES_REMEDY);
         } else if (r < 0) {
-                (void) findings_add(f, check, FINDING_CRITICAL, "this node doesn't answer at %s: %s", url, problem);
+                (void) findings_add(f, check, CRITICAL_AS(node_down), "this node doesn't answer at %s: %s", url,
+                                    problem);
         } else if (got.status == 200) {
                 (void) findings_add(f, check, FINDING_OK, "this node is ready");
         } else if (got.status != 401) { /* who may "status" needn't be one who may "ready" */
                 last_line(&got.body, reason, sizeof reason);
-                finding *found = findings_add(f, check, FINDING_CRITICAL, "this node isn't ready: %s", reason);
+                finding *found = findings_add(f, check, CRITICAL_AS(not_ready), "this node isn't ready: %s", reason);
                 finding_remedy(found, "its log says why: journalctl -p warning -t rq-consensus -t rq-store -t "
                                       "rq-gateway, or its standard error");
         }

@@ -53,7 +53,7 @@ static void check_words(findings *f, const rq_config *config, char *const *argv)
                                  : without != NULL ? findings_add(f, check, FINDING_WARNING,
                                                                   "the next start may be one without %s: %s", without,
                                                                   text + 8)
-                                                   : findings_add(f, check, FINDING_CRITICAL,
+                                                   : findings_add(f, check, CRITICAL_AS(config_invalid),
                                                                   "the next start fails: %s", text + 8);
                 finding_remedy(found, hidden ? "run rqd doctor as root"
                                              : "correct it; a node that runs goes on with what it has");
@@ -79,9 +79,10 @@ static int open_as(const struct passwd *user, const char *path, int flags) {
 }
 
 /* The services of the package have users and sandboxes of their own: what root can read, they needn't. */
-static void check_reader(findings *f, const char *flag, const char *path, const char *service) {
+static void check_reader(findings *f, const char *flag, const char *path, const char *service, bool is_needed) {
         static const char *const hidden[] = { "/home", "/root", "/run/user", "/tmp", "/var/tmp" };
         const struct passwd *user = getpwnam(service);
+        const finding_state state = is_needed ? CRITICAL_AS(config_invalid) : FINDING_WARNING;
         char own[64], folder[PATH_MAX];
         if (path[0] != '/' || user == NULL)
                 return;
@@ -90,15 +91,15 @@ static void check_reader(findings *f, const char *flag, const char *path, const 
                 return; /* handed over */
         for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++)
                 if (begins(path, hidden[i]) && path[strlen(hidden[i])] == '/') {
-                        finding_remedy(findings_add(f, check, FINDING_CRITICAL, "-%s %s: %s doesn't see that folder",
+                        finding_remedy(findings_add(f, check, state, "-%s %s: %s doesn't see that folder",
                                                     flag, path, service),
                                        "put it into %s", own);
                         return;
                 }
         if (open_as(user, path, O_RDONLY) != EACCES)
                 return;
-        finding *found = findings_add(f, check, FINDING_CRITICAL,
-                                      "-%s %s: the user %s can't read it, the next start fails", flag, path, service);
+        finding *found = findings_add(f, check, state, "-%s %s: the user %s can't read it, %s next start fails", flag,
+                                      path, service, is_needed ? "the" : "that service's");
         const size_t folder_size = (size_t) (strrchr(path, '/') - path);
         (void) snprintf(folder, sizeof folder, "%.*s/.", (int) folder_size, path);
         const bool is_closed = open_as(user, folder, O_PATH) == EACCES; /* it may not go through */
@@ -115,17 +116,21 @@ static void check_reader(findings *f, const char *flag, const char *path, const 
 }
 
 static void check_readers(findings *f, const rq_config *config) {
-        static const struct { const char *flag, *service;
+        /* A node serves without the last three services: check_words() warns of their faults, too. */
+        static const struct { const char *flag, *service; bool is_needed;
         } files[] = {
-                { "config", "rq-store" },       { "auth", "rq-gateway" },           { "http-cert", "rq-gateway" },
-                { "http-key", "rq-gateway" },   { "http-ca-cert", "rq-gateway" },   { "node-cert", "rq-consensus" },
-                { "node-key", "rq-consensus" }, { "node-ca-cert", "rq-consensus" },
-                { "auto-backup", "rq-backup" }, { "disco-config", "rq-discovery" }, { "cdc-config", "rq-cdc" },
+                { "config", "rq-store", true },            { "auth", "rq-gateway", true },
+                { "http-cert", "rq-gateway", true },       { "http-key", "rq-gateway", true },
+                { "http-ca-cert", "rq-gateway", true },    { "node-cert", "rq-consensus", true },
+                { "node-key", "rq-consensus", true },      { "node-ca-cert", "rq-consensus", true },
+                { "auto-backup", "rq-backup", false },     { "disco-config", "rq-discovery", false },
+                { "cdc-config", "rq-cdc", false },
         };
         if (geteuid() != 0 || !reach_is_by_units(config))
                 return;
         for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-                check_reader(f, files[i].flag, rq_config_string(config, files[i].flag), files[i].service);
+                check_reader(f, files[i].flag, rq_config_string(config, files[i].flag), files[i].service,
+                             files[i].is_needed);
 }
 
 void check_start(findings *f, const rq_config *config, char *const *argv) {

@@ -1,10 +1,12 @@
 #include "alarms/alarm_watch.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "base/reach.h"
 #include "documents.h"
@@ -24,6 +26,7 @@ typedef struct alarm_watch {
         /* By their rank: at how many looks in a row each was raised, and whether the journal knows. */
         unsigned seen[ALARMS_MAX];
         bool told[ALARMS_MAX];
+        rq_buf sockets; /* paths of the unix sockets for clients, each with a NUL behind it */
 } alarm_watch;
 
 const char *alarm_watch_changed_settings(const gateway *gw) {
@@ -53,6 +56,36 @@ static const char *exposed_file(const gateway *gw, char text[static ALARM_TEXT_B
         return text;
 }
 
+static bool is_gone(const gateway *gw, const char *path) {
+        struct stat st;
+        return fstatat(gw->run_dir_fd, path, &st, 0) < 0 && errno == ENOENT;
+}
+
+/* Connections that stand go on without the socket's file, and so nobody else notices. */
+static const char *lost_socket(const gateway *gw) {
+        const rq_buf *paths = &gw->alarms->sockets;
+        for (size_t at = 0; !gw->stopping && at < paths->size; at += strlen((const char *) paths->data + at) + 1)
+                if (is_gone(gw, (const char *) paths->data + at))
+                        return (const char *) paths->data + at;
+        if (service_down(gw) != NULL || gw->stopping)
+                return "";
+        return is_gone(gw, IPC_SOCKET_CONSENSUS) ? IPC_SOCKET_CONSENSUS
+               : is_gone(gw, IPC_SOCKET_STORE)   ? IPC_SOCKET_STORE
+                                                 : "";
+}
+
+/* Only those count that are there at the start: the sandbox of a unit may hide one. */
+static rq_err note_sockets(gateway *gw) {
+        static const char of_units[] = "http.sock";
+        char address[RQ_ADDRESS_BYTES_MAX];
+        const char *path;
+        rq_err r = is_gone(gw, of_units) ? RQ_OK : rq_buf_append(&gw->alarms->sockets, of_units, sizeof of_units);
+        for (size_t at = 0; r >= 0 && rq_address_next(gw->config->http_place.addresses, &at, address);)
+                if (rq_address_is_unix(address, &path) && !is_gone(gw, path))
+                        r = rq_buf_append(&gw->alarms->sockets, path, strlen(path) + 1);
+        return r;
+}
+
 static uint64_t open_files(void) {
         struct rlimit files;
         return getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_max : 0;
@@ -60,9 +93,11 @@ static uint64_t open_files(void) {
 
 size_t alarm_watch_judge(const exchange *ex, node_alarm list[static ALARMS_MAX]) {
         const gateway *gw = ex->gw;
+        const int64_t now_s = (int64_t) (rq_clock_wall_us() / 1000000);
         char exposed[ALARM_TEXT_BYTES];
         const alarm_facts facts = {
                 .exposed = exposed_file(gw, exposed),
+                .lost_socket = lost_socket(gw),
                 .open_files = open_files(),
                 .consensus = documents_of(ex, DOCUMENT_OF_CONSENSUS),
                 .store = documents_of(ex, DOCUMENT_OF_STORE),
@@ -70,9 +105,10 @@ size_t alarm_watch_judge(const exchange *ex, node_alarm list[static ALARMS_MAX])
                 .down = service_down(gw),
                 .next_start = gw->service != NULL ? rq_service_next_start(gw->service).refusal : NULL,
                 .ready = (gw->node.known && gw->node.ready) || gw->drain.on || gw->stopping,
-                .now_s = (int64_t) (rq_clock_wall_us() / 1000000),
+                .now_s = now_s,
                 .valid_from_s = gw->tls != NULL ? rq_tls_valid_from_s(gw->tls) : 0,
                 .expires_s = gw->tls != NULL ? rq_tls_expires_s(gw->tls) : 0,
+                .authority = gw->tls != NULL ? rq_tls_worst_authority(gw->tls, now_s) : NULL,
         };
         return alarms_judge(&facts, list);
 }
@@ -139,14 +175,17 @@ rq_err alarm_watch_on_ask(void *arg, ipc_link *link, const ipc_frame *frame) {
 rq_err alarm_watch_init(gateway *gw) {
         gw->alarms = calloc(1, sizeof *gw->alarms);
         const rq_err r = gw->alarms != NULL ? rq_timer_init(&gw->alarms->timer, gw->loop, look, gw) : RQ_ENOMEM;
-        if (r >= 0)
-                rq_timer_set(&gw->alarms->timer, LOOK_US);
-        return r;
+        if (r < 0)
+                return r;
+        rq_timer_set(&gw->alarms->timer, LOOK_US);
+        return note_sockets(gw);
 }
 
 void alarm_watch_done(gateway *gw) {
         if (gw->alarms != NULL && gw->alarms->timer.event != NULL)
                 rq_timer_done(&gw->alarms->timer);
+        if (gw->alarms != NULL)
+                rq_buf_done(&gw->alarms->sockets);
         free(gw->alarms);
         gw->alarms = NULL;
 }

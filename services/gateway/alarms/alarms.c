@@ -31,21 +31,36 @@ static int service_down(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]
         return f->down != NULL ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
 }
 
-/* Consensus looks at the files that it alone can read. */
-static int config_invalid(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
-        const char *of_consensus = json_string_value(json_find(f->consensus, "next_start")),
-                   *why = f->next_start != NULL && f->next_start[0] != '\0' ? f->next_start : of_consensus;
-        if (f->next_start == NULL && of_consensus == NULL)
+/* The first of two complaints. "": there is none; NULL: nobody has looked. */
+static const char *either(const char *a, const char *b) { return b == NULL || (a != NULL && a[0] != '\0') ? a : b; }
+
+static const char *complaint_of_services(const alarm_facts *f, const char *key) {
+        return either(json_string_value(json_find(f->consensus, key)), json_string_value(json_find(f->store, key)));
+}
+
+static int of_complaint(const char *before, const char *complaint, char text[static ALARM_TEXT_BYTES]) {
+        if (complaint == NULL)
                 return UNKNOWN;
-        (void) snprintf(text, ALARM_TEXT_BYTES, "the next start fails: %.280s", why != NULL ? why : "");
-        return why != NULL && why[0] != '\0' ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
+        (void) snprintf(text, ALARM_TEXT_BYTES, "%s%.280s", before, complaint);
+        return complaint[0] != '\0' ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
+}
+
+/* Each service looks at the files that it alone can read. */
+static int config_invalid(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        return of_complaint("the next start fails: ", either(f->next_start, complaint_of_services(f, "next_start")),
+                            text);
+}
+
+static int folder_unusable(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        return of_complaint("", complaint_of_services(f, "folder_fault"), text);
+}
+
+static int socket_missing(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        return of_complaint("somebody has removed the socket ", f->lost_socket, text);
 }
 
 static int secret_readable(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
-        if (f->exposed == NULL)
-                return UNKNOWN;
-        (void) snprintf(text, ALARM_TEXT_BYTES, "%.300s", f->exposed);
-        return f->exposed[0] != '\0' ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
+        return of_complaint("", f->exposed, text);
 }
 
 /* Whether it is few enough for a warning, only rqd doctor says: it is a matter of the machine. */
@@ -168,23 +183,57 @@ static int of_certificate(int64_t now_s, int64_t from_s, int64_t until_s, const 
                 return UNKNOWN;
         const rq_health level = rq_health_of_certificate(now_s, from_s, until_s, &days);
         if (now_s < from_s)
-                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate for %s isn't valid yet", whose);
+                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.250s isn't valid yet", whose);
         else if (now_s >= until_s)
-                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate for %s has expired", whose);
+                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.250s has expired", whose);
         else
-                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate for %s expires in %" PRId64 " %s", whose,
+                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.250s expires in %" PRId64 " %s", whose,
                                 days > 0 ? days : (until_s - now_s) / 3600, days > 0 ? "days" : "hours");
         return (int) level;
 }
 
 static int certificate_expires(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
-        return of_certificate(f->now_s, f->valid_from_s, f->expires_s, "HTTPS", text);
+        return of_certificate(f->now_s, f->valid_from_s, f->expires_s, "for HTTPS", text);
 }
 
 static int node_certificate_expires(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
         return of_certificate(f->now_s, json_integer_value(json_find(f->consensus, "raft.tls.valid_from_s")),
                               json_integer_value(json_find(f->consensus, "raft.tls.expires_s")),
-                              "connections between nodes", text);
+                              "for connections between nodes", text);
+}
+
+static int of_authority(int64_t now_s, const rq_tls_authority *a, char text[static ALARM_TEXT_BYTES]) {
+        char whose[256];
+        if (a == NULL)
+                return UNKNOWN;
+        (void) snprintf(whose, sizeof whose, "of the authority \"%s\" in %.160s", a->name,
+                        a->file != NULL ? a->file : "its file");
+        return of_certificate(now_s, a->valid_from_s, a->expires_s, whose, text);
+}
+
+/* That of HTTPS or that of the nodes, whichever is worse. */
+static int authority_expires(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        const json_t *told = json_find(f->consensus, "raft.tls.authority");
+        const char *name = json_string_value(json_object_get(told, "name"));
+        rq_tls_authority a = { .file = json_string_value(json_object_get(told, "file")),
+                               .valid_from_s = json_integer_value(json_object_get(told, "valid_from_s")),
+                               .expires_s = json_integer_value(json_object_get(told, "expires_s")) };
+        (void) snprintf(a.name, sizeof a.name, "%s", name != NULL ? name : "");
+        const int of_https = of_authority(f->now_s, f->authority, text), of_nodes = of_authority(f->now_s, &a, text);
+        return of_nodes >= of_https ? of_nodes : of_authority(f->now_s, f->authority, text);
+}
+
+/* Nobody calls a node that is alone, yet. */
+static int certificate_misfit(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        const char *host = json_string_value(json_find(f->consensus, "raft.tls.not_for"));
+        const bool has_others = json_integer_value(json_find(f->consensus, "raft.num_peers")) > 0 ||
+                                json_is_true(json_find(f->consensus, "alarms.no_cluster"));
+        if (host == NULL)
+                return f->consensus != NULL ? RQ_HEALTH_OK : UNKNOWN;
+        (void) snprintf(text, ALARM_TEXT_BYTES,
+                        "the certificate of node-cert isn't for %.200s, by which other nodes call this one: they "
+                        "refuse it", host);
+        return has_others ? RQ_HEALTH_CRITICAL : RQ_HEALTH_WARNING;
 }
 
 /* The leader knows it. */
@@ -247,13 +296,18 @@ static const row rows[] = {
           "kept aside. If a peers.json names this node, too, put that there instead",
           .source = CONSENSUS },
         { "removed", "this node was removed from its cluster",
-          "start it again with -join, to bring it back with the data that it has; otherwise stop it for good",
+          "if another machine has its name now, stop it for good: systemctl disable --now rq.target. Otherwise start "
+          "it again with -join, to bring it back with the data that it has",
           .source = CONSENSUS },
         { "runs_elsewhere", "this is a copy of a node that runs elsewhere: the cluster doesn't let it in",
           "stop it; or make the copies a cluster of their own: \"A staging cluster of copies\" in the handbook",
           .source = CONSENSUS },
         { "old_copy", "the data directory is an older copy: this node doesn't vote before it has joined anew",
           "it does so by itself once there is a leader", .source = CONSENSUS },
+        { "node_certificate_misfit", "the certificate for connections between nodes is for another address",
+          "put one in its place that has the node's Raft host among its subject alternative names: the node reads it "
+          "by itself",
+          .judge = certificate_misfit },
         { "member_away", "a member can't be reached by the leader",
           "look at that machine: rqd doctor says there what is wrong, such as a data disk that is missing. If it is "
           "gone for good, remove the member: rqctl node remove",
@@ -282,6 +336,10 @@ static const row rows[] = {
           "journalctl -p warning -t rq-consensus -t rq-store -t rq-gateway says why", .judge = not_ready },
         { "config_invalid", "the configuration is invalid: the next start fails",
           "correct it; rqd doctor checks it before a restart", .judge = config_invalid },
+        { "folder_unusable", "a folder of the data is gone, can't be written, or has files of another user",
+          "mend it before the node restarts: rqd doctor, as root on that machine, says how", .judge = folder_unusable },
+        { "socket_missing", "a socket of the node was removed",
+          "restart the node, which makes it anew: systemctl restart rq.target", .judge = socket_missing },
         { "secret_readable", "every user can read a file of secrets", "let only the node's user read it: chmod 0600",
           .judge = secret_readable },
         { "log_slow", "the disk of the log is too slow: syncs take as long as an election",
@@ -296,6 +354,10 @@ static const row rows[] = {
         { "node_certificate_expires", "the certificate for connections between nodes expires",
           "put a new one in its place: the node reads it by itself", .judge = node_certificate_expires,
           .level = RQ_HEALTH_WARNING },
+        { "authority_expires", "the certificate of an authority expires",
+          "put a new one into that file on all nodes, which read it by themselves. If no certificate needs the old "
+          "one any more, take it out",
+          .judge = authority_expires, .level = RQ_HEALTH_WARNING },
         { "backup_failed", "the last automatic backup failed",
           "it is tried again by itself; rqd backup-now does so at once", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },

@@ -8,8 +8,9 @@
 #include <stdbool.h>
 
 #include "base/health.h"
+#include "tls/tls.h"
 
-enum { ALARMS_MAX = 32, ALARM_TEXT_BYTES = 320 };
+enum { ALARMS_MAX = 40, ALARM_TEXT_BYTES = 320 };
 
 typedef struct node_alarm {
         unsigned rank;           /* its place among those that are equally bad */
@@ -26,10 +27,12 @@ typedef struct alarm_facts {
         json_t *consensus, *store, *backup; /* their STATUS documents, or only the figures; NULL: nothing came */
         const char *down;        /* a service that can't be asked; NULL: all can */
         const char *exposed;     /* a secret that every user can read, in words; "": none; NULL: nobody looked */
+        const char *lost_socket; /* the path of a socket that was there and is gone; "": none; NULL: nobody looked */
         uint64_t open_files;     /* so many a service may have; 0: not known */
         const char *next_start;  /* why the next start would be refused; NULL or "": it wouldn't */
         bool ready;              /* the node serves requests, or is about to be stopped */
         int64_t now_s, valid_from_s, expires_s; /* of the certificate for HTTPS; expires_s 0: there is none */
+        const rq_tls_authority *authority;      /* the worst one of HTTPS; NULL: there is none */
 } alarm_facts;
 
 /* Returns how many there are. One that nobody knows of now isn't among them; one that isn't raised is. */

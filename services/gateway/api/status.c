@@ -156,7 +156,8 @@ static void merge_document(json_t *store, json_t *root, const char *service, jso
         else {
                 (void) json_object_del(document, "stages"); /* for /metrics */
                 (void) json_object_del(document, "process");
-                (void) json_object_del(document, "next_start"); /* an alarm */
+                (void) json_object_del(document, "next_start"); /* alarms */
+                (void) json_object_del(document, "folder_fault");
                 (void) json_object_update_recursive(store, document);
         }
 }

@@ -103,5 +103,6 @@ void control_rebuild(control *c, int count, char **words) {
         else if (!rebuilt)
                 session_error(&c->s, "the node goes on with the data that it has");
         else
-                control_done(c, "The node copies the data from the others now. rqctl status shows when it is ready.");
+                control_done(c, "The node is started, and copies the data from the others. rqctl status shows when it "
+                                "is ready.");
 }

@@ -279,9 +279,9 @@ static bool is_in_no_cluster(control *c) {
         if (behind != NULL)
                 session_error(&c->s, "%.*s", (int) behind->text.size, (const char *) behind->text.data);
         else if (removed)
-                session_error(&c->s, "this node was removed from its cluster: ask another one (-H). To bring this one "
-                                     "back, start it again with -join and the data that it has; otherwise stop it for "
-                                     "good");
+                session_error(&c->s, "this node was removed from its cluster: ask another one (-H). If another "
+                                     "machine has its name now, stop it for good. Otherwise, to bring it back, start "
+                                     "it again with -join and the data that it has");
         else if (why != NULL)
                 session_error(&c->s, "this node is in no cluster yet, and tries on: %.*s", (int) why->text.size,
                               (const char *) why->text.data);

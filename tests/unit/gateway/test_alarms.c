@@ -142,6 +142,25 @@ static void what_the_doctor_finds(void **state) {
         expect(&j, 0, "clock_off", RQ_HEALTH_CRITICAL, "the clock is years behind");
 }
 
+static void authorities_and_addresses(void **state) {
+        (void) state;
+        static const char consensus[] =
+                "{\"raft\":{\"num_peers\":2,\"tls\":{\"not_for\":\"10.0.9.1\",\"authority\":{\"file\":\"n.pem\","
+                "\"name\":\"nodes\",\"valid_from_s\":1,\"expires_s\":1729728000}}}}"; /* 20 days after NOW */
+        const rq_tls_authority expired = { .file = "h.pem", .name = "clients", .expires_s = NOW - DAY };
+        judged j = judge(consensus, NULL, NULL, (alarm_facts) { .ready = true });
+        expect(&j, 0, "node_certificate_misfit", RQ_HEALTH_CRITICAL,
+               "the certificate of node-cert isn't for 10.0.9.1, by which other nodes call this one: they refuse it");
+        expect(&j, 1, "authority_expires", RQ_HEALTH_WARNING,
+               "the certificate of the authority \"nodes\" in n.pem expires in 20 days");
+        j = judge(consensus, NULL, NULL, (alarm_facts) { .ready = true, .authority = &expired });
+        expect(&j, 1, "authority_expires", RQ_HEALTH_CRITICAL,
+               "the certificate of the authority \"clients\" in h.pem has expired");
+        j = judge("{\"raft\":{\"num_peers\":0,\"tls\":{\"not_for\":\"db1\"}}}", NULL, NULL,
+                  (alarm_facts) { .ready = true });
+        assert_true(j.raised == 1 && j.list[0].level == RQ_HEALTH_WARNING);
+}
+
 #define ALARM(name, level, text, of_cluster) \
         "{\"name\":\"" name "\",\"level\":\"" level "\",\"text\":\"" text "\",\"of_cluster\":" of_cluster "}"
 #define TOLD(node, name, level, text) \
@@ -190,6 +209,7 @@ int main(void) {
                 cmocka_unit_test(members),
                 cmocka_unit_test(a_machine_whose_node_does_not_run),
                 cmocka_unit_test(what_the_doctor_finds),
+                cmocka_unit_test(authorities_and_addresses),
                 cmocka_unit_test(of_all_members),
                 cmocka_unit_test(backups),
         };
