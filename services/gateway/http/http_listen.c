@@ -19,7 +19,7 @@
 #include "log/log_fields.h"
 #include "service/supervisor.h"
 
-enum { BACKLOG = 1024, GROUP_BYTES_MAX = 16 * 1024 };
+enum { BACKLOG = 1024, GROUP_BYTES_MIN = 16 * 1024, GROUP_BYTES_MAX = 64 * 1024 * 1024 };
 
 typedef struct listening {
         const http_place *place;
@@ -110,14 +110,18 @@ static rq_err take_all_inherited(listening *l) {
 /* --- unix sockets ----------------------------------------------------------- */
 
 static rq_err group_of(const char *name, gid_t *ret_gid) {
-        RQ_CLEANUP(rq_freep) char *space = malloc(GROUP_BYTES_MAX);
-        struct group entry, *found = NULL;
         char *end;
-        if (space == NULL)
-                return RQ_ENOMEM;
-        if (getgrnam_r(name, &entry, space, GROUP_BYTES_MAX, &found) == 0 && found != NULL) {
-                *ret_gid = entry.gr_gid;
-                return RQ_OK;
+        int error = ERANGE; /* the names of all its members need room */
+        for (size_t size = GROUP_BYTES_MIN; error == ERANGE && size <= GROUP_BYTES_MAX; size *= 4) {
+                RQ_CLEANUP(rq_freep) char *space = malloc(size);
+                struct group entry, *found = NULL;
+                if (space == NULL)
+                        return RQ_ENOMEM;
+                error = getgrnam_r(name, &entry, space, size, &found);
+                if (error == 0 && found != NULL) {
+                        *ret_gid = entry.gr_gid;
+                        return RQ_OK;
+                }
         }
         unsigned long number = strtoul(name, &end, 10);
         if (name[0] < '0' || name[0] > '9' || *end != '\0' || number > UINT32_MAX - 1) {
