@@ -56,6 +56,20 @@ static void return_to_members(consensus *c, raft_id leader) {
         c->state_dirty = true;
 }
 
+/* Nodes that go on by a peers.json may elect a leader before the one with the longest log is there. That one can never
+ * follow it. It says so, and keeps what it alone has (decision 0093). */
+static void note_contradiction(consensus *c, const raft_message *append) {
+        const raft *r = driver_raft(c->driver);
+        if (rq_uuid_equal(&c->cluster_id, &c->identity.database_id) || c->ahead_index == raft_commit_of(r) ||
+            append->term <= raft_trail_last_term(raft_trail_of(r)))
+                return;
+        c->ahead_index = raft_commit_of(r);
+        rq_log_event(LOG_ERR, RQ_MSG_NOT_VOTING,
+                     "The recovered cluster went on without writes that this node has, up to index %" PRIu64
+                     ": it can't follow the leader. Save what you need of them, then run rqctl node rebuild here",
+                     c->ahead_index);
+}
+
 static rq_err on_message(void *arg, raft_id from, const raft_message *message, rq_bytes records) {
         consensus *c = arg;
         if (c->unformed || c->storage_failed || c->left_behind ||
@@ -64,7 +78,10 @@ static rq_err on_message(void *arg, raft_id from, const raft_message *message, r
         if (c->removed && (message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT))
                 return_to_members(c, from);
         old_copies_take_promise(c, message);
-        return driver_receive(c->driver, message, records, rq_clock_mono_us());
+        const rq_err r = driver_receive(c->driver, message, records, rq_clock_mono_us());
+        if (r == RQ_EPROTO && message->type == RAFT_MSG_APPEND)
+                note_contradiction(c, message);
+        return r;
 }
 
 static rq_err on_forward(void *arg, const driver_forward *forward) {

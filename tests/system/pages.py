@@ -196,6 +196,20 @@ def check_zsh(t, build, folder):
         os.waitpid(pid, 0)
 
 
+def check_prefix(t, build, prefix):
+    """cmake --install --prefix writes below its prefix only, and leaves a configuration that is there."""
+    conf = os.path.join(prefix, "etc/rq/rq.conf")
+    os.makedirs(os.path.dirname(conf))
+    with open(conf, "w", encoding="utf-8") as f:
+        f.write("node-id = mine\n")
+    done = subprocess.run(["cmake", "--install", os.path.join(build, "systemd"), "--prefix", prefix], capture_output=True, text=True, check=False)
+    files = [line.split(": ", 1)[1] for line in done.stdout.splitlines() if line.startswith(("-- Installing: ", "-- Up-to-date: "))]
+    t.check(done.returncode == 0 and any("/etc/" in name for name in files) and all(name.startswith(prefix + "/") for name in files),
+            "units and settings are installed below the prefix: %s" % done)
+    with open(conf, encoding="utf-8") as f:
+        t.check(f.read() == "node-id = mine\n", "the configuration stays")
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--build", required=True, help="build directory")
@@ -210,6 +224,7 @@ def main():
         check_bash(t, build, os.path.join(parent, "bash"))
         os.makedirs(os.path.join(parent, "zsh"))
         check_zsh(t, build, os.path.join(parent, "zsh"))
+        check_prefix(t, build, os.path.join(parent, "prefix"))
     return t.finish()
 
 

@@ -207,6 +207,49 @@ def peers_json(c):
     c.same_everywhere([*survivors, n4])
 
 
+def longest_log_comes_last(c):
+    """Two nodes go on by a peers.json, and the third has writes that they lack. It says so, and keeps them."""
+    nodes = c.grown(3)
+    write(nodes[0], "all")
+    c.same_everywhere(nodes)
+    for node in nodes:
+        node.stop()
+    late, early = nodes[0], nodes[1:]
+    for node in early:
+        shutil.copytree(node.data_dir, node.data_dir + ".copy", ignore=shutil.ignore_patterns("*.sock"))
+    for node in nodes:
+        node.start()
+    late.wait_ready(LONG)
+    write(late, "only here")
+    c.same_everywhere(nodes)
+    for node in nodes:
+        node.stop()
+    for node in early:      # as copies of their disks, made a little earlier
+        shutil.rmtree(node.data_dir)
+        os.rename(node.data_dir + ".copy", node.data_dir)
+    for node in nodes:
+        with open(os.path.join(node.data_dir, "raft", "peers.json"), "w") as f:
+            json.dump([{"id": n.node_id, "address": n.raft_address()} for n in nodes], f)
+    for node in early:
+        node.start()
+    for node in early:
+        node.wait_ready(LONG)
+    write(early[0], "without it")
+    late.start()
+
+    def told():
+        done = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", late.address(), "status"], capture_output=True, text=True, timeout=60, check=False)
+        return done.returncode == 1 and "went on without writes that this node has" in done.stderr and "rqctl node rebuild" in done.stderr
+    wait_for("rqctl status says why, and what to do", LONG, told, 0.2)
+    c.check(late.log_says("went on without writes that this node has"), "its journal")
+    c.check(query(late, "SELECT count(*) FROM t WHERE v = 'only here'", "none") == [(1,)], "what it alone has can be read")
+    late.stop()
+    c.does(late, "--rebuild")
+    late.start()
+    late.wait_ready(LONG)
+    c.same_everywhere(nodes, ["all", "without it"])
+
+
 def majority_comes_back(c):
     nodes = c.grown(3)
     write(nodes[0], "before")
@@ -406,7 +449,7 @@ def with_tls(c):
             node.kill_tree()
 
 
-TESTS = [one_of_three, peers_json, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls]
+TESTS = [one_of_three, peers_json, longest_log_comes_last, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls]
 
 
 if __name__ == "__main__":

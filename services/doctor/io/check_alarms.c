@@ -20,7 +20,7 @@ static const struct { const char *alarm, *check; } names[] = {
         { "disk_unfit", NULL },               { "few_open_files", NULL },
         { "log_slow", "disk.sync" },          { "authority_expires", NULL },
         { "node_certificate_misfit", NULL },  { "folder_unusable", "folders" },
-        { "socket_missing", "sockets" },
+        { "socket_missing", "sockets" },      { "log_ahead", "running" },
 };
 
 static const char *check_of(const char *alarm) {

@@ -295,6 +295,9 @@ static const row rows[] = {
           "stop it, run rqd recover --rejoin DATA_DIR, and start it: it joins the recovered cluster, and its data is "
           "kept aside. If a peers.json names this node, too, put that there instead",
           .source = CONSENSUS },
+        { "log_ahead", "the recovered cluster went on without writes that this node has: it can't follow the leader",
+          "save what you need of them: this node still answers reads of level none. Then run rqctl node rebuild here",
+          .source = CONSENSUS },
         { "removed", "this node was removed from its cluster",
           "if another machine has its name now, stop it for good: systemctl disable --now rq.target. Otherwise start "
           "it again with -join, to bring it back with the data that it has",
