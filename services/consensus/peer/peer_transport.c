@@ -160,7 +160,8 @@ static rq_err decrypt(peer_transport *t) {
                 size_t got = 0;
                 if (evbuffer_reserve_space(t->clear, DECRYPT_BYTES, &room, 1) != 1)
                         return RQ_ENOMEM;
-                ERR_clear_error(); /* SSL_get_error() would take an old error for one of this call */
+                if (ERR_peek_error() != 0) /* SSL_get_error() would take it for one of this call */
+                        ERR_clear_error();
                 int ok = SSL_read_ex(t->ssl, room.iov_base, room.iov_len, &got);
                 room.iov_len = ok == 1 ? got : 0;
                 if (evbuffer_commit_space(t->clear, &room, 1) != 0)
