@@ -249,8 +249,8 @@ def make_certificate(folder, name, days, *more):
 
 
 def make_old_certificate(folder, name, days):
-    """One of a year that has so many days left."""
-    cert, key = make_certificate(folder, name, days)
+    """One of a year that has so many days left; below 0: it has expired."""
+    cert, key = make_certificate(folder, name, 1)
     place = lambda ending: os.path.join(folder, name + ending)
     with open(place(".cnf"), "w") as f:
         f.write("[ca]\ndefault_ca=a\n[a]\ndatabase=%s\nserial=%s\nnew_certs_dir=%s\ndefault_md=sha256\npolicy=p\nx509_extensions=e\n[p]\ncommonName=supplied\n"

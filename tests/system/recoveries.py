@@ -207,8 +207,8 @@ def peers_json(c):
     c.same_everywhere([*survivors, n4])
 
 
-def longest_log_comes_last(c):
-    """Two nodes go on by a peers.json, and the third has writes that they lack. It says so, and keeps them."""
+def comes_late(c, end):
+    """Two nodes go on by a peers.json. Then the third starts, with a write that they lack. end: how all had ended."""
     nodes = c.grown(3)
     write(nodes[0], "all")
     c.same_everywhere(nodes)
@@ -223,7 +223,7 @@ def longest_log_comes_last(c):
     write(late, "only here")
     c.same_everywhere(nodes)
     for node in nodes:
-        node.stop()
+        end(node)
     for node in early:      # as copies of their disks, made a little earlier
         shutil.rmtree(node.data_dir)
         os.rename(node.data_dir + ".copy", node.data_dir)
@@ -236,11 +236,30 @@ def longest_log_comes_last(c):
         node.wait_ready(LONG)
     write(early[0], "without it")
     late.start()
+    return nodes
 
-    def told():
-        done = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", late.address(), "status"], capture_output=True, text=True, timeout=60, check=False)
-        return done.returncode == 1 and "went on without writes that this node has" in done.stderr and "rqctl node rebuild" in done.stderr
-    wait_for("rqctl status says why, and what to do", LONG, told, 0.2)
+
+def says_it_is_ahead(c, node):
+    done = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", node.address(), "status"], capture_output=True, text=True, timeout=60, check=False)
+    return done.returncode == 1 and "went on without writes that this node has" in done.stderr and "rqctl node rebuild" in done.stderr
+
+
+def longest_log_was_killed(c):
+    """It may not know that its last write was committed. Then it follows the leader, and gets that one's database."""
+    nodes = comes_late(c, lambda node: node.kill_tree())
+    late = nodes[0]
+    wait_for("it follows, or says why not", LONG, lambda: "The store doesn't fit the log" in late.log() or says_it_is_ahead(c, late), 0.2)
+    if "The store doesn't fit the log" in late.log():
+        c.check(late.log_says("Seeded with the database of node", LONG), "it gets no database")
+        late.wait_ready(LONG)
+        c.same_everywhere(nodes, ["all", "without it"])
+
+
+def longest_log_comes_last(c):
+    """It says that it has writes which the others lack, and keeps them."""
+    nodes = comes_late(c, lambda node: node.stop())
+    late = nodes[0]
+    wait_for("rqctl status says why, and what to do", LONG, lambda: says_it_is_ahead(c, late), 0.2)
     c.check(late.log_says("went on without writes that this node has"), "its journal")
     c.check(query(late, "SELECT count(*) FROM t WHERE v = 'only here'", "none") == [(1,)], "what it alone has can be read")
     late.stop()
@@ -449,7 +468,7 @@ def with_tls(c):
             node.kill_tree()
 
 
-TESTS = [one_of_three, peers_json, longest_log_comes_last, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls]
+TESTS = [one_of_three, peers_json, longest_log_comes_last, longest_log_was_killed, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls]
 
 
 if __name__ == "__main__":

@@ -176,6 +176,16 @@ static bool is_done(const founding *f, rq_bytes members) {
         return rq_uuid_equal(&id, &f->cluster.cluster_id);
 }
 
+/* Skips the terms that the old cluster may have had without this node. Otherwise a node that comes late could have
+ * another entry under the same index and term as the new leader, and take it for the same (decision 0093). */
+static rq_err skip_terms(founding *f) {
+        enum { TERMS = 1000000 };
+        hardstate state = f->hardstate;
+        state.term = ((state.term + TERMS / 2) / TERMS + 1) * TERMS; /* round, so that all nodes come to the same */
+        state.vote = 0;
+        return hardstate_write(&f->hardstate_file, &state);
+}
+
 static rq_err by_text(const log_io *io, int dir_fd, const char *dir_path, rq_bytes text) {
         RQ_CLEANUP(founding_done) founding f = { .hardstate_file = { .fd = -1 } };
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0}, encoded = {0};
@@ -193,6 +203,9 @@ static rq_err by_text(const log_io *io, int dir_fd, const char *dir_path, rq_byt
                 return rq_log_error(r, "Cannot recover by raft/" PEERS_NAME ": names and addresses are too long");
         if (is_done(&f, rq_buf_bytes(&encoded)))
                 return RQ_OK;
+        r = skip_terms(&f); /* first: to do it twice does no harm */
+        if (r < 0)
+                return rq_log_error(r, "Cannot write %s/" HARDSTATE_NAME, dir_path);
         const rq_uuid id = recovery_cluster_id(&f.cluster_id, rq_buf_bytes(&encoded));
         r = store(io, dir_fd, dir_path, &f, &id, rq_buf_bytes(&encoded));
         if (r >= 0)

@@ -1,8 +1,8 @@
 /* Lets a cluster that has lost its quorum go on with the members that are left. The log stays what
  * it is. Only the list of members is set anew, in the cluster file (io/cluster_file.h), with a new
  * cluster id. So the members that were left behind are strangers from then on, and can't outvote
- * anybody (hazard 33). Nothing is written but that one file, in one piece; a second attempt finds
- * it done.
+ * anybody (hazard 33). That file is written last, and in one piece; a second attempt finds it
+ * done.
  *
  * There are two ways. "rqd recover DIR" on one node makes it a cluster of its own.
  * DATA/raft/peers.json, as rqlite has it, is put on each survivor, with the same content. */

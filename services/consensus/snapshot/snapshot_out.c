@@ -359,6 +359,10 @@ static rq_err add_membership(snapshot_sends *s, outgoing *x, raft_index index, r
                 *ret_min_index = at;
                 return RQ_EAGAIN;
         }
+        if (at == 0) { /* no entry has the members of a recovery before its first leader has appended them */
+                (void) driver_membership(s->c->driver, ret_min_index);
+                return RQ_EAGAIN;
+        }
         x->offer.configuration_index = at;
         return membership_encode(m, &x->membership);
 }
