@@ -128,8 +128,28 @@ def rebuilt(d):
     """Copy a node anew from the others."""
     machine = d.machines[1]
     with d.away(machine):
-        d.types(machine, put(block("docs/members.md", "Repairing", "node rebuild"), ("rqctl", "rqctl --yes")))
+        text = d.types(machine, put(block("docs/members.md", "Repairing", "node rebuild"), ("rqctl", "rqctl --yes")))
+        if "Start the node" in text or "The node is started" not in text:
+            raise Failure("rqctl node rebuild says: %s" % text)
         d.ready(machine)
+
+
+def replaced(d):
+    """A machine dies, another one takes its name, and the first one comes back."""
+    old = d.machines.pop()
+    d.load.away.add(old)
+    old.kill()
+    new = d.machine(5)
+    install_on(d, new, "new")
+    d.types(new, put(block("docs/members.md", "Three nodes", "bootstrap-expect = 3"), ("id=n1 ip=10.0.0.1", "id=n3 ip=10.0.0.5"), ("bootstrap-expect = 3\n", "")))
+    d.ready(new)
+    d.machines.append(new)
+    d.load.add(new)
+    d.well()
+    old.boot()
+    if not old.wait("rqctl --socket /run/rq/http.sock status 2>&1 | grep -q 'If another machine has its name now, stop it for good'"):
+        raise Failure("the old machine isn't told to stay off: %s" % d.status(old))
+    d.types(old, "systemctl disable --now rq.target")
 
 
 def moved(d):
@@ -260,6 +280,22 @@ def typo(d):
         machine.wait_ready()
 
 
+def stray_files(d):
+    """Root leaves a file among the data, and removes a socket."""
+    machine = d.machines[1]
+    machine.sh("touch /var/lib/rq/store/db.sqlite-copy")
+    d.sees(d.machines[0], "folder_unusable", "n2: /var/lib/rq/store/db.sqlite-copy belongs to another user", of=machine)
+    checks = json.loads(machine.sh("rqd doctor --quick --json", check=False))["checks"]
+    d.types(machine, next(c["remedy"] for c in checks if c["remedy"].startswith("chown")))
+    d.well()
+    machine.sh("rm /run/rq/http.sock")
+    d.sees(d.machines[0], "socket_missing", "n2: somebody has removed the socket", of=machine)
+    alarms = json.loads(machine.client().request("GET", "/status?key=alarms").body)
+    with d.away(machine):
+        d.types(machine, next(a["remedy"] for a in alarms if a["name"] == "socket_missing").split(": ")[-1])
+        d.ready(machine)
+
+
 def clock(d):
     """A clock that is 15 minutes ahead."""
     machine = d.machines[1]
@@ -381,8 +417,9 @@ def disk_lost(d):
 
 CHAPTERS = {
     "one": (first_node, second_node),
-    "members": (older_cluster, upgrade, services_restarted, machines_restarted, power_lost, member_added, member_removed, rebuilt, package_removed, all_off, moved),
+    "members": (older_cluster, upgrade, services_restarted, machines_restarted, power_lost, member_added, member_removed, package_removed, all_off, moved),
+    "replacing": (cluster, rebuilt, replaced),
     "keys": (cluster, encrypted, certificates, backups, moment),
-    "faults": (cluster, typo, clock, copies, majority_lost),
+    "faults": (cluster, typo, stray_files, clock, copies, majority_lost),
     "disks": (cluster, own_disk, disk_full, disk_lost),
 }

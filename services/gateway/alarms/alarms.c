@@ -342,7 +342,7 @@ static const row rows[] = {
         { "folder_unusable", "a folder of the data is gone, can't be written, or has files of another user",
           "mend it before the node restarts: rqd doctor, as root on that machine, says how", .judge = folder_unusable },
         { "socket_missing", "a socket of the node was removed",
-          "restart the node, which makes it anew: systemctl restart rq.target", .judge = socket_missing },
+          "restart the node, which makes it anew: systemctl restart rq-gateway.socket rq.target", .judge = socket_missing },
         { "secret_readable", "every user can read a file of secrets", "let only the node's user read it: chmod 0600",
           .judge = secret_readable },
         { "log_slow", "the disk of the log is too slow: syncs take as long as an election",
