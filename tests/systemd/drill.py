@@ -136,8 +136,9 @@ def show(rows):
 
 
 def prepare(args, work):
-    """Packages of this version and of the one before; the tree that machines begin with."""
-    for version in ("old", "new"):
+    """Packages of this version and, for an upgrade, of the one before; the tree that machines begin with."""
+    versions = ("old", "new") if any(drill_tasks.upgrade in drill_tasks.CHAPTERS[name] for name in args.chapters) else ("new",)
+    for version in versions:
         folder = os.path.join(args.packages, version)
         if os.path.isdir(folder) and any(n.endswith(".deb") for n in os.listdir(folder)):
             continue
@@ -147,7 +148,7 @@ def prepare(args, work):
             units.build(folder, args.build)
     both = os.path.join(work, "both")
     os.makedirs(both)
-    for version in ("old", "new"):
+    for version in versions:
         package = units.one(os.path.join(args.packages, version), ".deb")
         os.symlink(package, os.path.join(both, os.path.basename(package)))
     return units.prepare_tree(args, both, more=("curl", "openssl"))
@@ -161,6 +162,7 @@ def main():
     parser.add_argument("--old", help="commit to build as the version before")
     parser.add_argument("--only", help="of " + ",".join(drill_tasks.CHAPTERS))
     args = parser.parse_args()
+    args.chapters = args.only.split(",") if args.only else list(drill_tasks.CHAPTERS)
     exit_on_sigterm()
     tally, rows = Tally(), []
     reason = units.forbidden()
@@ -170,7 +172,7 @@ def main():
     work = tempfile.mkdtemp(prefix="rq-drill-")
     try:
         tree = prepare(args, work)
-        for name in args.only.split(",") if args.only else drill_tasks.CHAPTERS:
+        for name in args.chapters:
             drill = Drill(tree, work, os.path.abspath(args.packages))
             print("%s:" % name, flush=True)
             try:
