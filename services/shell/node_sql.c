@@ -216,11 +216,15 @@ static void say_place(const showing *v, const json_value *offset) {
                 place_put(stderr, statement->text, strtoul((const char *) offset->text.data, NULL, 10));
 }
 
-/* Whether the node's own rules are in the way, where sqlite3 has none. */
+/* Whether the node's own rules, its limits or other clients are in the way, where sqlite3 has none. */
 static bool is_refusal(const json_value *result) {
+        static const char *const codes[] = { "SQLITE_AUTH",  "SQLITE_INTERRUPT", "SQLITE_FULL",  "SQLITE_TOOBIG",
+                                             "SQLITE_ABORT", "SQLITE_BUSY",      "SQLITE_NOMEM", "OUTCOME_UNKNOWN" };
         const json_value *code = json_member(result, "code");
-        return code != NULL && (rq_bytes_equal(code->text, rq_bytes_text("SQLITE_AUTH")) ||
-                                rq_bytes_equal(code->text, rq_bytes_text("SQLITE_INTERRUPT")));
+        for (size_t i = 0; code != NULL && i < sizeof codes / sizeof codes[0]; i++)
+                if (rq_bytes_equal(code->text, rq_bytes_text(codes[i])))
+                        return true;
+        return false;
 }
 
 static rq_err on_end(void *arg, rq_buf *text) {
@@ -282,6 +286,7 @@ static void take_session(session *s, const json_value *text) {
         memcpy(s->at_node, text->text.data, text->text.size);
         s->at_node[text->text.size] = '\0';
         s->at_host = s->http.host;
+        s->has_sessions = true;
 }
 
 /* Reads the end of the document, and shows what concerns the whole answer. */
@@ -335,6 +340,7 @@ static bool lacks_sessions(session *s, const http_answer *answer) {
             memmem(answer->body.data, answer->body.size, text, sizeof text - 1) == NULL)
                 return false;
         s->has_no_sessions = true;
+        s->has_sessions = false;
         return true;
 }
 

@@ -63,7 +63,8 @@ typedef struct session {
         parameter *parameters;
         char at_node[192];              /* "session" of the node's last answer: the notes of this session */
         size_t at_host;                 /* which node that was, of http.hosts */
-        bool has_no_sessions;           /* an old node doesn't */
+        bool has_sessions;              /* a node has answered with such notes, */
+        bool has_no_sessions;           /* or has refused them, since a member is old */
         rq_buf last;                    /* the statement that ran last, for .watch */
         bool as_rqlite;                 /* as_rqlite/: messages have the words of rqlite's shell */
         bool unpaged;                   /* .watch shows one result after the other */

@@ -34,9 +34,9 @@ void transaction_done(session *s) {
  * A node of rqlite would keep a lone BEGIN for all its clients, so a read asks first. Another read follows the BEGIN,
  * since a transaction that begins with a write holds other writes back, and nobody is to wait for people who think. */
 static bool open_at_node(session *s, bool writes) {
-        if (s->at_node[0] == '\0' && !node_sql_run_own(s, for_all, "\"SELECT 1\"", false))
+        if (!s->has_sessions && !node_sql_run_own(s, for_all, "\"SELECT 1\"", false))
                 return false;
-        if (s->at_node[0] == '\0' || s->has_no_sessions)
+        if (!s->has_sessions)
                 return true;
         return writes ? node_sql_run_own(s, "db/request", "\"BEGIN IMMEDIATE\",\"SELECT 1\"", false)
                       : node_sql_run_own(s, for_all, "\"BEGIN\",\"SELECT 1\"", false);

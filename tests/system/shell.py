@@ -389,6 +389,8 @@ def secured(t, args):
         t.check(terminal.leave(".quit\n") == 0, "leaving")
         terminal = Terminal(s, "--socket", local, "-u", "bob:reads")
         t.check(terminal.sees("> $") and "Error" not in terminal.seen, "who may only query isn't scolded: %r" % terminal.seen)
+        terminal.type("begin; select 6 * 7; commit;\n")
+        t.check(terminal.sees(r"42.*OK.*rq> $") and "Error" not in terminal.seen and "wait here" not in terminal.seen, "and has transactions: %r" % terminal.seen)
         terminal.leave()
         b.node.stop()
         b.node.command[-1:-1] = ["-http-verify-client", "-http-ca-cert", b.ca]
@@ -550,7 +552,7 @@ def typed_transactions(t, s, w):
 
 
 def deferred_keys(t, args):
-    """A commit that fails on a deferred foreign key leaves the transaction open: what lacks can be added."""
+    """A commit that fails on a deferred foreign key leaves the transaction open: what lacks can be added. A restart ends it."""
     node = Node(args.rqd, flags=["-fk"])
     node.start()
     node.wait_ready()
@@ -570,6 +572,16 @@ def deferred_keys(t, args):
             w.sees("> $")
         found = s.run("SELECT count(*) AS n FROM dog", "-m", "csv")[1]
         t.check(re.search(r"\d> $", w.seen) and "Error" not in w.seen and found == dogs, "%r ends it: %r, %r" % (last, w.seen, found))
+    for first in ("begin", "savepoint a"):
+        w.type(first + "; delete from dog;\n")
+        w.sees(r"affected.*\*> $")
+        node.stop()
+        node.start()
+        node.wait_ready()
+        w.type("insert into dog values(7);\n")
+        t.check(w.sees(r"Error.*is over.*\*> $"), "%s, and a restart: nothing runs by itself: %r" % (first, w.seen))
+        w.type("commit; select count(*) || ' left' from dog;\n")
+        t.check(w.sees(r"nothing of this transaction was kept.*1 left.*\d> $"), "its COMMIT says so, and the shell goes on: %r" % w.seen)
     w.leave()
     node.remove()
 
@@ -596,9 +608,11 @@ def lost_commit(t, s):
 def without_sessions(t, s):
     """A node of rqlite would keep a lone BEGIN for all its clients: it gets none."""
     port, got = free_port(), []
-    Double(port, lambda request: (got.append(request) or '{"results":[{"rows_affected":1}]}', "insert" in request))
+    Double(port, lambda request: (got.append(request) or (None if "delete" in request else '{"results":[{"rows_affected":1}]}'), "insert" in request))
     w = Terminal(s, "-H", "127.0.0.1:%d" % port, where=False)
     w.sees("> $")
+    w.type("delete from t;\n")
+    w.sees(r"nobody knows.*> $")
     w.type("begin;\n")
     t.check(w.sees(r"wait here.*\*> $"), "the statements wait: %r" % w.seen)
     w.type("insert into t values(1); commit;\n")

@@ -155,6 +155,11 @@ def limits(c):
     c.check(s.rows("SELECT count(*) FROM k") == [["9"]], "rows")
     alone = Stream(node).send(execute("CREATE TEMP TABLE k(v)"), {"type": "close"})
     c.check("what is temporary lasts" in alone[0].get("message", ""), "a session that ends: %s" % alone)
+    write(node, "CREATE TABLE large(v)", *["INSERT INTO large VALUES(zeroblob(6000000))"] * 3)
+    for script in ("CREATE TEMP TABLE k AS SELECT * FROM large;\n", "CREATE TEMP TABLE k(v);\nINSERT INTO k SELECT * FROM large;\n"):
+        done = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqsql"), "-H", "127.0.0.1", "-p", str(node.http_port)], input=script + "DELETE FROM large;\n",
+                              capture_output=True, text=True, timeout=120, check=False)
+        c.check(done.returncode == 1 and "16 MiB" in done.stderr and query(node, "SELECT count(*) FROM large") == [(3,)], "a script stops there: %s" % done)
 
 
 if __name__ == "__main__":
