@@ -172,6 +172,23 @@ def unknown_commits(c):
     c.check(codes(said + s.send(execute("BEGIN"), execute("SELECT 1"), execute("ROLLBACK"))) == ["OUTCOME_UNKNOWN", None, None, None], "a client that doesn't ask begins the next one")
 
 
+def unknown_writes(c):
+    """Nobody knows whether a write outside of a transaction was done. An old last_insert_rowid() would be a wrong reference."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY)")
+    s = Stream(node)
+    s.send(execute("INSERT INTO t VALUES(1)"))
+    path, consensus = s.path, processes(node, "rq-consensus")
+    s.path += "?timeout=1s"
+    signal_all(consensus, signal.SIGSTOP)
+    said = s.send(execute("INSERT INTO t VALUES(2)"))
+    signal_all(consensus, signal.SIGCONT)
+    s.path = path
+    said += s.send(execute("SELECT changes()"), execute("INSERT INTO t VALUES(last_insert_rowid() + 10)"), execute("INSERT INTO t VALUES(3)"))
+    c.check(codes(said) == ["OUTCOME_UNKNOWN", "SQLITE_ERROR", "SQLITE_ERROR", None] and "not known" in said[1]["message"], "its numbers: %s" % said)
+    c.check(s.rows("SELECT last_insert_rowid(), changes()") == [["3", "1"]], "behind the next write")
+
+
 def new_gateway(c):
     """One that doesn't know the cluster yet takes requests, and what they begin is a session all the same."""
     node = ready(c)
@@ -318,4 +335,4 @@ def what_nothing_heeds(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, new_gateway, at_another_node, commits_with_a_key, another_leader, recovered, what_nothing_heeds), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, new_gateway, at_another_node, commits_with_a_key, another_leader, recovered, what_nothing_heeds), cases.Case, cases.arguments(__doc__).parse_args()))
