@@ -23,6 +23,7 @@ from console_sql import schema_forms, texts
 from cluster_nodes import ask, execute, led, query, wait_for
 from http_tls import Https, make_certificates
 from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.ui import Select
 
 TYPESCRIPT = "typescript@5.9.3"
 VALUE = "<script>document.title=2</script>"
@@ -155,6 +156,18 @@ def data_in_and_out(c):
     b.press(".choice button", "Load")
     b.one(".progress", "Loaded 1 row")
     c.check(query(node, "SELECT guest, home FROM people") == [("Ann", "Galway")], "the question of a load is answered")
+    path = os.path.join(node.work_dir, "prices.csv")
+    with open(path, "w", encoding="utf-8") as f:
+        f.write("code;price\n7;3,50\n8;1,25\n")
+    b.all("#load-file")[0].send_keys(path)
+    b.one(".first-rows", "price")
+    Select(b.one(".preview select[name=decimal]")).select_by_value("comma")
+    b.one(".first-rows td.float", "3.5")
+    Select(b.one(".first-rows select")).select_by_value("TEXT")
+    b.one(".first-rows td.text", "7")
+    b.press(".choice button", "Load")
+    b.one(".progress", "Loaded 2 rows")
+    c.check(query(node, "SELECT * FROM prices") == [("7", 3.5), ("8", 1.25)], "the rows are stored as they were shown")
     b.press(".choice button", "Back up")
     b.one(".progress", "Saved")
     copy = os.path.join(node.work_dir, "copy.sqlite")

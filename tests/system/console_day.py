@@ -56,6 +56,13 @@ def sql(node, *statements):
     return as_ada(node, "POST", "/db/request?timeout=%ds" % PATIENCE, statements)["results"][-1].get("values")
 
 
+def everywhere(nodes, index):
+    """Waits until each node has made an index: they share this machine's processors with the browser."""
+    for node in nodes:
+        wait_for("%s on %s" % (index, node.node_id), PATIENCE, lambda node=node: "values" in as_ada(
+            node, "POST", "/db/query?level=none", [["SELECT 1 FROM sqlite_schema WHERE name = ?", index]])["results"][0], 0.2)
+
+
 def open_shop(c):
     nodes = Cluster(c.args.rqd, 3, c.args.dir, [*c.args.flag, "-fk"])
     c.nodes.extend(nodes)
@@ -77,9 +84,7 @@ def open_shop(c):
         sql(leader, "INSERT INTO orders " + NUMBERS % (first, min(orders, first + AT_ONCE - 1)) + " i, 1 + i * 7919 % " + str(customers) + ", datetime(1600000000 + i * 15, 'unixepoch'), "
             "iif(i % 7, iif(i % 3, 'shipped', 'paid'), 'open'), (500 + i * 104729 % 49999) / 100.0, iif(i % 11 = 4, 'Leave it at the door', NULL) FROM n")
     sql(leader, "CREATE INDEX orders_customer ON orders(customer)", *[["INSERT INTO %s VALUES(?, ?)" % name, text, i + 1] for i, text in enumerate(TEXTS)])
-    for node in nodes:
-        wait_for("the shop on " + node.node_id, PATIENCE, lambda node=node: "values" in as_ada(
-            node, "POST", "/db/query?level=none", ["SELECT 1 FROM sqlite_schema WHERE name = 'orders_customer'"])["results"][0], 0.2)
+    everywhere(nodes, "orders_customer")
     print("the shop has %d orders" % orders, flush=True)
     return nodes
 
@@ -112,7 +117,7 @@ def quick_pages(c, console):
         c.check(orders < LARGE or max(middle) < PAGE_MS, "%s: %s ms" % (title, middle))
 
 
-def slow_pages(c, console, node):
+def slow_pages(c, console, nodes, node):
     """Any other order says that it reads all rows, can be stopped, and offers the index."""
     b, view = console.browser, Rows(console)
     b.js("(location.hash = arguments[0])", "#data/%s?up=total" % ("orders" if c.args.orders >= LARGE else "pairs"))
@@ -130,6 +135,7 @@ def slow_pages(c, console, node):
     b.press("dialog button", "Run it")
     b.wait("the index", lambda: not b.all("dialog") and not b.text(".advice") and " of " in b.text(".pager"), PATIENCE)
     c.check(float(console.rows()[0][4]) == sql(node, "SELECT min(total) FROM orders")[0][0], "the cheapest order: %s" % console.rows()[0])
+    everywhere(nodes, "orders_total")
     ms = statistics.median(b.driver.execute_async_script(TIMED, "Next page") for _ in range(5))
     print("%-22s %.0f ms" % ("by the new index", ms), flush=True)
     c.check(c.args.orders < LARGE or ms < PAGE_MS, "by the new index: %.0f ms" % ms)
@@ -295,7 +301,7 @@ def a_day(c):
     ada = console_of(c, own, "ada:secret@", size=(1440, 860))
     quick_pages(c, ada)
     print("the load of this machine: %.1f" % os.getloadavg()[0], flush=True)
-    slow_pages(c, ada, own)
+    slow_pages(c, ada, nodes, own)
     by_keyboard(c, ada, other)
     other_pages(c, ada, nodes)
     rex, proxy = console_below(c, other, "/tools/console/shop", "rex:other@")

@@ -116,6 +116,7 @@ def the_right_cell(c):
     node = c.node("n1")
     node.wait_ready()
     execute(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b, c)", "INSERT INTO t VALUES(1, 'a', 'b', 'c')",
+            "CREATE TABLE twins(a, b, c)", "INSERT INTO twins VALUES(1, 2, 3), (1, 2, 3)",
             "CREATE TABLE r(code TEXT UNIQUE ON CONFLICT REPLACE)", "INSERT INTO r VALUES('x'), ('y')",
             "CREATE TABLE long(id INTEGER PRIMARY KEY, v)", "INSERT INTO long VALUES(1, 'one' || hex(zeroblob(9000))), (2, 'two' || hex(zeroblob(9000)))",
             "CREATE VIEW seen AS SELECT * FROM long", 'CREATE TABLE "Ä"(large)', 'CREATE TABLE "ä"(small)')
@@ -135,6 +136,18 @@ def the_right_cell(c):
     view.commit()
     b.one(".message", "1 change written")
     c.check(query(node, "SELECT b, c FROM t") == [("b", "c"), ("for b", "for c")], "the columns that were meant")
+
+    # Columns that are hidden and moved, in rows that only their rowid tells apart.
+    view.open("twins")
+    b.press(".tools button", "Columns")
+    b.press("dialog li[data-name=a] input")
+    b.press("dialog [aria-label='Move c up']")
+    b.press("dialog button", "Show these")
+    b.wait("c before b", lambda: console.rows() == [["3", "2"]] * 2)
+    view.type(1, 0, "30")
+    view.commit()
+    b.one(".message", "1 change written")
+    c.check(query(node, "SELECT * FROM twins") == [(1, 2, 3), (1, 2, 30)], "one of two equal rows")
 
     view.open("r")
     view.type(0, 0, "y")

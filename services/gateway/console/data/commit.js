@@ -25,7 +25,7 @@ function conflictOf({ change: { table, row, kind, values }, now }) {
  * @param {import("./changes.js").Changes} changes
  */
 export async function commit(changes) {
-  const text = changes.statements.map((sql) => `${sql};`).join("\n");
+  const text = changes.statements.map((sql) => `${sql};`).join("\n\n");
   const begins = await show(`Commit ${counted(changes.all.size, "change")}?`, [
     h("pre.value", { tabindex: "0" }, text.slice(0, SHOWN)), text.length > SHOWN ? h("p", {}, `And ${counted(text.length - SHOWN, "character")} more.`) : null,
     h("p.quiet", {}, "All of it is written, or nothing. A row that isn't as you saw it isn't touched."),

@@ -5,6 +5,12 @@ import { COMPARISONS, fieldsOf, takesValue } from "./query.js";
 
 /** @typedef {import("./view.js").Filter} Filter */
 
+/** Those that have something to compare with. @param {Filter[]} all */
+const complete = (all) => all.filter((f) => f.value !== "" || !takesValue(f.is));
+
+/** @param {Filter[]} a @param {Filter[]} b */
+const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
+
 export class Filters {
   /** @param {(filters: Filter[]) => void} onchange */
   constructor(onchange) {
@@ -12,6 +18,11 @@ export class Filters {
     /** @type {Filter[]} */
     this.filters = [];
     this.element = h("div.filters", { role: "group", "aria-label": "Filters", hidden: true });
+  }
+
+  /** Shows those of the address. Those that are still being filled in stay. @param {import("../schema/catalog.js").Table} table @param {Filter[]} filters */
+  follow(table, filters) {
+    this.show(table, table.name === this.table?.name && same(complete(this.filters), filters) ? this.filters : filters);
   }
 
   /** @param {import("../schema/catalog.js").Table} table @param {Filter[]} filters */
@@ -39,8 +50,7 @@ export class Filters {
 
   /** The node is asked only for those that have something to compare with. @param {Filter[]} filters */
   take(filters) {
-    const complete = (/** @type {Filter[]} */ all) => all.filter((f) => f.value !== "" || !takesValue(f.is)), before = complete(this.filters);
-    const isOther = filters.length < this.filters.length || JSON.stringify(complete(filters)) !== JSON.stringify(before);
+    const isOther = filters.length < this.filters.length || !same(complete(filters), complete(this.filters));
     this.filters = filters;
     if (isOther) this.onchange(complete(filters));
     // Later: the browser may be about to move the focus to an element that is made anew here.

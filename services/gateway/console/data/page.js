@@ -89,7 +89,7 @@ class DataPage {
     this.view = inOrderOfIndex(table, this.asked);
     fill(this.title, visible(table.name));
     if (!isSame) this.showTools();
-    this.filters.show(table, this.view.filters);
+    this.filters.follow(table, this.view.filters);
     await this.load(FIRST, { row: 0, column }, hadFocus);
   }
 

@@ -60,6 +60,7 @@ export function guessedType(text, declared, before) {
   if (text === "") return before === "text" || (affinity === "text" && before !== "null") ? "text" : "null";
   if (before === "blob" && parsed("blob", text) !== null) return "blob";
   if (affinity === "text" || (affinity === "none" && before === "text")) return "text";
+  if (affinity === "real" && parsed("float", text) !== null) return "float";
   // An integer beyond 64 bits is refused: as a REAL it would lose digits.
   if (before !== "float" && INTEGER.test(text.trim())) return "integer";
   return /^(integer|float)$/.test(before) && parsed(before, text) !== null ? before : plainType(text);
