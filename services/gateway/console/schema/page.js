@@ -30,9 +30,14 @@ class SchemaPage {
   }
 
   /** @param {AbortSignal} _signal @param {string} address */
-  async shown(_signal, address) {
+  shown(_signal, address) {
+    this.read(address, "none");
+  }
+
+  /** @param {string} address @param {string} level */
+  async read(address, level) {
     try {
-      await readCatalog();
+      await readCatalog(level);
       this.chosen = tableNamed(decodeURIComponent(address) || this.chosen)?.name ?? catalog[0]?.name ?? "";
       this.names.show(this.chosen);
       this.show();
@@ -47,7 +52,7 @@ class SchemaPage {
       fill(this.detail, h("div.empty", {}, h("h2", {}, "No tables"), h("p", {}, "Create one on the page SQL, or load a file.")));
       return;
     }
-    const change = (/** @type {string} */ text, /** @type {() => Promise<boolean>} */ form, kind = "button") => h(kind, { onclick: () => form().then((isDone) => (isDone ? this.shown(new AbortController().signal, "") : undefined)) }, text);
+    const change = (/** @type {string} */ text, /** @type {() => Promise<boolean>} */ form, kind = "button") => h(kind, { onclick: () => form().then((isDone) => (isDone ? this.read("", "weak") : undefined)) }, text);
     const canChange = may("execute"), isTable = canChange && table.kind === "table", into = catalog.flatMap((t) => t.references.filter((r) => sameName(r.table, table.name)).map(({ from }) => ({ name: t.name, from })));
     const kind = table.kind === "view" ? "VIEW" : "TABLE";
     fill(this.detail, h("header", {}, h("h2", {}, visible(table.name)), h("span.gap"),
