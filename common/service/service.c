@@ -400,7 +400,7 @@ rq_err rq_folder_check(const char *data_dir) {
                              "again: rqd restore --from CONFIG --replace %s", data_dir, data_dir);
                 return RQ_ECONFIG;
         }
-        /* raft.db is rqlite's log. Who has begun with rq in such a folder goes on. */
+        /* raft.db is rqlite's log. A node of rq that already has data in such a folder goes on. */
         if (holds(data_dir, "raft.db") && !holds(data_dir, "consensus") && !holds(data_dir, "store")) {
                 rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG,
                              "%s holds the data of rqlite, which rq can't use as it is; nothing was changed. Name a "

@@ -17,7 +17,7 @@ typedef struct state {
         char told[STATUS_BYTES];
 } state;
 
-/* What clients speak on the node's TCP port. */
+/* The scheme that clients use on the node's TCP port. */
 static const char *scheme_of(const state *s) {
         return s->config.tls.cert_file != NULL && s->config.tls.cert_file[0] != '\0' ? "HTTPS" : "HTTP";
 }
@@ -83,7 +83,7 @@ static void shut_down(void *arg) {
         gateway_stop(s->gateway, on_stopped, s);
 }
 
-/* What the data were made with can't be changed. */
+/* The settings that the data were made with can't be changed. */
 static rq_err next(void *arg, const rq_config *config, rq_buf *problem) {
         const state *s = arg;
         const node_view *node = &s->gateway->node;

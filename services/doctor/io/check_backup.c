@@ -12,12 +12,12 @@ static const char check[] = "backup";
 
 enum { LOOK_SAYS_OLD = 3 }; /* exit status of "rq-backup look": the newest backup is older than twice the interval */
 
-/* What the members have told each other; NULL: nothing, or nobody has -auto-backup. */
+/* The members' shared state of backups; NULL: there is none, or nobody has -auto-backup. */
 static const json_t *known_of_all(const json_t *status) {
         return json_object_get(json_object_get(json_object_get(status, "store"), "raft"), "backups");
 }
 
-/* Whoever leads now: this node may lead next. */
+/* Runs on every node, since it may lead next. */
 static void check_members(findings *f, const rq_config *config, const json_t *status) {
         if (known_of_all(status) != NULL && rq_config_string(config, "auto-backup")[0] == '\0')
                 finding_remedy(findings_add(f, check, FINDING_WARNING,

@@ -40,7 +40,7 @@ static const char *service_down(const gateway *gw) {
                                                                                : NULL;
 }
 
-/* What every user of the machine can read, this one can see. */
+/* If every user of the machine can read a file, this process can see that. */
 static const char *exposed_file(const gateway *gw, char text[static ALARM_TEXT_BYTES]) {
         static const char *const secrets[] = { "auth", "http-key", "node-key" };
         struct stat st;

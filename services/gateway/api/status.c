@@ -175,8 +175,8 @@ static void add_store(json_t *root, const exchange *ex) {
         merge_document(store, root, "consensus", documents_of(ex, DOCUMENT_OF_CONSENSUS));
         merge_document(store, root, "store", documents_of(ex, DOCUMENT_OF_STORE));
         familiar_status(gw, store);
-        /* What clients find the leader by is there in any case, and right as of
-         * now: the documents may be older than the last change. */
+        /* The keys by which clients find the leader are always there, and current: the documents may be older than the
+         * last change. */
         set_text(store, "node_id", gw->config->node_id);
         set_text(store, "addr", gw->config->raft_adv_addr);
         json_t *leader = add_object(store, "leader");
@@ -231,7 +231,7 @@ static void add_backups(json_t *root, const exchange *ex) {
         add_uploader(root, ex);
 }
 
-/* What a service says of itself in a file, by rqlite's keys. */
+/* Adds the status that a service has written to a file, by rqlite's keys. */
 static void add_file(json_t *root, const char *key, bool is_there, const gateway *gw, const char *name) {
         json_t *found = is_there ? run_file_json(gw->run_dir_fd, name) : NULL;
         if (found != NULL)

@@ -1,4 +1,4 @@
-/* What is wrong with a node, by what its services say: which alarms, how bad, in which order. */
+/* The alarms of a node, by what its services say: which alarms, how bad, in which order. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -120,7 +120,7 @@ static void a_machine_whose_node_does_not_run(void **state) {
                "n2 can't be reached by the leader: the machine answers, but no node runs there");
 }
 
-/* What rqd doctor calls critical, a node says itself. */
+/* A node itself reports each fault that rqd doctor calls critical. */
 static void what_the_doctor_finds(void **state) {
         (void) state;
         judged j = judge("{\"alarms\":{\"log_slow\":true},\"next_start\":\"-node-cert n.pem: no such file\",\"raft\":{"
