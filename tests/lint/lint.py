@@ -102,13 +102,31 @@ SUBJECTS = re.compile(r"(?:^|(?<=[.:] )|(?<=\*\* )|(?<=- ))(?:\*\*)?(?:Who|What|
 
 def sentences_say_who_acts():
     """In the documents, "Who has refused it checks it anew" is "A node that refused the request checks it again"."""
-    for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")), *sorted(ROOT.glob("services/*/README.md"))):
+    for name, text in texts():
+        if not name.endswith(".md") or name.startswith("docs/decisions/"):
+            continue
         code = False
-        for number, line in enumerate(page.read_text().split("\n"), 1):
+        for number, line in enumerate(text.split("\n"), 1):
             code ^= line.startswith("```")
             if not code and not line.startswith(("|", "#", "    ")):
                 found = SUBJECTS.search(line)
-                check(not found, f"{rel(page)}:{number}: who acts? \"{found[0] if found else ''}\"")
+                check(not found, f"{name}:{number}: who acts? \"{found[0] if found else ''}\"")
+
+
+# Sources whose comments still have such sentences, as most headers do. Strike one off when it is mended.
+UNMENDED = ("services/consensus/", "services/store/", "tests/sim/", "tests/unit/consensus/", "tests/unit/store/", "docs/decisions/",
+            "services/doctor/io/check_data.c", "services/doctor/io/check_nodes.c", "services/gateway/alarms/alarms.c", "services/shell/io/http.c")
+
+
+def comments_say_who_acts():
+    """The same in the comments of C sources: "What came from a pipe is gone" is "A body from a pipe can't be sent again"."""
+    for name, text in texts():
+        if not name.endswith(".c") or name.startswith(UNMENDED):
+            continue
+        for comment in re.finditer(r"/\*\s(.*?)\*/", text, re.S):
+            found = SUBJECTS.search(re.sub(r"\s*\n[\s*]*", " ", comment[1]))
+            if found:
+                check(False, f"{name}:{text.count(chr(10), 0, comment.start()) + 1}: who acts? Name the subject of \"{found[0].strip()}\"")
 
 
 # From top to bottom; the service's own files stand above all of them.
@@ -484,7 +502,7 @@ def openapi_is_the_api():
 
 
 def main():
-    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, sentences_say_who_acts, file_names, lines_fit, no_dead_files, core_is_tested,
+    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, sentences_say_who_acts, comments_say_who_acts, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
                  references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, openapi_is_the_api):
         rule()
