@@ -47,7 +47,7 @@ void control_doctor(control *c, int count, char **words) {
         become(c, "rqd", c->s.style.form == ROWS_JSON ? as_json : doctor, count, words);
 }
 
-/* The findings of this machine, after those of the nodes. The journal has no values of statements. */
+/* Adds the output of a command on this machine. The journal has no values of statements. */
 static void add_output(FILE *file, const char *line) {
         char text[16 * 1024];
         (void) fprintf(file, "----------------------------------------\n$ %s\n", line);
