@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "disk/free_room.h"
 #include "disk/image.h"
 #include "disk/intent_pages.h"
 #include "disk/wal_copy.h"
@@ -94,6 +95,13 @@ static rq_err await_older_readers(checkpoint *c) {
         return RQ_OK;
 }
 
+/* The pages stay in the intent's file for good. They must not take the last room from *state* and the log. */
+static bool may_keep_pages(const checkpoint *c, const wal_newest *newest) {
+        const uint32_t page_size = c->task.intent.extent.page_size;
+        return newest->count <= c->setup.limits.intent_pages && intent_pages_fit(newest, page_size) &&
+               free_room(c->setup.intent_fd) >= FREE_ROOM_RESERVE_BYTES + (uint64_t) newest->count * page_size;
+}
+
 /* Makes durable what the checkpoint needs if it is cut off. Those are its pages, or the WAL where they are too many or
  * the disk is too full for them. */
 static rq_err promise(checkpoint *c, const wal_newest *newest, const write_pace *pace) {
@@ -101,8 +109,12 @@ static rq_err promise(checkpoint *c, const wal_newest *newest, const write_pace 
         intent *in = &c->task.intent;
         rq_err r = RQ_ENOSPC;
         in->kind = INTENT_CHECKPOINT;
-        if (newest->count <= s->limits.intent_pages && intent_pages_fit(newest, in->extent.page_size))
+        if (may_keep_pages(c, newest))
                 r = intent_pages_write(s->io, s->intent_fd, s->wal_fd, newest, pace, in);
+        /* The kernel drops what it has failed to write, and reads then get what the disk had before. No sync of the WAL
+         * tells that here. */
+        if (r >= 0 && s->io->written_out != NULL && s->io->written_out(s->io->context, s->wal_fd) < 0)
+                r = RQ_EIO;
         if (r == RQ_ENOSPC)
                 r = sync_file(c, s->wal_fd);
         if (r >= 0)

@@ -66,6 +66,12 @@ static void kernel_write_out(void *context, int fd, off_t offset, off_t size) {
         (void) sync_file_range(fd, offset, size, SYNC_FILE_RANGE_WRITE);
 }
 
+/* Not every kernel, or what stands in for one, has this call. */
+static int kernel_written_out(void *context, int fd) {
+        (void) context;
+        return sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 && (errno == EIO || errno == ENOSPC) ? -1 : 0;
+}
+
 static int kernel_rename(void *context, int folder_fd, const char *from, const char *to) {
         (void) context;
         return renameat(folder_fd, from, folder_fd, to);
@@ -81,6 +87,7 @@ const files_io files_io_kernel = {
         .sync_folder = kernel_sync_folder,
         .rename = kernel_rename,
         .write_out = kernel_write_out,
+        .written_out = kernel_written_out,
 };
 
 int files_io_open_unnamed(const files_io *io, int folder_fd) {

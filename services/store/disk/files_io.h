@@ -24,6 +24,8 @@ typedef struct files_io {
         int (*sync_folder)(void *context, int fd); /* names in a folder */
         /* Begins to write to the disk what this part of the file has. Promises nothing. May be NULL. */
         void (*write_out)(void *context, int fd, off_t offset, off_t size);
+        /* Fails if the kernel couldn't write a part of the file to the disk. Writes nothing. May be NULL. */
+        int (*written_out)(void *context, int fd);
         int (*rename)(void *context, int folder_fd, const char *from, const char *to);
 } files_io;
 

@@ -358,6 +358,10 @@ static rq_err make_durable(recover_context *c) {
                 return intent_write(c->io, c->found.intent_fd, &c->found.last);
         if (c->found.way == RECOVER_STATE)
                 r = state_file_write(c->io, c->folder_fd, &c->found.state);
+        /* The next checkpoint writes over the pages of the intent before this one, which count until this one is
+         * durable. */
+        if (c->found.way == RECOVER_RECORD && c->pending && c->io->sync(c->io->context, c->found.intent_fd) < 0)
+                return RQ_EIO;
         if (r == RQ_ENOSPC) {
                 rq_log_event(LOG_WARNING, RQ_MSG_DISK_FULL,
                              "No space to write %s/" STATE_FILE_NAME " again; going on with the one that is there",

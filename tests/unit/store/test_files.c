@@ -188,6 +188,49 @@ static void test_intent_with_its_pages(void **state) {
         assert_int_equal(number(p->writer, "SELECT count(*) FROM t"), 2);
 }
 
+static int syncs;
+
+static int count_sync(void *context, int fd) {
+        syncs++;
+        return files_io_kernel.sync(context, fd);
+}
+
+/* The dead process may not have synced it, and the next checkpoint writes over the pages of the intent before. */
+static void test_start_after_a_kill_syncs_the_intent(void **state) {
+        place *p = *state;
+        files_io io = files_io_kernel;
+        io.sync = count_sync;
+        die_after(p, leave_intent);
+        p->options.io = &io;
+        place_open(p);
+        assert_int_equal(p->at.index, 4);
+        assert_int_equal(syncs, 1);
+        place_close(p);
+}
+
+static int fail_writing_out(void *context, int fd) {
+        (void) context;
+        (void) fd;
+        errno = EIO;
+        return -1;
+}
+
+/* Its frames may not be what was written, so none of them may get into the file. */
+static void test_wal_that_the_kernel_could_not_write(void **state) {
+        place *p = *state;
+        files_io io = files_io_kernel;
+        io.written_out = fail_writing_out;
+        p->options.io = &io;
+        place_open(p);
+        entry(p, "CREATE TABLE t(a)");
+        assert_int_equal(files_checkpoint(p->files, &p->at, true), RQ_EIO);
+        assert_true(files_broken(p->files));
+        place_close(p);
+        p->options.io = NULL;
+        place_open(p);
+        assert_int_equal(p->at.index, 0); /* the log brings the entry again */
+}
+
 static void test_intent_without_its_wal_is_refused(void **state) {
         place *p = *state;
         size_t bytes;
@@ -877,6 +920,8 @@ int main(void) {
                 TEST(test_another_boot_finishes_the_intent),
                 TEST(test_same_boot_with_intent_goes_on_with_the_wal),
                 TEST(test_intent_with_its_pages),
+                TEST(test_start_after_a_kill_syncs_the_intent),
+                TEST(test_wal_that_the_kernel_could_not_write),
                 TEST(test_intent_without_its_wal_is_refused),
                 TEST(test_what_does_not_fit_is_refused),
                 TEST(test_foreign_keys_are_those_of_the_creation),
