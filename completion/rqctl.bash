@@ -9,16 +9,17 @@ _rqctl() {
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
-  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
+  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --as-of | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
+  history) mapfile -t COMPREPLY < <(compgen -W 'forget off on' -- "$cur") ;;
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
   node) mapfile -t COMPREPLY < <(compgen -W 'add drain promote rebuild remove undrain' -- "$cur") ;;
   user) mapfile -t COMPREPLY < <(compgen -W 'hash-password' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
-      mapfile -t COMPREPLY < <(compgen -W '--alternatives --batch --ca-cert --client-cert --client-key --connections --dir --from --help --host --http-timeout --insecure --json --level
+      mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --batch --ca-cert --client-cert --client-key --connections --dir --from --help --host --http-timeout --insecure --json --level
         --once --password-file --plot --pod --port --prefix --rate --reads --replace --scheme --seconds --skewed --socket --table --to --user --version --watch --yes' -- "$cur")
     else
       mapfile -t COMPREPLY < <(compgen -W 'backup bench cancel consistency debug doctor dump history init leader load logs mirror node nodes queries recover restore snapshot status undo user' -- "$cur")

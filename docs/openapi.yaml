@@ -74,6 +74,7 @@ paths:
         - {$ref: '#/components/parameters/token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
+        - {$ref: '#/components/parameters/as_of'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
         - {$ref: '#/components/parameters/level'}
@@ -98,6 +99,8 @@ paths:
         '409': {description: 'Nothing was done: the text says what stands against it'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -120,6 +123,7 @@ paths:
         - {$ref: '#/components/parameters/token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
+        - {$ref: '#/components/parameters/as_of'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
         - {$ref: '#/components/parameters/level'}
@@ -145,6 +149,8 @@ paths:
         '409': {description: 'Nothing was done: the text says what stands against it'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -438,6 +444,74 @@ paths:
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /db/history:
+    put:
+      operationId: keepHistory
+      summary: Keep past states from now on, on all nodes
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The index from which on they are kept
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    delete:
+      operationId: dropHistory
+      summary: Keep past states no more, and delete them
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The index from which on none are kept
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/history/forget:
+    post:
+      operationId: forgetHistory
+      summary: Delete all past states and changes of rows, on all nodes
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The index of the oldest state that is left
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /db/undo:
     get:
       operationId: lookAtChanges
@@ -605,6 +679,7 @@ paths:
         - {$ref: '#/components/parameters/only'}
         - {$ref: '#/components/parameters/tables'}
         - {$ref: '#/components/parameters/noleader'}
+        - {$ref: '#/components/parameters/as_of'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/timeout'}
       responses:
@@ -616,6 +691,8 @@ paths:
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -1717,6 +1794,11 @@ components:
       in: query
       description: 'The first index, or INDEX.SEQUENCE; missing: from now on'
       schema: {type: string, pattern: '^[0-9]{1,18}(\.[0-9]{1,9})?$'}
+    as_of:
+      name: as_of
+      in: query
+      description: Read the database as it was. The index of a request, a time before now, or one in UTC. Needs the permission `past`, too
+      schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     undo_from:
       name: from
       in: query

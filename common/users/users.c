@@ -38,6 +38,7 @@ static const struct { const char *name; rq_permissions bit;
         { "join-read-only", RQ_MAY_JOIN_READ_REPLICA },
         { "join-read-replica", RQ_MAY_JOIN_READ_REPLICA },
         { "ui", RQ_MAY_UI },
+        { "past", RQ_MAY_PAST },
 };
 
 enum { PERMISSION_COUNT = sizeof permissions / sizeof permissions[0] };

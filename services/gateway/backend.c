@@ -10,6 +10,7 @@
 #include "gzip/gzip.h"
 #include "json/json_seconds.h"
 #include "messages/statement.h"
+#include "past_request.h"
 #include "record.h"
 
 static const http_head result_head = { .status = 200,
@@ -69,11 +70,18 @@ static void finish_with(exchange *ex, failure_outcome outcome, failure_reason re
 
 /* --- sending ---------------------------------------------------------------- */
 
+static bool store_has_past(const gateway *gw) {
+        const ipc_link *store = ipc_connector_link(gw->store);
+        return store != NULL && ipc_link_protocol_minor(store) >= PAST_MINOR;
+}
+
 static ipc_link *link_of(const exchange *ex) {
         if (ex->params.has_min_epoch && !ex->gw->node.known)
                 return NULL; /* it isn't known yet of which epoch this node is */
         if (restore_wait_holds(ex))
                 return NULL;
+        if (ex->params.has_as_of && !store_has_past(ex->gw))
+                return NULL; /* it is about to be restarted, too */
         if (ex->way == WAY_QUERY)
                 return ipc_connector_link(ex->gw->store);
         /* The store answers this read. If the read reaches the store before the gateway's link
@@ -168,6 +176,7 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .backup = ex->is_file ? rq_buf_bytes(&ex->text) : (rq_bytes) {0},
                 .interactive = ex->interactive,
                 .reads_only = ex->kind == EXCHANGE_CALL && !ex->may_write,
+                .as_of_index = p->as_of_index, .as_of_us = p->as_of_us,
                 .session = rq_bytes_text(ex->session),
         };
         query.interactive.clock_start_us = ex->gw->node.clock_start_us;

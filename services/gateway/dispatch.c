@@ -17,6 +17,7 @@
 #include "hrana/socket.h"
 #include "join_users.h"
 #include "leader_wait.h"
+#include "past_request.h"
 #include "session/named.h"
 
 /* --- HTTP ------------------------------------------------------------------- */
@@ -229,7 +230,7 @@ void gateway_on_access(void *arg, uint64_t check, rq_permissions may) {
                 const endpoint *e = ex->endpoint;
                 if (!exchange_waits_for(ex, &for_access) || ((access_request *) exchange_own(ex))->check != check)
                         continue;
-                if (rq_permissions_cover(may, e->route.needs)) {
+                if (rq_permissions_cover(may, past_request_route(e, &ex->params).needs)) {
                         gw->metrics.http.auth_ok++;
                         ex->may_write = rq_permissions_cover(may, RQ_MAY_EXECUTE);
                         audit_begin(conn, e, ((access_request *) exchange_own(ex))->path);
@@ -244,7 +245,8 @@ void gateway_on_access(void *arg, uint64_t check, rq_permissions may) {
 }
 
 static void admit(gateway *gw, http_conn *conn, const endpoint *e, const params *p, rq_bytes path, rq_bytes target) {
-        access_answer answer = access_check(gw->access, conn, &e->route);
+        const route asked = past_request_route(e, p);
+        access_answer answer = access_check(gw->access, conn, &asked);
         exchange *ex;
         switch (answer.verdict) {
         case ACCESS_GRANTED:
@@ -346,6 +348,11 @@ static void on_headers(void *arg, http_conn *conn) {
                 http_answer_text(conn, 403,
                                  "a web page of another site may not do this: name it in -http-allow-origin, or send "
                                  "the body as application/json, so that the browser asks first");
+                return;
+        }
+        const char *refusal = past_request_read(e, &p);
+        if (refusal != NULL) {
+                http_answer_text(conn, 400, refusal);
                 return;
         }
         admit(gw, conn, e, &p, rq_bytes_of(path, path_size), rq_buf_bytes(&location));
@@ -451,8 +458,8 @@ static rq_err on_request_failed(void *arg, ipc_link *link, const ipc_frame *fram
                         /* An outcome that only a newer version knows gets the careful reading. */
                         .outcome = (unsigned) message->outcome <= FAILED_COMMITTED ? (failure_outcome) message->outcome
                                                                                    : FAILED_UNKNOWN,
-                        .reason = (unsigned) message->reason <= FAILED_NO_TRANSACTION ? (failure_reason) message->reason
-                                                                                      : FAILED_OTHER,
+                        .reason = (unsigned) message->reason <= FAILED_GONE ? (failure_reason) message->reason
+                                                                            : FAILED_OTHER,
                         .index = message->index,
                         .text = rq_bytes_text(message->text),
                 };

@@ -10,6 +10,7 @@
 #include "commands.h"
 #include "input.h"
 #include "io/terminal.h"
+#include "moments.h"
 #include "node_sql.h"
 #include "options.h"
 #include "show/text.h"
@@ -168,6 +169,7 @@ int main(int argc, char **argv) {
                 (void) fputs("rqsql: out of memory\n", stderr);
                 return EXIT_FAILURE;
         }
+        s.stop = o.as_of != NULL && (!moment_enter(&s, o.as_of) || !moment_settle(&s));
         for (size_t i = 0; i < o.input_count && !s.stop; i++) {
                 const bool bail = s.bail;
                 s.bail |= o.inputs[i].bails;

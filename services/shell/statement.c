@@ -22,7 +22,7 @@ static void show_plan(session *s, rq_bytes sql) {
 
 static void run(session *s, rq_bytes sql) {
         RQ_CLEANUP(rq_buf_done) rq_buf statements = {0};
-        const bool may_write = statement_may_write(sql);
+        const bool may_write = !s->is_past && statement_may_write(sql); /* the node says so if it does */
         s->last.size = 0;
         if (rq_buf_append_bytes(&s->last, sql) < 0 || node_sql_add(&statements, s, sql) < 0) {
                 session_error(s, "out of memory");

@@ -133,7 +133,7 @@ static rq_err make_ask(const subscriber *s, change_ask **ret_ask) {
 static void ask_on(change_subscribers *n, subscriber *s) {
         if (s->ask != NULL || s->link == NULL || !ipc_link_is_up(s->link) || s->topics.size == 0 ||
             ipc_link_queued_bytes(s->link) >= QUEUE_BYTES_MAX || n->store->stopping ||
-            (s->is_off && !change_log_span_get(log_of(n)).on))
+            (s->is_off && !change_log_followed_get(log_of(n)).on))
                 return;
         s->is_off = false;
         rq_err r = n->asks == NULL ? change_asks_new(log_of(n), &n->wake, &n->asks) : RQ_OK;

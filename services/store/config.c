@@ -6,12 +6,24 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "disk/free_room.h"
 
 /* Each reader is a thread with a connection and up to 2 MiB of cache. */
 enum { READERS_MAX = 256 };
 #define TRANSACTION_WAL_BYTES_MAX (UINT64_C(1024) * 1024 * 1024)
 
-void store_config_read(const rq_config *config, store_config *ret_config) {
+/* Changes of rows get up to half of the history's room, and pages the rest. */
+static void share_history(const rq_config *config, int folder_fd, store_config *c) {
+        enum { BYTES_MIN = 1024 * 1024 };
+        const uint64_t wanted = (uint64_t) rq_config_int(config, "history-limit") ?: free_room_of_disk(folder_fd) / 10,
+                       all = wanted > BYTES_MIN ? wanted : BYTES_MIN;
+        c->history_bytes_max = all;
+        c->history_changes_bytes_max = c->changes_bytes_max < all / 2 ? c->changes_bytes_max : all / 2;
+        c->files.history_bytes_max = all - c->history_changes_bytes_max;
+        c->files.history_us = (uint64_t) rq_config_duration_us(config, "history-time");
+}
+
+void store_config_read(const rq_config *config, int folder_fd, store_config *ret_config) {
         int64_t readers = rq_config_int(config, "db-max-ro-conns");
         int64_t wal_bytes = rq_config_int(config, "raft-snap-wal-size");
         int64_t interval_ms = rq_config_duration_us(config, "raft-snap-int") / 1000;
@@ -38,6 +50,7 @@ void store_config_read(const rq_config *config, store_config *ret_config) {
                         .checkpoint_interval_ms = interval_ms >= UINT32_MAX ? UINT32_MAX - 1 : (uint32_t) interval_ms,
                 },
         };
+        share_history(config, folder_fd, ret_config);
 }
 
 rq_err store_config_next(void *state, const rq_config *config, rq_buf *problem) {

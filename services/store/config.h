@@ -17,11 +17,16 @@ typedef struct store_config {
         uint64_t read_memory_bytes; /* -max-read-memory */
         uint64_t skip_index;   /* -skip-entry; 0: none */
         uint64_t changes_bytes_max; /* -changes-limit */
+        uint64_t history_bytes_max; /* -history-limit: pages and changes of rows together, */
+        uint64_t history_changes_bytes_max; /* and the part of the latter */
         uint64_t write_us;     /* -write-time-limit; 0: none */
-        files_options files;   /* -fk, -raft-snap, -raft-snap-wal-size, -raft-snap-int */
+        files_options files;   /* -fk, -raft-snap, -raft-snap-wal-size, -raft-snap-int, -history-time */
 } store_config;
 
-void store_config_read(const rq_config *config, store_config *ret_config);
+enum { STORE_NEW_KEEPS_HISTORY = false };
+
+/* folder_fd: the store's, for the size of its disk. */
+void store_config_read(const rq_config *config, int folder_fd, store_config *ret_config);
 
 /* Looks whether the files of -extensions-path can still be read. It loads none, since the store runs. Errors: as
  * next() of rq_service_def. */

@@ -172,7 +172,7 @@ static void on_turn_end(void *arg) {
 /* Runs the read on the loop's thread, which saves two wake-ups. If that takes more than a little,
  * the read goes to the threads, of which there may be many. */
 static bool run_here(reads *r, read_request *q) {
-        if (r->turn_us >= TURN_US)
+        if (r->turn_us >= TURN_US || q->job.query->as_of != NULL)
                 return false;
         rq_task_post(&r->turn_end);
         uint64_t start_us = rq_clock_mono_us();
@@ -410,11 +410,15 @@ static void answer(reads *r, read_request *q, read_event *e) {
         case READ_FAILED:
         case READ_INVALID:
         case READ_BUSY:
+        case READ_NOT_FOUND:
+        case READ_GONE:
         case READ_NO_TRANSACTION: {
                 static const Rq__RequestFailed__Reason reasons[] = {
                         [READ_FAILED] = RQ__REQUEST_FAILED__REASON__STORE_FAILED,
                         [READ_INVALID] = RQ__REQUEST_FAILED__REASON__INVALID,
                         [READ_BUSY] = RQ__REQUEST_FAILED__REASON__OVERLOADED,
+                        [READ_NOT_FOUND] = RQ__REQUEST_FAILED__REASON__NOT_FOUND,
+                        [READ_GONE] = RQ__REQUEST_FAILED__REASON__GONE,
                         [READ_NO_TRANSACTION] = RQ__REQUEST_FAILED__REASON__NO_TRANSACTION,
                 };
                 char text[300];

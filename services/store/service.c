@@ -587,7 +587,9 @@ applier_options store_applier_options(const store *s) {
                                   .figures = s->figures,
                                   .skip_index = s->config.skip_index,
                                   .temporaries = s->temporaries,
-                                  .changes_bytes_max = s->config.changes_bytes_max };
+                                  .changes_bytes_max = s->config.changes_bytes_max,
+                                   .history_changes_bytes_max = s->config.history_changes_bytes_max,
+                                   .new_keeps_history = STORE_NEW_KEEPS_HISTORY };
 }
 
 static rq_err start_parts(store *s) {
@@ -666,7 +668,7 @@ static rq_err store_start(rq_service *service, void **ret_state) {
                 return RQ_ENOMEM;
         s->service = service;
         gateways_init(&s->gateways);
-        store_config_read(rq_service_config(service), &s->config);
+        store_config_read(rq_service_config(service), rq_service_folder_fd(service), &s->config);
         sqlite_memory_reads_max(s->config.read_memory_bytes, s->config.read_memory_bytes / 2);
         s->temporaries = temporaries_new();
         rq_err r = s->temporaries != NULL ? RQ_OK : RQ_ENOMEM;

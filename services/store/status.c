@@ -11,8 +11,11 @@
 #include "base/folder_fault.h"
 #include "change_links.h"
 #include "changes/change_log.h"
+#include "disk/history.h"
 #include "json/json_figures.h"
+#include "record.h"
 #include "snapshots.h"
+#include "sqlite/connection.h"
 #include "sqlite/sqlite_memory.h"
 
 /* In jansson, a NULL for lack of memory is passed on: setting NULL fails, and so does dumping a
@@ -293,7 +296,7 @@ static json_t *snapshots_figures(store *s) {
 
 /* The changes of rows that this node keeps. */
 static json_t *changes(const store *s) {
-        const change_log_span span = change_log_span_get(applier_changes(apply_thread_applier(s->writer)));
+        const change_log_span span = change_log_followed_get(applier_changes(apply_thread_applier(s->writer)));
         const figure list[] = {
                 { "oldest_index", span.oldest }, { "newest_index", span.newest },
                 { "size", span.bytes }, { "size_limit", span.bytes_max },
@@ -301,6 +304,23 @@ static json_t *changes(const store *s) {
         json_t *o = figures(list, span.on ? sizeof list / sizeof list[0] : 0);
         (void) json_object_set_new(o, "on", json_boolean(span.on));
         (void) json_object_set_new(o, "subscribers", number(change_links_subscribers(s->change_links)));
+        return o;
+}
+
+/* The first write to a new cluster switches it on, so it counts as on before that. */
+static json_t *history_figures(const store *s, bool only_figures) {
+        const history_span span = history_span_get(files_history(s->files));
+        const change_log_span rows = change_log_span_get(applier_changes(apply_thread_applier(s->writer)));
+        const figure list[] = {
+                { "oldest_index", span.oldest.index }, { "oldest_timestamp", span.oldest.clock_us / 1000 },
+                { "undo_index", rows.oldest }, { "time_limit_ms", span.limits.time_us / 1000 },
+                { "size", span.bytes + (s->state.changes_from == 0 ? rows.bytes : 0) },
+                { "size_limit", s->config.history_bytes_max },
+        };
+        const bool is_new = !only_figures && STORE_NEW_KEEPS_HISTORY && s->state.feature_level < SQL_RULES_0_3 &&
+                            connection_get_number(s->status_db, "PRAGMA schema_version") == 0;
+        json_t *o = figures(list, span.on ? sizeof list / sizeof list[0] : 0);
+        (void) json_object_set_new(o, "on", json_boolean(span.on || is_new));
         return o;
 }
 
@@ -374,6 +394,7 @@ char *status_json(store *s, bool only_figures) {
         if (!only_figures)
                 add_state(o, s, &reading);
         add_figures(o, s, &reading, &sizes, &apply);
+        (void) json_object_set_new(o, "history", history_figures(s, only_figures));
         (void) json_object_set_new(o, "sqlite3",
                                    only_figures ? sqlite_figures(s, &sizes)
                                                 : sqlite_status(s, &reading, &sizes, apply.queued_records > 0));

@@ -136,9 +136,10 @@ def others_go_on(c):
 def what_cannot_be(c):
     node = c.node("n1")
     node.wait_ready()
-    c.check(undo(node).status == 404 and b"PUT /db/changes" in undo(node).body, "it says how to switch it on")
+    ask(node, "DELETE", "/db/history")
+    c.check(undo(node).status == 404 and b"PUT /db/history" in undo(node).body, "it says how to switch it on")
     code, _, err = rqctl(c, node, "history")
-    c.check(code == 1 and "PUT /db/changes" in err, "rqctl, too: %s" % err)
+    c.check(code == 1 and "rqctl history on" in err, "rqctl, too: %s" % err)
     first = switch_on(node) + 1
     code, out, err = rqctl(c, node, "history")
     c.check(code == 0 and "No request" in out, "nothing was changed yet: %s %s" % (out, err))

@@ -13,6 +13,7 @@
 #include "backend.h"
 #include "base/clock.h"
 #include "change_tables.h"
+#include "cluster_switch.h"
 #include "changes.pb-c.h"
 
 enum {
@@ -310,36 +311,11 @@ static void read_changes(exchange *ex) {
 
 /* --- on and off -------------------------------------------------------------------------------- */
 
-static void on_switched(exchange *ex, unsigned status, rq_bytes result) {
-        static const char old[] = "not all members of the cluster are of version 0.2 yet: nothing was switched";
-        http_conn *conn = ex->conn;
-        const bool done = status == 200 && memmem(result.data, result.size, "[{}]", 4) != NULL;
-        char text[LINE_BYTES];
-        const int size = snprintf(text, sizeof text, "{\"index\":%llu}\n", (unsigned long long) ex->done_index);
-        rq_buf words = {0};
-        if (!done && status == 200)
-                (void) rq_buf_append_text(&words, old);
-        else if (!done)
-                (void) rq_buf_append_bytes(&words, result);
-        (void) rq_buf_append_text(&words, "\n");
-        const http_head head = { .status = done ? 200 : status == 200 ? 409 : status,
-                                 .content_type = done ? API_JSON : API_TEXT, .served_by = true };
-        exchange_free(ex);
-        http_answer(conn, &head, done ? rq_bytes_of(text, (size_t) size) : rq_buf_bytes(&words), (rq_bytes) {0});
-        rq_buf_done(&words);
-}
-
 /* SqlEntry.changes, a ChangesSwitch. */
 static void switch_changes(exchange *ex, bool on) {
         static const uint8_t switch_on[] = { 0xb2, 0x01, 2, 0x08, 1 }, switch_off[] = { 0xb2, 0x01, 0 };
-        if (rq_buf_append(&ex->more, on ? switch_on : switch_off, on ? sizeof switch_on : sizeof switch_off) < 0) {
-                api_answer_text(ex, 503, "out of memory, nothing was done");
-                return;
-        }
-        ex->way = WAY_PROPOSE;
-        ex->request_mode = true;
-        ex->kind = EXCHANGE_OWN;
-        backend_start_call(ex, on_switched);
+        cluster_switch(ex, on ? rq_bytes_of(switch_on, sizeof switch_on) : rq_bytes_of(switch_off, sizeof switch_off),
+                       "0.2");
 }
 
 static void complete(exchange *ex) {

@@ -38,6 +38,8 @@
         ROW(session_end,  "/session",    PREFIX, DELETE,     MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
         ROW(changes,      "/db/changes", EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
         ROW(changes_switch, "/db/changes", EXACT, PUT | DELETE, MAY(ALL),             TEXT,    BODY_NONE, NOTHING)  \
+        ROW(history,      "/db/history", EXACT,  PUT | DELETE, MAY(ALL),                TEXT,    BODY_NONE, NOTHING)  \
+        ROW(forget,       "/db/history/forget", EXACT, POST, MAY(ALL),                  TEXT,    BODY_NONE, NOTHING)  \
         ROW(undo_look,    "/db/undo",    EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
         ROW(undo,         "/db/undo",    EXACT,  POST,       MAY(LOAD),                 TEXT,    BODY_NONE, NOTHING)  \
         ROW(sql,          "/db/sql",     PREFIX, GET | POST, MAY(QUERY),                JSON,    BODY_SQL,  NOTHING)  \
@@ -129,6 +131,10 @@ const endpoint *endpoint_find(rq_bytes path, unsigned method) {
 
 bool endpoint_only_reads(const endpoint *e) {
         return e->functions == &query_endpoint || e->functions == &sql_endpoint;
+}
+
+bool endpoint_reads_past(const endpoint *e) {
+        return e->functions == &query_endpoint || e->functions == &backup_endpoint;
 }
 
 unsigned endpoint_methods(const endpoint *e) {

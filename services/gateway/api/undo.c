@@ -67,13 +67,13 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
         char words[WORDS_BYTES];
         switch (m->outcome) {
         case RQ__CHANGES__OUTCOME__OFF:
-                refuse(ex, 404, "changes of rows aren't kept, so that nothing can be taken back: PUT /db/changes has "
-                                "all nodes keep them from now on. What was lost before is in the backups");
+                refuse(ex, 404, "no history is kept, so nothing can be taken back: `rqctl history on` or PUT "
+                                "/db/history has all nodes keep it from now on. What was before is in the backups");
                 return true;
         case RQ__CHANGES__OUTCOME__GONE:
                 (void) snprintf(words, sizeof words,
                                 "this node has changes from index %llu on: ask another node, or restore a backup. "
-                                "-changes-limit says how much is kept",
+                                "-history-time and -changes-limit say how much is kept",
                                 (unsigned long long) m->oldest_index);
                 refuse(ex, 410, words);
                 return true;

@@ -45,6 +45,13 @@ static void answer_refused(const failure *f, failure_answer *answer) {
         case FAILED_NO_TRANSACTION:
                 say_why(answer, 404, 0, "no such transaction", f->text);
                 return;
+        case FAILED_NOT_FOUND:
+        case FAILED_GONE:
+                answer->status = f->reason == FAILED_GONE ? 410 : 404;
+                (void) snprintf(answer->text, sizeof answer->text, "%.*s",
+                                f->text.size > 300 ? 300 : (int) f->text.size,
+                                f->text.size > 0 ? (const char *) f->text.data : "");
+                return;
         case FAILED_ENDED:
                 say(answer, 500, 0, "an administrator has ended this request, nothing was changed");
                 return;
@@ -106,6 +113,8 @@ unsigned failure_place(failure_outcome outcome, failure_reason reason) {
         case FAILED_DISK_FULL: return 4;
         case FAILED_STALE: return 5;
         case FAILED_STOPPING: return 6;
+        case FAILED_NOT_FOUND:
+        case FAILED_GONE:
         case FAILED_INVALID: return 7;
         case FAILED_NEEDS_LOG: return 8;
         case FAILED_STORE_FAILED: return 9;

@@ -19,7 +19,7 @@ typedef enum failure_outcome {
 typedef enum failure_reason {
         FAILED_OTHER = 0, FAILED_NO_LEADER = 1, FAILED_NOT_LEADER = 2, FAILED_OVERLOADED = 3, FAILED_TIMEOUT = 4,
         FAILED_DISK_FULL = 5, FAILED_STALE = 6, FAILED_STOPPING = 7, FAILED_NEEDS_LOG = 8, FAILED_INVALID = 9,
-        FAILED_STORE_FAILED = 10, FAILED_NO_TRANSACTION = 11,
+        FAILED_STORE_FAILED = 10, FAILED_NO_TRANSACTION = 11, FAILED_NOT_FOUND = 12, FAILED_GONE = 13,
         FAILED_ENDED = 1000, /* by an administrator, here: no other service says it */
 } failure_reason;
 

@@ -179,9 +179,16 @@ static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
         return wire_put_message(p, 12, rq_bytes_of(fields, (size_t) (end - fields)));
 }
 
+/* Moment: index 1, clock_us 2. */
+static uint8_t *put_moment(uint8_t *p, const message_query *q) {
+        uint8_t fields[2 * (1 + WIRE_VARINT_BYTES_MAX)];
+        const uint8_t *end = wire_put_number(wire_put_number(fields, 1, q->as_of_index), 2, q->as_of_us);
+        return wire_put_message(p, 15, rq_bytes_of(fields, (size_t) (end - fields)));
+}
+
 /* Query: statements 1, transaction 2, render 3, db_timeout_us 4, request_mode 5, min_index 6, credit_bytes 7,
  * timeout_us 8, max_rows 9, max_bytes 10, backup 11, interactive 12, reads_only 13,
- * session 14. */
+ * session 14, as_of 15. */
 static uint8_t *put_query(uint8_t *p, const message_query *q) {
         p = statements_copy(p, q->statements, STATEMENTS_OF_QUERY);
         p = wire_put_number(p, 2, q->transaction);
@@ -198,6 +205,8 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
                 p = put_interactive(p, &q->interactive);
         p = wire_put_number(p, 13, q->reads_only);
         p = put_session(p, 14, q->session);
+        if (q->as_of_index != 0 || q->as_of_us != 0)
+                p = put_moment(p, q);
         return wire_put_number(p, 8, q->timeout_us);
 }
 

@@ -61,6 +61,7 @@ typedef struct message_query {     /* the Query of READ and QUERY */
         rq_bytes backup;           /* an encoded Backup; empty if all its fields have their default */
         message_interactive interactive;
         bool reads_only;
+        uint64_t as_of_index, as_of_us; /* both 0: it reads the database as it is */
         rq_bytes session;          /* as above */
 } message_query;
 

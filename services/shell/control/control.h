@@ -21,6 +21,7 @@ typedef struct control {
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
+        const char *as_of;      /* --as-of, or NULL */
         bool once, replace;     /* of mirror */
         bench_options bench;
 } control;
@@ -48,6 +49,11 @@ void control_consistency(control *c, int count, char **words);
 /* requests.c */
 void control_requests(control *c, int count, char **words);
 void control_cancel(control *c, int count, char **words);
+/* history.c */
+void control_history_on(control *c, int count, char **words);
+void control_history_off(control *c, int count, char **words);
+void control_history_forget(control *c, int count, char **words);
+
 /* undo.c */
 void control_history(control *c, int count, char **words);
 void control_undo(control *c, int count, char **words);

@@ -9,11 +9,12 @@
 #include "connection.h"
 #include "control/control.h"
 #include "io/terminal.h"
+#include "moments.h"
 #include "show/text.h"
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE,
-       ONCE, REPLACE };
+       ONCE, REPLACE, AS_OF };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -57,6 +58,11 @@ static const control_task all[] = {
           .least = 1, .most = 1, .question = "Load %s? If it is a SQLite file, it replaces the whole database." },
         { "restore", "[-- OPTION...]", "make a node's folder or a database from an automatic backup",
           .run = control_restore, .most = -1, .no_json = "it has no result but the files and its exit status" },
+        { "history on", "", "have all nodes keep past states, for undo and --as-of", .run = control_history_on },
+        { "history off", "", "have them delete these, and keep none", .run = control_history_off,
+          .question = "Delete all past states, and keep none? No mistake can be taken back then." },
+        { "history forget", "", "delete all past states and changes of rows now", .run = control_history_forget,
+          .question = "Delete all past states and changes of rows? Writes wait while the database is vacuumed." },
         { "history", "[TABLE]", "the requests of the last hour that changed most rows", .run = control_history,
           .most = 1 },
         { "undo", "[REQUEST]", "show what a request has changed, ask, and take it back", .run = control_undo,
@@ -91,6 +97,8 @@ static const struct {
         { "node drain", "--pod", "this pod stops: remove its node, too, if Kubernetes is to run fewer" },
         { "init", "--dir DIR", "where to write (default: cluster)" },
         { "node add", "--dir DIR", "the folder that init has written (default: cluster)" },
+        { "backup", "--as-of TIME", "the database as it was: a request, a time such as 16:05, or -10m" },
+        { "dump", "--as-of TIME", "likewise" },
         { "history", "--from TIME", "a request, a time such as 16:05, or -5h (default: -1h)" },
         { "history", "--to TIME", "likewise (default: until now)" },
         { "undo", "--from TIME", "instead of one request: all from here on" },
@@ -149,7 +157,7 @@ static const struct option flags[] = {
         { "pod", no_argument, NULL, POD },
         { "from", required_argument, NULL, FROM },
         { "to", required_argument, NULL, TO },
-        { "table", required_argument, NULL, TABLE },
+        { "table", required_argument, NULL, TABLE }, { "as-of", required_argument, NULL, AS_OF },
         { "once", no_argument, NULL, ONCE },     { "replace", no_argument, NULL, REPLACE },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
@@ -211,6 +219,7 @@ static rq_err take(void *arg, int flag) {
         case FROM: c->from = optarg; return RQ_OK;
         case TO: c->to = optarg; return RQ_OK;
         case TABLE: c->tables = optarg; return RQ_OK;
+        case AS_OF: c->as_of = optarg; return RQ_OK;
         case ONCE: c->once = true; return RQ_OK;
         case REPLACE: c->replace = true; return RQ_OK;
         case DIR_FLAG: c->folder = optarg; return RQ_OK;
@@ -315,6 +324,10 @@ int main(int argc, char **argv) {
                 (void) fprintf(stderr, "rqctl %s has no --json: %s.\n", task->name, task->no_json);
                 return EXIT_OPTIONS;
         }
+        if (c.as_of != NULL && task->shell != command_backup && task->shell != command_dump) {
+                (void) fputs("rqctl: --as-of is for backup and dump.\n", stderr);
+                return EXIT_OPTIONS;
+        }
         if (!agreed(&c, task, argv[words]))
                 return EXIT_FAILURE;
         (void) sigaction(SIGINT, &(struct sigaction) { .sa_handler = on_cancel }, NULL);
@@ -325,7 +338,9 @@ int main(int argc, char **argv) {
                 (void) fputs("rqctl: out of memory\n", stderr);
                 return EXIT_FAILURE;
         }
-        if (task->run != NULL)
+        if (c.as_of != NULL && (!moment_enter(&c.s, c.as_of) || !moment_settle(&c.s)))
+                c.s.failed = true;
+        else if (task->run != NULL)
                 task->run(&c, argc - words + 1, argv + words - 1);
         else
                 task->shell(&c.s, argc - words + 1, argv + words - 1);

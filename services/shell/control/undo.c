@@ -5,37 +5,14 @@
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "control/documents.h"
+#include "control/undo_tables.h"
+#include "core/statements.h"
+#include "moments.h"
 #include "show/text.h"
 
 enum { MS_PER_S = 1000, TIME_BYTES = 64, SQL_SHOWN_BYTES = 80 };
 
 /* --- what is asked ---------------------------------------------------------------------------- */
-
-/* A time of this machine's clock becomes one in UTC: 16:05, 16:05:30, 2026-12-20 16:05. False: it is something else,
- * for the node to read. */
-static bool read_local_time(const char *text, char utc[static TIME_BYTES]) {
-        static const char *const forms[] = { "%H:%M", "%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S" };
-        for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-                const time_t now = time(NULL);
-                const bool has_day = i >= 2;
-                struct tm tm;
-                (void) localtime_r(&now, &tm);
-                tm.tm_sec = 0;
-                const char *rest = strptime(text, forms[i], &tm);
-                if (rest == NULL || *rest != '\0')
-                        continue;
-                tm.tm_isdst = -1;
-                time_t at = mktime(&tm);
-                if (!has_day && at > now) { /* of yesterday */
-                        tm.tm_mday--;
-                        tm.tm_isdst = -1;
-                        at = mktime(&tm);
-                }
-                (void) gmtime_r(&at, &tm);
-                return strftime(utc, TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) > 0;
-        }
-        return false;
-}
 
 static rq_err put_param(rq_buf *path, const char *name, const char *value) {
         if (value == NULL)
@@ -45,8 +22,8 @@ static rq_err put_param(rq_buf *path, const char *name, const char *value) {
 }
 
 static rq_err put_moment(rq_buf *path, const char *name, const char *value) {
-        char utc[TIME_BYTES];
-        return put_param(path, name, value != NULL && read_local_time(value, utc) ? utc : value);
+        char utc[MOMENT_BYTES];
+        return put_param(path, name, value != NULL && moment_to_utc(value, utc) ? utc : value);
 }
 
 /* Asks for db/undo. False: it was said why there is no answer. */
@@ -119,6 +96,22 @@ static void add_row(rq_buf *rows, const rq_buf *row) {
         (void) rq_buf_printf(rows, "%s%.*s]", rows->size > 0 ? "," : "", (int) row->size, (const char *) row->data);
 }
 
+/* They change no rows, and are in no other list. False: there are none. */
+static bool show_drops(control *c, const json_value *schema) {
+        bool any = false;
+        for (const json_value *s = schema != NULL ? schema->first : NULL; s != NULL; s = s->next) {
+                RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
+                const json_value *sql = json_member(s, "sql");
+                if (sql == NULL || !statement_drops_table(sql->text, &name))
+                        continue;
+                (void) fprintf(c->s.out, "Request %llu has dropped the table ", number_of(s, "index"));
+                text_put_shown(c->s.out, rq_buf_bytes(&name), false);
+                (void) fputs(".\n", c->s.out);
+                any = true;
+        }
+        return any;
+}
+
 void control_history(control *c, int count, char **words) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
@@ -146,13 +139,28 @@ void control_history(control *c, int count, char **words) {
         else
                 (void) fprintf(c->s.out, "No request has changed rows %s.\n",
                                c->from != NULL ? "in this time" : "in the last hour: --from -5h looks further back");
-        if (rows.size > 0 && c->s.style.form != ROWS_JSON)
+        if (c->s.style.form != ROWS_JSON && (show_drops(c, json_member(root, "schema")) || rows.size > 0))
                 (void) fputs("rqctl undo REQUEST shows what it would take back, and asks.\n", session_notes(&c->s));
 }
 
 /* --- taking back ------------------------------------------------------------------------------------ */
 
-static void show_plan(control *c, const json_value *root) {
+/* False: the statement has dropped none of them. */
+static bool show_dropped(FILE *notes, const dropped_tables *dropped, const json_value *statement) {
+        const dropped_table *t = dropped->v;
+        while (t < dropped->v + dropped->count && t->statement != statement)
+                t++;
+        if (t == dropped->v + dropped->count)
+                return false;
+        (void) fputs("Comes back, with its rows, indexes and triggers: the table ", notes);
+        text_put_shown(notes, rq_bytes_text(t->name), false);
+        if (t->seen + 1 < t->index)
+                (void) fprintf(notes, ", as it was behind request %llu. This node has no later state", t->seen);
+        (void) fputc('\n', notes);
+        return true;
+}
+
+static void show_plan(control *c, const json_value *root, const dropped_tables *dropped) {
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
         bool has_virtual = false;
         const json_value *tables = json_member(root, "tables"), *schema = json_member(root, "schema");
@@ -181,7 +189,7 @@ static void show_plan(control *c, const json_value *root) {
                 size_t size = text.size < SQL_SHOWN_BYTES ? text.size : SQL_SHOWN_BYTES;
                 while (size < text.size && size > 0 && (text.data[size] & 0xC0) == 0x80) /* don't cut a character */
                         size--;
-                if (size == 0)
+                if (size == 0 || show_dropped(notes, dropped, s))
                         continue;
                 (void) fputs("Stays, since it has changed the schema: ", notes);
                 text_put_shown(notes, rq_bytes_of(text.data, size), false);
@@ -225,6 +233,7 @@ static void tell_outcome(control *c, const json_value *root) {
 void control_undo(control *c, int count, char **words) {
         RQ_CLEANUP(http_answer_done) http_answer plan = {0}, answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree plan_tree = {0}, tree = {0};
+        RQ_CLEANUP(dropped_tables_done) dropped_tables dropped = {0};
         char from[TIME_BYTES], to[TIME_BYTES];
         const bool as_json = c->s.style.form == ROWS_JSON;
         const bool is_named = count > 1;
@@ -239,16 +248,20 @@ void control_undo(control *c, int count, char **words) {
         if (root == NULL)
                 return;
         const json_value *tables = json_member(root, "tables");
-        if (tables == NULL || tables->first == NULL) {
+        const bool has_rows = tables != NULL && tables->first != NULL;
+        dropped_tables_find(c, json_member(root, "schema"), &dropped);
+        if (!has_rows && dropped.count == 0) {
                 session_error(&c->s, "no row was changed there: rqctl history lists the largest requests");
                 return;
         }
         if (!as_json)
-                show_plan(c, root);
+                show_plan(c, root, &dropped);
         if (!control_agreed(c, "undo", "Take this back? Rows that others have changed since stay as they are.")) {
                 c->s.failed = true;
                 return;
         }
+        if (!dropped_tables_load(c, &dropped) || (!has_rows && !as_json))
+                return;
         (void) snprintf(from, sizeof from, "%llu", number_of(root, "from"));
         (void) snprintf(to, sizeof to, "%llu", number_of(root, "to"));
         if (!ask(c, "POST", from, to, &answer))

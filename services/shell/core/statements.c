@@ -142,6 +142,38 @@ bool statement_adds_rows(rq_bytes text) {
         return is(word, "insert") || is(word, "replace");
 }
 
+/* Makes *name the name at *at, which may be in quotes. */
+static bool next_name(rq_bytes text, size_t *at, rq_buf *name) {
+        const rq_bytes word = next_word(text, at);
+        name->size = 0;
+        if (word.size > 0)
+                return rq_buf_append_bytes(name, word) >= 0;
+        if (*at == text.size || text.data[*at] == 0 || strchr("'\"`[", text.data[*at]) == NULL)
+                return false;
+        const uint8_t end = text.data[*at] == '[' ? ']' : text.data[*at];
+        while (++*at < text.size) {
+                if (text.data[*at] == end && (++*at == text.size || text.data[*at] != end || end == ']'))
+                        return true;
+                if (rq_buf_append(name, text.data + *at, 1) < 0)
+                        return false;
+        }
+        return false;
+}
+
+bool statement_drops_table(rq_bytes text, rq_buf *name) {
+        size_t at = 0;
+        if (!is(next_word(text, &at), "drop") || !is(next_word(text, &at), "table"))
+                return false;
+        size_t behind = at;
+        if (is(next_word(text, &behind), "if") && is(next_word(text, &behind), "exists"))
+                at = behind;
+        if (!next_name(text, &at, name))
+                return false;
+        if (next_word(text, &at).size > 0 || at == text.size || text.data[at++] != '.')
+                return true;
+        return next_name(text, &at, name);
+}
+
 bool statement_may_write(rq_bytes text) {
         static const char *const writes[] = { "insert", "update", "delete", "replace" };
         size_t at = 0;

@@ -217,6 +217,10 @@ static CURLcode send_once(http_client *c, transfer *t) {
         if (rq_buf_printf(&url, "%s://%s%s/%.*s", c->scheme, c->socket != NULL ? "localhost" : c->hosts[c->host],
                           c->prefix, (int) t->request->path.size, (const char *) t->request->path.data) < 0)
                 return CURLE_OUT_OF_MEMORY;
+        const rq_bytes path = t->request->path;
+        if (c->view[0] != '\0' && path.size > 3 && memcmp(path.data, "db/", 3) == 0 &&
+            rq_buf_printf(&url, "%c%s", memchr(path.data, '?', path.size) != NULL ? '&' : '?', c->view) < 0)
+                return CURLE_OUT_OF_MEMORY;
         set_connection(c, t->request);
         set_body(c->curl, t);
         if (t->request->type != NULL) {

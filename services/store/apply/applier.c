@@ -123,6 +123,7 @@ rq_err applier_new(files *f, const store_state *state, const applier_options *op
         a->files = f;
         a->state = *state;
         a->options = *options;
+        a->changes.history_bytes_max = options->history_changes_bytes_max;
         atomic_store(&a->entry.hi, state->index);
         show_state(a, state);
 
@@ -213,6 +214,12 @@ static rq_err commit(applier *a, const batch *b) {
                 statements_forget(a->entry.statements); /* the old ones may empty a table without recording it */
                 attach_changes(a, a->entry.db);
         }
+        if (b->forgets) {
+                row_changes_drop(&a->changes, &a->state);
+                files_forget(a->files, &a->state);
+                a->tending.forgot = true;
+                a->tending.due_us = 0;
+        }
         const bool load_ended = a->load.open && !load->open;
         if (!load->open) {
                 load_staging_end(a->staging);
@@ -272,6 +279,9 @@ static void advance(batch *b, const record *rec, const entry_outcome *outcome) {
                 state->changes_from = 0;
         else if (outcome->changes == CHANGES_ON && state->changes_from == 0)
                 state->changes_from = rec->header.index;
+        if (outcome->history == RQ__HISTORY_SWITCH__HISTORY_ON || outcome->history == RQ__HISTORY_SWITCH__HISTORY_OFF)
+                state->history = outcome->history == RQ__HISTORY_SWITCH__HISTORY_ON;
+        b->forgets = outcome->history == RQ__HISTORY_SWITCH__HISTORY_FORGET;
         state->database_id = rec->header.database_id;
         if (marked)
                 outcome_marks_add(&b->marks, (outcome_mark) { .index = state->index, .hash = state->outcome_hash });
@@ -346,6 +356,9 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
         obstacle_try(&a->obstacle, rec->header.index);
         if (a->changes.capture != NULL)
                 capture_entry(a->changes.capture, rec->header.index, rec->header.clock_us);
+        if (r >= 0 && a->entry.level >= SQL_RULES_0_3 && b->next.feature_level < SQL_RULES_0_3 &&
+            a->options.new_keeps_history)
+                r = applier_look_if_new(a, &b->next.history);
         if (r >= 0 && a->entry.level >= SQL_RULES_0_2 && b->next.feature_level < SQL_RULES_0_2)
                 r = rise(a, rec, b->alone);
         if (r < 0)
@@ -402,6 +415,7 @@ static void begin_batch(applier *a, batch *b) {
         b->alone_after = SIZE_MAX;
         b->next = a->state;
         b->load = a->load;
+        b->forgets = false;
         b->marks.count = 0;
         b->results = b->out->count;
         b->json_size = b->out->json.size;
@@ -482,6 +496,10 @@ static rq_err run_records(applier *a, batch *b, size_t limit, bool may_stop_earl
                 r = apply_record(a, &rec, b);
                 if (r < 0)
                         return r;
+                /* The state right before a change of the schema is one that somebody may want back. */
+                const bool is_landmark = a->state.history && applier_schema_index(a) == rec.header.index;
+                if (is_landmark && b->applied > 0)
+                        return RQ_ECANCELED;
                 b->applied++;
                 b->bytes += rec.size;
                 /* The entry asks for a digest of the content right behind it, so it ends the transaction. */
@@ -489,7 +507,9 @@ static rq_err run_records(applier *a, batch *b, size_t limit, bool may_stop_earl
                         a->digest = rec.body;
                         return RQ_OK;
                 }
-                if (b->next.changes_from != a->state.changes_from) /* changes are recorded from here on, or no more */
+                /* Changes are recorded from here on, or no more, or anew. */
+                if (b->next.changes_from != a->state.changes_from || b->next.history != a->state.history ||
+                    b->forgets || is_landmark)
                         return RQ_OK;
                 if (may_stop_early && rq_clock_mono_us() > until_us)
                         return RQ_OK;
@@ -575,7 +595,7 @@ void applier_rest(applier *a) {
                 begin_wal_anew(a);
 }
 
-rq_err applier_make_room(applier *a, bool *ret_made) {
+rq_err applier_empty_wal(applier *a, bool *ret_made) {
         *ret_made = false;
         rq_err r = a->suspect ? renew_connection(a) : RQ_OK;
         if (r >= 0)

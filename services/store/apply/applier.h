@@ -28,6 +28,8 @@ typedef struct applier_options {
         uint64_t skip_index;       /* the write that the operator skips (-skip-entry); 0: none */
         struct digester *digester; /* makes the digests that entries ask for; NULL: none is made */
         uint64_t changes_bytes_max; /* of changes of rows that are kept (changes/change_log.h) */
+        uint64_t history_changes_bytes_max; /* of these, if only the history needs them; 0: as much */
+        bool new_keeps_history;     /* the history is on from the first write of a new cluster. The same on all nodes */
         /* The disk uuid of this node (Origin.disk_uuid): no answer is made to a write that another node took. NULL,
          * or zero as long as it isn't known: all writes are answered. To be changed only between two calls of
          * applier_run(). */
@@ -86,8 +88,14 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
 /* To be called while there is nothing to apply. Gives the disk back what a large WAL takes. */
 void applier_rest(applier *a);
 
+/* To be called between batches, and after applier_tend_wait_ms() at the latest (UINT32_MAX: it needn't be). Deletes
+ * the past that is too old, and what the WAL and *intent* still have of it. */
+void applier_tend(applier *a);
+uint32_t applier_tend_wait_ms(const applier *a);
+
 /* Makes a checkpoint of what is committed and lets the WAL begin anew, so that the disk gets its room
- * back. applier_run() does so itself when it finds no room. *ret_made: there is more room now; else
+ * back. The history gives up its room, too.
+ * applier_run() does so itself when it finds no room. *ret_made: there is more room now; else
  * the WAL has none to give. Errors: those of files_checkpoint(); RQ_EAGAIN: readers hold the WAL. */
 rq_err applier_make_room(applier *a, bool *ret_made);
 

@@ -450,7 +450,8 @@ static const char *run_entry(request_run *r, const record_header *header, json_w
                         json_empty_result(json, false);
                 return problem;
         }
-        if (entry->changes != NULL && r->c->level >= SQL_RULES_0_2) {
+        if ((entry->changes != NULL && r->c->level >= SQL_RULES_0_2) ||
+            (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && r->c->level >= SQL_RULES_0_3)) {
                 if (json != NULL)
                         json_empty_result(json, false);
                 return NULL;
@@ -518,6 +519,9 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                         e = keep_for_key(c, &r, key, header->clock_us);
                 if (e >= 0 && second_key.size > 0)
                         e = keep_for_key(c, &r, second_key, header->clock_us);
+                if (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && c->level >= SQL_RULES_0_3 &&
+                    entry_skipped(c, header->index) == NULL)
+                        outcome.history = entry->history;
                 outcome.changes = switch_of(c, entry, header->index);
                 if (e >= 0 && outcome.changes == CHANGES_DELIVERED)
                         e = keep_delivered(c, &r);

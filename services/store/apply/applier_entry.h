@@ -4,6 +4,7 @@
 #define RQ_STORE_APPLIER_ENTRY_H
 
 #include "apply/entry_context.h"
+#include "log_entry.pb-c.h"
 #include "core/sql_shape.h"
 
 /* Why nothing of the entry is done, as a text for the client; NULL: the entry is run. An entry is
@@ -22,6 +23,7 @@ typedef enum changes_switch {
 
 typedef struct entry_outcome {
         changes_switch changes; /* whether changes of rows are kept behind this entry */
+        Rq__HistorySwitch history;
         uint64_t hash;       /* over the code, changes and last id of every statement */
         bool has_result;
         apply_result result; /* its JSON is in out->json, or in a spill file */

@@ -30,6 +30,11 @@ struct applier {
         } large;
         uint64_t told_index;        /* the entry of the obstacle that was logged last */
         row_changes changes;
+        struct {
+                uint64_t due_us;               /* of the next applier_tend(); monotonic */
+                uint64_t wipe_us, wiped_index; /* when old pages go from the WAL and *intent* next; where they did */
+                bool forgot;                   /* they are to go at once */
+        } tending;
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */
         struct {
@@ -55,10 +60,18 @@ typedef struct batch {
         size_t alone_after;     /* nothing is applied: the record behind so many must run alone; SIZE_MAX: none must */
         store_state next;       /* what the applier becomes once it is committed; */
         load_progress load;     /* so for the load */
+        bool forgets;           /* the past before its last entry */
         outcome_marks marks;
         size_t results, json_size; /* of `out` before it */
 } batch;
 
 db_verify_rules applier_rules_of_files(const applier *a);
+
+/* Nobody has made a table in the database yet, nor loaded anything: SQLite counts changes of the schema, also those
+ * that were taken back. Errors: RQ_EIO, RQ_ENOMEM and the like. */
+rq_err applier_look_if_new(applier *a, bool *ret_new);
+
+/* applier_make_room(), but the history stays. */
+rq_err applier_empty_wal(applier *a, bool *ret_made);
 
 #endif

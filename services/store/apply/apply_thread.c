@@ -301,6 +301,7 @@ static bool apply_batch(apply_thread *t, batch *b) {
                 } else {
                         on_success(t);
                         ease_disk(t);
+                        applier_tend(t->applier);
                 }
 
                 (void) pthread_mutex_lock(&t->mutex);
@@ -348,6 +349,8 @@ static batch *next_batch(apply_thread *t, bool *ret_end) {
         uint32_t wait_ms = RETRY_US / 1000;
         if (!t->checkpoint_failed)
                 wait_ms = files_checkpoint_wait_ms(t->files, applier_state(t->applier));
+        const uint32_t tend_ms = applier_tend_wait_ms(t->applier);
+        wait_ms = tend_ms < wait_ms ? tend_ms : wait_ms;
         if (wait_ms > LARGE_WAL_MS && files_wal_is_large(t->files))
                 wait_ms = LARGE_WAL_MS;
         (void) pthread_mutex_lock(&t->mutex);
@@ -391,6 +394,7 @@ static void idle(apply_thread *t) {
         on_success(t);
         applier_rest(t->applier);
         ease_disk(t);
+        applier_tend(t->applier);
 }
 
 static void work(apply_thread *t) {

@@ -26,22 +26,6 @@ typedef struct load_record {
         uint64_t hash;       /* over what SQL text came to */
 } load_record;
 
-/* Nobody has made a table in it yet, nor loaded anything: SQLite counts changes of the schema, also those that were
- * taken back. Errors: RQ_EIO, RQ_ENOMEM and the like. */
-static rq_err look_if_new(applier *a, bool *ret_new) {
-        sqlite3_stmt *stmt = NULL;
-        int code = sqlite3_prepare_v2(a->entry.db, "PRAGMA schema_version", -1, &stmt, NULL);
-        if (code == SQLITE_OK)
-                code = sqlite3_step(stmt);
-        if (code == SQLITE_ROW)
-                *ret_new = sqlite3_column_int(stmt, 0) == 0;
-        (void) sqlite3_finalize(stmt);
-        if (code == SQLITE_ROW)
-                return RQ_OK;
-        const rq_err r = files_failure(a->files, false);
-        return r < 0 ? r : connection_error(code);
-}
-
 /* All chunks of a database file are here: makes it the database. */
 static rq_err replace_database(load_record *l) {
         applier *a = l->a;
@@ -91,7 +75,7 @@ static rq_err end_load(load_record *l) {
         load_progress *load = &l->b->load;
         const bool has_key = l->chunk.key.size > 0;
         bool is_new = true;
-        rq_err r = l->chunk.only_new ? look_if_new(l->a, &is_new) : RQ_OK;
+        rq_err r = l->chunk.only_new ? applier_look_if_new(l->a, &is_new) : RQ_OK;
         if (r >= 0 && has_key)
                 r = entry_find_kept(c, l->chunk.key, l->rec->header.clock_us, &l->kept);
         if (r < 0)

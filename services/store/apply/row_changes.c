@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/cleanup.h"
+#include "disk/history.h"
 #include "log/log.h"
 
 static void say_none_are_kept(void) {
@@ -12,6 +13,10 @@ static void say_none_are_kept(void) {
 
 static rq_err sync_changes(void *log, uint64_t index) { return change_log_sync(log, index); }
 
+static void say_use(const row_changes *c, const store_state *state) {
+        change_log_use(c->log, state->changes_from, c->history_bytes_max ?: UINT64_MAX);
+}
+
 rq_err row_changes_open(row_changes *c, files *f, const store_state *state, const change_log_options *options) {
         const change_log_position at = { .database_id = state->database_id, .index = state->index,
                                          .durable_index = files_checkpoint_index(f) };
@@ -20,7 +25,8 @@ rq_err row_changes_open(row_changes *c, files *f, const store_state *state, cons
         rq_err r = change_log_new(options, &c->log);
         if (r < 0)
                 return r;
-        if (state->changes_from == 0 || !capture_is_possible()) {
+        say_use(c, state);
+        if (!store_state_records_changes(state) || !capture_is_possible()) {
                 if (state->changes_from != 0)
                         say_none_are_kept();
                 change_log_end(c->log);
@@ -53,14 +59,16 @@ void row_changes_close(row_changes *c, uint64_t index) {
 rq_err row_changes_write(row_changes *c, const store_state *state, const store_state *next) {
         if (c->capture != NULL)
                 return capture_write(c->capture, false);
-        if (next->changes_from == 0)
+        if (!store_state_records_changes(next))
                 return RQ_OK;
         if (!capture_is_possible()) {
-                if (state->changes_from == 0)
+                if (state->changes_from == 0 && next->changes_from != 0)
                         say_none_are_kept();
                 return RQ_OK;
         }
         rq_err r = change_log_begin(c->log, &next->database_id, next->index);
+        if (next->changes_from == 0 && change_log_is_on(c->log)) /* the first change asks for room again */
+                r = RQ_OK;
         return r < 0 ? r : capture_new(c->log, &c->begun);
 }
 
@@ -69,19 +77,29 @@ void row_changes_failed(row_changes *c) { c->begun = capture_free(c->begun); }
 bool row_changes_committed(row_changes *c, const store_state *state) {
         if (c->capture != NULL)
                 capture_publish(c->capture, state->index);
+        say_use(c, state);
         if (c->begun != NULL) {
                 c->capture = RQ_TAKE(c->begun, NULL);
                 files_before_checkpoint(c->files, sync_changes, c->log);
                 rq_log_notice("Changes of rows are kept from entry %" PRIu64 " on", state->index + 1);
                 return true;
         }
-        if (state->changes_from != 0 || c->capture == NULL)
+        if (store_state_records_changes(state) || c->capture == NULL)
                 return false;
         files_before_checkpoint(c->files, NULL, NULL);
         c->capture = capture_free(c->capture);
         change_log_end(c->log);
         rq_log_notice("Changes of rows are kept no more, from entry %" PRIu64 " on", state->index + 1);
         return true;
+}
+
+void row_changes_trim(row_changes *c, const store_state *state, uint64_t now_us) {
+        history *h = files_history(c->files);
+        const uint64_t time_us = history_span_get(h).limits.time_us;
+        if (c->capture == NULL || state->changes_from != 0 || now_us < time_us)
+                return;
+        capture_abandon(c->capture);
+        change_log_trim(c->log, now_us - time_us, now_us - history_slack_us(h));
 }
 
 void row_changes_drop(row_changes *c, const store_state *state) {

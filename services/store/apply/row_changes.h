@@ -1,4 +1,4 @@
-/* The changes of rows, as the applier has them: whether they are kept is a fact of the log (store_state.changes_from),
+/* The changes of rows, as the applier has them: whether they are kept is a fact of the log (store_state.h),
  * and they follow its transactions. One thread: the writer's. */
 #ifndef RQ_STORE_ROW_CHANGES_H
 #define RQ_STORE_ROW_CHANGES_H
@@ -14,6 +14,7 @@
 typedef struct row_changes {
         files *files;
         change_log *log;
+        uint64_t history_bytes_max; /* if only the history needs them; 0: as much as otherwise. The caller sets it */
         capture *capture; /* writes to the log; NULL: no changes are kept */
         capture *begun;   /* takes its place once the transaction at hand is committed */
 } row_changes;
@@ -31,7 +32,10 @@ void row_changes_failed(row_changes *c);
  * c->capture, without the statements that it has. */
 bool row_changes_committed(row_changes *c, const store_state *state);
 
-/* Another database is about to take the place of this one. */
+/* Deletes those that only the history keeps, as far as they are too old, or the disk needs their room. */
+void row_changes_trim(row_changes *c, const store_state *state, uint64_t now_us);
+
+/* They begin anew: another database is about to take the place of this one, or the past is to be forgotten. */
 void row_changes_drop(row_changes *c, const store_state *state);
 
 #endif

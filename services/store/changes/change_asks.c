@@ -126,13 +126,17 @@ static rq_err read_on(change_asks *a, change_ask *ask) {
         return r == RQ_EAGAIN ? RQ_OK : r;
 }
 
+static change_log_span span_for(const change_asks *a, const change_ask *ask) {
+        return ask->form == CHANGES_AS_LINES ? change_log_followed_get(a->log) : change_log_span_get(a->log);
+}
+
 /* Why nothing can be read on. */
 static void refuse(change_asks *a, change_ask *ask, rq_err why) {
         ask->answer = why == RQ_EDIVERGED ? CHANGES_REPLACED : CHANGES_GONE;
         if (why != RQ_ENOENT && why != RQ_EDIVERGED)
                 (void) rq_log_error(why, "Cannot read the changes of entry %llu", (unsigned long long) ask->from.index);
         ask->lines.size = 0;
-        ask->span = change_log_span_get(a->log);
+        ask->span = span_for(a, ask);
 }
 
 /* Begins with the changes of a time. */
@@ -144,7 +148,7 @@ static void begin_sums(change_asks *a, change_ask *ask) {
 
 /* True: the ask is answered. */
 static bool answer(change_asks *a, change_ask *ask) {
-        change_log_span span = change_log_span_get(a->log);
+        change_log_span span = span_for(a, ask);
         const bool was_here = ask->span.newest == span.newest && ask->span.on && !ask->reads_on;
         ask->span = span;
         ask->answer = CHANGES_READ;
@@ -160,6 +164,10 @@ static bool answer(change_asks *a, change_ask *ask) {
                 ask->from.index = span.oldest;
         if (ask->form == CHANGES_SUMMED && ask->sums == NULL)
                 begin_sums(a, ask);
+        if (ask->from.index < span.oldest) {
+                refuse(a, ask, RQ_ENOENT);
+                return true;
+        }
         if (!was_here) {
                 const known_place *known = ask->place.segment == 0 ? find_place(a, ask->from) : NULL;
                 if (known != NULL)

@@ -14,6 +14,7 @@
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "changes/change_items.h"
+#include "disk/free_room.h"
 #include "log/log.h"
 
 #define FOLDER_NAME "changes"
@@ -40,7 +41,8 @@ enum {
         BYTES_MAX_DEFAULT = 1024 * 1024 * 1024,
 };
 
-#define NOT_WRITTEN UINT64_MAX
+#define NOT_WRITTEN  UINT64_MAX
+#define ONLY_HISTORY UINT64_MAX
 
 static const uint8_t magic[8] = "RQCHANG";
 
@@ -55,7 +57,7 @@ typedef struct segment {
 
 struct change_log {
         change_log_options options;
-        uint64_t segment_bytes;
+        uint64_t bytes_max, segment_bytes;
         int folder_fd;
         rq_uuid database_id;
         atomic_bool on;
@@ -66,10 +68,12 @@ struct change_log {
         size_t count, capacity;
         uint64_t newest;   /* the last entry whose changes are published */
         uint64_t last_number;
+        uint64_t followed_from; /* ONLY_HISTORY: programs may follow nothing */
 
         /* The writer's. */
         uint64_t tail;     /* of the last segment: behind the frames of the transaction at hand */
         uint64_t written;  /* so far its file goes, with what was taken back */
+        rq_log_limit lost_log;
         rq_buf frames;     /* uint64_t: where these begin; NOT_WRITTEN: there was no room for more */
 };
 
@@ -216,6 +220,27 @@ static rq_err check_frame(const change_log *log, const segment *s, uint64_t offs
 
 /* --- opening --------------------------------------------------------------------------- */
 
+static void set_limit(change_log *log, uint64_t bytes_max) {
+        log->bytes_max = bytes_max;
+        log->segment_bytes = bytes_max / SEGMENTS_OF_LIMIT;
+        if (log->segment_bytes < SEGMENT_BYTES_MIN)
+                log->segment_bytes = SEGMENT_BYTES_MIN;
+        if (log->segment_bytes > SEGMENT_BYTES_MAX)
+                log->segment_bytes = SEGMENT_BYTES_MAX;
+        if (log->segment_bytes < bytes_max / SEGMENTS_MAX)
+                log->segment_bytes = bytes_max / SEGMENTS_MAX;
+}
+
+void change_log_use(change_log *log, uint64_t from, uint64_t history_bytes_max) {
+        const uint64_t followed_from = from != 0 ? from : ONLY_HISTORY, most = log->options.bytes_max;
+        if (followed_from == log->followed_from)
+                return;
+        (void) pthread_mutex_lock(&log->mutex);
+        log->followed_from = followed_from;
+        set_limit(log, from == 0 && history_bytes_max < most ? history_bytes_max : most);
+        (void) pthread_mutex_unlock(&log->mutex);
+}
+
 rq_err change_log_new(const change_log_options *options, change_log **ret_log) {
         change_log *log = calloc(1, sizeof *log);
         if (log == NULL)
@@ -224,13 +249,8 @@ rq_err change_log_new(const change_log_options *options, change_log **ret_log) {
         if (options->bytes_max == 0)
                 log->options.bytes_max = BYTES_MAX_DEFAULT;
         log->folder_fd = -1;
-        log->segment_bytes = log->options.bytes_max / SEGMENTS_OF_LIMIT;
-        if (log->segment_bytes < SEGMENT_BYTES_MIN)
-                log->segment_bytes = SEGMENT_BYTES_MIN;
-        if (log->segment_bytes > SEGMENT_BYTES_MAX)
-                log->segment_bytes = SEGMENT_BYTES_MAX;
-        if (log->segment_bytes < log->options.bytes_max / SEGMENTS_MAX)
-                log->segment_bytes = log->options.bytes_max / SEGMENTS_MAX;
+        log->lost_log = (rq_log_limit) { .interval_ms = 60000, .burst = 1 };
+        set_limit(log, log->options.bytes_max);
         rq_assert(pthread_mutex_init(&log->mutex, NULL) == 0);
         *ret_log = log;
         return RQ_OK;
@@ -428,13 +448,9 @@ static bool is_too_large(const change_log *log) {
         return count > 0 && frame_at(log, count - 1) == NOT_WRITTEN;
 }
 
-rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *span) {
+static rq_err write_frame(change_log *log, rq_bytes piece, const change_span *span) {
         const files_io *io = log->options.io;
         uint8_t head[FRAME_HEAD] = {0};
-        if (log->frames.size > 0 && log->tail > log->options.bytes_max) {
-                const uint64_t none = NOT_WRITTEN;
-                return rq_buf_append(&log->frames, &none, sizeof none);
-        }
         if (log->count == 0 || (log->frames.size == 0 && log->tail >= log->segment_bytes)) {
                 rq_err r = change_log_settle(log);
                 if (r >= 0)
@@ -463,6 +479,15 @@ rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *spa
         }
         log->tail = end;
         return RQ_OK;
+}
+
+rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *span) {
+        static const uint64_t none = NOT_WRITTEN;
+        const bool may_lose = log->followed_from == ONLY_HISTORY;
+        const bool has_room = log->frames.size == 0 || (!is_too_large(log) && log->tail <= log->bytes_max &&
+                                                        (!may_lose || free_room_to_spare(log->options.store_fd) > 0));
+        const rq_err r = has_room ? write_frame(log, piece, span) : RQ_OK;
+        return !has_room || (r < 0 && may_lose) ? rq_buf_append(&log->frames, &none, sizeof none) : r;
 }
 
 rq_err change_log_settle(change_log *log) {
@@ -521,12 +546,16 @@ static uint64_t bytes_of_all(const change_log *log) {
 
 void change_log_publish(change_log *log, uint64_t index) {
         if (is_too_large(log)) {
-                rq_log_warning("The write at index %" PRIu64
-                               " changed more rows than -changes-limit has room for: who reads changes must read the "
-                               "tables anew",
-                               index);
+                uint32_t suppressed;
+                const bool followed = log->followed_from != ONLY_HISTORY,
+                           tells = followed || rq_log_allowed(&log->lost_log, &suppressed);
+                if (tells)
+                        rq_log_warning("The write at index %" PRIu64 " changed more rows than %s", index,
+                                       followed ? "-changes-limit has room for: who reads changes must read the tables "
+                                                  "anew"
+                                                : "the history has room for: nothing up to it can be taken back");
                 rq_err r = change_log_begin(log, &log->database_id, index);
-                if (r < 0)
+                if (r < 0 && tells)
                         (void) rq_log_error(r, "Cannot keep changes any more");
                 return;
         }
@@ -539,7 +568,7 @@ void change_log_publish(change_log *log, uint64_t index) {
         log->newest = index;
         size_t gone = 0;
         if (log->frames.size > 0)
-                for (uint64_t all = bytes_of_all(log); gone + 1 < log->count && all > log->options.bytes_max; gone++)
+                for (uint64_t all = bytes_of_all(log); gone + 1 < log->count && all > log->bytes_max; gone++)
                         all -= log->segments[gone]->end;
         for (size_t i = 0; i < gone; i++)
                 drop_segment(log, log->segments[i]);
@@ -592,8 +621,19 @@ change_log_span change_log_span_get(change_log *log) {
                 .on = change_log_is_on(log) && log->count > 0,
                 .oldest = log->count > 0 ? log->segments[0]->after + 1 : 0,
                 .newest = log->newest, .bytes = bytes_of_all(log),
-                .bytes_max = log->options.bytes_max,
+                .bytes_max = log->bytes_max,
         };
+        (void) pthread_mutex_unlock(&log->mutex);
+        return span;
+}
+
+change_log_span change_log_followed_get(change_log *log) {
+        change_log_span span = change_log_span_get(log);
+        (void) pthread_mutex_lock(&log->mutex);
+        if (log->followed_from == ONLY_HISTORY)
+                span = (change_log_span) { .newest = span.newest };
+        else if (span.on && span.oldest <= log->followed_from)
+                span.oldest = log->followed_from + 1;
         (void) pthread_mutex_unlock(&log->mutex);
         return span;
 }
@@ -611,6 +651,24 @@ static uint64_t clock_of(const change_log *log, const segment *s) {
                                change_get_number(&in, &clock_us)
                        ? clock_us
                        : 0;
+}
+
+static bool is_written_before(const segment *s, uint64_t before_us) {
+        struct stat st;
+        return fstat(s->fd, &st) == 0 && (uint64_t) st.st_mtime + 1 <= before_us / 1000000;
+}
+
+void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us) {
+        const uint64_t first_us = log->count > 0 ? clock_of(log, last_segment(log)) : 0;
+        if (first_us > 0 && first_us < end_us && change_log_settle(log) >= 0)
+                (void) new_segment(log, log->newest);
+        while (log->count > 1 &&
+               (is_written_before(log->segments[0], before_us) || free_room_to_spare(log->options.store_fd) == 0)) {
+                (void) pthread_mutex_lock(&log->mutex);
+                drop_segment(log, log->segments[0]);
+                memmove(log->segments, log->segments + 1, --log->count * sizeof *log->segments);
+                (void) pthread_mutex_unlock(&log->mutex);
+        }
 }
 
 uint64_t change_log_since(change_log *log, uint64_t clock_us) {

@@ -43,6 +43,15 @@ rq_err change_log_open(change_log *log, const change_log_position *at, bool *ret
 rq_err change_log_begin(change_log *log, const rq_uuid *database_id, uint64_t after);
 /* Deletes all changes, and keeps none. */
 void change_log_end(change_log *log);
+/* Says what the changes are kept for. from: programs may follow those behind this entry; 0: none may, and only an undo
+ * needs them. Then they take at most history_bytes_max, and where they can't be written they begin anew, and nothing
+ * fails. */
+void change_log_use(change_log *log, uint64_t from, uint64_t history_bytes_max);
+
+/* Deletes the segments that were last written before that time. The last one is ended if its first change is older
+ * than end_us. Also deletes the oldest ones while the disk has no room to spare. Between transactions. */
+void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us);
+
 bool change_log_is_on(const change_log *log); /* any thread */
 
 /* The entries that a piece has changes of. */
@@ -77,6 +86,7 @@ typedef struct change_log_span {
         uint64_t bytes, bytes_max; /* on disk */
 } change_log_span;
 change_log_span change_log_span_get(change_log *log);
+change_log_span change_log_followed_get(change_log *log); /* the part that programs may follow */
 
 /* An entry from which on all changes since that time are found: the first one of a segment. 0: nothing is kept. */
 uint64_t change_log_since(change_log *log, uint64_t clock_us);

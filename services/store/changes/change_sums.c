@@ -7,10 +7,12 @@
 #include "base/json_text.h"
 #include "changes/change_walk.h"
 #include "changes/sqlite_rows.h"
+#include "core/sql_text.h"
 
 enum {
         LARGEST_MAX  = 20,  /* requests that are told one by one */
         SCHEMAS_MAX  = 20,  /* changes of the schema */
+        DROPS_MAX    = 200, /* and behind these, those that drop a table */
         SQL_BYTES_MAX = 500,
         NOT_YET      = -1,
 };
@@ -40,7 +42,7 @@ struct change_sums {
         request largest[LARGEST_MAX];
         size_t largest_count;
         rq_buf schemas;            /* JSON */
-        size_t schema_count;
+        size_t schema_count, drop_count;
 };
 
 change_sums *change_sums_new(void) { return calloc(1, sizeof(change_sums)); }
@@ -183,7 +185,10 @@ static rq_err add_row(change_sums *s, const change_walk *walk, const change_item
 static rq_err add_schema(change_sums *s, const change_item *item) {
         const bool is_sql = item->kind == CHANGE_SCHEMA;
         rq_bytes text = item->text;
-        if (s->schema_count++ >= SCHEMAS_MAX)
+        size_t at = 0;
+        const bool drops = is_sql && sql_token_is(sql_text_next_token(text, &at), "DROP") &&
+                           sql_token_is(sql_text_next_token(text, &at), "TABLE");
+        if (s->schema_count++ >= SCHEMAS_MAX && (!drops || s->drop_count++ >= DROPS_MAX))
                 return RQ_OK;
         if (text.size > SQL_BYTES_MAX) {
                 text.size = SQL_BYTES_MAX;

@@ -1,5 +1,6 @@
 #include "core/json_writer.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -193,6 +194,15 @@ void json_put_session(json_writer *w, const char *notes) {
         put(w, "\"session\"");
         put(w, colon(w));
         put_string(w, notes);
+}
+
+void json_put_as_of(json_writer *w, uint64_t index, const char *time) {
+        char text[128];
+        (void) snprintf(text, sizeof text, "\"as_of\"%s{\"index\"%s%llu,\"time\"%s\"%s\"}", colon(w), colon(w),
+                        (unsigned long long) index, colon(w), time);
+        put(w, ",");
+        break_line(w, 1);
+        put(w, text);
 }
 
 rq_bytes json_bytes(const json_writer *w) {

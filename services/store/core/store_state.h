@@ -16,8 +16,14 @@ typedef struct store_state {
         uint32_t feature_level; /* the highest of all applied entries: later ones are run by its rules, too */
         rq_uuid database_id;    /* zero in a fresh store, which takes it from the first record */
         uint64_t changes_from;  /* changes of rows are kept from behind this entry on; 0: none are */
+        bool history;           /* all nodes keep past states, and the changes of rows that an undo needs */
         uint32_t idle_entries;  /* the last so many can't have changed the content; files of version 0.1 say 0 */
 } store_state;
+
+/* Whether the writer records changes of rows. */
+static inline bool store_state_records_changes(const store_state *state) {
+        return state->changes_from != 0 || state->history;
+}
 
 /* The entry that changed the content last; 0: none did. A backup of a later index holds the same. */
 static inline uint64_t store_state_changed_index(const store_state *state) {

@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "disk/free_room.h"
+#include "disk/history.h"
 #include "disk/image.h"
 #include "disk/intent_pages.h"
 #include "disk/wal_copy.h"
@@ -131,8 +132,10 @@ static rq_err move_frames(checkpoint *c) {
         rq_err r = wal_newest_find(s->io, s->wal_fd, extent, c->task.from, &newest);
         if (r < 0)
                 return r == RQ_ENOMEM ? r : lost(c, r);
-        if (!c->task.promised)
+        if (!c->task.promised) {
+                history_save(s->history, &c->task.intent, &pace);
                 r = promise(c, &newest, &pace);
+        }
         if (r >= 0)
                 r = await_older_readers(c);
         if (r < 0)
@@ -236,7 +239,8 @@ static rq_err collect(checkpoint *c, bool wait, state_file *ret_state) {
 static bool position_equal(const store_state *a, const store_state *b) {
         return a->index == b->index && a->term == b->term && a->clock_us == b->clock_us &&
                a->outcome_hash == b->outcome_hash && a->feature_level == b->feature_level &&
-               rq_uuid_equal(&a->database_id, &b->database_id) && a->changes_from == b->changes_from;
+               rq_uuid_equal(&a->database_id, &b->database_id) && a->changes_from == b->changes_from &&
+               a->history == b->history;
 }
 
 static uint64_t frames_bytes(const wal_position *at, uint32_t frames) {
@@ -309,6 +313,7 @@ static void begin(checkpoint *c, const wal_position *at, const store_state *stat
                 .began_us = rq_clock_mono_us(),
         };
         memcpy(c->task.intent.extent.salts, at->salts, WAL_SALTS_BYTES);
+        history_committed(c->setup.history, state, at);
         if (at->frames > at->copied)
                 c->task.intent.generation = ++c->generation;
         else
@@ -328,8 +333,10 @@ static void await_readers_in_wal(checkpoint *c) {
 
 static void finish(checkpoint *c, const state_file *state) {
         uint64_t now_us = rq_clock_mono_us(), took_us = now_us - c->task.began_us;
-        if (state->generation != c->setup.state.generation)
+        if (state->generation != c->setup.state.generation) {
+                history_copied(c->setup.history, c->task.intent.extent.frames);
                 wal_index_set_copied(c->setup.index, c->task.intent.extent.frames);
+        }
         c->setup.state = *state;
         c->finished_us = now_us;
         c->told = RQ_OK;
@@ -426,6 +433,15 @@ rq_err checkpoint_swap(checkpoint *c, const store_state *position, const databas
         c->swapped = true;
         runtime_record_kill(c->setup.record);
         return RQ_OK;
+}
+
+/* A killed process may have renamed *state* without a sync, and the intent would count again after a power cut. */
+bool checkpoint_drop_pages(checkpoint *c) {
+        const checkpoint_setup *s = &c->setup;
+        const files_io *io = s->io;
+        return !c->posted && !checkpoint_broken(c) && c->generation == s->state.generation &&
+               io->sync_folder(io->context, s->folder_fd) == 0 &&
+               io->truncate(io->context, s->intent_fd, INTENT_SLOTS * INTENT_SLOT_BYTES) == 0;
 }
 
 void checkpoint_set_before(checkpoint *c, checkpoint_before before, void *arg) {

@@ -1,7 +1,8 @@
 /* Moves frames from the WAL into the database file, up to a known index (hazard 13). A thread of
  * its own does that beside the writer, one checkpoint at a time:
  *
- *   write and sync the pages beside the intent, or sync the WAL if they are too many
+ *   keep for the history what is going to be overwritten
+ *   -> write and sync the pages beside the intent, or sync the WAL if they are too many
  *   -> write and sync intent -> wait until nobody reads an older state
  *   -> copy the intent's frames -> sync database -> write *state* durably
  *
@@ -42,6 +43,7 @@ typedef struct checkpoint_setup {
         const char *database_path; /* for messages */
         wal_index *index;
         runtime_record *record;
+        struct history *history;
         struct image_set *images; /* NULL: none */
         state_file state;    /* what is on disk */
         uint64_t generation; /* the newest one on disk */
@@ -73,6 +75,10 @@ void checkpoint_soon(checkpoint *c);
  * position. Waits for a checkpoint that is under way. No other one begins after it. Writer.
  * Errors: RQ_EAGAIN (readers hold that checkpoint up), RQ_ENOSPC, RQ_EIO. */
 rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts);
+
+/* Gives up the pages that finished checkpoints have left in *intent*. False: a checkpoint isn't finished, or the disk
+ * fails. Writer. */
+bool checkpoint_drop_pages(checkpoint *c);
 
 /* *state* on disk. Writer. */
 const state_file *checkpoint_state(const checkpoint *c);

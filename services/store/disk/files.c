@@ -14,6 +14,7 @@
 #include "disk/checkpoint.h"
 #include "disk/files_io.h"
 #include "disk/free_room.h"
+#include "disk/history.h"
 #include "disk/image.h"
 #include "disk/page_notes.h"
 #include "disk/recover.h"
@@ -43,6 +44,7 @@ struct files {
         runtime_record *record;
         recovery found;
         vfs *vfs;
+        history *history;
         image_set *images;
         page_notes *page_notes;
         checkpoint *checkpoint;
@@ -95,7 +97,10 @@ static void open_record(files *f, int run_dir_fd, const char *boot_id) {
 }
 
 static rq_err open_checkpoint(files *f, const files_options *options, int folder_fd) {
+        const history_limits kept = { .time_us = options->history_us, .bytes_max = options->history_bytes_max };
         rq_err r = image_set_new(f->io, folder_fd, f->found.database_fd, &f->found.state, &f->images);
+        if (r >= 0)
+                r = history_open(f->io, folder_fd, &f->found, vfs_wal_index(f->vfs), &kept, &f->history);
         if (r < 0)
                 return r;
         checkpoint_setup setup = {
@@ -108,6 +113,7 @@ static rq_err open_checkpoint(files *f, const files_options *options, int folder
                 .database_path = f->database_path,
                 .index = vfs_wal_index(f->vfs),
                 .record = f->record,
+                .history = f->history,
                 .images = f->images,
                 .state = f->found.state,
                 .generation = f->found.last.generation,
@@ -283,6 +289,7 @@ files *files_free(files *f) {
         }
         checkpoint_free(f->checkpoint);
         f->images = image_set_free(f->images);
+        f->history = history_free(f->history);
         close_writer(f);
         vfs_free(f->vfs);
         recovery_done(&f->found);
@@ -358,6 +365,7 @@ void files_hold(files *f, bool held) { f->held = held; }
 
 void files_committed(files *f, const store_state *state) {
         const wal_position at = wal_index_position(vfs_wal_index(f->vfs));
+        history_committed(f->history, state, &at);
         page_notes_add(f->page_notes, state->index, vfs_wal_index(f->vfs), &at);
         if (!f->held) {
                 publish(f, state, &at);
@@ -367,6 +375,14 @@ void files_committed(files *f, const store_state *state) {
         memcpy(f->named.salts, at.salts, WAL_SALTS_BYTES);
         update_sizes(f, &at);
 }
+
+void files_forget(files *f, const store_state *state) {
+        const wal_position at = files_wal_position(f);
+        history_committed(f->history, state, &at);
+        history_forget(f->history);
+}
+
+bool files_drop_intent_pages(files *f) { return checkpoint_drop_pages(f->checkpoint); }
 
 /* The runtime record still names the commit before, and the next start cuts the WAL there. If the
  * WAL is empty, it has begun anew, and nothing was committed to it. */
@@ -474,6 +490,7 @@ bool files_claim_swap(files *f) { return !atomic_exchange(&f->swap_claimed, true
 void files_give_up_swap(files *f) { atomic_store(&f->swap_claimed, false); }
 int files_folder_fd(const files *f) { return f->folder_fd; }
 image_set *files_images(files *f) { return f->images; }
+history *files_history(const files *f) { return f->history; }
 page_notes *files_page_notes(files *f) { return f->page_notes; }
 void files_checkpoint_soon(files *f) { checkpoint_soon(f->checkpoint); }
 

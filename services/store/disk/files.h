@@ -29,6 +29,8 @@ typedef struct files_options {
         uint64_t wal_bytes_max;          /* the writer waits until a WAL that large is empty; 0: 64 MiB */
         uint32_t closing_wait_ms;        /* but waits for readers no longer than that; 0: 50 ms */
         uint32_t writer_cache_pages;     /* more changed pages go to the WAL before COMMIT; 0: as many as 16 MiB hold */
+        uint64_t history_us;             /* how long past states are kept; 0: 24 hours */
+        uint64_t history_bytes_max;      /* and in how much room; 0: 1 GiB */
         const struct files_io *io;       /* kernel calls; NULL: files_io_kernel */
         const char *boot_id;             /* NULL: the kernel's */
         const struct extensions *extensions; /* loaded into every connection; they outlive the files. NULL: none */
@@ -165,6 +167,17 @@ const char *files_database_path(const files *f);
 /* Images of the database file at its last checkpoint (image.h). Any thread. */
 struct image_set;
 struct image_set *files_images(files *f);
+
+/* The past of the database (history.h, past_db.h). Any thread. */
+struct history;
+struct history *files_history(const files *f);
+
+/* Deletes all states before this one. To be called between its COMMIT and files_committed(), so that a start finds
+ * it done, or applies the entry again. Writer. */
+void files_forget(files *f, const store_state *state);
+
+/* checkpoint_drop_pages(). Writer. */
+bool files_drop_intent_pages(files *f);
 
 /* Which pages the last commits have changed (page_notes.h). Any thread. */
 struct page_notes;

@@ -12,4 +12,11 @@ enum { FREE_ROOM_LOG_BYTES = 8 * 1024 * 1024 };
 /* The bytes that this process may still write to the file system of fd. UINT64_MAX: that can't be found out. */
 uint64_t free_room(int fd);
 
+/* What of that may be taken for the past, and for branches. A tenth of the disk stays free, but at least 64 MiB, and
+ * at most 1 GiB. */
+uint64_t free_room_to_spare(int fd);
+
+/* The size of the file system. 0: that can't be found out. */
+uint64_t free_room_of_disk(int fd);
+
 #endif

@@ -51,8 +51,8 @@ void wal_index_reset(wal_index *w);
  * begun anew meanwhile; the thread has to make sure of that. */
 wal_position wal_index_position(wal_index *w);
 
-/* The pages of the committed frames from `first` (the first of all is 0) up to, not including, `end`. The writer's
- * thread, between transactions. */
+/* The pages of the committed frames from `first` (the first of all is 0) up to, not including, `end`. Any thread,
+ * while the WAL can't begin anew. */
 void wal_index_pages(wal_index *w, uint32_t first, uint32_t end, uint32_t *ret_pages);
 
 /* The last frame that may be copied into the database file now. Readers of an older state hold up

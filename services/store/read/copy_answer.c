@@ -75,6 +75,8 @@ static rq_err copy_all(copy_answer *a, const Rq__Backup *backup, const db_copy_t
         const bool vacuumed = backup->format == RQ__BACKUP__FORMAT__VACUUM;
         const db_journal journal = backup->format == RQ__BACKUP__FORMAT__BINARY ? DB_WAL : DB_ROLLBACK;
         image *i;
+        if (!vacuumed && a->past != NULL)
+                return db_copy_send_past(a->past, journal, taker);
         if (!vacuumed && files_image_seen(a->files, a->db, a->seen, a->index, &i) == RQ_OK)
                 return send_image(a, i, journal, taker);
         const rq_err e = db_copy_out(a->db, files_extensions(a->files), vacuumed, a->stop, &fd);

@@ -12,6 +12,7 @@ typedef struct copy_answer {
         files *files;
         const applier *applier;
         sqlite3 *db;
+        struct past_db *past;     /* what db reads; NULL: the database as it is */
         sqlite3_stmt *snapshot;   /* the read transaction ends when it is reset */
         const struct wal_position *seen; /* where the WAL was when the transaction began */
         uint64_t index;           /* the transaction sees exactly what is up to here */

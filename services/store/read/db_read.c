@@ -9,9 +9,11 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "core/json_rows.h"
+#include "disk/past_db.h"
 #include "disk/vfs.h"
 #include "disk/wal_index.h"
 #include "read/copy_answer.h"
+#include "read/past_ask.h"
 #include "read/rows_text.h"
 #include "record.h"
 #include "session_notes.h"
@@ -47,6 +49,8 @@ static const char timed_out_text[] = "query timeout";
 struct db_reader {
         files *files;
         sqlite3 *db;
+        past_db *past; /* owns db; NULL: that reads the database as it is */
+        uint64_t past_index;
         const applier *applier;
         statements *statements;
         sqlite3_stmt *snapshot; /* the read transaction is open while this statement stands on its row */
@@ -164,6 +168,11 @@ static void leave_session(db_reader *r) {
 static void end_answer(db_reader *r, const char *problem) {
         char text[SESSION_NOTES_BYTES];
         json_end(r->json, problem);
+        if (r->past != NULL) {
+                char time[PAST_TIME_BYTES];
+                past_ask_time(past_commit(past_db_past(r->past))->clock_us, time);
+                json_put_as_of(r->json, r->past_index, time);
+        }
         if (!r->in_session)
                 return;
         r->notes.index = r->notes.index > r->index ? r->notes.index : r->index;
@@ -171,14 +180,19 @@ static void end_answer(db_reader *r, const char *problem) {
         json_put_session(r->json, text);
 }
 
-rq_err db_reader_new(files *f, const applier *a, db_reader **ret_reader) {
+rq_err db_reader_new_past(files *f, const applier *a, past_db *take_past, uint64_t index, db_reader **ret_reader) {
         db_reader *r = calloc(1, sizeof *r);
-        if (r == NULL)
+        if (r == NULL) {
+                (void) past_db_close(take_past);
                 return RQ_ENOMEM;
+        }
         r->files = f;
+        r->past = take_past;
+        r->past_index = index;
+        r->db = take_past != NULL ? past_db_connection(take_past) : NULL;
         r->applier = a;
         r->deadline_us = UINT64_MAX;
-        rq_err e = files_open_reader(f, &r->db);
+        rq_err e = r->db != NULL ? RQ_OK : files_open_reader(f, &r->db);
         if (e == RQ_OK)
                 e = text_functions_install(r->db, NULL);
         if (e == RQ_OK)
@@ -208,13 +222,19 @@ rq_err db_reader_new(files *f, const applier *a, db_reader **ret_reader) {
         return RQ_OK;
 }
 
+rq_err db_reader_new(files *f, const applier *a, db_reader **ret_reader) {
+        return db_reader_new_past(f, a, NULL, 0, ret_reader);
+}
+
 db_reader *db_reader_free(db_reader *r) {
         if (r == NULL)
                 return NULL;
         (void) sqlite3_finalize(r->snapshot);
         (void) statements_free(r->statements);
         (void) json_writer_free(r->json);
-        if (r->db != NULL)
+        if (r->past != NULL)
+                (void) past_db_close(r->past);
+        else if (r->db != NULL)
                 (void) sqlite3_close(r->db);
         free(r);
         return NULL;
@@ -324,6 +344,8 @@ static const char *memory_text(void) {
 /* The text of an error. SQLite interrupts a statement that works long only because of the deadline. */
 static const char *error_text(db_reader *r, int code) {
         const char *memory = (code & 0xff) == SQLITE_NOMEM || (code & 0xff) == SQLITE_INTERRUPT ? memory_text() : NULL;
+        if (r->past != NULL && past_db_failure(r->past) == RQ_ECANCELED)
+                return "this past state was deleted while it was read";
         if (r->over != NULL || memory != NULL)
                 return r->over != NULL ? r->over : memory;
         return (code & 0xff) == SQLITE_INTERRUPT ? timed_out_text : sqlite3_errmsg(r->db);
@@ -519,7 +541,8 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
 }
 
 static db_read_outcome copy_database(db_reader *r) {
-        copy_answer a = { .files = r->files, .applier = r->applier, .db = r->db, .snapshot = r->snapshot,
+        copy_answer a = { .files = r->files, .applier = r->applier, .db = r->db, .past = r->past,
+                          .snapshot = r->snapshot,
                           .seen = &r->seen, .index = r->index, .stop = r->stop, .send = r->send, .room = r->room,
                           .arg = r->send_arg };
         const rq_err e = copy_answer_run(&a, r->query->backup);
@@ -626,13 +649,13 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Query *query, const atomic
                 outcome = json_failed(r->json) ? fail(r, "out of memory") : DB_READ_DONE;
         } else if (!begin_snapshot(r)) {
                 outcome = is_stopped(r) ? DB_READ_STOPPED : fail(r, sqlite3_errmsg(r->db));
-        } else if (copy_answer_gives(query->backup) && !begin_exactly(r)) {
+        } else if (copy_answer_gives(query->backup) && r->past == NULL && !begin_exactly(r)) {
                 outcome = is_stopped(r) ? DB_READ_STOPPED
                                         : fail(r, "no moment between two writes was found for the backup, try again");
         } else {
                 /* Everything that the transaction can see was about to be committed before now
                  * (hazard 21). */
-                r->index = applier_hi(r->applier);
+                r->index = r->past != NULL ? r->past_index : applier_hi(r->applier);
                 if (!r->trying)
                         r->schema_index = applied_index;
                 outcome = run_in_snapshot(r);

@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -13,6 +14,7 @@
 #include "base/clock.h"
 #include "ipc/ipc_window.h"
 #include "log/log.h"
+#include "read/past_ask.h"
 
 enum {
         QUEUE_MAX        = 16384,
@@ -21,6 +23,7 @@ enum {
         IDLE_EXTRA_US    = 5 * 1000 * 1000,
         STACK_BYTES      = 64 * 1024 * 1024, /* for views of views; memory is used only for what is touched */
         THREADS_KEPT     = 1,
+        PASTS_MAX        = 32,
 };
 
 typedef struct read_worker {
@@ -45,6 +48,7 @@ struct read_pool {
         transactions *transactions;
         rq_wake *wake;
         uint32_t threads_max, cpus;
+        atomic_uint pasts; /* that are read now */
 
         /* Under the mutex. */
         pthread_mutex_t mutex;
@@ -297,29 +301,21 @@ static read_event *run_step(read_worker *w) {
         return e != NULL ? e : end_event(job);
 }
 
-/* Runs a job, and makes its last event. */
-static read_event *run_job(read_worker *w) {
-        static const char no_connection[] = "cannot open the database for reading";
+static read_event *run_read(read_worker *w, db_reader *reader) {
         read_job *job = w->job;
         read_event *e = NULL;
         uint64_t index = 0;
-        if (atomic_load(&job->stop)) /* it was stopped while it was queued */
-                return make_event(job, READ_STOPPED, 0, (rq_bytes) {0});
-        if (job->query->interactive != NULL)
-                return run_step(w);
-        if (!ensure_reader(w))
-                return make_event(job, READ_FAILED, 0, rq_bytes_text(no_connection));
         open_window(w);
-        db_reader_set_room(w->reader, piece_room);
-        db_reader_set_waited(w->reader, rq_clock_mono_us() - job->asked_us);
-        db_read_outcome outcome = db_reader_run(w->reader, job->query, &job->stop, on_pieces, w, &index);
-        db_reader_set_room(w->reader, NULL);
+        db_reader_set_room(reader, piece_room);
+        db_reader_set_waited(reader, rq_clock_mono_us() - job->asked_us);
+        db_read_outcome outcome = db_reader_run(reader, job->query, &job->stop, on_pieces, w, &index);
+        db_reader_set_room(reader, NULL);
         free(RQ_TAKE(w->piece, NULL));
         ipc_window_done(&w->window);
         rq_closep(&w->window_fd);
         switch (outcome) {
         case DB_READ_DONE:
-                e = last_event(w, index, db_reader_json(w->reader));
+                e = last_event(w, index, db_reader_json(reader));
                 break;
         case DB_READ_NEEDS_LOG:
                 e = make_event(job, READ_NEEDS_LOG, index, (rq_bytes) {0});
@@ -327,12 +323,54 @@ static read_event *run_job(read_worker *w) {
         case DB_READ_FAILED:
         case DB_READ_INVALID:
                 e = make_event(job, outcome == DB_READ_INVALID ? READ_INVALID : READ_FAILED, 0,
-                               rq_bytes_text(db_reader_problem(w->reader)));
+                               rq_bytes_text(db_reader_problem(reader)));
                 break;
         case DB_READ_STOPPED:
                 break;
         }
         return e != NULL ? e : end_event(job);
+}
+
+static read_event *refusal(read_job *job, rq_err why, const char *problem) {
+        const read_event_kind kind = why == RQ_ENOENT      ? READ_NOT_FOUND
+                                     : why == RQ_ECANCELED ? READ_GONE
+                                     : why == RQ_EINVAL    ? READ_INVALID
+                                     : why == RQ_EFULL     ? READ_BUSY
+                                                           : READ_FAILED;
+        return make_event(job, kind, 0, rq_bytes_text(problem));
+}
+
+/* Each read of a past state has a connection of its own. */
+static read_event *run_past(read_worker *w) {
+        read_pool *p = w->pool;
+        char problem[PAST_PROBLEM_BYTES] = "32 past states are being read already";
+        db_reader *reader = NULL;
+        past_db *db;
+        uint64_t index;
+        rq_err r = atomic_fetch_add(&p->pasts, 1) < PASTS_MAX ? RQ_OK : RQ_EFULL;
+        if (r >= 0)
+                r = past_ask_open(p->files, p->applier, w->job->query->as_of, 0, &db, &index, problem);
+        if (r >= 0 && db_reader_new_past(p->files, p->applier, db, index, &reader) < 0) {
+                (void) snprintf(problem, sizeof problem, "cannot open the past state for reading");
+                r = RQ_EIO;
+        }
+        read_event *e = r >= 0 ? run_read(w, reader) : refusal(w->job, r, problem);
+        (void) db_reader_free(reader);
+        (void) atomic_fetch_sub(&p->pasts, 1);
+        return e;
+}
+
+/* Runs a job, and makes its last event. */
+static read_event *run_job(read_worker *w) {
+        static const char no_connection[] = "cannot open the database for reading";
+        read_job *job = w->job;
+        if (atomic_load(&job->stop)) /* it was stopped while it was queued */
+                return make_event(job, READ_STOPPED, 0, (rq_bytes) {0});
+        if (job->query->interactive != NULL)
+                return run_step(w);
+        if (job->query->as_of != NULL)
+                return run_past(w);
+        return ensure_reader(w) ? run_read(w, w->reader) : refusal(job, RQ_EIO, no_connection);
 }
 
 static read_job *take_queued(read_pool *p) {

@@ -56,6 +56,8 @@ typedef enum read_event_kind {
         READ_STARVED,    /* it had no credit for READ_STARVED_US, or made room for others */
         READ_STOPPED,    /* after read_pool_cancel() */
         READ_BUSY,       /* text: why nothing was done for now */
+        READ_NOT_FOUND,  /* text: no history is kept, or there is no such branch */
+        READ_GONE,       /* text: why this node doesn't have the past state */
         READ_NO_TRANSACTION, /* text: why there is no such transaction any more */
 } read_event_kind;
 

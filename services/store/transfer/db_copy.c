@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "disk/files_io.h"
 #include "disk/image.h"
+#include "disk/past_db.h"
 #include "sqlite/connection.h"
 #include "sqlite/extensions.h"
 
@@ -272,12 +273,17 @@ static void mark_journal(uint8_t *piece, size_t size, uint64_t at, db_journal jo
 }
 
 typedef struct source {
-        int fd;       /* if there is no image */
+        int fd;       /* if it is neither of these */
         image *image;
+        past_db *past;
         uint64_t bytes;
 } source;
 
 static rq_err read_source(const source *from, uint64_t at, void *data, size_t size, size_t *ret_size) {
+        if (from->past != NULL) {
+                *ret_size = from->bytes - at < size ? (size_t) (from->bytes - at) : size;
+                return past_db_read(from->past, at, data, *ret_size);
+        }
         if (from->image == NULL)
                 return files_io_read_at(&files_io_kernel, from->fd, data, size, at, ret_size);
         rq_err r = image_read(from->image, at, data, size, ret_size);
@@ -315,4 +321,8 @@ rq_err db_copy_send_file(int fd, db_journal journal, const db_copy_taker *taker)
 
 rq_err db_copy_send_image(image *from, db_journal journal, const db_copy_taker *taker) {
         return send_source(&(source) { .fd = -1, .image = from, .bytes = image_facts_of(from)->bytes }, journal, taker);
+}
+
+rq_err db_copy_send_past(past_db *from, db_journal journal, const db_copy_taker *taker) {
+        return send_source(&(source) { .fd = -1, .past = from, .bytes = past_db_bytes(from) }, journal, taker);
 }

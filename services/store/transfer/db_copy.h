@@ -45,6 +45,10 @@ rq_err db_copy_send_file(int fd, db_journal journal, const db_copy_taker *taker)
 struct image;
 rq_err db_copy_send_image(struct image *from, db_journal journal, const db_copy_taker *taker);
 
+/* The same with a past state (disk/past_db.h). Errors: also past_db_read()'s. */
+struct past_db;
+rq_err db_copy_send_past(struct past_db *from, db_journal journal, const db_copy_taker *taker);
+
 /* The other way: the database in the file at path becomes the whole content of the writer's
  * database. The file may have any page size. It must be sound (transfer/db_verify.h). This takes
  * one transaction, which the function makes. Readers see the old content until the commit, and a

@@ -21,7 +21,7 @@
 #include "base/rng.h"
 #include "disk/files_io.h"
 
-enum { CRASH_EXIT = 99, DISK_FILES_MAX = 256, DISK_NAMES_MAX = 16, DISK_SECTOR = 512 };
+enum { CRASH_EXIT = 99, DISK_FILES_MAX = 256, DISK_NAMES_MAX = 48, DISK_SECTOR = 512 };
 
 typedef struct disk_op {
         struct disk_op *next;
@@ -134,14 +134,18 @@ static void disk_apply_name(crash_disk *d, const disk_name *change) {
                 disk_set_name(d->names, &d->name_count, change->name, change->file);
 }
 
-static const char *const disk_known_names[] = {
-        "db.sqlite", "db.sqlite.new", "db.sqlite-rqwal", "intent", "state", "state.new", NULL
-};
+#define SEGMENTS(n) "history/000000" n "0", "history/000000" n "1", "history/000000" n "2", "history/000000" n "3", \
+        "history/000000" n "4", "history/000000" n "5", "history/000000" n "6", "history/000000" n "7",             \
+        "history/000000" n "8", "history/000000" n "9", "history/000000" n "a", "history/000000" n "b",             \
+        "history/000000" n "c", "history/000000" n "d", "history/000000" n "e", "history/000000" n "f"
+static const char *const disk_known_names[] = { "db.sqlite", "db.sqlite.new", "db.sqlite-rqwal", "intent", "state",
+                                                "state.new", SEGMENTS("0"), SEGMENTS("1"), NULL };
 
 static void disk_write_image(crash_disk *d, bool power) {
         size_t kept = power ? rq_rng_below(&d->rng, d->pending_count + 1) : 0;
         for (const char *const *name = disk_known_names; *name != NULL; name++)
                 (void) unlinkat(d->image_fd, *name, 0);
+        (void) mkdirat(d->image_fd, "history", 0700);
         for (size_t i = 0; i < kept; i++)
                 disk_apply_name(d, &d->pending[i]);
         for (size_t i = 0; i < d->name_count; i++) {

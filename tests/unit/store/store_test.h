@@ -11,6 +11,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -37,16 +38,16 @@ static inline void place_make_folder(char *ret_path, size_t size, int *ret_fd) {
         assert_true(*ret_fd >= 0);
 }
 
+static inline int place_remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw) {
+        (void) st;
+        (void) flag;
+        (void) ftw;
+        return remove(path);
+}
+
 static inline void place_remove_folder(const char *path, int fd) {
-        DIR *dir = opendir(path);
-        struct dirent *entry;
-        assert_non_null(dir);
-        while ((entry = readdir(dir)) != NULL)
-                if (entry->d_name[0] != '.')
-                        assert_int_equal(unlinkat(fd, entry->d_name, 0), 0);
-        (void) closedir(dir);
         (void) close(fd);
-        assert_int_equal(rmdir(path), 0);
+        assert_int_equal(nftw(path, place_remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
 }
 
 static inline place *place_new(void) {

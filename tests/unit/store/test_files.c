@@ -188,10 +188,10 @@ static void test_intent_with_its_pages(void **state) {
         assert_int_equal(number(p->writer, "SELECT count(*) FROM t"), 2);
 }
 
-static int syncs;
+static int syncs_counted;
 
 static int count_sync(void *context, int fd) {
-        syncs++;
+        syncs_counted++;
         return files_io_kernel.sync(context, fd);
 }
 
@@ -204,7 +204,7 @@ static void test_start_after_a_kill_syncs_the_intent(void **state) {
         p->options.io = &io;
         place_open(p);
         assert_int_equal(p->at.index, 4);
-        assert_int_equal(syncs, 1);
+        assert_int_equal(syncs_counted, 1);
         place_close(p);
 }
 

@@ -15,6 +15,8 @@
 #include "base/checksum.h"
 #include "crash_disk.h"
 #include "disk/files.h"
+#include "disk/free_room.h"
+#include "disk/past_db.h"
 #include "disk/runtime_record.h"
 #include "log/log.h"
 #include "seed.h"
@@ -31,6 +33,8 @@ typedef struct progress {
         uint64_t committed;  /* files_committed has returned */
         uint64_t checkpoint; /* durable index that was seen */
         uint64_t opened;     /* index after files_open; UINT64_MAX: not yet */
+        uint64_t oldest;     /* the history has begun with this index, and is durable; 0: it isn't yet */
+        uint64_t pasts;      /* states that were compared */
         char problem[512];
 } progress;
 
@@ -122,7 +126,7 @@ typedef struct scene {
         char boot_id[BOOT_ID_TEXT_BYTES];
         uint64_t seed, crash_at;
         uint32_t pages_max;
-        bool power, spill, readers, shrinking;
+        bool power, spill, readers, shrinking, history;
 } scene;
 
 static void fail_child(int code, const char *text) {
@@ -148,6 +152,28 @@ static void check_content(sqlite3 *db, uint64_t index) {
         (void) sqlite3_finalize(s);
 }
 
+/* No crash costs a history that was durable, and each state of it is what the database was. */
+static void check_past(files *f, const store_state *at, rq_rng *rng) {
+        const history_span span = history_span_get(files_history(f));
+        past_db *d;
+        if (shared->oldest != 0 && (!span.on || span.oldest.index != shared->oldest))
+                fail_child(EXIT_DIVERGED, "the history has begun anew");
+        if (!span.on || span.oldest.index == 0)
+                return;
+        if (span.bytes > 0 && files_checkpoint_index(f) > span.oldest.last_index)
+                shared->oldest = span.oldest.index;
+        const history_moment moment = { .index = span.oldest.index +
+                                                 rq_rng_below(rng, at->index - span.oldest.index + 1) };
+        if (past_db_open(f, &moment, 0, &d) < 0)
+                fail_child(EXIT_DIVERGED, "a past state can't be opened");
+        const history_commit *commit = past_commit(past_db_past(d));
+        if (commit->index > moment.index || digests[commit->index] != digests[commit->last_index])
+                fail_child(EXIT_DIVERGED, "a past state is of another index");
+        check_content(past_db_connection(d), commit->index);
+        (void) past_db_close(d);
+        shared->pasts++;
+}
+
 static void run_entries(files *f, store_state *at, rq_rng *rng, bool readers) {
         sqlite3 *writer, *reader;
         assert(files_open_writer(f, &writer) == RQ_OK && files_open_reader(f, &reader) == RQ_OK);
@@ -166,6 +192,8 @@ static void run_entries(files *f, store_state *at, rq_rng *rng, bool readers) {
                         run_sql(reader, sqlite3_get_autocommit(reader) ? "BEGIN; SELECT count(*) FROM sqlite_schema"
                                                                        : "COMMIT");
                 (void) files_checkpoint(f, at, rq_rng_below(rng, 12) == 0);
+                if (rq_rng_below(rng, 6) == 0)
+                        check_past(f, at, rng);
                 if (rq_rng_below(rng, 3) == 0)
                         (void) usleep((useconds_t) rq_rng_below(rng, 600));
                 (void) files_checkpoint(f, at, false);
@@ -191,6 +219,7 @@ static void run_child(const scene *s) {
                                   .wal_bytes_max = 40 * 4120,
                                   .closing_wait_ms = 1,
                                   .intent_pages_max = s->pages_max,
+                                  .history_bytes_max = 16 * 1024 * 1024,
                                   .io = &disk->io,
                                   .boot_id = s->boot_id };
         rq_rng rng = rq_rng_seeded(s->seed ^ s->crash_at);
@@ -210,10 +239,13 @@ static void run_child(const scene *s) {
         assert(files_open_writer(f, &writer) == RQ_OK);
         check_content(writer, at.index);
         shared->opened = shared->committed = at.index;
+        for (int i = 0; i < 3; i++)
+                check_past(f, &at, &rng);
         if (s->spill)
                 run_sql(writer, "PRAGMA cache_size=5");
         if (s->shrinking && at.index == 0)
                 make_shrinking(f, writer, &at);
+        at.history = s->history;
         run_entries(f, &at, &rng, s->readers);
         files_free(f);
         disk_write_image(disk, false);
@@ -224,26 +256,28 @@ static void run_child(const scene *s) {
 
 static void make_folder(char *ret_path, size_t size) {
         const char *base = getenv("TMPDIR");
-        (void) snprintf(ret_path, size, "%s/rq-crash-XXXXXX",
-                        base != NULL                    ? base
-                        : access("/dev/shm", W_OK) == 0 ? "/dev/shm"
-                                                        : "/tmp");
+        const int memory = open("/dev/shm", O_RDONLY | O_DIRECTORY);
+        const bool has_room = access("/dev/shm", W_OK) == 0 && free_room_to_spare(memory) > 64 * 1024 * 1024;
+        (void) close(memory);
+        (void) snprintf(ret_path, size, "%s/rq-crash-XXXXXX", base != NULL ? base : has_room ? "/dev/shm" : "/tmp");
         assert_non_null(mkdtemp(ret_path));
 }
 
 static void remove_folder(const char *path) {
-        static const char *const names[] = {
-                "db.sqlite", "db.sqlite.new", "db.sqlite-rqwal", "intent", "state", "state.new", "store.runtime"
-        };
         int fd = open(path, O_RDONLY | O_DIRECTORY);
-        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-                (void) unlinkat(fd, names[i], 0);
+        for (const char *const *name = disk_known_names; *name != NULL; name++)
+                (void) unlinkat(fd, *name, 0);
+        (void) unlinkat(fd, "store.runtime", 0);
+        (void) unlinkat(fd, "history", AT_REMOVEDIR);
         (void) close(fd);
         assert_int_equal(rmdir(path), 0);
 }
 
 static void copy_folder(const char *from, const char *to) {
+        char history_path[128];
+        (void) snprintf(history_path, sizeof history_path, "%s/history", to);
         assert_int_equal(mkdir(to, 0700), 0);
+        assert_int_equal(mkdir(history_path, 0700), 0);
         for (const char *const *name = disk_known_names; *name != NULL; name++) {
                 char from_path[128], to_path[128];
                 uint8_t bytes[1 << 16];
@@ -286,6 +320,7 @@ static void scene_init(scene *s, rq_rng *rng) {
         s->readers = rq_rng_below(rng, 2) == 0;
         s->shrinking = rq_rng_below(rng, 3) == 0;
         s->pages_max = (uint32_t) rq_rng_below(rng, 12); /* of each kind of checkpoint some; 0: no limit */
+        s->history = rq_rng_below(rng, 4) > 0;
         new_boot(s, rng);
         memset(shared, 0, sizeof *shared);
 }
@@ -366,10 +401,13 @@ static void test_random_crashes(void **state) {
         uint64_t cases = wanted != NULL ? strtoull(wanted, NULL, 10) : test_rounds(40, 400), seed = test_seed();
         unsigned crashes = 0;
         (void) state;
-        for (uint64_t i = 0; i < cases; i++)
+        uint64_t pasts = 0;
+        for (uint64_t i = 0; i < cases; i++) {
                 crashes += run_case(i, seed + i, 0);
-        print_message("%" PRIu64 " worlds, %u crashes\n", cases, crashes);
-        assert_true(cases < 10 || crashes > cases);
+                pasts += shared->pasts;
+        }
+        print_message("%" PRIu64 " worlds, %u crashes, %" PRIu64 " past states\n", cases, crashes, pasts);
+        assert_true(cases < 10 || (crashes > cases && pasts > cases));
 }
 
 /* The first effects are the folder's creation: every one of them, both ways; or each time others. */

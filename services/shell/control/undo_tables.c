@@ -1,0 +1,158 @@
+#include "control/undo_tables.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "core/statements.h"
+#include "node_sql.h"
+#include "show/text.h"
+
+void dropped_tables_done(dropped_tables *d) {
+        for (size_t i = 0; i < d->count; i++)
+                free(d->v[i].name);
+        d->count = 0;
+}
+
+static unsigned long long number_of(const json_value *value) {
+        return value != NULL && value->kind == JSON_NUMBER ? strtoull((const char *) value->text.data, NULL, 10) : 0;
+}
+
+/* Runs a query as of an index; 0: as it is now. Returns the first value of its first row, or NULL. */
+static char *ask_one(control *c, unsigned long long index, const char *sql, unsigned long long *ret_seen) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
+        const json_value *root = NULL;
+        rq_err r = index > 0 ? rq_buf_printf(&path, "db/query?as_of=%llu&q=", index)
+                             : rq_buf_append_text(&path, "db/query?q=");
+        if (r < 0 || http_escape(&path, rq_bytes_text(sql)) < 0)
+                return NULL;
+        http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_buf_bytes(&path) }, &answer);
+        if (answer.status != 200) {
+                session_error(&c->s, "a dropped table can't be looked for (that takes the permission past):");
+                session_refused(&c->s, &answer, false);
+                return NULL;
+        }
+        (void) answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root);
+        const json_value *results = json_member(root, "results"),
+                         *values = json_member(results != NULL ? results->first : NULL, "values"),
+                         *value = values != NULL && values->first != NULL ? values->first->first : NULL;
+        *ret_seen = number_of(json_member(json_member(root, "as_of"), "index"));
+        return value != NULL ? strndup((const char *) value->text.data, value->text.size) : NULL;
+}
+
+static char *find_table(control *c, unsigned long long index, rq_bytes name, unsigned long long *ret_seen) {
+        RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
+        if (rq_buf_append_text(&sql, "SELECT name FROM sqlite_schema WHERE type = 'table' AND name = ") < 0 ||
+            node_sql_quote(&sql, name) < 0 || rq_buf_printf(&sql, " COLLATE NOCASE") < 0)
+                return NULL;
+        return ask_one(c, index, (const char *) sql.data, ret_seen);
+}
+
+static bool is_wanted(const control *c, const char *name) {
+        for (const char *at = c->tables; at != NULL && *at != '\0'; at += strspn(at, ",")) {
+                const size_t size = strcspn(at, ",");
+                if (size == strlen(name) && strncasecmp(at, name, size) == 0)
+                        return true;
+                at += size;
+        }
+        return c->tables == NULL && strchr(name, ',') == NULL; /* a list of tables can't have that name */
+}
+
+void dropped_tables_find(control *c, const json_value *schema, dropped_tables *ret_tables) {
+        dropped_tables *d = ret_tables;
+        for (const json_value *s = schema != NULL ? schema->first : NULL; s != NULL && d->count < DROPPED_MAX;
+             s = s->next) {
+                RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
+                const json_value *sql = json_member(s, "sql");
+                dropped_table one = { .statement = s, .index = number_of(json_member(s, "index")) };
+                unsigned long long ignored;
+                if (sql == NULL || one.index < 2 || !statement_drops_table(sql->text, &name))
+                        continue;
+                RQ_CLEANUP(rq_freep) char *then = find_table(c, one.index - 1, rq_buf_bytes(&name), &one.seen),
+                                          *now = then != NULL ? find_table(c, 0, rq_buf_bytes(&name), &ignored) : NULL;
+                bool is_new = then != NULL && now == NULL && is_wanted(c, then);
+                for (size_t i = 0; i < d->count && is_new; i++) /* it was made again, and dropped again */
+                        is_new = strcasecmp(d->v[i].name, then) != 0;
+                if (is_new) {
+                        one.name = RQ_TAKE(then, NULL);
+                        d->v[d->count++] = one;
+                }
+        }
+}
+
+static void close_file(FILE **file) {
+        if (*file != NULL)
+                (void) fclose(*file);
+}
+
+/* The SQL of some tables lacks their counters of AUTOINCREMENT. Without its own, a table would give ids again. */
+static void put_counter(control *c, const dropped_table *t, FILE *file) {
+        RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
+        unsigned long long ignored;
+        if (rq_buf_append_text(&sql, "SELECT format('DELETE FROM sqlite_sequence WHERE name = %Q; INSERT INTO "
+                                     "sqlite_sequence VALUES(%Q, %d);', name, name, seq) FROM sqlite_sequence "
+                                     "WHERE name = ") < 0 ||
+            node_sql_quote(&sql, rq_bytes_text(t->name)) < 0 || rq_buf_printf(&sql, ";") < 0)
+                return;
+        RQ_CLEANUP(rq_freep) char *text = ask_one(c, t->seen, (const char *) sql.data, &ignored);
+        if (text != NULL)
+                (void) fprintf(file, "%s\n", text);
+}
+
+/* Tables of one request come in one load, since they may refer to one another. */
+static bool load(control *c, const dropped_table *tables, size_t count) {
+        RQ_CLEANUP(http_answer_done) http_answer saved = {0}, loaded = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
+        RQ_CLEANUP(close_file) FILE *file = tmpfile();
+        rq_err r = file == NULL ? rq_err_from_errno(errno)
+                                : rq_buf_printf(&path, "db/backup?fmt=sql&only&as_of=%llu&tables=", tables->seen);
+        for (size_t i = 0; i < count && r >= 0; i++) {
+                r = http_escape(&path, rq_bytes_text(tables[i].name));
+                if (r >= 0)
+                        r = rq_buf_append_text(&path, ",");
+        }
+        if (r >= 0)
+                http_send(&c->s.http,
+                          &(http_request) { .method = "GET", .path = rq_buf_bytes(&path), .download = file,
+                                            .endless = true }, &saved);
+        for (size_t i = 0; i < count && saved.status == 200; i++)
+                put_counter(c, &tables[i], file);
+        if (r >= 0 && saved.status == 200 && (fflush(file) != 0 || ferror(file) || fseeko(file, 0, SEEK_SET) != 0))
+                r = rq_err_from_errno(errno);
+        if (r < 0) {
+                session_error(&c->s, "no temporary file for the table %s: %s", tables->name, rq_err_text(r));
+                return false;
+        }
+        if (saved.status != 200) {
+                session_refused(&c->s, &saved, false);
+                return false;
+        }
+        http_send(&c->s.http,
+                  &(http_request) { .method = "POST", .path = rq_bytes_text("db/load"), .upload = file,
+                                    .type = "application/octet-stream", .endless = true }, &loaded);
+        const bool done = loaded.status == 200 && memmem(loaded.body.data, loaded.body.size, "\"error\":", 8) == NULL;
+        if (loaded.status != 200)
+                session_refused(&c->s, &loaded, true);
+        else if (!done)
+                session_error(&c->s, "the table %s isn't back: %.*s", tables->name, (int) loaded.body.size,
+                              (const char *) loaded.body.data);
+        return done;
+}
+
+/* The last ones first: tables that were dropped earlier may refer to them. */
+bool dropped_tables_load(control *c, const dropped_tables *d) {
+        for (size_t end = d->count, first; end > 0; end = first) {
+                for (first = end - 1; first > 0 && d->v[first - 1].index == d->v[first].index;)
+                        first--;
+                if (!load(c, &d->v[first], end - first))
+                        return false;
+                for (size_t i = first; i < end; i++) {
+                        (void) fputs("The table ", session_notes(&c->s));
+                        text_put_shown(session_notes(&c->s), rq_bytes_text(d->v[i].name), false);
+                        (void) fputs(" is back.\n", session_notes(&c->s));
+                }
+        }
+        return true;
+}

@@ -1,0 +1,30 @@
+/* Tables that were dropped come back as they were right before: as the SQL of that past state, which is loaded. */
+#ifndef RQ_SHELL_CONTROL_UNDO_TABLES_H
+#define RQ_SHELL_CONTROL_UNDO_TABLES_H
+
+#include "control/control.h"
+#include "core/answer_tree.h"
+
+enum { DROPPED_MAX = 220 }; /* the node tells so many changes of the schema */
+
+typedef struct dropped_table {
+        const json_value *statement;     /* of the plan's changes of the schema */
+        unsigned long long index, seen;  /* of its request, and of the state that has the table */
+        char *name;
+} dropped_table;
+
+typedef struct dropped_tables {
+        dropped_table v[DROPPED_MAX];
+        size_t count;
+} dropped_tables;
+
+void dropped_tables_done(dropped_tables *d);
+
+/* Finds the tables that these changes of the schema have dropped, and that aren't there now. It says why if it can't
+ * look; the rest of the undo may go on then. */
+void dropped_tables_find(control *c, const json_value *schema, dropped_tables *ret_tables);
+
+/* Brings them back. False: it was said why not. */
+bool dropped_tables_load(control *c, const dropped_tables *d);
+
+#endif

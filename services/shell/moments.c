@@ -1,0 +1,71 @@
+#include "moments.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "base/cleanup.h"
+#include "node_sql.h"
+#include "show/text.h"
+
+bool moment_to_utc(const char *text, char utc[static MOMENT_BYTES]) {
+        static const char *const forms[] = { "%H:%M", "%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S" };
+        for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+                const time_t now = time(NULL);
+                const bool has_day = i >= 2;
+                struct tm tm;
+                (void) localtime_r(&now, &tm);
+                tm.tm_sec = 0;
+                const char *rest = strptime(text, forms[i], &tm);
+                if (rest == NULL || *rest != '\0')
+                        continue;
+                tm.tm_isdst = -1;
+                time_t at = mktime(&tm);
+                if (!has_day && at > now) { /* of yesterday */
+                        tm.tm_mday--;
+                        tm.tm_isdst = -1;
+                        at = mktime(&tm);
+                }
+                (void) gmtime_r(&at, &tm);
+                return strftime(utc, MOMENT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) > 0;
+        }
+        return false;
+}
+
+bool moment_enter(session *s, const char *text) {
+        RQ_CLEANUP(rq_buf_done) rq_buf escaped = {0};
+        char utc[MOMENT_BYTES];
+        if (http_escape(&escaped, rq_bytes_text(moment_to_utc(text, utc) ? utc : text)) < 0 || escaped.size == 0 ||
+            escaped.size >= MOMENT_BYTES) {
+                session_error(s, "--as-of takes a request, a time such as 16:05, or -10m");
+                return false;
+        }
+        (void) snprintf(s->http.view, sizeof s->http.view, "as_of=%.*s", (int) escaped.size,
+                        (const char *) escaped.data);
+        s->has_no_sessions = s->is_past = true;
+        return true;
+}
+
+bool moment_settle(session *s) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *root = NULL;
+        http_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text("db/query?q=SELECT+1") }, &answer);
+        if (answer.status != 200) {
+                session_refused(s, &answer, false);
+                return false;
+        }
+        (void) answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root);
+        const json_value *seen = json_member(root, "as_of"), *index = json_member(seen, "index"),
+                         *time = json_member(seen, "time");
+        if (index == NULL || index->kind != JSON_NUMBER || time == NULL) {
+                session_error(s, "this node knows no past states: it is of an older version");
+                return false;
+        }
+        (void) snprintf(s->http.view, sizeof s->http.view, "as_of=%.*s", (int) index->text.size,
+                        (const char *) index->text.data);
+        (void) fprintf(stderr, "The database as it was behind request %.*s, of ", (int) index->text.size,
+                       (const char *) index->text.data);
+        text_put_shown(stderr, time->text, false);
+        (void) fputs(".\n", stderr);
+        return true;
+}

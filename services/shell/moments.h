@@ -1,0 +1,20 @@
+/* Moments of the past, as people name them, and a session that reads the database as it was at one. */
+#ifndef RQ_SHELL_MOMENTS_H
+#define RQ_SHELL_MOMENTS_H
+
+#include "session.h"
+
+enum { MOMENT_BYTES = 64 };
+
+/* A time of this machine's clock becomes one in UTC: 16:05, 16:05:30, 2026-12-20 16:05. False: it is something else,
+ * for the node to read. */
+bool moment_to_utc(const char *text, char utc[static MOMENT_BYTES]);
+
+/* All requests of the session are for this moment from now on. False: it is too long to be one, which was said. */
+bool moment_enter(session *s, const char *text);
+
+/* Asks which state that is, says so, and stays with it: -10m would be another one with each statement. False: it was
+ * said why there is none. */
+bool moment_settle(session *s);
+
+#endif

@@ -1,0 +1,235 @@
+#!/usr/bin/env python3
+"""The database as it was: as_of for reads, backups and the shells; dropped tables; what is forgotten; who may see it."""
+
+import base64
+import json
+import os
+import signal
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.parse
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import cases
+from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
+from undo import ROWS, SHOP, rqctl, take_back, whole
+
+SECRET = "Fiona-4711-of-Hamburg"
+
+
+def write(node, *statements):
+    """The index of the request."""
+    answer = json.loads(ask(node, "POST", "/db/execute?raft_index", list(statements), timeout=60).body)
+    if any("error" in result for result in answer["results"]):
+        raise ValueError(answer)
+    return answer["raft_index"]
+
+
+def read(node, sql, as_of, more=""):
+    return ask(node, "GET", "/db/query?as_of=%s&q=%s%s" % (urllib.parse.quote(str(as_of)), urllib.parse.quote(sql), more), timeout=60)
+
+
+def seen(node, sql, as_of, more=""):
+    """The rows and what the answer says that it saw, or the status."""
+    answer = read(node, sql, as_of, more)
+    if answer.status != 200:
+        return answer.status, answer.body
+    document = json.loads(answer.body)
+    return document["results"][0].get("values", document["results"][0].get("error")), document["as_of"]
+
+
+def history_of(node):
+    return json.loads(ask(node, "GET", "/status").body)["store"]["history"]
+
+
+def started(c, *flags):
+    node = c.node("n1", *flags)
+    node.wait_ready()
+    ask(node, "PUT", "/db/history")
+    return node
+
+
+def rqsql(c, node, *words):
+    ran = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqsql"), "-H", "127.0.0.1", "-p", str(node.http_port), "-list", "--noheader", *words],
+                         capture_output=True, text=True, check=False, timeout=120, stdin=subprocess.DEVNULL)
+    return ran.returncode, ran.stdout, ran.stderr
+
+
+def files_with(folder, text):
+    found = []
+    for parent, _, names in os.walk(folder):
+        for name in names:
+            try:
+                with open(os.path.join(parent, name), "rb") as file:
+                    found += [os.path.relpath(file.name, folder)] if text.encode() in file.read() else []
+            except FileNotFoundError:
+                pass
+    return found
+
+
+def every_commit_is_there(c):
+    node = started(c)
+    write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, x)")
+    counts = {}
+    for count in range(1, 31):
+        counts[write(node, "INSERT INTO t(x) VALUES(hex(randomblob(300)))")] = count
+        if count % 8 == 0:
+            ask(node, "POST", "/snapshot")
+    deleted = write(node, "DELETE FROM t")
+
+    def all_are_right():
+        found = {index: seen(node, "SELECT count(*) FROM t", index) for index in counts}
+        return all(rows == [[counts[index]]] and saw["index"] == index for index, (rows, saw) in found.items())
+    c.check(all_are_right(), "by its index")
+    saw = seen(node, "SELECT 1", deleted - 5)[1]
+    c.check(seen(node, "SELECT count(*) FROM t", saw["time"]) == ([[26]], saw), "by its time")
+    c.check(seen(node, "SELECT count(*) FROM t", "-0s")[0] == [[0]], "and the last one")
+    c.check(read(node, "SELECT count(*) AS n FROM t", deleted - 1, "&fmt=csv").body.split() == [b'"n"', b"30"], "as CSV")
+    node.stop()
+    node.start()
+    node.wait_ready()
+    c.check(all_are_right(), "after a stop")
+
+    late = [write(node, "INSERT INTO t(x) VALUES(1)") for _ in range(3)]
+    signal_all(processes(node, "rq-store"), signal.SIGKILL)
+    wait_for("the store is back", 60, lambda: read(node, "SELECT 1", late[2]).status == 200)
+    rows, saw = seen(node, "SELECT count(*) FROM t", late[1])
+    c.check(all_are_right() and saw["index"] <= late[1] and rows == [[sum(index <= saw["index"] for index in late)]], "after a kill, a state says which it is: %s %s" % (rows, saw))
+
+    for more in ("", "&vacuum"):
+        answer, path = ask(node, "GET", "/db/backup?as_of=%d%s" % (deleted - 1, more)), os.path.join(node.work_dir, "past%d.sqlite" % len(more))
+        with open(path, "wb") as file:
+            file.write(answer.body)
+        db = sqlite3.connect(path)
+        c.check(db.execute("SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t").fetchall() == [(30, "ok")], "a backup%s" % more)
+        db.close()
+    code, out, err = rqctl(c, node, "dump", "-", "t", "--as-of", str(deleted - 21))
+    c.check(code == 0 and out.count("INSERT INTO") == 10, "rqctl dump: %s" % err)
+    code, out, err = rqsql(c, node, "--as-of", str(deleted - 1), "WITH n AS (SELECT count(*) FROM t) SELECT * FROM n", ".tables")
+    c.check(code == 0 and out.split() == ["30", "t"] and "behind request %d" % (deleted - 1) in err, "rqsql: %s %s" % (out, err))
+    for sql in ("DELETE FROM t", "INSERT INTO t(x) VALUES(2)"):
+        c.check(rqsql(c, node, "--as-of", "-0s", sql)[0] == 1 and query(node, "SELECT count(*) FROM t") == [(3,)], "it writes nothing: %s" % sql)
+
+
+def what_is_refused(c):
+    node = started(c)
+    index = write(node, "CREATE TABLE t(x)")
+    for as_of in ("", "0", "yesterday", "10m", index + 1000):
+        c.check(read(node, "SELECT 1", as_of).status == 400, "as_of=%s" % as_of)
+    for path in ("/db/execute", "/db/request", "/db/tx", "/db/load"):
+        c.check(ask(node, "POST", "%s?as_of=%d" % (path, index), ["INSERT INTO t VALUES(1)"]).status == 400, path)
+    c.check(read(node, "SELECT 1", index, "&session=").status == 400, "in a session")
+    c.check("change database" in seen(node, "INSERT INTO t VALUES(1)", index)[0] and query(node, "SELECT * FROM t") == [], "a write in a query")
+    status, text = seen(node, "SELECT 1", "-5h")
+    c.check(status == 410 and b"has states from index" in text, "before its beginning: %s" % text)
+    c.check(ask(node, "GET", "/db/changes?once").status == 404, "old values aren't for everybody who may read")
+    before = write(node, "INSERT INTO t VALUES('early')")
+    ask(node, "PUT", "/db/changes")
+    c.check(b"early" not in ask(node, "GET", "/db/changes?once&from=0").body and ask(node, "GET", "/db/changes?once&from=%d" % before).status == 410,
+            "nor those from before the stream was switched on")
+    ask(node, "DELETE", "/db/changes")
+    c.check(take_back(node, before) == (1, []), "an undo needs no stream")
+    c.check(rqctl(c, node, "--yes", "history", "off")[0] == 0 and not history_of(node)["on"], "it is switched off")
+    status, text = seen(node, "SELECT 1", index)
+    c.check(status == 404 and b"rqctl history on" in text, "and says so: %s" % text)
+    c.check(not {"history", "changes"} & set(os.listdir(os.path.join(node.data_dir, "store"))), "nothing is left of it")
+
+
+def dropped_tables_come_back(c):
+    node = started(c, "-fk")
+    execute(node, *SHOP, 'CREATE TABLE "a ""b"(id INTEGER PRIMARY KEY AUTOINCREMENT, x)', "CREATE TABLE other(id INTEGER PRIMARY KEY AUTOINCREMENT)")
+    execute(node, "INSERT INTO customers VALUES(1, 'fiona'), (2, 'dec')", ROWS % 300, "INSERT INTO tags VALUES('red', 1), ('blue', 2)",
+            'INSERT INTO "a ""b" VALUES(7, 1), (9, 2)', 'DELETE FROM "a ""b" WHERE id = 9')
+
+    def state():
+        return whole(node), query(node, "SELECT type, name, sql FROM sqlite_schema ORDER BY 2"), query(node, "SELECT * FROM sqlite_sequence ORDER BY 1")
+    for statements in (["DROP TABLE orders", "DROP TABLE customers"], ['drop table if exists main . "a ""b"'], ["DROP TABLE [places]"], ["DELETE FROM tags WHERE n = 1", "DROP TABLE tags"]):
+        execute(node, "INSERT INTO other DEFAULT VALUES")
+        before, index = state(), write(node, *statements)
+        c.check("Request %d has dropped the table" % index in rqctl(c, node, "history")[1], "the history names it")
+        code, out, err = rqctl(c, node, "undo", str(index))
+        c.check(code == 1 and "Comes back" in err, "it is shown first: %s %s" % (out, err))
+        code, out, err = rqctl(c, node, "--yes", "undo", str(index))
+        c.check(code == 0 and state() == before, "%s is taken back: %s %s" % (statements, out, err))
+
+    # right behind other writes, with which it would share a commit
+    for number in range(40):
+        ask(node, "POST", "/db/execute?queue", ["INSERT INTO log VALUES(%d)" % number])
+    ask(node, "POST", "/db/execute?queue&wait", [])
+    c.at_once([(ask, node, "POST", "/db/execute", ["INSERT INTO log VALUES(-1)"])] * 6 + [(ask, node, "POST", "/db/execute", ["DROP TABLE log"])])
+    index = json.loads(ask(node, "GET", "/db/undo").body)["schema"][-1]["index"]
+    c.check(seen(node, "SELECT 1", index - 1)[1]["index"] == index - 1, "the state right before it is there")
+
+
+def all_nodes_forget(c):
+    nodes = c.started(3).nodes
+    led(nodes)
+    ask(nodes[0], "PUT", "/db/history")
+    write(nodes[0], "CREATE TABLE t(x)")
+    index = write(nodes[0], "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3000) SELECT '%s' FROM n" % SECRET)
+    for node in nodes:
+        c.check(seen(node, "SELECT count(*) FROM t", index)[0] == [[3000]], "each node has the past")
+        ask(node, "POST", "/snapshot")
+    write(nodes[0], "DELETE FROM t")
+    nodes[2].stop()
+    led(nodes[:2])
+    code, out, err = rqctl(c, nodes[1], "--yes", "history", "forget")
+    c.check(code == 0 and "backups" in out + err, "rqctl history forget: %s %s" % (out, err))
+    nodes[2].start()
+    for node in nodes:
+        node.wait_ready()
+        wait_for("the state is gone", 60, lambda node=node: read(node, "SELECT 1", index).status == 410)
+        wait_for("no byte of it is left in the store", 60, lambda node=node: not files_with(os.path.join(node.data_dir, "store"), SECRET), 0.2)
+    later = write(nodes[0], "INSERT INTO t VALUES(1)")
+    c.check(take_back(nodes[0], later) == (1, []) and seen(nodes[2], "SELECT * FROM t", later)[0] == [[1]], "the history goes on")
+
+
+def the_past_ages_without_writes(c):
+    node = started(c, "-history-time", "2s")
+    index = write(node, "CREATE TABLE t(x)", "INSERT INTO t VALUES('%s')" % SECRET)
+    ask(node, "POST", "/snapshot")
+    write(node, "DELETE FROM t", "VACUUM")
+    began = time.monotonic()
+    wait_for("no byte of it is left in the store", 60, lambda: not files_with(os.path.join(node.data_dir, "store"), SECRET), 0.2)
+    c.check(time.monotonic() - began > 1 and read(node, "SELECT 1", index).status == 410, "it is gone, and not at once")
+    c.check(seen(node, "SELECT count(*) FROM t", "-1s")[0] == [[0]], "what is young enough is there")
+
+
+def as_user(node, user, method, target, body=None):
+    client = node.client(30.0)
+    try:
+        return client.request(method, target, body and json.dumps(body),
+                              headers={"Authorization": "Basic " + base64.b64encode(b"%s:secret" % user.encode()).decode(), "Content-Type": "application/json"})
+    finally:
+        client.close()
+
+
+def with_users(c, users):
+    folder = tempfile.TemporaryDirectory()
+    c.folder, path = folder, os.path.join(folder.name, "users.json")
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump([{"username": "*", "perms": ["ready", "status"]}] + [{"username": name, "password": "secret", "perms": perms} for name, perms in users.items()], file)
+    os.chmod(path, 0o600)
+    node = c.node("n1", "-auth", path)
+    node.wait_ready()
+    as_user(node, "admin", "PUT", "/db/history")
+    return node
+
+
+def the_past_has_its_permission(c):
+    users = {"admin": ["all"], "today": ["query", "backup", "execute", "load"], "reader": ["query", "past"], "copier": ["backup", "past"], "past": ["past"]}
+    node = with_users(c, users)
+    as_user(node, "admin", "POST", "/db/execute", ["CREATE TABLE t(x)"])
+    for method, target, allowed in (("GET", "/db/query?q=SELECT+1&as_of=-0s", {"admin", "reader"}), ("GET", "/db/backup?as_of=-0s", {"admin", "copier"}),
+                                    ("POST", "/db/history/forget", {"admin"}), ("DELETE", "/db/history", {"admin"}), ("PUT", "/db/history", {"admin"})):
+        found = {user: as_user(node, user, method, target).status for user in users}
+        c.check(found == {user: 200 if user in allowed else 401 for user in users}, "%s %s: %s" % (method, target, found))
+
+
+TESTS = [every_commit_is_there, what_is_refused, dropped_tables_come_back, all_nodes_forget, the_past_ages_without_writes, the_past_has_its_permission]
+
+if __name__ == "__main__":
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
