@@ -18,6 +18,8 @@ uint32_t record_kind_level(record_kind kind) {
                 return 1;
         case RECORD_CONTROL:
                 return 3;
+        case RECORD_SEALED:
+                return 4;
         }
         return UINT32_MAX;
 }

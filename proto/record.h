@@ -55,6 +55,7 @@ typedef enum record_kind {
         RECORD_DIGEST        = 8,
         RECORD_CONFIGURATION = 9,
         RECORD_CHANGES       = 10,
+        RECORD_SEALED        = 11, /* in the log of a witness only: another record, encrypted (docs/wire.md) */
 } record_kind;
 
 typedef struct record_header {

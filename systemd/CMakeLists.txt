@@ -38,7 +38,7 @@ set(RQ_LISTEN "# No TCP port unless one is named here; the default one belongs t
 rq_units()
 
 install(FILES rq.slice rq-mirror@.service rq-run-dir@.service rq-credentials@.service rq-credentials-changed@.service rq-credentials@.path DESTINATION ${unit_dir})
-install(PROGRAMS give-credentials restart-services wait-before-restart DESTINATION lib/rq)
+install(PROGRAMS give-credentials has-database restart-services wait-before-restart DESTINATION lib/rq)
 install(PROGRAMS rq-generator DESTINATION lib/systemd/system-generators)
 install(FILES 80-rq.preset DESTINATION lib/systemd/system-preset)
 install(FILES rq.sysusers DESTINATION lib/sysusers.d RENAME rq.conf)

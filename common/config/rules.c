@@ -295,6 +295,21 @@ static rq_err check_forming(const rq_config *c, rq_buf *problem) {
         return mode[0] != '\0' ? RQ_OK : check_founding(c, &list, problem);
 }
 
+static rq_err check_witness(const rq_config *c, rq_buf *problem) {
+        static const char *const needs_database[] = { "auto-backup", "auto-restore", "cdc-config", "otlp-endpoint" };
+        if (!rq_config_bool(c, "witness"))
+                return RQ_OK;
+        if (rq_config_bool(c, "raft-non-voter"))
+                return complain(problem, "-witness cannot be used with -raft-non-voter: a witness is there to vote");
+        if (is_given(c, "disco-mode"))
+                return complain(problem, "-witness cannot be used with -disco-mode: name the full nodes in -join");
+        for (size_t i = 0; i < sizeof needs_database / sizeof needs_database[0]; i++)
+                if (is_given(c, needs_database[i]))
+                        return complain(problem, "-witness cannot be used with -%s: a witness has no database and no "
+                                        "HTTP. Set it on the full nodes", needs_database[i]);
+        return RQ_OK;
+}
+
 static rq_err check_metrics(const rq_config *c, rq_buf *problem) {
         char host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX];
         const char *endpoint = rq_config_string(c, "otlp-endpoint");
@@ -317,7 +332,7 @@ static rq_err check_metrics(const rq_config *c, rq_buf *problem) {
 
 rq_err config_check_rules(const rq_config *c, rq_buf *problem) {
         static rq_err (*const checks[])(const rq_config *c, rq_buf *problem) = {
-                check_tls, check_addresses, check_node_id, check_times, check_forming, check_metrics,
+                check_tls, check_addresses, check_node_id, check_times, check_witness, check_forming, check_metrics,
         };
         for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {
                 rq_err r = checks[i](c, problem);

@@ -68,7 +68,8 @@ static size_t put_hello(uint8_t out[static IPC_HELLO_BYTES_MAX], const ipc_hello
         uint8_t *p = out + ZMTP_SHORT_HEAD_BYTES;
         memcpy(p, "\5READY", 6);
         p = put_property(p + 6, "Socket-Type", connects ? "DEALER" : self->by_topic ? "PUB" : "ROUTER");
-        p = put_property(p, "X-Rq-Service", ipc_role_text(self->role));
+        if (self->role != IPC_TOOL)
+                p = put_property(p, "X-Rq-Service", ipc_role_text(self->role));
         p = put_property(p, "X-Rq-Incarnation", rq_uuid_text(&self->incarnation, incarnation));
         p = put_property(p, "X-Rq-Protocol-Minor", minor);
         p = put_property(p, "X-Rq-Feature-Level", level);

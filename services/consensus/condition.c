@@ -6,6 +6,8 @@
 #include "base/clock.h"
 #include "handover.h"
 #include "members.h"
+#include "node/safety.h"
+#include "node/witness_log.h"
 
 enum { SYNC_ENTRIES = 1000 }; /* a member that is at most so far behind the commit index counts as in sync */
 
@@ -24,6 +26,19 @@ static uint32_t peers_in_sync(const consensus *c, const membership *m) {
                          p.match + SYNC_ENTRIES >= raft_commit_of(r);
         }
         return count;
+}
+
+static void describe_witness(const consensus *c, const member *leader, char text[static CONDITION_BYTES]) {
+        char writes[SAFETY_TEXT_BYTES];
+        if (leader == NULL)
+                (void) snprintf(text, CONDITION_BYTES, "witness, no leader%s",
+                                witness_log_is_full(c) ? "; its log is full, and can't bring a full node up to date"
+                                                       : "");
+        else if (leader->witness)
+                (void) snprintf(text, CONDITION_BYTES, "witness, leads until a full node has caught up");
+        else
+                (void) snprintf(text, CONDITION_BYTES, "witness, follows %.60s; writes are %.200s", leader->node_id,
+                                safety_text(c, writes));
 }
 
 bool consensus_knows_leader(const consensus *c) { return raft_leader_of(driver_raft(c->driver)) != 0; }
@@ -51,6 +66,8 @@ const char *consensus_condition(const consensus *c, char text[static CONDITION_B
         else if (c->unformed)
                 (void) snprintf(text, CONDITION_BYTES, "in no cluster yet: waiting for %" PRIu32 " nodes to be there",
                                 c->o.config.bootstrap_expect);
+        else if (c->o.config.witness)
+                describe_witness(c, leader, text);
         else if (raft_role_of(r) == RAFT_LEADER && count > 1)
                 (void) snprintf(text, CONDITION_BYTES,
                                 "leader of %" PRIu32 ", term %" PRIu64 ", index %" PRIu64 ", %" PRIu32 " of %" PRIu32

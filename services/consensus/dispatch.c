@@ -25,6 +25,7 @@
 #include "node/leader.h"
 #include "node/load_refusal.h"
 #include "node/replies.h"
+#include "node/safety.h"
 #include "node/store_stream.h"
 #include "node_state.h"
 #include "probes.h"
@@ -108,6 +109,9 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
         case RQ_EVERSION:
                 feature_level_say_why(c, why, sizeof why);
                 a.text = why;
+                break;
+        case RQ_EBUSY:
+                a.text = safety_refusal(c);
                 break;
         case RQ_EDIVERGED:
                 a.reason = REASON_STORE_FAILED;

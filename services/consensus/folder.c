@@ -28,6 +28,7 @@
 enum {
         CLOCK_BACK_US = 5000000,       /* a clock that went back so far is worth a warning */
         FORMING_PATIENCE_US = 2000000, /* how long a founder may take to tell this node of the cluster */
+        QUIET_US = 1000000,            /* between two appends to a witness that isn't needed */
         START_US = 10000000,           /* how long the start of a node takes, with a log to read */
 };
 
@@ -73,6 +74,7 @@ static rq_err make_driver(consensus *c, const founding *f) {
                 .term = f->hardstate.term,
                 .vote = f->hardstate.vote,
                 .commit = f->hardstate.commit,
+                .witness = c->o.config.witness, .quiet_us = QUIET_US,
                 .base_index = f->log.base_index,
                 .base_term = f->log.base_term,
                 .base_membership = base.body,
@@ -133,7 +135,7 @@ static void say_what_was_found(const consensus *c, const founding *f) {
                             f->log.last_index, f->hardstate.term);
         compare_role(c, f);
         const uint64_t clock_us = entry_clock_us(f);
-        if (clock_us > now_us + CLOCK_BACK_US)
+        if (clock_us > now_us + CLOCK_BACK_US && !c->o.config.witness)
                 rq_log_event(LOG_WARNING, RQ_MSG_CLOCK_OFF,
                              "The clock is %" PRIu64 " s behind the last entry of the log: times in new "
                              "entries hardly advance until it has caught up",
@@ -341,6 +343,7 @@ static rq_err begin_joining(consensus *c) {
                 .node_id = c->identity.node_id,
                 .attempts = is_new && !c->o.config.discovers ? c->o.config.join_attempts : 0,
                 .interval_us = c->o.config.join_interval_us,
+                .witness = c->o.config.witness,
                 .stays = c->o.config.stays_learner,
                 .asks = c->unformed,
                 .patience_us = c->forming != NULL && c->o.config.bootstrap_expect > 1 ? FORMING_PATIENCE_US : 0,
@@ -373,7 +376,8 @@ static rq_err begin_forming(consensus *c) {
                 .start_us = START_US,
                 /* A node that expects nobody else may wait for a cluster to join, for as long as it takes. */
                 .timeout_us = expects_names(c) && expect == 1 ? 0 : c->o.config.forming_timeout_us,
-                .asks_users = c->o.config.joins_as_user,
+                .witness = c->o.config.witness, .asks_users = c->o.config.joins_as_user && !c->o.config.witness,
+
                 .on_formed = on_formed,
                 .on_failed = on_forming_failed,
                 .arg = c,
@@ -390,13 +394,17 @@ rq_err folder_announce(consensus *c) {
                 rq_err r = c->o.config.joins || waits ? RQ_OK : begin_forming(c);
                 return r < 0 ? r : begin_joining(c);
         }
-        rq_err r = peers_set_cluster(c->peers, &c->cluster_id, rq_buf_bytes(&c->folder->record));
+        /* The founding that a witness has lacks the key: no full node may begin with it. */
+        rq_err r = peers_set_cluster(c->peers, &c->cluster_id,
+                                     c->o.config.witness ? (rq_bytes) {0} : rq_buf_bytes(&c->folder->record));
         if (r < 0)
                 return rq_log_error(r, "Cannot tell the other members who this node is");
         former_address_begin(c);
         roster_update(c);
         if (c->o.config.join[0] != '\0' && c->joining == NULL && !old_copies_is_elsewhere(c) && begin_joining(c) < 0)
                 rq_log_warning("Cannot look for members at the addresses of -join");
+        if (c->o.config.witness)
+                return RQ_OK;
         const ipc_identity self = { .role = IPC_CONSENSUS, .incarnation = c->o.incarnation };
         r = ipc_connect(c->o.loop, c->o.run_dir_fd, IPC_SOCKET_STORE, &self, &c->folder->store, &c->store);
         return r < 0 ? rq_log_error(r, "Cannot connect to the store") : RQ_OK;

@@ -56,13 +56,15 @@ static Rq__TransferDone__Outcome transfer_target(const consensus *c, const char 
         uint32_t others = 0;
         for (uint32_t i = 0; i < m->count; i++) {
                 raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                others += m->members[i].voter && id != leader;
+                others += m->members[i].voter && !m->members[i].witness && id != leader;
                 if (node_id[0] == '\0' || strcmp(m->members[i].node_id, node_id) != 0)
                         continue;
                 if (id == leader)
                         return RQ__TRANSFER_DONE__OUTCOME__ALREADY_LEADER;
                 if (!m->members[i].voter)
                         return RQ__TRANSFER_DONE__OUTCOME__NOT_A_VOTER;
+                if (m->members[i].witness)
+                        return RQ__TRANSFER_DONE__OUTCOME__FAILED;
                 *ret_to = id;
         }
         if (others == 0 && node_id[0] == '\0')
@@ -77,7 +79,7 @@ void handover_add(consensus *c, uint32_t gateway, uint64_t request_id, const cha
         const raft_id leader = raft_leader_of(driver_raft(c->driver));
         raft_id to;
         Rq__TransferDone__Outcome outcome = transfer_target(c, node_id, &to);
-        const char *text = "";
+        const char *text = outcome == RQ__TRANSFER_DONE__OUTCOME__FAILED ? "it is a witness, and has no database" : "";
         int place = -1;
         if (outcome == RQ__TRANSFER_DONE__OUTCOME__DONE && wait) {
                 place = waiters_add(&h->waiting, gateway, request_id, deadline_us);
@@ -111,7 +113,7 @@ void handover_turn(consensus *c) {
                         now_us = rq_clock_mono_us();
                 Rq__TransferDone__Outcome outcome;
                 const char *text = "";
-                if (leader != 0 && leader != c->handover->leaders[i]) {
+                if (leader != 0 && leader != c->handover->leaders[i] && !driver_witness_leads(c->driver)) {
                         outcome = RQ__TRANSFER_DONE__OUTCOME__DONE;
                 } else if (raft_role_of(r) == RAFT_LEADER && !raft_transfer_is_under_way(r)) {
                         outcome = RQ__TRANSFER_DONE__OUTCOME__FAILED;

@@ -22,9 +22,13 @@
 #include "node/member_alarms.h"
 #include "node/clocks.h"
 #include "node/leader.h"
+#include "node/safety.h"
+#include "node/witness_log.h"
+#include "peer/peer_seal.h"
 #include "probes.h"
 #include "relay.h"
 #include "shipping.h"
+#include "snapshot/position.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
 #include "storage.h"
@@ -70,6 +74,24 @@ static void note_contradiction(consensus *c, const raft_message *append) {
                      c->ahead_index);
 }
 
+static bool is_witness(const consensus *c, raft_id id) {
+        peers_view view;
+        return members_find(c, id) != NULL ? membership_is_witness(driver_membership(c->driver, NULL), id)
+                                           : peers_view_of(c->peers, id, &view) && view.witness;
+}
+
+static rq_err receive_sealed(consensus *c, const raft_message *message, rq_bytes sealed) {
+        RQ_CLEANUP(rq_buf_done) rq_buf records = {0};
+        const membership *m = driver_membership(c->driver, NULL);
+        const rq_err r = m != NULL ? peer_seal_open(&m->key, sealed, &records) : RQ_EACCES;
+        if (r == RQ_EACCES && rq_log_allowed(&c->members->limit, &(uint32_t) {0}))
+                rq_log_warning("Cannot open the entries that the witness sends: this node has been away since before "
+                               "they got their key, or they were changed. It waits for a full node to lead");
+        if (r < 0)
+                return r == RQ_EACCES ? RQ_OK : r; /* the message counts as lost */
+        return driver_receive(c->driver, message, rq_buf_bytes(&records), rq_clock_mono_us());
+}
+
 static rq_err on_message(void *arg, raft_id from, const raft_message *message, rq_bytes records) {
         consensus *c = arg;
         if (c->unformed || c->storage_failed || c->left_behind ||
@@ -78,7 +100,9 @@ static rq_err on_message(void *arg, raft_id from, const raft_message *message, r
         if (c->removed && (message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT))
                 return_to_members(c, from);
         old_copies_take_promise(c, message);
-        const rq_err r = driver_receive(c->driver, message, records, rq_clock_mono_us());
+        const rq_err r = records.size > 0 && !c->o.config.witness && is_witness(c, from)
+                                 ? receive_sealed(c, message, records)
+                                 : driver_receive(c->driver, message, records, rq_clock_mono_us());
         if (r == RQ_EPROTO && message->type == RAFT_MSG_APPEND)
                 note_contradiction(c, message);
         return r;
@@ -87,7 +111,7 @@ static rq_err on_message(void *arg, raft_id from, const raft_message *message, r
 static rq_err on_forward(void *arg, const driver_forward *forward) {
         consensus *c = arg;
         /* A stopping node takes no proposal: the next leader does. */
-        rq_err r = c->unformed || c->stopping || c->left_behind ? RQ_ENOTLEADER : RQ_OK;
+        rq_err r = c->unformed || c->stopping || c->left_behind || c->o.config.witness ? RQ_ENOTLEADER : RQ_OK;
         if (r >= 0)
                 r = feature_level_admit(c, forward->kind, forward->body);
         if (r >= 0)
@@ -222,6 +246,12 @@ static void on_visit(void *arg, const peer_hello *from) { steering_visit(arg, fr
 
 static raft_index configuration_index(void *arg) { return steering_configuration_index(arg); }
 
+static void log_range(void *arg, raft_index *ret_base, raft_index *ret_last) {
+        const raft_trail *trail = raft_trail_of(driver_raft(((const consensus *) arg)->driver));
+        *ret_base = trail->base_index;
+        *ret_last = trail->last;
+}
+
 /* The highest term that this node accepts. A node that holds no entry yet may join a cluster of any
  * age. */
 static raft_term term_max(void *arg) {
@@ -252,6 +282,7 @@ peers_changes members_changes(consensus *c) {
                 .term_max = term_max,
                 .on_pong = on_pong,
                 .on_turn = on_turn,
+                .on_safety = safety_on_peer, .log_range = log_range,
                 .on_backups = backups_on_peer,
                 .on_alarms = member_alarms_on_peer,
                 .on_visit = on_visit,
@@ -308,11 +339,29 @@ peers_snapshots members_snapshots(consensus *c) {
 
 /* --- out -------------------------------------------------------------------- */
 
+/* Errors: those of peers_send_append() and peer_seal_records(); RQ_EAGAIN: a witness may do without this entry. */
+static rq_err send_records(consensus *c, const raft_message *message, const rq_bytes *pieces, size_t piece_count) {
+        const membership *m = driver_membership(c->driver, NULL);
+        if (!membership_is_witness(m, message->to) || c->o.config.witness)
+                return peers_send_append(c->peers, message, pieces, piece_count);
+        if (pieces[0].size > RECORD_HEADER_BYTES + WITNESS_WRITE_BYTES_MAX) {
+                positions_note_large(c, pieces[0].data);
+                if (positions_hold_back(c, message->to, message->append.previous_index + 1))
+                        return RQ_EAGAIN;
+        }
+        RQ_CLEANUP(rq_buf_done) rq_buf sealed = {0};
+        rq_err r = RQ_OK;
+        for (size_t i = 0; i < piece_count && r >= 0; i++)
+                r = peer_seal_records(&m->key, pieces[i], &sealed);
+        const rq_bytes all = rq_buf_bytes(&sealed);
+        return r < 0 ? r : peers_send_append(c->peers, message, &all, 1);
+}
+
 static rq_err send_from_memory(consensus *c, driver_append *append) {
         driver_pieces pieces;
         driver_entry_pieces(c->driver, append->first, append->last, append->bytes_max, &pieces);
         append->message.append.count = pieces.entry_count;
-        rq_err r = peers_send_append(c->peers, &append->message, pieces.v, pieces.count);
+        rq_err r = send_records(c, &append->message, pieces.v, pieces.count);
         if (r >= 0)
                 driver_append_sent(c->driver, append->message.to, pieces.entry_count, pieces.bytes, rq_clock_mono_us());
         return r;
@@ -340,17 +389,19 @@ static rq_err send_from_disk(consensus *c, driver_append *append) {
                 return r;
         }
         append->message.append.count = count;
-        r = peers_send_append(c->peers, &append->message, &records, 1);
+        r = send_records(c, &append->message, &records, 1);
         if (r >= 0)
                 driver_append_sent(c->driver, append->message.to, count, records.size, rq_clock_mono_us());
         storage_end_reading(c->storage);
         return r;
 }
 
-static void send_appends(consensus *c, raft_id to) {
+static void send_appends(consensus *c, raft_id to, bool witness) {
         driver_append append;
         size_t room;
         while ((room = peers_bulk_room(c->peers, to)) > 0 && driver_next_append(c->driver, to, &append)) {
+                if (witness && positions_hold_back(c, to, append.first))
+                        return;
                 if (append.bytes_max > room)
                         append.bytes_max = room;
                 rq_err r;
@@ -377,7 +428,7 @@ void members_send(consensus *c) {
         while (driver_next_message(c->driver, &message))
                 (void) peers_send(c->peers, &message);
         while (driver_next_forward(c->driver, &forward)) {
-                if (peers_send_forward(c->peers, &forward) < 0)
+                if (is_witness(c, forward.to) || peers_send_forward(c->peers, &forward) < 0)
                         break;
                 driver_forward_sent(c->driver, &forward);
         }
@@ -386,6 +437,6 @@ void members_send(consensus *c) {
                 for (uint32_t i = 0; i < m->count; i++) {
                         raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                         if (id != c->raft_id)
-                                send_appends(c, id);
+                                send_appends(c, id, m->members[i].witness);
                 }
 }

@@ -32,9 +32,11 @@
 #include "node/leader.h"
 #include "node/member_alarms.h"
 #include "node/replies.h"
+#include "node/safety.h"
 #include "node_state.h"
 #include "probes.h"
 #include "shipping.h"
+#include "snapshot/position.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
 #include "storage.h"
@@ -83,7 +85,7 @@ static void set_timer(consensus *c) {
                 comparison_deadline_us(c),
                 clocks_deadline_us(c),
                 former_address_deadline_us(c),
-                backups_deadline_us(c),
+                backups_deadline_us(c), safety_deadline_us(c),
         };
         uint64_t due_us = c->stopping ? s->stop_deadline_us : UINT64_MAX;
         for (size_t i = 0; i < sizeof parts_us / sizeof parts_us[0]; i++)
@@ -135,6 +137,7 @@ static void turn(consensus *c) {
         clocks_turn(c);
         log_release_turn(c);
         backups_turn(c);
+        safety_turn(c);
         driver_turn(c->driver, rq_clock_mono_us(), clocks_wall_us(c), &plan);
         const raft *r = driver_raft(c->driver);
         stages_turn(&c->stages, raft_role_of(r) == RAFT_LEADER ? raft_trail_of(r)->last : 0, raft_commit_of(r));
@@ -158,6 +161,7 @@ static void turn(consensus *c) {
         handover_turn(c);
         dispatch_send_statuses(c);
         snapshot_sends_turn(c->sends);
+        positions_turn(c);
         snapshot_receipt_turn(c->receipt);
         divergence_turn(c->divergence);
         stuck_turn(c);
@@ -213,7 +217,7 @@ static rq_err open_peers(consensus *c) {
                 .tls = c->tls, .tls_transition = c->o.config.tls_transition,
                 .changes = members_changes(c),
                 .self = {
-                        .cluster_id = c->cluster_id, .disk_uuid = c->identity.disk_uuid,
+                        .cluster_id = c->cluster_id, .disk_uuid = c->identity.disk_uuid, .witness = c->o.config.witness,
                         .expect = c->unformed && !c->o.config.joins
                                           ? (uint16_t) c->o.config.bootstrap_expect
                                           : 0,
@@ -267,6 +271,8 @@ static bool make_parts(consensus *c) {
         c->gateways = gateways_new();
         c->clocks = calloc(1, sizeof *c->clocks);
         c->release = calloc(1, sizeof *c->release);
+        c->safety = safety_new();
+        c->positions = positions_new();
         c->backups = backups_new();
         c->alarms = member_alarms_new();
         c->pace = calloc(1, sizeof *c->pace);
@@ -287,14 +293,15 @@ static bool make_parts(consensus *c) {
                c->twins != NULL && c->former != NULL &&
                c->behind != NULL && c->removals != NULL && c->told != NULL && c->members != NULL &&
                c->feed != NULL && c->handover != NULL && c->probes != NULL && c->shipping != NULL &&
-               c->comparison != NULL;
+               c->comparison != NULL && c->safety != NULL && c->positions != NULL;
 }
 
 static void free_parts(consensus *c) {
         void *const parts[] = {
                 c->gateways, c->clocks, c->copies,   c->removals, c->told,
                 c->members,  c->feed,   c->handover, c->probes,   c->shipping, c->release, c->backups,
-                c->twins,    c->former, c->behind,   c->pace,
+                c->twins,    c->former, c->behind,   c->pace, c->safety,
+                c->positions,
         };
         for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
                 free(parts[i]);
@@ -320,6 +327,8 @@ rq_err consensus_new(const consensus_options *options, consensus **ret_consensus
                 r = folder_new(c, &store, &c->folder);
         if (r >= 0)
                 r = admission_new(&c->admission);
+        if (r >= 0)
+                r = admission_read_own(c);
         if (r >= 0)
                 r = steering_new(&c->steering);
         if (r >= 0)

@@ -27,6 +27,7 @@
 #include "node/disk_pace.h"
 #include "node/leader.h"
 #include "node/member_alarms.h"
+#include "node/safety.h"
 #include "probes.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
@@ -90,6 +91,8 @@ static json_t *node(const consensus *c, const member *m, const consensus_probe *
         (void) json_object_set_new(o, "suffrage",
                                    json_string(m->voter && !(self && !old_copies_may_vote(c)) ? "voter" : "nonvoter"));
         (void) json_object_set_new(o, "leader", json_boolean(raft_leader_of(r) == id));
+        if (m->witness)
+                (void) json_object_set_new(o, "witness", json_true());
         bool known = self || peers_view_of(c->peers, id, &view);
         const char *api_addr = self ? c->o.config.api_addr : known ? view.api_addr : "";
         if (api_addr[0] != '\0')
@@ -352,6 +355,29 @@ static void add_file_system(const consensus *c, json_t *o) {
         (void) json_object_set_new(o, "file_system", of);
 }
 
+/* Says on which disks the last writes are, in a cluster with a witness. */
+static json_t *witness_object(const consensus *c, const member *witness) {
+        static const char *const levels[] = {
+                [SAFETY_UNKNOWN] = "unknown", [SAFETY_FULL_NODES] = "full_nodes", [SAFETY_WITNESS] = "witness",
+                [SAFETY_ALONE] = "alone", [SAFETY_STOPPED] = "refused",
+        };
+        const peer_safety s = safety_of(c);
+        char text[SAFETY_TEXT_BYTES];
+        json_t *o = json_object();
+        (void) json_object_set_new(o, "id", json_string(witness->node_id));
+        (void) json_object_set_new(o, "writes", json_string(levels[s.level]));
+        (void) json_object_set_new(o, "text", json_string(safety_text(c, text)));
+        if (s.level == SAFETY_UNKNOWN)
+                return o;
+        (void) json_object_set_new(o, "since_s", number(s.since_us / 1000000));
+        (void) json_object_set_new(o, "one_disk_since_s", number(s.level >= SAFETY_ALONE ? s.since_us / 1000000 : 0));
+        (void) json_object_set_new(o, "away", json_boolean(s.witness_away));
+        (void) json_object_set_new(o, "log_bytes", number(s.bytes));
+        (void) json_object_set_new(o, "log_bytes_max", number(s.bytes_max));
+        (void) json_object_set_new(o, "when_full", json_string(s.stops ? "stop" : "go-on"));
+        return o;
+}
+
 /* Describes only what /metrics needs, since that is asked for again and again. */
 static json_t *raft_figures(const consensus *c) {
         const raft *r = driver_raft(c->driver);
@@ -371,6 +397,9 @@ static json_t *raft_figures(const consensus *c) {
         (void) json_object_set_new(o, "clock", clock_object(c));
         (void) json_object_set_new(o, "queues", queues_object(c));
         (void) json_object_set_new(o, "tls", tls_object(c));
+        const member *witness = membership_witness(driver_membership(c->driver, NULL));
+        if (witness != NULL)
+                (void) json_object_set_new(o, "witness", witness_object(c, witness));
         if (raft_role_of(r) == RAFT_LEADER)
                 (void) json_object_set_new(o, "progress", progress_list(c));
         return o;

@@ -11,6 +11,7 @@
 #include "log/log_fields.h"
 #include "node/log_release.h"
 #include "node/plan_writes.h"
+#include "node/witness_log.h"
 #include "record.h"
 #include "room.h"
 #include "snapshot/snapshot_out.h"
@@ -290,12 +291,16 @@ static raft_index drop_oldest(consensus *c, size_t count) {
 /* Two below the last: nothing to look at in most turns. */
 bool storage_may_compact(const consensus *c) {
         const log_catalog *catalog = &c->storage->catalog;
+        if (c->o.config.witness)
+                return !c->unformed && !c->storage_failed;
         return catalog->segment_count > COMPACTION_KEEP_SEGMENTS + 1 && !c->storage_failed &&
                catalog->segments[COMPACTION_KEEP_SEGMENTS].last_index <= driver_stream(c->driver)->checkpoint;
 }
 
 raft_index storage_compact(consensus *c, raft_index shipped) {
         const log_catalog *catalog = &c->storage->catalog;
+        if (c->o.config.witness)
+                return drop_oldest(c, witness_log_droppable(c, catalog, storage_is_full(c)));
         const uint64_t released = released_index(c, shipped);
         return catalog->segments[COMPACTION_KEEP_SEGMENTS].last_index <= released
                        ? drop_oldest(c, droppable(catalog, released)) : 0;
@@ -395,7 +400,7 @@ static rq_err start_writer(consensus *c, founding *f) {
 
 rq_err storage_open(consensus *c, founding *f) {
         c->storage->hint = f->hardstate.commit;
-        c->release->heard = 0;
+        c->release->heard = c->release->given_up = 0;
         rq_err r = f->unformed ? RQ_OK : start_writer(c, f);
         if (r >= 0)
                 c->storage->catalog = RQ_TAKE(f->log.catalog, (log_catalog) {0});

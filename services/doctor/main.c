@@ -118,6 +118,17 @@ static void read_credentials(findings *f, const char *file_name, http_user *user
         }
 }
 
+static void check_as_witness(findings *f, const rq_config *config, const http_user *user) {
+        RQ_CLEANUP(json_decrefp) json_t *consensus = witness_status(config);
+        const own_node own = { .running = consensus != NULL };
+        check_ports(f, config, &own, NULL);
+        if (own.running)
+                check_witness(f, consensus);
+        else
+                (void) check_running(f, config, user, &own, NULL);
+        check_certificates(f, config, NULL);
+}
+
 static void check_all(findings *f, const rq_config *config, char *const *argv, const wishes *w) {
         http_user user = {
                 .ca_file = w->ca != NULL ? w->ca : rq_config_string(config, "http-ca-cert"),
@@ -131,6 +142,11 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
         check_folders(f, config);
         check_disk(f, config, w->quick);
         check_host(f, config);
+        if (rq_config_bool(config, "witness")) {
+                explicit_bzero(user.name_password, sizeof user.name_password);
+                check_as_witness(f, config, &user);
+                return;
+        }
         const own_node own = own_node_find(config, &user);
         RQ_CLEANUP(json_decrefp) json_t *status = own_node_status(config, &user, &own);
         check_alarms(f, status);
@@ -139,6 +155,7 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
                 check_nodes(f, config, &user, &own);
         check_certificates(f, config, status);
         check_backup(f, config, argv, status);
+        check_writes(f, json_object_get(json_object_get(status, "store"), "raft"));
         check_undo(f, status);
         check_discovery(f, config, argv, status);
         explicit_bzero(user.name_password, sizeof user.name_password);

@@ -109,11 +109,26 @@ static void on_report(void *arg) {
         rq_supervisor_tell("STATUS=%s", status);
 }
 
+static void announce_witness(const supervisor *s) {
+        (void) printf("rq %s: witness %s is up\n"
+                      "  Raft       %s\n"
+                      "  data       %s\n"
+                      "  try        rqd doctor %s, or rqctl status at a full node\n"
+                      "  stop       Ctrl-C, or kill %ld\n",
+                      RQ_VERSION, rq_config_node_id(s->config), rq_config_raft_adv_addr(s->config),
+                      rq_config_data_dir(s->config), rq_config_data_dir(s->config), (long) getpid());
+        (void) fflush(stdout);
+}
+
 static void announce(supervisor *s) {
         const char *http = rq_config_api_addr(s->config), *scheme = strstr(http, "://") == NULL ? "http://" : "";
         const char *cert = rq_config_string(s->config, "http-cert");
         rq_supervisor_tell("READY=1");
         rq_log_info("All services are running");
+        if (rq_config_bool(s->config, "witness")) {
+                announce_witness(s);
+                return;
+        }
         (void) printf("rq %s: node %s is up\n"
                       "  HTTP API   %s%s\n"
                       "  data       %s\n"
@@ -488,6 +503,8 @@ static rq_err open_all(supervisor *s) {
 }
 
 static bool is_needed(const rq_config *config, service_kind kind) {
+        if (rq_config_bool(config, "witness"))
+                return kind == CONSENSUS;
         bool needed = extras[kind].without == NULL;
         for (size_t i = 0; i < EXTRA_FLAGS_MAX && extras[kind].flags[i] != NULL; i++)
                 needed |= rq_config_string(config, extras[kind].flags[i])[0] != '\0';

@@ -53,7 +53,7 @@ void check_rebased(world *w, const sim_node *n, const log_recovered *log) {
                            "node %u: its log has begun anew behind index %lu and isn't empty, or its clock is another",
                            n->number, (unsigned long) base);
         /* One that has lost its database since it said so gets another one. */
-        if (n->store.checkpoint.applied < base && n->store.told_before < base)
+        if (!n->witness && n->store.checkpoint.applied < base && n->store.told_before < base)
                 world_fail(w, "install",
                            "node %u: its log begins anew behind index %lu, and its store's disk is at %lu", n->number,
                            (unsigned long) base, (unsigned long) n->store.checkpoint.applied);

@@ -12,7 +12,7 @@ static bool one_leader(const world *w) {
                 const sim_node *n = w->nodes[i];
                 if (!usable(w, n))
                         continue;
-                if (!node_runs(n) || n->stopping || !n->store.up)
+                if (!node_runs(n) || n->stopping || (!n->store.up && !n->witness))
                         return false;
                 const raft *r = driver_raft(n->driver);
                 if (leader == 0) {
@@ -32,7 +32,7 @@ static bool served(world *w) {
         bool all = true;
         for (unsigned i = 0; i < w->node_count; i++) {
                 bool written = false, read = false, asked = false;
-                if (!usable(w, w->nodes[i]))
+                if (!usable(w, w->nodes[i]) || w->nodes[i]->witness)
                         continue;
                 for (uint64_t number = count; number > 0 && count - number < 400; number--) {
                         const sim_request *r = clients_request(w, number);
@@ -65,6 +65,10 @@ static bool settled(const world *w) {
         for (unsigned i = 0; i < w->node_count; i++) {
                 const sim_node *n = w->nodes[i];
                 if (!usable(w, n))
+                        continue;
+                if (n->witness && node_holds(w, n) != checks_commit(w))
+                        return false;
+                if (n->witness)
                         continue;
                 if (driver_pending_count(n->driver) > 0 || driver_read_count(n->driver) > 0 ||
                     n->store.now.applied != checks_commit(w) ||

@@ -40,6 +40,7 @@ typedef struct checks {
         uint64_t set_aside;      /* databases */
         bool spread;             /* one that differed, before anybody knew it: who is right isn't known any more */
         uint64_t late_leaders;   /* of them, when the first elections were long over */
+        uint64_t witness_terms;  /* in which the witness led */
 } checks;
 
 void checks_done(checks *c);
@@ -83,6 +84,11 @@ void check_store_applied(world *w, const sim_node *n, const record_header *heade
 void check_store_died(world *w, const sim_node *n);
 void check_set_aside(world *w, const sim_node *n);
 void check_database_offered(world *w, const sim_node *n);
+
+/* check_witness.c: a witness keeps what a full voter lacks. */
+void check_witness_state(world *w, const sim_node *n);
+void check_witness_drops(world *w, const sim_node *n, raft_index last, bool says_full);
+void check_position_offered(world *w, const sim_node *leader, raft_index index);
 
 /* check_requests.c: each is answered, with the truth; what is acknowledged is in the log once. */
 void check_request_committed(world *w, raft_index index, uint64_t number);

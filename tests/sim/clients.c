@@ -120,6 +120,8 @@ void clients_on_client(world *w, const event *e) {
         if (w->healed && (w->faults.quiet || client >= CLIENTS_WHEN_HEALED))
                 return;
         unsigned node_number = (unsigned) world_random(w, w->node_count);
+        if (w->nodes[node_number]->witness)
+                node_number = (unsigned) world_random(w, 2);
         if (w->duels.on && world_chance(w, 400))
                 node_number = w->duels.target;
         const sim_node *n = w->nodes[node_number];

@@ -188,6 +188,9 @@ static void wipe_store(world *w, sim_node *n) {
                 return;
         if (w->tuning.differing && w->founder_count < 5) /* of the other two, one would differ */
                 return;
+        /* Beside a witness, the other database must be able to get as far without this one. */
+        if (w->tuning.witness && node_holds(w, w->nodes[n->number == 0]) < n->store.now.applied)
+                return;
         if (n->store.up)
                 store_killed(w, n);
         store_wipe(w, n);

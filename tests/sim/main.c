@@ -161,7 +161,7 @@ static bool run_one(const options *o, const world_options *world_o, world_result
 }
 
 typedef struct totals { uint64_t seeds, steps, virtual_us, leaders, messages, writes, reads, committed,
-        restarts, installs, rebases, with_snapshots, set_aside; } totals;
+        restarts, installs, rebases, with_snapshots, set_aside, witnesses, witness_terms; } totals;
 
 static void print_totals(const totals *t, double seconds) {
         (void) printf("%" PRIu64 " seeds in %.1f s (%.0f/s), %.1f M steps, %.0f s of virtual time: ", t->seeds, seconds,
@@ -169,10 +169,10 @@ static void print_totals(const totals *t, double seconds) {
         (void) printf("%" PRIu64 " leaders, %" PRIu64 " starts, %" PRIu64 " writes and %" PRIu64
                       " reads asked, %" PRIu64 " entries committed, %.1f messages an entry, %" PRIu64
                       " snapshots installed (%" PRIu64 " logs begun anew) in %" PRIu64 " seeds, %" PRIu64
-                      " databases set aside\n",
+                      " databases set aside, %" PRIu64 " seeds with a witness, which led %" PRIu64 " times\n",
                       t->leaders, t->restarts, t->writes, t->reads, t->committed,
                       (double) t->messages / (double) (t->committed + 1), t->installs, t->rebases, t->with_snapshots,
-                      t->set_aside);
+                      t->set_aside, t->witnesses, t->witness_terms);
         (void) fflush(stdout);
 }
 
@@ -189,6 +189,8 @@ static void count(totals *t, const world_result *r) {
         t->installs += r->installs;
         t->rebases += r->rebases;
         t->set_aside += r->set_aside;
+        t->witnesses += r->witnesses;
+        t->witness_terms += r->witness_terms;
         t->with_snapshots += r->installs > 0;
 }
 

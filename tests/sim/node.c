@@ -8,6 +8,7 @@
 #include "membership/old_copies.h"
 #include "node/log_release.h"
 #include "node/plan_writes.h"
+#include "node/witness_log.h"
 #include "node_parts.h"
 #include "world.h"
 
@@ -142,7 +143,7 @@ static void write_hint(world *w, sim_node *n) {
 }
 
 /* How far a node's disk holds the log that is committed; behind it may be what will be replaced. */
-static raft_index held_by(const world *w, const sim_node *n) {
+raft_index node_holds(const world *w, const sim_node *n) {
         raft_index index = n->durable < checks_commit(w) ? n->durable : checks_commit(w);
         while (index > n->shadow_base && node_chain(n, index) != checks_committed(w, index)->chain)
                 index--;
@@ -164,9 +165,10 @@ static raft_index released_past_who_is_behind(const world *w, const sim_node *n)
 
 /* In runs without snapshots nothing goes that another node may still need. */
 static raft_index released(const world *w, const sim_node *n) {
-        raft_index released = driver_stream(n->driver)->checkpoint;
+        raft_index released =
+                n->witness ? raft_appliable_of(driver_raft(n->driver)) : driver_stream(n->driver)->checkpoint;
         for (unsigned i = 0; i < w->node_count; i++) {
-                raft_index held = w->nodes[i]->broken ? released : held_by(w, w->nodes[i]);
+                raft_index held = w->nodes[i]->broken ? released : node_holds(w, w->nodes[i]);
                 if (held < released)
                         released = held;
                 /* Nor what this one believes that they need: acknowledgements get lost, too. */
@@ -188,7 +190,13 @@ static void compact(world *w, sim_node *n) {
         raft_index checkpoint = w->tuning.snapshots ? released_past_who_is_behind(w, n) : released(w, n);
         if (checkpoint > n->seen_commit)
                 checkpoint = n->seen_commit;
-        for (size_t drop = compaction_count(lasts, catalog->segment_count, checkpoint); drop > 0; drop--) {
+        size_t drop = compaction_count(lasts, catalog->segment_count, checkpoint);
+        if (n->witness && w->tuning.snapshots) {
+                drop = witness_log_droppable(&n->shell->c, catalog, false);
+                if (drop > 0)
+                        check_witness_drops(w, n, lasts[drop - 1], witness_log_is_full(&n->shell->c));
+        }
+        for (; drop > 0; drop--) {
                 const log_catalog_segment *oldest = &catalog->segments[0];
                 log_write write = { .drop_first_index = oldest->header.first_index,
                         .drop_bytes = oldest->header.file_bytes };
@@ -321,7 +329,7 @@ static void send_forwards(world *w, sim_node *n) {
         driver_forward f;
         while (driver_next_forward(n->driver, &f)) {
                 const sim_node *to = world_node_of(w, f.to);
-                if (to == NULL || net_room(w, n->number, to->number) == 0 || !node_effect(n))
+                if (to == NULL || to->witness || net_room(w, n->number, to->number) == 0 || !node_effect(n))
                         break;
                 packet *p = packet_new(PACKET_FORWARD, f.body.size);
                 p->from_id = n->id;
@@ -429,6 +437,7 @@ static void observe(world *w, sim_node *n) {
         const raft *r = driver_raft(n->driver);
         raft_index commit = raft_commit_of(r);
         check_state(w, n);
+        check_witness_state(w, n);
         n->seen_role = raft_role_of(r);
         n->seen_term = raft_term_of(r);
         if (commit > n->seen_commit) {

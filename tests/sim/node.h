@@ -43,6 +43,7 @@ typedef struct sim_node {
         rq_uuid disk_uuid;
         disk *disk;
         bool up, machine_up, broken; /* broken: its disk can't be used again */
+        bool witness;                /* it has no store, and no clients */
         bool rotten;                 /* a bit of its disk has changed by itself */
         bool stopping;               /* politely */
         uint64_t paused_until_us;
@@ -123,6 +124,7 @@ rq_err node_admit(sim_node *n, size_t body_bytes);
 raft_index node_shadow_last(const sim_node *n);
 const shadow_entry *node_shadow(const sim_node *n, raft_index index); /* NULL: not held */
 uint64_t node_chain(const sim_node *n, raft_index index);             /* 0: not held */
+raft_index node_holds(const world *w, const sim_node *n);             /* of the committed log, on its disk */
 bool node_runs(const sim_node *n);                                    /* up, and its storage hasn't failed */
 const char *node_folder_problem(const sim_node *n);
 

@@ -26,6 +26,7 @@ sim_node *node_new(world *w, unsigned number) {
         sim_node *n = calloc(1, sizeof *n);
         rq_assert(n != NULL);
         n->number = number;
+        n->witness = w->tuning.witness && number == 2;
         n->disk = disk_new(&w->rng);
         rq_assert(n->disk != NULL);
         n->disk_uuid = random_uuid(w);
@@ -105,7 +106,7 @@ void node_found(world *w, sim_node *n, rq_bytes record) {
 }
 
 member node_member(const sim_node *n) {
-        member m = { .disk_uuid = n->disk_uuid };
+        member m = { .disk_uuid = n->disk_uuid, .witness = n->witness };
         m.node_id[0] = (char) ('0' + n->number);
         (void) snprintf(m.raft_addr, sizeof m.raft_addr, "node%u:1", n->number);
         return m;
@@ -158,6 +159,7 @@ static rq_err make_driver(world *w, sim_node *n, folder *f) {
         const driver_options options = {
                 .id = n->id, .learner = f->hard.not_a_voter, .term = f->hard.term, .vote = f->hard.vote,
                 .commit = f->hard.commit,
+                .witness = n->witness, .quiet_us = w->tuning.quiet_us,
                 .base_index = f->log.base_index, .base_term = f->log.base_term, .base_membership = base.body,
                 .base_membership_index = base.index, .last_index = f->log.last_index, .database_id = w->database_id,
                 .clock_us = f->log.clock_us, .random_seed = rq_rng_next(&w->rng), .now_us = node_now_us(w, n),

@@ -11,6 +11,7 @@
 #include "node/clocks.h"
 #include "node/log_release.h"
 #include "node_parts.h"
+#include "snapshot/position.h"
 #include "world.h"
 
 enum { LINK_US = 30, TASK_US = 40 };
@@ -194,6 +195,16 @@ rq_err peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, con
                        offer->term);
         return send_packet(shell_of_peers(p), offer->to, NET_SNAPSHOT, PACKET_SNAPSHOT_OFFER,
                            rq_bytes_of(body, sizeof body), pieces, 2);
+}
+
+rq_err peers_send_position(peers *p, const peer_snapshot_offer *offer, rq_bytes members) {
+        uint8_t body[PEER_SNAPSHOT_OFFER_BYTES];
+        shell *s = shell_of_peers(p);
+        check_position_offered(s->w, s->n, offer->index);
+        peer_snapshot_offer_encode(offer, body);
+        trace_snapshot(s, TRACE_SNAPSHOT_OFFER, offer->to, offer->index, offer->session, true, offer->term);
+        return send_packet(s, offer->to, NET_CONTROL, PACKET_SNAPSHOT_OFFER, rq_bytes_of(body, sizeof body), &members,
+                           1);
 }
 
 rq_err peers_send_snapshot_chunk(peers *p, const peer_snapshot_chunk *chunk, rq_bytes data) {
@@ -487,7 +498,7 @@ bool shell_on_fetch(sim_node *n, const stream_fetch *fetch) {
 /* As storage_open(). */
 void shell_take_driver(sim_node *n) {
         n->shell->c.driver = n->driver;
-        n->shell->c.release->heard = 0;
+        n->shell->c.release->heard = n->shell->c.release->given_up = 0;
 }
 
 void shell_start(world *w, sim_node *n) {
@@ -499,6 +510,7 @@ void shell_start(world *w, sim_node *n) {
         s->c.o = (consensus_options) {
                 .io = disk_io(n->disk), .dir_path = "its folder", .config.segment_bytes = w->tuning.segment_bytes,
                 .config.log_kept_bytes = w->tuning.log_kept_bytes,
+                .config.witness = n->witness, .config.witness_bytes = w->tuning.witness_bytes,
         };
         s->c.identity = (identity) { .disk_uuid = n->disk_uuid, .database_id = w->database_id };
         s->c.raft_id = n->id;
@@ -506,7 +518,8 @@ void shell_start(world *w, sim_node *n) {
         s->c.store = (ipc_connector *) (void *) s;
         const snapshot_folder folder = { .leave = leave_folder, .reopen = reopen_folder };
         s->c.release = calloc(1, sizeof *s->c.release);
-        rq_assert(s->c.release != NULL);
+        s->c.positions = positions_new();
+        rq_assert(s->c.release != NULL && s->c.positions != NULL);
         rq_assert(snapshot_sends_new(&s->c, &s->c.sends) >= 0 &&
                   snapshot_receipt_new(&s->c, &folder, &s->c.receipt) >= 0 && stuck_new(&s->c.stuck) >= 0 &&
                   divergence_new(&s->c, &s->c.divergence) >= 0);
@@ -523,6 +536,7 @@ void shell_end(sim_node *n) {
         s->c.stuck = stuck_free(s->c.stuck);
         s->c.divergence = divergence_free(s->c.divergence);
         free(s->c.release);
+        free(s->c.positions);
         free(s);
 }
 
@@ -533,6 +547,7 @@ void shell_turn(sim_node *n) {
         /* While faults go on, a snapshot may be too old when it has come; in the end they have to be enough. */
         s->c.o.config.log_held_bytes = s->w->healed ? UINT64_MAX : s->w->tuning.log_held_bytes;
         snapshot_sends_turn(s->c.sends);
+        positions_turn(&s->c);
         snapshot_receipt_turn(s->c.receipt);
         stuck_turn(&s->c);
         if (s->w->tuning.compares)

@@ -60,6 +60,8 @@ static bool is_left_out(const store *s, raft_index index) {
 }
 
 void store_start(world *w, sim_node *n) {
+        if (n->witness)
+                return;
         n->store.up = true;
         n->store.incarnation++;
         n->store.asked = false;

@@ -117,6 +117,19 @@ static void tune(world *w) {
         }
 }
 
+/* Half of the runs with three founders. The dice are its own: other seeds stay what they are. */
+static void tune_witness(world *w) {
+        world_tuning *t = &w->tuning;
+        t->witness = w->founder_count == 3 && rq_hash_mix(w->o.seed, 4) % 2 == 0;
+        if (!t->witness)
+                return;
+        t->differing = false; /* two databases can't outvote each other */
+        t->quiet_us = t->heartbeat_us * (rq_hash_mix(w->o.seed, 5) % 11);
+        /* A log that is full, and a disk that is lost, are two failures. */
+        const bool loses = w->faults.weights[FAULT_ROT] > 0 || w->faults.weights[FAULT_WIPE] > 0;
+        t->witness_bytes = loses ? UINT64_MAX : t->segment_bytes * (1 + rq_hash_mix(w->o.seed, 6) % 8);
+}
+
 static void found_cluster(world *w) {
         membership members = { .count = w->founder_count };
         for (unsigned i = 0; i < w->founder_count; i++) {
@@ -153,6 +166,7 @@ static void build(world *w) {
                 w->o.steps = w->o.steps / 10 + world_random(w, w->o.steps / 3 + 1);
         w->founder_count = w->o.nodes != 0 ? w->o.nodes : counts[world_random(w, 3)];
         w->node_count = w->founder_count;
+        tune_witness(w);
         if (w->o.mode == WORLD_DUEL)
                 w->node_count++;
         else if (w->faults.weights[FAULT_CONFIGURE] > 0)
@@ -275,7 +289,8 @@ static world_result result_of(const world *w) {
                 .messages = w->net.messages, .bytes = w->net.bytes,
                 .writes = w->clients.writes, .reads = w->clients.reads, .stale_weak_reads = w->clients.stale_weak_reads,
                 .committed = checks_commit(w), .installs = w->checks.installs, .rebases = w->checks.rebases,
-                .set_aside = w->checks.set_aside,
+                .set_aside = w->checks.set_aside, .witnesses = w->tuning.witness,
+                .witness_terms = w->checks.witness_terms,
         };
         memcpy(r.failure, w->failure, sizeof r.failure);
         for (unsigned i = 0; i < w->node_count; i++)

@@ -56,6 +56,9 @@ typedef struct world_tuning {
         bool compares;           /* nodes tell each other what entries came to */
         bool differing;          /* some writes come to something else on one of the founders */
         bool copies;             /* of nodes' folders are started beside them: copies.h */
+        bool witness;            /* the third of three founders is one */
+        uint64_t witness_bytes;  /* what it keeps for a full voter */
+        uint64_t quiet_us;       /* between two appends to it while it isn't needed */
         unsigned refusals;       /* of forwards that a leader could take, in 1000 */
         uint64_t drift_ppm;      /* of clocks, at most */
 } world_tuning;
@@ -87,6 +90,7 @@ typedef struct world_result {
         uint64_t hash, steps, virtual_us;
         uint64_t late_leaders, leader_changes, messages, bytes, writes, reads, stale_weak_reads, committed, restarts;
         uint64_t installs, rebases; /* databases and logs that were replaced by a snapshot */
+        uint64_t witnesses, witness_terms; /* runs with one; terms in which it led */
         uint64_t set_aside;         /* databases that differed */
 } world_result;
 

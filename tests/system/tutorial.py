@@ -29,7 +29,7 @@ def main():
     for page in PAGES:
         with open(os.path.join(ROOT, page), encoding="utf-8") as f:
             blocks += re.findall(r"^```sh\n(.*?)^```", f.read(), re.M | re.S)
-    t.check(len(blocks) == 7, "the pages have %d blocks" % len(blocks))
+    t.check(len(blocks) == 9, "the pages have %d blocks" % len(blocks))
     text = "set -eu\n" + "".join("%secho '%s'\n" % (block, MARK) for block in blocks)
     for old, new in ((port, free_port(2)) for port in (4001, 4011, 4021)):
         text = text.replace("localhost:%d" % old, "localhost:%d" % new)
@@ -49,7 +49,7 @@ def main():
         t.check("| n3   |" in out and "| sugar |" in out, "what they show: %s" % out[-2000:])
         path = os.path.join(folder, "shop/shop.sqlite")
         rows = sqlite3.connect(path).execute("SELECT item FROM orders").fetchall() if os.path.exists(path) else None
-        t.check(rows == [("tea",), ("cups",), ("sugar",)], "the backup has all: %s" % rows)
+        t.check(rows == [("tea",), ("cups",), ("sugar",), ("milk",)], "the backup has all: %s" % rows)
     return t.finish()
 
 

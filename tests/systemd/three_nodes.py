@@ -124,6 +124,27 @@ def rebuilt(nodes, client, tally):
     tally.check(one.query("SELECT count(*) FROM t", level="linearizable") == 0, "the node that was copied anew doesn't follow")
 
 
+def with_a_witness(nodes, client, tally):
+    """The first machine becomes a witness by one line. It runs one service, and bears the loss of a full node."""
+    witness, *full = nodes
+    full[0].sh("rqctl --yes node remove n1")
+    witness.sh("systemctl stop rq.target %s && rm -rf /var/lib/rq/store /var/lib/rq/consensus" % SERVICES)
+    witness.sh("echo 'witness = true' >>/etc/rq/rq.conf && systemctl start rq.target")
+    tally.check(witness.wait("systemctl show -P StatusText rq-consensus | grep -q '^witness, follows n.; writes are on n. and n.$'"),
+                "STATUS of the witness: %s" % witness.show("rq-consensus", "StatusText"))
+    states = witness.sh("systemctl is-active rq-consensus rq-store rq-gateway rq-gateway.socket", check=False).split()
+    tally.check(states == ["active", "inactive", "inactive", "inactive"], "the units of a witness: %s" % states)
+    tally.check(not witness.sh("systemctl --failed --no-legend 'rq*'"), "units of a witness have failed")
+    text = witness.sh("rqd doctor --quick", check=False)
+    tally.check("this witness runs" in text and "CRITICAL" not in text, "rqd doctor on a witness: %s" % text)
+    tally.check(full[1].wait("curl -s --unix-socket /run/rq/http.sock http://rq/status | grep -q 'Suffrage:Voter ID:n1'"), "it has no vote")
+    full[0].kill()
+    tally.check(witness.wait("systemctl show -P StatusText rq-consensus | grep -q 'writes are on n3 and the witness'"),
+                "STATUS of the witness: %s" % witness.show("rq-consensus", "StatusText"))
+    status, body = full[1].execute("DELETE FROM t")
+    tally.check(status == 200, "a write by one full node and the witness: %s" % body)
+
+
 def majority_lost(nodes, client, tally):
     """Two of three are gone for good: the handbook's way, by root, with the services of the package."""
     last = nodes[2]
@@ -160,7 +181,7 @@ def test(tree, work, packages, tally):
         for number, machine in enumerate(nodes, 1):
             configure(machine, number)
         new = max(n for n in os.listdir(packages) if n.endswith(".deb"))
-        for step, *arguments in ((forms,), (services_restarted,), (machine_killed,), (upgraded, new), (rebuilt,), (majority_lost,)):
+        for step, *arguments in ((forms,), (services_restarted,), (machine_killed,), (upgraded, new), (rebuilt,), (with_a_witness,), (majority_lost,)):
             begin = time.monotonic()
             step(nodes, client, tally, *arguments)
             print("   %s: %.1f s" % (step.__name__, time.monotonic() - begin), flush=True)

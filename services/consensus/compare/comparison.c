@@ -139,6 +139,8 @@ static void gather(const consensus *c, const membership *m, answers_of_piece *re
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 uint64_t hash = p->hash;
+                if (m->members[i].witness)
+                        continue;
                 ret->voters += m->members[i].voter;
                 if (id == c->raft_id || divergence_digest_of(c->divergence, id, p->index, &hash)) {
                         ret->v[ret->count].id = id;
@@ -154,7 +156,7 @@ static void note_silent(consensus *c, const membership *m, const answers_of_piec
         comparison *p = c->comparison;
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                bool said = false;
+                bool said = m->members[i].witness; /* it has nothing to say */
                 for (size_t k = 0; k < a->count; k++)
                         said = said || a->v[k].id == id;
                 if (!said && !is_silent(p, id) && p->silent_count < MEMBERSHIP_COUNT_MAX)

@@ -162,7 +162,7 @@ void stuck_on_obstacle(void *arg, const peer_obstacle *said) {
         consensus *c = arg;
         const raft *r = driver_raft(c->driver);
         const membership *now = c->unformed ? NULL : driver_membership(c->driver, NULL);
-        if (now == NULL || c->stopping || said->term != raft_term_of(r))
+        if (now == NULL || c->stopping || c->o.config.witness || said->term != raft_term_of(r))
                 return;
         if (said->word == OBSTACLE_HELD && said->from == raft_leader_of(r)) {
                 hold(c, said->index);
@@ -181,7 +181,8 @@ void stuck_on_obstacle(void *arg, const peer_obstacle *said) {
 
 static bool never_had(const void *arg, raft_id id, raft_index index) {
         const consensus *c = arg;
-        return id != c->raft_id && driver_never_sent(c->driver, id, index);
+        return membership_is_witness(driver_membership(c->driver, NULL), id) || /* it applies nothing */
+               (id != c->raft_id && driver_never_sent(c->driver, id, index));
 }
 
 bool stuck_waits_for(const consensus *c, raft_id id) {

@@ -48,8 +48,9 @@ static rq_err build_raft(driver *d, const driver_options *options) {
                 .election_us = options->election_us,
                 .lease_us = options->lease_us,
                 .disk_stall_us = options->disk_stall_us,
+                .witness = options->witness, .quiet_us = options->quiet_us,
                 .window_messages = DRIVER_WINDOW_MESSAGES,
-                .window_bytes = DRIVER_WINDOW_BYTES,
+                .window_bytes = options->witness ? DRIVER_APPEND_BYTES_MAX : DRIVER_WINDOW_BYTES,
                 .append_bytes = DRIVER_APPEND_BYTES_MAX,
         };
         raft_configuration configuration;
@@ -72,6 +73,9 @@ static rq_err build(driver *d, const driver_options *options) {
         d->proposals = proposals_new();
         if (d->entries == NULL || d->proposals == NULL)
                 return RQ_ENOMEM;
+        if (options->witness) /* no store reads them, and it leads seldom */
+                entries_keep(d->entries, 0);
+        d->witness = options->witness;
         d->id = options->id;
         d->database_id = options->database_id;
         d->feature_level = 1;
@@ -406,14 +410,17 @@ static bool work_through_commit(driver *d) {
         proposals_commit(d->proposals, appliable, raft_trail_term_at(raft_trail_of(d->raft), appliable), &d->answers);
         /* The members as of the store's index are kept, too. A copy of the store's database goes
          * with them, and the store may stay at that index. */
-        membership_history_commit(&d->members, appliable < d->stream.applied ? appliable : d->stream.applied);
+        membership_history_commit(&d->members,
+                                  appliable < d->stream.applied || d->witness ? appliable : d->stream.applied);
         return true;
 }
 
 static void work_through_time(driver *d) {
         if (raft_storage_failed(d->raft))
                 give_up(d);
-        proposals_limit_waiting(d->proposals, d->now_us + d->wait_us);
+        if (proposals_next_waiting(d->proposals) != NULL)
+                proposals_limit_waiting(d->proposals,
+                                        d->now_us + d->wait_us * (driver_witness_leads(d) ? DRIVER_WITNESS_WAITS : 1));
         proposals_expire(d->proposals, d->now_us, &d->answers);
         settle_barriers(d);
         if (!d->has_leader && d->now_us - d->no_leader_since_us >= d->wait_us)
@@ -524,6 +531,10 @@ const membership *driver_membership(const driver *d, raft_index *ret_index) {
 const membership *driver_membership_at(const driver *d, raft_index index, raft_index *ret_index) {
         return membership_history_at(&d->members, index, ret_index);
 }
+bool driver_witness_leads(const driver *d) {
+        return membership_is_witness(driver_membership(d, NULL), raft_leader_of(d->raft));
+}
+
 const stream *driver_stream(const driver *d) { return &d->stream; }
 uint64_t driver_clock_us(const driver *d) { return d->clock_us; }
 uint32_t driver_pending_count(const driver *d) { return proposals_count(d->proposals); }

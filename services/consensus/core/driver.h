@@ -29,6 +29,7 @@ typedef struct driver driver;
 typedef struct driver_options {
         raft_id id;
         bool learner;              /* neither campaigns nor votes */
+        bool witness;              /* it has no store, and takes no proposals */
         raft_term term;
         raft_id vote;
         raft_index commit;         /* the commit hint of the hard state */
@@ -46,7 +47,7 @@ typedef struct driver_options {
         uint64_t clock_us;         /* the entry clock at last_index; 0: it begins anew, whatever there is */
         uint64_t random_seed;
         uint64_t now_us;
-        uint64_t heartbeat_us, election_us, lease_us, disk_stall_us; /* see raft.h */
+        uint64_t heartbeat_us, election_us, lease_us, disk_stall_us, quiet_us; /* see raft.h */
 } driver_options;
 
 typedef struct driver_proposal {
@@ -265,6 +266,9 @@ const membership *driver_membership(const driver *d, raft_index *ret_index);
 /* The members at index. NULL: they aren't known any more; *ret_index: from where on they are (0:
  * not at all). */
 const membership *driver_membership_at(const driver *d, raft_index index, raft_index *ret_index);
+/* While it does, proposals wait for the next leader: a witness gets no write that it could read. */
+bool driver_witness_leads(const driver *d);
+
 const stream *driver_stream(const driver *d);
 uint64_t driver_clock_us(const driver *d);
 uint32_t driver_pending_count(const driver *d); /* proposals that aren't applied yet */

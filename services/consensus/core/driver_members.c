@@ -33,6 +33,8 @@ static rq_err check_record(const driver *d, const record_header *h, const raft_m
         if (h->index != m->append.previous_index + 1 + place || h->term < previous_term || h->term == 0 ||
             h->term > m->term || !rq_uuid_equal(&h->database_id, &d->database_id))
                 return RQ_EPROTO;
+        if (h->kind == RECORD_SEALED && !d->witness)
+                return RQ_EPROTO;
         return RQ_OK;
 }
 
@@ -79,7 +81,8 @@ static rq_err read_configurations(driver *d, const raft_message *m, append *a) {
                         return RQ_ENOMEM;
                 rq_bytes body = rq_bytes_of(record + RECORD_HEADER_BYTES,
                                             record_peek_bytes(record) - RECORD_HEADER_BYTES);
-                if (membership_decode(body, one->value) < 0)
+                if (membership_decode(body, one->value) < 0 ||
+                    (one->value->key.kind == MEMBERSHIP_KEY_DIGEST && !d->witness))
                         return RQ_EPROTO;
                 membership_to_configuration(one->value, &one->configuration);
                 d->events[i].configuration = &one->configuration;
@@ -212,7 +215,7 @@ bool driver_next_forward(driver *d, driver_forward *ret_forward) {
         raft_id leader = raft_leader_of(d->raft);
         raft_term term = raft_term_of(d->raft);
         const proposal *own = proposals_next_waiting(d->proposals);
-        if (own == NULL || leader == 0 || leader == d->id ||
+        if (own == NULL || leader == 0 || leader == d->id || driver_witness_leads(d) ||
             (term == d->forward_term && d->now_us < d->forward_after_us))
                 return false;
         *ret_forward = (driver_forward) {
@@ -252,6 +255,7 @@ void driver_forward_refused(driver *d, raft_id from, raft_term term, uint64_t se
                 { RQ_ETOOBIG, REASON_INVALID, "the request is larger than a log entry may be" },
                 { RQ_EINVAL, REASON_INVALID, "a request of a kind that the leader doesn't know" },
                 { RQ_EIO, REASON_NO_LEADER, "the disk of the leader's log has failed" },
+                { RQ_EBUSY, REASON_OTHER, "a full node is away or behind, and the witness has no room for the write" },
         };
         if (err == RQ_ENOTLEADER || err == RQ_ECANCELED) {
                 proposals_refused(d->proposals, seed, term);

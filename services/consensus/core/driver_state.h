@@ -13,6 +13,7 @@ enum {
         DRIVER_WINDOW_MESSAGES = 64,   /* appends on their way to one member */
         DRIVER_WINDOW_BYTES    = 8 * 1024 * 1024,
         DRIVER_WAIT_ELECTIONS  = 3,    /* how many election timeouts something waits for a leader */
+        DRIVER_WITNESS_WAITS   = 10,   /* so many times longer while a witness leads: it completes the next leader */
         DRIVER_RETRY_US        = 1000, /* between two tries of something that failed for lack of memory */
         DRIVER_STAGED_MAX      = DRIVER_PENDING_COUNT_MAX + 2,
 };
@@ -44,7 +45,7 @@ struct driver {
         uint32_t feature_level;    /* the one that all members know */
         uint64_t clock_us;     /* entry clock of the last entry; 0: the next one begins anew */
         rq_rng rng;
-        bool stopping;
+        bool stopping, witness;
 
         uint64_t now_us;
         uint64_t turn_us, wall_us; /* monotonic and wall clock of the last turn */

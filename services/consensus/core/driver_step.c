@@ -157,7 +157,8 @@ rq_err driver_step(driver *d, const raft_event *event, uint32_t runs) {
 }
 
 bool driver_can_append(const driver *d) {
-        return raft_role_of(d->raft) == RAFT_LEADER && !raft_transfer_is_under_way(d->raft) && !d->has_failed;
+        return raft_role_of(d->raft) == RAFT_LEADER && !raft_transfer_is_under_way(d->raft) && !d->has_failed &&
+               !d->witness;
 }
 
 bool driver_has_room(const driver *d, size_t body_bytes) {

@@ -31,6 +31,7 @@ struct entries {
         uint32_t staged;
         uint64_t bytes;                /* held and staged */
         uint64_t replaced_bytes;       /* in chunks that are wanted until a confirmation */
+        uint64_t kept_bytes;
         uint64_t confirmed_term;
         bool has_gaps;                 /* chunks that aren't the oldest may be free */
         chunk *oldest, *newest;
@@ -41,6 +42,7 @@ entries *entries_new(uint64_t last_index) {
         if (e != NULL) {
                 e->first = last_index + 1;
                 e->last = last_index;
+                e->kept_bytes = ENTRIES_BYTES;
         }
         return e;
 }
@@ -216,10 +218,12 @@ static void free_gaps(entries *e) {
         e->has_gaps = false;
 }
 
+void entries_keep(entries *e, uint64_t bytes) { e->kept_bytes = bytes; }
+
 void entries_trim(entries *e, uint64_t durable_index) {
         /* Half of the places stay free for new entries. */
         while (e->first <= e->last && e->first <= durable_index &&
-               (e->bytes > ENTRIES_BYTES || e->last - e->first >= ENTRIES_COUNT_MAX / 2))
+               (e->bytes > e->kept_bytes || e->last - e->first >= ENTRIES_COUNT_MAX / 2))
                 (void) forget(e, e->first++);
         if (e->has_gaps)
                 free_gaps(e);

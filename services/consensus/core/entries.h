@@ -59,6 +59,9 @@ void entries_confirmed(entries *e, uint64_t accepted_term);
 /* Drops old entries up to durable_index, as far as the limits are exceeded. */
 void entries_trim(entries *e, uint64_t durable_index);
 
+/* Keeps so many bytes of what is durable, instead of ENTRIES_BYTES. */
+void entries_keep(entries *e, uint64_t bytes);
+
 uint64_t entries_first(const entries *e); /* the first entry held; last + 1 if there is none */
 uint64_t entries_last(const entries *e);
 uint64_t entries_bytes(const entries *e);         /* bytes of records that are held or staged */

@@ -68,6 +68,9 @@ static void remove_places(const membership *now, const bool *alive, const bool *
                 return; /* learners don't count */
         if (membership_voter_count(&change->wanted) == 0)
                 refuse(change, "node \"%s\" is the only voter: a cluster can't be without one", node_id);
+        else if (membership_full_voter_count(&change->wanted) == 0)
+                refuse(change, "node \"%s\" is the only voter with a database: a witness can't be a cluster alone",
+                       node_id);
         else if (lacks_quorum(now, alive, &change->wanted, &voters, &answer, silent, sizeof silent))
                 refuse(change,
                        "without node \"%s\" the cluster would have %u voter%s, of which only %u answer%s, and lose its "
@@ -115,6 +118,12 @@ static bool check_against(const member *m, bool answers, const member *who, bool
                        "another -node-id, "
                        "or stop that one first",
                        m->node_id, m->raft_addr);
+        } else if (same_node && m->witness != who->witness) {
+                refuse(change, "node \"%s\" is %s; to have it back as %s, remove it first (rqctl node remove)",
+                       m->node_id, m->witness ? "a witness" : "a full node", m->witness ? "a full node" : "a witness");
+        } else if (!same_node && m->witness && who->witness) {
+                refuse(change, "the cluster has a witness already, node \"%s\": remove that one first "
+                       "(rqctl node remove)", m->node_id);
         } else if (same_node && m->voter && who->stays) {
                 refuse(change,
                        "node \"%s\" is a voter; to have it back as a read replica, remove it first (DELETE /remove)",

@@ -1,11 +1,13 @@
 /* The cluster's members: the body of a RECORD_CONFIGURATION entry, which the headers of segments
  * carry on. The store ignores it. Addresses are only text here.
  *
- *   0  u16 members    2  u16 flags (bit 0: joint, thesis 4.3)
+ *   0  u16 members    2  u16 flags (bit 0: joint, thesis 4.3; bit 1: a key follows; bit 2: its digest follows)
  *   each: 16 bytes disk uuid, u8 flags (bit 0: voter; bit 1: outgoing, a voter of
- *         the old majority, only while joint; bit 2: a learner that stays one), u8 bytes
+ *         the old majority, only while joint; bit 2: a learner that stays one; bit 3: a witness), u8 bytes
  *         of the node id, u16 bytes of the raft address, node id, raft address
- * All little-endian. Nothing follows the last member. */
+ *   with bit 1 or 2 of the flags: 32 bytes, the key by which entries are sealed for a witness, or
+ *         what a witness has in its place (peer/peer_seal.h)
+ * All little-endian. Nothing else follows the last member. */
 #ifndef RQ_CONSENSUS_CORE_MEMBERSHIP_H
 #define RQ_CONSENSUS_CORE_MEMBERSHIP_H
 
@@ -20,6 +22,7 @@ enum {
         MEMBERSHIP_COUNT_MAX   = RAFT_MEMBERS_MAX,
         MEMBERSHIP_NODE_MAX    = 255,  /* bytes */
         MEMBERSHIP_ADDRESS_MAX = 255,
+        MEMBERSHIP_KEY_BYTES   = 32,
         MEMBERSHIP_BYTES_MAX   = 3072, /* encoded: it must fit a segment's header */
 };
 
@@ -28,13 +31,20 @@ typedef struct member {
         bool voter;     /* neither voter nor outgoing: a learner */
         bool outgoing;
         bool stays;     /* a learner that isn't to become a voter (-raft-non-voter) */
+        bool witness;   /* it keeps the end of the log, and no database (-witness) */
         char node_id[MEMBERSHIP_NODE_MAX + 1];
         char raft_addr[MEMBERSHIP_ADDRESS_MAX + 1];
 } member;
 
+typedef struct membership_key {
+        enum { MEMBERSHIP_KEY_NONE, MEMBERSHIP_KEY_SECRET, MEMBERSHIP_KEY_DIGEST } kind;
+        uint8_t bytes[MEMBERSHIP_KEY_BYTES];
+} membership_key;
+
 typedef struct membership {
         uint32_t count;
         bool joint;
+        membership_key key; /* it comes with the first witness, and stays */
         member members[MEMBERSHIP_COUNT_MAX];
 } membership;
 
@@ -51,6 +61,13 @@ rq_err membership_decode(rq_bytes body, membership *ret_membership);
 
 /* How many voters the new majority has. */
 uint32_t membership_voter_count(const membership *m);
+
+/* The witness; of two (one replaces the other's lost disk) the one that votes. NULL: there is none, or m is NULL. */
+const member *membership_witness(const membership *m);
+bool membership_is_witness(const membership *m, raft_id id); /* m may be NULL */
+
+/* How many voters of the new majority have a database. */
+uint32_t membership_full_voter_count(const membership *m);
 
 /* The member of this id; NULL: none. */
 const member *membership_find(const membership *m, raft_id id);

@@ -26,7 +26,7 @@ void outcomes_set_members(outcomes_table *o, const membership *m) {
                         o->members[i].id = 0;
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (find(o, id) == NULL)
+                if (find(o, id) == NULL && !m->members[i].witness) /* it has no outcomes, and no voice in them */
                         add(o, id);
                 outcomes_member *known = outcomes_find(o, id);
                 if (known != NULL)

@@ -9,6 +9,7 @@
 #include "base/keyed_hash.h"
 #include "consensus.pb-c.h"
 #include "log/log_fields.h"
+#include "users/users.h"
 
 enum {
         JOIN_MINOR        = 5,
@@ -196,6 +197,24 @@ bool admission_credentials(void *arg, rq_bytes *ret_credentials) {
         const consensus *c = arg;
         *ret_credentials = rq_buf_bytes(&c->admission->credentials);
         return c->admission->has_credentials || !c->o.config.joins_as_user;
+}
+
+rq_err admission_read_own(consensus *c) {
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        const consensus_config *config = &c->o.config;
+        rq_users *users = NULL;
+        if (!config->witness || !config->joins_as_user)
+                return RQ_OK;
+        rq_err r = rq_users_read(config->auth_file, &users, &problem);
+        if (r >= 0)
+                r = rq_users_credentials(users, config->auth_file, config->join_as, &c->admission->credentials,
+                                         &problem);
+        (void) rq_users_free(users);
+        if (r < 0)
+                return rq_log_error_event(r, RQ_MSG_BAD_CONFIG, "-join-as: %.*s", (int) problem.size,
+                                          problem.size > 0 ? (const char *) problem.data : "");
+        c->admission->has_credentials = true;
+        return RQ_OK;
 }
 
 rq_err admission_on_credentials(void *arg, ipc_link *link, const ipc_frame *frame) {

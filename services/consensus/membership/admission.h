@@ -31,4 +31,8 @@ void admission_gateway_gone(admission *a);
 rq_err admission_on_checked(void *arg, ipc_link *link, const ipc_frame *frame);
 rq_err admission_on_credentials(void *arg, ipc_link *link, const ipc_frame *frame);
 
+/* A witness has no gateway, and reads the password of -join-as itself, at its start. Errors, logged: RQ_ECONFIG,
+ * RQ_ENOMEM. */
+rq_err admission_read_own(consensus *c);
+
 #endif

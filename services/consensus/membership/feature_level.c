@@ -97,12 +97,20 @@ static uint32_t lowest(const consensus *c, const char **ret_oldest) {
         *ret_oldest = c->identity.node_id;
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 const uint32_t said = old_copies_level_of(c, &m->members[i].disk_uuid);
-                if (said == 0 || said >= level)
+                if (said == 0 || said >= level || m->members[i].witness) /* it runs no SQL */
                         continue;
                 level = said;
                 *ret_oldest = m->members[i].node_id;
         }
         return level;
+}
+
+const member *feature_level_lacks_witness(const consensus *c, const membership *m) {
+        for (uint32_t i = 0; i < m->count; i++)
+                if (membership_raft_id(&m->members[i].disk_uuid) != c->raft_id && !m->members[i].witness &&
+                    old_copies_level_of(c, &m->members[i].disk_uuid) < PEER_LEVEL_WITNESS)
+                        return &m->members[i];
+        return NULL;
 }
 
 void feature_level_update(consensus *c) {

@@ -30,6 +30,10 @@ uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena);
  * said another level. */
 void feature_level_update(consensus *c);
 
+/* A member that isn't known to understand a witness among the members (level 4); NULL: all do. Here one that was
+ * never met counts as old: it could not read the entry, and its vote would be missing. */
+const member *feature_level_lacks_witness(const consensus *c, const membership *m);
+
 /* Whether such an entry may be proposed now. Errors: RQ_EVERSION. */
 rq_err feature_level_admit(const consensus *c, uint8_t kind, rq_bytes body);
 

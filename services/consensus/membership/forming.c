@@ -10,6 +10,7 @@
 #include "membership/founding.h"
 #include "membership/joining.h"
 #include "membership/unseen.h"
+#include "peer/peer_seal.h"
 
 enum { TEXT_BYTES_MAX = 1024, PROBLEM_MS = 10000 };
 
@@ -105,7 +106,7 @@ static bool check_distinct(company *c, const peer_hello *hello) {
 
 static void add_node(company *c, const peer_hello *hello) {
         member *m = &c->members.members[c->members.count++];
-        *m = (member) { .disk_uuid = hello->disk_uuid, .voter = true };
+        *m = (member) { .disk_uuid = hello->disk_uuid, .voter = true, .witness = hello->witness };
         memcpy(m->node_id, hello->node_id, sizeof m->node_id);
         memcpy(m->raft_addr, hello->raft_addr, sizeof m->raft_addr);
 }
@@ -154,6 +155,19 @@ static const peer_hello *next_founder(const forming *f, size_t *cursor) {
         return NULL;
 }
 
+static void check_witness(const forming *f, company *c) {
+        const member *witness = membership_witness(&c->members);
+        const peer_hello *hello;
+        if (witness == NULL)
+                return;
+        if (membership_full_voter_count(&c->members) + 1 < c->members.count)
+                complain(c, "more than one node is started with -witness: a cluster has one witness");
+        for (size_t cursor = 0; (hello = next_founder(f, &cursor)) != NULL;)
+                if (hello->feature_level < PEER_LEVEL_WITNESS)
+                        complain(c, "node \"%s\" at %s is of a version before 0.3, which knows no witness: upgrade it "
+                                    "first", hello->node_id, hello->raft_addr);
+}
+
 static void look_around(const forming *f, company *c) {
         size_t cursor = 0;
         const peer_hello *hello;
@@ -162,6 +176,7 @@ static void look_around(const forming *f, company *c) {
         member *self = &c->members.members[0];
         self->disk_uuid = f->o.self.disk_uuid;
         self->voter = true;
+        self->witness = f->o.witness;
         (void) snprintf(self->node_id, sizeof self->node_id, "%s", f->o.self.node_id);
         (void) snprintf(self->raft_addr, sizeof self->raft_addr, "%s", f->o.raft_addr);
         while ((hello = next_founder(f, &cursor)) != NULL) {
@@ -176,6 +191,7 @@ static void look_around(const forming *f, company *c) {
                 else
                         add_node(c, hello);
         }
+        check_witness(f, c);
         if (c->members.count > f->o.expect)
                 complain(c,
                          "%u nodes are there, and -bootstrap-expect says %u: which of them are the cluster can't be "
@@ -234,13 +250,16 @@ static int by_disk(const void *a, const void *b) {
  * ever two of them found. */
 static bool is_founder(const forming *f, membership *members) {
         qsort(members->members, members->count, sizeof members->members[0], by_disk);
-        return rq_uuid_equal(&members->members[0].disk_uuid, &f->o.self.disk_uuid);
+        const member *first = &members->members[members->members[0].witness && members->count > 1];
+        return !f->o.witness && rq_uuid_equal(&first->disk_uuid, &f->o.self.disk_uuid);
 }
 
-static void found(forming *f, const membership *members) {
+static void found(forming *f, membership *members) {
         RQ_CLEANUP(rq_buf_done) rq_buf record = {0};
         char cluster[RQ_UUID_TEXT_BYTES];
         const rq_uuid database_id = rq_uuid_random();
+        if (membership_witness(members) != NULL)
+                peer_seal_make_key(members);
         rq_err r = founding_encode(members, &database_id, rq_clock_wall_us(), &record);
         if (r < 0)
                 (void) rq_log_error(r, "Cannot found a cluster of %u nodes", members->count);

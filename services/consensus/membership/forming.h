@@ -34,6 +34,7 @@ typedef struct forming_options {
         bool by_names;            /* the list is a directory's: it comes later, and may change */
         uint64_t start_us;        /* by names: how long the start of a node takes */
         uint64_t timeout_us;      /* 0: none */
+        bool witness;               /* this node is one: it takes part, and never founds */
         bool asks_users;          /* only nodes that have shown a user count: peers_is_vouched() */
         void (*on_formed)(void *arg); /* the folder holds a founding: free this object, and open the folder anew */
         /* The error is logged: RQ_ETIMEOUT, or what writing the folder brought. Free this object. */

@@ -74,10 +74,34 @@ static rq_err found_alone(const log_io *io, int dir_fd, founding *f) {
         return r;
 }
 
+bool founding_is_of_witness(const log_io *io, int dir_fd) {
+        RQ_CLEANUP(rq_closep) int fd = io->open(io->arg, dir_fd, FOUNDING_WITNESS_NAME, O_RDONLY);
+        return fd >= 0;
+}
+
+/* Says what a new folder is for, before it has an identity. */
+static rq_err mark_role(const log_io *io, int dir_fd, bool witness) {
+        if (witness)
+                return log_io_replace(io, dir_fd, FOUNDING_WITNESS_NAME, rq_bytes_text(""));
+        return founding_is_of_witness(io, dir_fd) && io->unlink(io->arg, dir_fd, FOUNDING_WITNESS_NAME) != 0
+                       ? rq_err_from_errno(errno)
+                       : RQ_OK;
+}
+
+/* The log of a witness is sealed and has no beginning, and that of a full node is in plain text. */
+static rq_err check_role(const log_io *io, int dir_fd, const char *dir_path, bool witness) {
+        if (witness == founding_is_of_witness(io, dir_fd))
+                return RQ_OK;
+        return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG,
+                                  "%s belongs to a %s: start it %s -witness. To change its role, remove it from the "
+                                  "cluster (rqctl node remove), and let it join with an empty data directory",
+                                  dir_path, witness ? "full node" : "witness", witness ? "without" : "with");
+}
+
 static rq_err begin_folder(const log_io *io, int dir_fd, const char *dir_path, const consensus_config *config,
                            founding *f) {
         uint64_t index;
-        rq_err r = restored_found(io, dir_fd, config, &f->identity);
+        rq_err r = config->witness ? RQ_ENOENT : restored_found(io, dir_fd, config, &f->identity);
         if (r != RQ_ENOENT)
                 return r < 0 ? rq_log_error(r, "Cannot begin with what was restored to %s", dir_path) : RQ_OK;
         r = find_segment(dir_fd, &index);
@@ -89,6 +113,12 @@ static rq_err begin_folder(const log_io *io, int dir_fd, const char *dir_path, c
                 return rq_log_error(
                         RQ_ECONFIG,
                         "Cannot create a new read replica (-raft-non-voter) without a cluster to join (-join)");
+        if (config->witness && !config->joins && config->bootstrap_expect <= 1)
+                return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG,
+                                          "A witness can't be a cluster alone: name the full nodes in -join");
+        r = mark_role(io, dir_fd, config->witness);
+        if (r < 0)
+                return rq_log_error(r, "Cannot write to %s", dir_path);
         f->identity.disk_uuid = rq_uuid_random();
         (void) snprintf(f->identity.node_id, sizeof f->identity.node_id, "%s", config->node_id);
         f->unformed = config->bootstrap_expect > 1 || config->joins || config->discovers;
@@ -105,6 +135,9 @@ static rq_err load_identity(const log_io *io, int dir_fd, const char *dir_path, 
                 return refuse(dir_path, IDENTITY_NAME, "it is damaged");
         if (r < 0)
                 return rq_log_error(r, "Cannot read %s/%s", dir_path, IDENTITY_NAME);
+        r = check_role(io, dir_fd, dir_path, config->witness);
+        if (r < 0)
+                return r;
         f->unformed = rq_uuid_is_zero(&f->identity.database_id);
         if (f->unformed && config->bootstrap_expect <= 1 && !config->joins && !config->discovers)
                 return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG,

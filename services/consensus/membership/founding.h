@@ -18,6 +18,8 @@
 #define FOUNDING_NAME                                                                                                  \
         "founding" /* a file with entry 1, for members that haven't heard of it when the log has dropped it */
 
+#define FOUNDING_WITNESS_NAME "witness" /* an empty file: the folder is that of a witness */
+
 enum {
         FOUNDING_TERM      = 1, /* the term of entry 1; nobody votes in it */
         FOUNDING_BYTES_MAX = 8192,
@@ -43,6 +45,8 @@ typedef struct founding {
  * must not vote), RQ_EVERSION (written by a newer version), RQ_ENOSPC, RQ_EIO and the like. */
 rq_err founding_open(const log_io *io, int dir_fd, const char *dir_path, const consensus_config *config,
                      founding *ret_founding);
+bool founding_is_of_witness(const log_io *io, int dir_fd);
+
 /* The configuration that holds at index, by the log, or by what the cluster file says instead. */
 log_configuration founding_configuration_at(const founding *f, uint64_t index);
 void founding_done(founding *f); /* frees all but what was taken out of it */

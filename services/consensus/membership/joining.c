@@ -17,6 +17,7 @@ struct joining {
         rq_timer ask, round;
         rq_task finish;
         bool finished, asks;
+        bool older;                    /* this node is a witness, and one of the others knows none */
         bool awaited;                  /* since the last round a member has said that it will take this node in */
         uint64_t refused_us;           /* when a member has refused it last; 0: none has */
         rq_err result;
@@ -87,6 +88,20 @@ static bool is_one_cluster(joining *j) {
         return first != NULL;
 }
 
+/* A witness doesn't ask a node that would take it for a full one. */
+static void name_older_node(joining *j) {
+        size_t cursor = 0;
+        peers_seed seed;
+        while (j->o.witness && peers_next_seed(j->o.peers, &cursor, &seed))
+                if (seed.hello != NULL && seed.hello->feature_level < PEER_LEVEL_WITNESS) {
+                        say(j, "node \"%s\" at %s is of a version before 0.3, which knows no witness: upgrade it first",
+                            seed.hello->node_id, seed.hello->raft_addr);
+                        j->older = true;
+                        return;
+                }
+        j->older = false;
+}
+
 static void on_ask(void *arg) {
         joining *j = arg;
         const bool there = is_one_cluster(j);
@@ -98,7 +113,9 @@ static void on_ask(void *arg) {
                 j->seen_us = now_us;
         if (!there && j->o.patience_us > 0 && j->o.credentials(j->o.arg, &credentials) && credentials.size > 0)
                 peers_send_join_founders(j->o.peers, credentials);
-        if (there && now_us - j->seen_us >= j->o.patience_us) {
+        if (there)
+                name_older_node(j);
+        if (there && !j->older && now_us - j->seen_us >= j->o.patience_us) {
                 if (j->o.credentials(j->o.arg, &credentials))
                         peers_send_join(j->o.peers, j->o.stays, credentials);
                 else

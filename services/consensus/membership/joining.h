@@ -19,6 +19,7 @@ typedef struct joining_options {
         const char *node_id;     /* likewise */
         uint32_t attempts;       /* 0: there is no limit */
         uint64_t interval_us;
+        bool witness;
         bool stays;              /* the node is to stay a learner */
         bool asks;               /* asks from the start; else only after joining_ask() */
         /* Asks only when a cluster has been there for so long, since the cluster may tell its

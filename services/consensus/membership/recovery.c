@@ -95,6 +95,9 @@ static rq_err parse_one(json_t *one, size_t place, const membership *known, memb
                              "out, and let it join "
                              "afterwards with an empty data directory",
                              id);
+        if (found->witness)
+                return wrong(problem, "node \"%.200s\" is a witness: leave it out, and let it join afterwards with an "
+                             "empty data directory", id);
         member *m = &members->members[members->count++];
         *m = *found;
         m->outgoing = false;
@@ -147,6 +150,11 @@ static rq_err open_folder(const log_io *io, int dir_fd, const char *dir_path, fo
                 return rq_log_error(r, "Cannot recover: %s holds no node", dir_path);
         if (r >= 0 && rq_uuid_is_zero(&self.database_id))
                 return rq_log_error(RQ_ECONFIG, "Cannot recover: the node in %s was never in a cluster", dir_path);
+        if (founding_is_of_witness(io, dir_fd))
+                return rq_log_error(RQ_ECONFIG,
+                                    "Cannot recover: %s belongs to a witness, which has no database. Recover a full "
+                                    "node, or restore a backup. Then the witness joins with an empty data directory",
+                                    dir_path);
         return founding_open(io, dir_fd, dir_path, &config, ret_founding); /* says what is damaged */
 }
 
@@ -261,12 +269,29 @@ static void print_members(const membership *members, raft_id self, const roll_an
         for (uint32_t i = 0; i < members->count; i++) {
                 const member *m = &members->members[i];
                 const bool is_self = membership_raft_id(&m->disk_uuid) == self;
-                printf("    %s at %s, %s: %s\n", m->node_id, m->raft_addr, m->voter ? "voter" : "not a voter",
+                printf("    %s at %s, %s: %s\n", m->node_id, m->raft_addr,
+                       m->witness ? "witness" : m->voter ? "voter" : "not a voter",
                        !is_self ? words[roll[i]] : roll[i] == ROLL_ABSENT ? "this node" : "the original of this copy");
         }
 }
 
-static void print_plan(const founding *f, long long db_bytes, const roll_answer *roll, bool done) {
+/* Whether the witness has entries that this node lacks, and can't give them: its log no longer begins before them. */
+static bool is_beyond_reach(const founding *f, const roll_witness *witness) {
+        return witness->log_base > f->log.last_index;
+}
+
+static void print_witness(const founding *f, const roll_witness *witness) {
+        if (witness->log_last <= f->log.last_index)
+                return;
+        printf("  The witness knows of %" PRIu64 " more entries, which were written after ",
+               witness->log_last - f->log.last_index);
+        print_time(f->log.clock_us);
+        printf("%s\n", is_beyond_reach(f, witness) ? ". It has only the last of them: all are given up."
+                                                   : ". It has all of them: start this node, and it gets them.");
+}
+
+static void print_plan(const founding *f, long long db_bytes, const roll_answer *roll, const roll_witness *witness,
+                       bool done) {
         char uuid[RQ_UUID_TEXT_BYTES];
         printf("Node \"%s\" of cluster %s\n\nKept:\n", f->identity.node_id, rq_uuid_text(&f->cluster_id, uuid));
         printf("  the log up to index %" PRIu64 ", term %" PRIu64 ", last written at ", f->log.last_index,
@@ -279,8 +304,10 @@ static void print_plan(const founding *f, long long db_bytes, const roll_answer 
         printf("\nMay be lost:\n  what other members have acknowledged and this node never got: everything after index "
                "%" PRIu64 ".\n"
                "  If another member that is left has a higher index (run this there), recover that one "
-               "instead.\n\nMembers so far:\n",
+               "instead.\n",
                f->log.last_index);
+        print_witness(f, witness);
+        printf("\nMembers so far:\n");
         print_members(&f->membership, membership_raft_id(&f->identity.disk_uuid), roll);
         if (done)
                 return;
@@ -345,8 +372,11 @@ static rq_err recover_alone(int dir_fd, const char *dir_path, long long db_bytes
         const bool behind = succession_load(io, dir_fd, &known) >= 0 && known.left_behind &&
                             succession_names(&known, &f.cluster_id);
         const bool done = f.membership.count == 1 && self != NULL && self->voter && !behind;
-        roll_call(&f.membership, &f.cluster_id, roll);
-        print_plan(&f, db_bytes, roll, done);
+        roll_witness witness;
+        roll_call(&f.membership, &f.cluster_id, roll, &witness);
+        print_plan(&f, db_bytes, roll, &witness, done);
+        if (is_beyond_reach(&f, &witness)) /* it never votes for this node */
+                roll[witness.place] = ROLL_ABSENT;
         (void) fflush(stdout); /* before what is logged */
         if (done) {
                 printf("\nNothing to do: this node is the only member already. Start it.\n");
@@ -387,7 +417,7 @@ static rq_err rebuild(int data_fd, int dir_fd, const char *data_dir, const char 
         const rq_err r = open_folder(io, dir_fd, dir_path, &f);
         if (r < 0)
                 return r;
-        roll_call(&f.membership, &f.cluster_id, roll);
+        roll_call(&f.membership, &f.cluster_id, roll, NULL);
         if (!roll_is_majority(&f.membership, 0, roll))
                 return rq_log_error(RQ_EAGAIN, "The other nodes are no majority without this one, so its data may be "
                                                "needed: nothing was changed. Start the nodes that are down first");

@@ -27,6 +27,7 @@ typedef struct call {
 typedef struct calls {
         const rq_uuid *cluster_id;
         roll_answer *roll;
+        roll_witness witness;
         size_t count;
         call v[CALLS_MAX];
         struct pollfd fds[CALLS_MAX]; /* fd -1: it is over */
@@ -54,7 +55,7 @@ static void dial(calls *c, uint32_t place, const char *address) {
 }
 
 /* What the greeting says so far. RQ_EAGAIN: more has to come. */
-static rq_err read_greeting(const calls *c, const call *one, roll_answer *ret_said) {
+static rq_err read_greeting(calls *c, const call *one, roll_answer *ret_said) {
         peer_header header;
         peer_hello hello;
         if (one->size < PEER_HEADER_BYTES)
@@ -68,6 +69,8 @@ static rq_err read_greeting(const calls *c, const call *one, roll_answer *ret_sa
         r = peer_hello_decode(rq_bytes_of(one->data + PEER_HEADER_BYTES, header.body_bytes), &hello);
         if (r >= 0 && rq_uuid_equal(&hello.cluster_id, c->cluster_id))
                 *ret_said = ROLL_PRESENT;
+        if (*ret_said == ROLL_PRESENT && hello.witness)
+                c->witness = (roll_witness) { one->place, hello.log_base, hello.log_last };
         return RQ_OK;
 }
 
@@ -106,7 +109,7 @@ static void listen_to(calls *c, size_t i) {
 }
 
 void roll_call(const membership *members, const rq_uuid *cluster_id,
-               roll_answer ret_roll[static MEMBERSHIP_COUNT_MAX]) {
+               roll_answer ret_roll[static MEMBERSHIP_COUNT_MAX], roll_witness *ret_witness) {
         calls c = { .cluster_id = cluster_id, .roll = ret_roll };
         for (uint32_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 ret_roll[i] = ROLL_ABSENT;
@@ -126,6 +129,8 @@ void roll_call(const membership *members, const rq_uuid *cluster_id,
         for (size_t i = 0; i < c.count; i++)
                 if (c.fds[i].fd >= 0)
                         hang_up(&c, i, c.v[i].connected ? ROLL_MUTE : ROLL_ABSENT);
+        if (ret_witness != NULL)
+                *ret_witness = c.witness;
 }
 
 bool roll_is_majority(const membership *members, raft_id self, const roll_answer roll[static MEMBERSHIP_COUNT_MAX]) {

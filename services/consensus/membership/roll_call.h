@@ -11,10 +11,16 @@ typedef enum roll_answer {
         ROLL_MUTE,    /* somebody roll, and says nothing: a node with TLS speaks to nodes only */
 } roll_answer;
 
+/* What the witness says of its log. All is 0 if none answers. */
+typedef struct roll_witness {
+        uint32_t place; /* among the members */
+        raft_index log_base, log_last;
+} roll_witness;
+
 /* Takes up to two seconds, and longer only to resolve names. The own address is called, too: this node is stopped, so
- * whoever answers there has the original of this folder. */
+ * whoever answers there has the original of this folder. ret_witness may be NULL. */
 void roll_call(const membership *members, const rq_uuid *cluster_id,
-               roll_answer ret_roll[static MEMBERSHIP_COUNT_MAX]);
+               roll_answer ret_roll[static MEMBERSHIP_COUNT_MAX], roll_witness *ret_witness);
 
 /* Whether a majority of the voters can be there, once this node is started, too. */
 bool roll_is_majority(const membership *members, raft_id self, const roll_answer roll[static MEMBERSHIP_COUNT_MAX]);

@@ -12,6 +12,8 @@
 #include "core/member_change.h"
 #include "log/log_fields.h"
 #include "membership/admission.h"
+#include "membership/feature_level.h"
+#include "peer/peer_seal.h"
 
 enum { LOOK_INTERVAL_US = 20000, ROUNDS_WARN = 10 };
 
@@ -57,7 +59,8 @@ raft_index steering_configuration_index(const consensus *c) {
 
 static bool is_leader(const consensus *c) {
         const raft *r = driver_raft(c->driver);
-        return c->forming == NULL && !c->unformed && raft_role_of(r) == RAFT_LEADER && !raft_transfer_is_under_way(r);
+        return c->forming == NULL && !c->unformed && raft_role_of(r) == RAFT_LEADER && !raft_transfer_is_under_way(r) &&
+               !c->o.config.witness;
 }
 
 /* The membership, if it is committed and no change of it is under way. Only then may another change
@@ -145,7 +148,8 @@ static bool is_new_run(steering *s, const peer_hello *from) {
 
 static void accept_member(consensus *c, const peer_hello *from, const membership *now, peer_join_reply *reply,
                           rq_buf *payload) {
-        if (membership_encode(now, payload) < 0) {
+        const bool witness = membership_is_witness(now, membership_raft_id(&from->disk_uuid));
+        if ((witness ? peer_seal_membership(now, payload) : membership_encode(now, payload)) < 0) {
                 reply_with(reply, payload, PEER_JOIN_WAIT, "the leader is out of memory");
                 return;
         }
@@ -186,19 +190,31 @@ static bool check_newcomer(const consensus *c, const peer_hello *from, peer_join
                            "it doesn't say where it can be reached (-raft-adv-addr)");
                 return false;
         }
-        if (from->feature_level <
-            driver_feature_level(c->driver)) { /* there may be entries in the log that it doesn't know */
+        const uint32_t level = from->witness ? PEER_LEVEL_WITNESS : driver_feature_level(c->driver);
+        if (from->feature_level < level) { /* there may be entries in the log that it doesn't know */
                 reply_with(reply, payload, PEER_JOIN_REFUSED, "its version is too old for this cluster");
                 return false;
         }
         return true;
 }
 
+/* Checks that all members know what a witness is. False: the node was answered. */
+static bool check_witness(const consensus *c, const membership *now, peer_join_reply *reply, rq_buf *payload) {
+        const member *old = feature_level_lacks_witness(c, now);
+        char text[PEER_TEXT_MAX];
+        if (old == NULL)
+                return true;
+        (void) snprintf(text, sizeof text, "node \"%s\" is of a version before 0.3, which knows no witness, or hasn't "
+                        "been seen yet: upgrade and start it first, or remove it", old->node_id);
+        reply_with(reply, payload, PEER_JOIN_REFUSED, text);
+        return false;
+}
+
 static void take_in(consensus *c, const peer_hello *from, const membership *now, bool stays, peer_join_reply *reply,
                     rq_buf *payload) {
         RQ_CLEANUP(rq_freep) member_change *change = calloc(1, sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
-        member who = { .disk_uuid = from->disk_uuid, .stays = stays };
+        member who = { .disk_uuid = from->disk_uuid, .stays = stays && !from->witness, .witness = from->witness };
         memcpy(who.node_id, from->node_id, sizeof who.node_id);
         memcpy(who.raft_addr, from->raft_addr, sizeof who.raft_addr);
         reply->result = PEER_JOIN_WAIT;
@@ -210,6 +226,10 @@ static void take_in(consensus *c, const peer_hello *from, const membership *now,
                 accept_member(c, from, now, reply, payload);
                 return;
         }
+        if (who.witness && !check_witness(c, now, reply, payload))
+                return;
+        if (who.witness)
+                peer_seal_make_key(&change->wanted);
         rq_err r = change->verdict == MEMBER_CHANGE_REFUSED ? RQ_EACCES : driver_configure(c->driver, &change->wanted);
         if (r == RQ_ETOOBIG || r == RQ_EINVAL)
                 reply_with(reply, payload, PEER_JOIN_REFUSED,
@@ -220,7 +240,8 @@ static void take_in(consensus *c, const peer_hello *from, const membership *now,
                 reply_with(reply, payload, PEER_JOIN_WAIT, "it is being added");
         if (r >= 0)
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" at %s joins as a %s", who.node_id,
-                             who.raft_addr, stays ? "read replica" : "learner, to become a voter");
+                             who.raft_addr,
+                             who.witness ? "witness" : stays ? "read replica" : "learner, to become a voter");
         consensus_wake(c);
 }
 

@@ -73,6 +73,8 @@ void clocks_on_clock(void *arg, const peer_clock *said) {
  * is judged anew each time. A single entry from a clock that was set since the last look would hold
  * SQL's time still for all members. */
 uint64_t clocks_wall_us(const consensus *c) {
+        if (c->o.config.witness) /* its few entries go on from the time of the last one */
+                return 0;
         const uint64_t own_us = rq_clock_wall_us();
         return own_us + (uint64_t) clocks_judge(c->clocks, own_us, rq_clock_mono_us());
 }
@@ -123,7 +125,7 @@ void clocks_turn(consensus *c) {
         clocks *k = c->clocks;
         const uint64_t now_us = rq_clock_mono_us();
         const membership *m = c->unformed || c->stopping ? NULL : driver_membership(c->driver, NULL);
-        if (m == NULL || m->count < 2 || now_us < k->next_us)
+        if (m == NULL || m->count < 2 || now_us < k->next_us || c->o.config.witness)
                 return;
         k->next_us = now_us + TELL_US;
         tell(c, m);
@@ -139,5 +141,5 @@ void clocks_turn(consensus *c) {
 
 uint64_t clocks_deadline_us(const consensus *c) {
         const membership *m = c->unformed || c->stopping ? NULL : driver_membership(c->driver, NULL);
-        return m != NULL && m->count > 1 ? c->clocks->next_us : UINT64_MAX;
+        return m != NULL && m->count > 1 && !c->o.config.witness ? c->clocks->next_us : UINT64_MAX;
 }

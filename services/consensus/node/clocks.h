@@ -3,7 +3,7 @@
  * tells the other members its clock, at once when they are connected. A member that is more than 5 s
  * off the median of the others hands leadership over, and as long as it leads it writes their time
  * instead of its own. Two nodes can't tell which one is right: who has heard fewer than two others
- * uses its own clock, and never waits for them. */
+ * uses its own clock, and never waits for them. The clock of a witness counts for nothing. */
 #ifndef RQ_CONSENSUS_CLOCKS_H
 #define RQ_CONSENSUS_CLOCKS_H
 

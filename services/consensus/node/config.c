@@ -1,5 +1,7 @@
 #include "node/config.h"
 
+#include <strings.h>
+
 #include "base/address.h"
 #include "io/identity.h"
 #include "io/log_segment.h"
@@ -11,6 +13,8 @@ enum {
         JOIN_INTERVAL_US_MIN = 10000,
         SEGMENT_BYTES_MIN = 64 * 1024,
         SEGMENTS_KEPT     = 8,          /* so many segments make up the limit on the log */
+        WITNESS_SEGMENTS  = 20,         /* and that of a witness */
+        WITNESS_SEGMENT_BYTES_MAX = 2 * 1024 * 1024,
         HELD_FACTOR       = 4,
         /* Entries that come while a member takes its snapshot mustn't make it need another one. */
         HELD_BYTES_MIN    = 64 * 1024 * 1024,
@@ -55,7 +59,11 @@ static void read_log_size(const rq_config *config, consensus_config *c) {
         c->log_kept_bytes = (uint64_t) rq_config_int(config, "raft-log-keep-size");
         c->log_held_bytes = HELD_FACTOR * c->log_kept_bytes > HELD_BYTES_MIN ? HELD_FACTOR * c->log_kept_bytes
                                                                              : HELD_BYTES_MIN;
-        c->segment_bytes = c->log_kept_bytes / SEGMENTS_KEPT / SEGMENT_DATA_AT * SEGMENT_DATA_AT;
+        c->witness_bytes = (uint64_t) rq_config_int(config, "witness-log-size");
+        c->segment_bytes = c->witness ? c->witness_bytes / WITNESS_SEGMENTS : c->log_kept_bytes / SEGMENTS_KEPT;
+        c->segment_bytes -= c->segment_bytes % SEGMENT_DATA_AT;
+        if (c->witness && c->segment_bytes > WITNESS_SEGMENT_BYTES_MAX)
+                c->segment_bytes = WITNESS_SEGMENT_BYTES_MAX;
         if (c->segment_bytes < SEGMENT_BYTES_MIN)
                 c->segment_bytes = SEGMENT_BYTES_MIN;
         if (c->segment_bytes > SEGMENT_BYTES)
@@ -84,11 +92,16 @@ rq_err consensus_config_read(const rq_config *config, consensus_config *ret_conf
                 .discovers = rq_config_string(config, "disco-mode")[0] != '\0',
                 .join_attempts = (uint32_t) rq_config_int(config, "join-attempts"),
                 .stays_learner = rq_config_bool(config, "raft-non-voter"),
+                .witness = rq_config_bool(config, "witness"),
+                .witness_stops = strcasecmp(rq_config_string(config, "witness-full"), "stop") == 0,
+                .auth_file = rq_config_string(config, "auth"), .join_as = rq_config_string(config, "join-as"),
                 .leaves = rq_config_bool(config, "raft-cluster-remove-shutdown"),
                 .users = rq_config_string(config, "auth")[0] != '\0',
                 .backs_up = rq_config_string(config, "auto-backup")[0] != '\0',
                 .step_down = rq_config_bool(config, "raft-shutdown-stepdown"),
         };
+        if (ret_config->witness)
+                ret_config->api_addr = "";
         read_times(config, ret_config);
         read_tls(config, ret_config);
         read_log_size(config, ret_config);

@@ -22,6 +22,10 @@ typedef struct consensus_config {
         uint32_t join_attempts;
         uint64_t join_interval_us;
         bool stays_learner;        /* -raft-non-voter */
+        bool witness;              /* -witness, and on such a node: ... */
+        bool witness_stops;        /* ... -witness-full stop */
+        uint64_t witness_bytes;    /* ... -witness-log-size */
+        const char *auth_file, *join_as; /* ... it has no gateway that reads them */
         bool leaves;               /* leaves the cluster when stopping */
         bool users;                /* -auth: a node that joins must show a user that may do so */
         bool joins_as_user;        /* -join-as, with -auth: the gateway tells the credentials to show */

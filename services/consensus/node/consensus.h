@@ -101,6 +101,7 @@ typedef struct consensus {
         /* ... snapshot/, ... */
         struct snapshot_sends *sends;
         struct snapshot_receipt *receipt;
+        struct positions *positions;
         /* ... and node/. */
         struct leader_record *leader;
         stages stages;
@@ -109,6 +110,7 @@ typedef struct consensus {
         struct member_alarms *alarms;
         struct disk_pace *pace;
         struct log_release *release;
+        struct safety *safety;
 } consensus;
 
 /* To be called when something has come in. All of it is worked through at the end of the loop's turn. */

@@ -59,7 +59,7 @@ void member_alarms_ask(const consensus *c) {
         a->asked_us = now_us;
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (id != c->raft_id)
+                if (id != c->raft_id && !m->members[i].witness) /* it has no gateway */
                         (void) peers_send_alarms(c->peers, id, true, (rq_bytes) {0});
         }
 }

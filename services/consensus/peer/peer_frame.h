@@ -58,6 +58,7 @@ typedef enum peer_type {
         PEER_TURN            = 122, /* what the sender's gateway says to the receiver's (minor 6) */
         PEER_BACKUPS         = 123, /* what the sender knows of automatic backups (minor 7) */
         PEER_ALARMS          = 124, /* asks what is wrong with the receiver, or says it of the sender (minor 7) */
+        PEER_SAFETY          = 119, /* with a witness: on which disks the last writes are (minor 7) */
         PEER_PROFILE         = 112, /* what the sender's outcomes depend on (minor 3, like the next two) */
         PEER_OUTCOMES        = 113, /* the sender's marks of its running hash of outcomes */
         PEER_OBSTACLE        = 117, /* asks or tells about an entry that a store can't get past (minor 4) */

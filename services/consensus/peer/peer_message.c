@@ -3,6 +3,7 @@
 #include "io/succession_file.h"
 #include "peer/peer_backups.h"
 #include "peer/peer_outcomes.h"
+#include "peer/peer_safety.h"
 #include "peer/peer_snapshot.h"
 
 enum {
@@ -10,7 +11,8 @@ enum {
         FLAG_0 = 1,
         FLAG_1 = 2,
         HELLO_VIRGIN = 1,
-        HELLO_VISITOR = 2,
+        HELLO_VISITOR = 2, HELLO_WITNESS = 4,
+        HELLO_LOG_BYTES = 16,
         HELLO_CONFIGURATION_BYTES = 8,
         HELLO_START_BYTES = 32 + 4 * PEER_START_EARLIER,
         HELLO_TAIL_BYTES = HELLO_CONFIGURATION_BYTES + HELLO_START_BYTES,
@@ -55,6 +57,7 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
         case PEER_PONG: body = PEER_PING_BYTES; break;
         case PEER_TURN: body = PEER_TURN_BYTES; payload = PEER_TURN_WORD_MAX; break;
         case PEER_BACKUPS: body = PEER_BACKUPS_BYTES; break;
+        case PEER_SAFETY: body = PEER_SAFETY_BYTES; break;
         case PEER_ALARMS: body = PEER_ALARMS_BYTES; payload = PEER_ALARMS_MAX; break;
         case PEER_OLD_COPY: body = PEER_OLD_COPY_BYTES; break;
         case PEER_SUCCEEDED: body = PEER_SUCCEEDED_BYTES; payload = SUCCESSION_BYTES_MAX; break;
@@ -107,17 +110,20 @@ static void get_start(const uint8_t *in, peer_start *ret_start) {
 rq_err peer_hello_encode(const peer_hello *hello, rq_buf *out) {
         const size_t node = strlen(hello->node_id), address = strlen(hello->raft_addr), api = strlen(hello->api_addr);
         const size_t size = PEER_HELLO_FIXED_BYTES + node + address + api + HELLO_TAIL_BYTES;
-        rq_err r = rq_buf_reserve(out, size);
+        const size_t log_bytes = hello->witness ? HELLO_LOG_BYTES : 0;
+        rq_err r = rq_buf_reserve(out, size + log_bytes);
         if (r < 0)
                 return r;
         uint8_t *to = out->data + out->size;
         memcpy(to, hello->cluster_id.bytes, RQ_UUID_BYTES);
         memcpy(to + 16, hello->disk_uuid.bytes, RQ_UUID_BYTES);
         to[32] = (uint8_t) hello->class;
-        to[33] = (uint8_t) ((hello->virgin ? HELLO_VIRGIN : 0) | (hello->visitor ? HELLO_VISITOR : 0));
-        rq_put_u16(to + 34, hello->expect);
+        to[33] = (uint8_t) ((hello->virgin ? HELLO_VIRGIN : 0) | (hello->visitor ? HELLO_VISITOR : 0) |
+                            (hello->witness ? HELLO_WITNESS : 0));
+        /* An older build would found a cluster with a witness as with a full node. It isn't shown the number. */
+        rq_put_u16(to + 34, hello->witness ? 0 : hello->expect);
         rq_put_u16(to + 36, hello->protocol_minor);
-        rq_put_u16(to + 38, 0);
+        rq_put_u16(to + 38, hello->witness ? hello->expect : 0);
         rq_put_u32(to + 40, hello->feature_level);
         rq_put_u16(to + 44, (uint16_t) node);
         rq_put_u16(to + 46, (uint16_t) address);
@@ -129,7 +135,11 @@ rq_err peer_hello_encode(const peer_hello *hello, rq_buf *out) {
         uint8_t *tail = to + size - HELLO_TAIL_BYTES;
         rq_put_u64(tail, hello->configuration);
         put_start(tail + HELLO_CONFIGURATION_BYTES, &hello->start);
-        out->size += size;
+        if (hello->witness) {
+                rq_put_u64(to + size, hello->log_base);
+                rq_put_u64(to + size + 8, hello->log_last);
+        }
+        out->size += size + log_bytes;
         return RQ_OK;
 }
 
@@ -156,7 +166,8 @@ rq_err peer_hello_decode(rq_bytes body, peer_hello *ret_hello) {
                 .class = (peer_class) in[32],
                 .virgin = (in[33] & HELLO_VIRGIN) != 0,
                 .visitor = (in[33] & HELLO_VISITOR) != 0,
-                .expect = rq_get_u16(in + 34),
+                .witness = (in[33] & HELLO_WITNESS) != 0,
+                .expect = rq_get_u16(in + ((in[33] & HELLO_WITNESS) != 0 ? 38 : 34)),
                 .protocol_minor = rq_get_u16(in + 36),
                 .feature_level = rq_get_u32(in + 40),
         };
@@ -172,6 +183,10 @@ rq_err peer_hello_decode(rq_bytes body, peer_hello *ret_hello) {
                 hello.configuration = rq_get_u64(in + tail);
         if (body.size - tail >= HELLO_TAIL_BYTES) /* since minor 3 */
                 get_start(in + tail + HELLO_CONFIGURATION_BYTES, &hello.start);
+        if (hello.witness && body.size - tail >= HELLO_TAIL_BYTES + HELLO_LOG_BYTES) {
+                hello.log_base = rq_get_u64(in + tail + HELLO_TAIL_BYTES);
+                hello.log_last = rq_get_u64(in + tail + HELLO_TAIL_BYTES + 8);
+        }
         *ret_hello = hello;
         return RQ_OK;
 }
@@ -368,7 +383,7 @@ rq_err peer_raft_decode(uint16_t type, rq_bytes body, raft_message *ret_message)
 /* Errors that mean that nothing has happened, with the stable numbers that they have between nodes. */
 static const struct { uint32_t number; rq_err err; } reasons[] = {
         { 1, RQ_ENOTLEADER }, { 2, RQ_EFULL }, { 3, RQ_ENOSPC }, { 4, RQ_ETOOBIG },
-        { 5, RQ_ENOMEM }, { 6, RQ_ECANCELED }, { 7, RQ_EIO }, { 8, RQ_EINVAL },
+        { 5, RQ_ENOMEM }, { 6, RQ_ECANCELED }, { 7, RQ_EIO }, { 8, RQ_EINVAL }, { 9, RQ_EBUSY },
 };
 enum { REASON_UNKNOWN = 6 };
 

@@ -33,6 +33,7 @@ enum {
         PEER_SUCCEEDED_BYTES  = 8, /* zeros; the payload is a succession (io/succession_file.h) */
         PEER_START_EARLIER    = 8,
         PEER_MINOR_COPY       = 7, /* from this minor on, a node knows peer_old_copy.elsewhere */
+        PEER_LEVEL_WITNESS    = 4, /* from this feature level on, a node knows witnesses */
         PEER_TEXT_MAX         = 1024, /* of a reason */
 };
 
@@ -61,6 +62,7 @@ typedef struct peer_hello {
         peer_class class;          /* of this connection */
         bool virgin;               /* its node is in a founded cluster, and has promised nothing yet (founding.h) */
         bool visitor;              /* this connection is for looking and joining, not for a member's messages */
+        bool witness;              /* -witness */
         uint16_t expect;           /* -bootstrap-expect, as long as its node is in no cluster */
         uint16_t protocol_minor;
         uint32_t feature_level;
@@ -70,6 +72,7 @@ typedef struct peer_hello {
         /* Index of the entry that says who the members are, as far as its node knows; 0: none. */
         raft_index configuration;
         peer_start start;          /* since minor 3 */
+        raft_index log_base, log_last; /* of a witness: the entry before its first one, and its last one */
 } peer_hello;
 
 /* The largest body and payload that this type may have. False: the type is unknown, and the frame

@@ -37,9 +37,9 @@ rq_err peer_snapshot_offer_decode(rq_bytes body, rq_bytes payload, peer_snapshot
         };
         memcpy(offer.disk_id.bytes, in + 32, RQ_UUID_BYTES);
         if (offer.session == 0 || offer.index == 0 || offer.index_term == 0 || offer.index_term > offer.term ||
-            offer.bytes == 0 || offer.configuration_index == 0 || offer.configuration_index > offer.index ||
+            offer.configuration_index == 0 || offer.configuration_index > offer.index ||
             offer.membership_bytes == 0 || offer.membership_bytes > MEMBERSHIP_BYTES_MAX ||
-            offer.membership_bytes >= payload.size)
+            (offer.bytes == 0 ? offer.membership_bytes != payload.size : offer.membership_bytes >= payload.size))
                 return RQ_EPROTO;
         *ret_offer = offer;
         return RQ_OK;

@@ -30,7 +30,7 @@ typedef struct peer_snapshot_offer {
         raft_index index;
         raft_term index_term;
         uint64_t digest;
-        uint64_t bytes;                 /* of the database */
+        uint64_t bytes;                 /* of the database; 0: a position for a witness, which has no state either */
         uint64_t clock_us;              /* entry clock at index */
         raft_index configuration_index; /* of the entry that the membership comes from */
         uint32_t membership_bytes;      /* the payload's first part; the state follows */

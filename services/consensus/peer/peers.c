@@ -37,6 +37,8 @@ peer_hello peers_hello_for(const peers *p, peer_class class) {
         hello.class = class;
         if (p->o.changes.configuration != NULL && peers_is_formed(p))
                 hello.configuration = p->o.changes.configuration(p->o.changes.arg);
+        if (hello.witness && peers_is_formed(p))
+                p->o.changes.log_range(p->o.changes.arg, &hello.log_base, &hello.log_last);
         hello.virgin = peers_is_formed(p) && p->o.callbacks.is_virgin(p->o.callbacks.arg);
         hello.protocol_minor = PEER_PROTOCOL_MINOR;
         hello.feature_level = PEER_FEATURE_LEVEL;
@@ -522,6 +524,12 @@ rq_err peers_send_backups(peers *p, const peer_backups *backups) {
         return send_frame(p, backups->to, PEER_CONTROL, PEER_BACKUPS, rq_bytes_of(body, sizeof body), NULL, 0);
 }
 
+rq_err peers_send_safety(peers *p, const peer_safety *safety) {
+        uint8_t body[PEER_SAFETY_BYTES];
+        peer_safety_encode(safety, body);
+        return send_frame(p, safety->to, PEER_CONTROL, PEER_SAFETY, rq_bytes_of(body, sizeof body), NULL, 0);
+}
+
 static void send_join(peers *p, bool founders, uint16_t minor, bool stays, rq_bytes credentials) {
         uint8_t body[PEER_JOIN_BYTES];
         peer_join_encode(stays, body);
@@ -530,8 +538,10 @@ static void send_join(peers *p, bool founders, uint16_t minor, bool stays, rq_by
                 peer_link *link = r->out[PEER_CONTROL].link;
                 const peer_hello *hello = link != NULL && !peer_link_is_closing(link) ? peer_link_hello(link) : NULL;
                 if (hello == NULL || r->asked || rq_uuid_is_zero(&hello->cluster_id) != founders ||
-                    hello->protocol_minor < minor)
-                        continue;
+                    hello->protocol_minor < minor || (p->o.self.witness && hello->feature_level < PEER_LEVEL_WITNESS))
+                        continue; /* an older build would take a witness for a full node */
+                if (hello->witness)
+                        continue; /* it takes nobody in, and isn't to see a password */
                 const bool shown = credentials.size > 0 && hello->protocol_minor >= MINOR_JOIN_CREDENTIALS;
                 r->asked = peer_link_send(link, PEER_JOIN, rq_bytes_of(body, sizeof body), &credentials,
                                           shown ? 1 : 0) >= 0;
@@ -612,6 +622,12 @@ rq_err peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, con
         uint8_t body[PEER_SNAPSHOT_OFFER_BYTES];
         peer_snapshot_offer_encode(offer, body);
         return send_frame(p, offer->to, PEER_SNAPSHOT, PEER_SNAPSHOT_OFFER, rq_bytes_of(body, sizeof body), pieces, 2);
+}
+
+rq_err peers_send_position(peers *p, const peer_snapshot_offer *offer, rq_bytes members) {
+        uint8_t body[PEER_SNAPSHOT_OFFER_BYTES];
+        peer_snapshot_offer_encode(offer, body);
+        return send_frame(p, offer->to, PEER_CONTROL, PEER_SNAPSHOT_OFFER, rq_bytes_of(body, sizeof body), &members, 1);
 }
 
 rq_err peers_send_snapshot_chunk(peers *p, const peer_snapshot_chunk *chunk, rq_bytes data) {
@@ -705,7 +721,7 @@ bool peers_view_of(const peers *p, raft_id id, peers_view *ret_view) {
         *ret_view = (peers_view) {
                 .id = r->id, .node_id = r->node_id, .raft_addr = r->address, .api_addr = r->api_addr, .up = r->up,
                 .said_addr = r->said, .protocol_minor = r->protocol_minor, .feature_level = r->feature_level,
-                .refused = r->refused_us != 0,
+                .refused = r->refused_us != 0, .witness = r->witness,
                 .start = r->start, .elsewhere = r->elsewhere,
                 .since_us = r->since_us, .problem = problem_of(r),
         };

@@ -13,6 +13,7 @@
 #include "peer/peer_backups.h"
 #include "peer/peer_message.h"
 #include "peer/peer_outcomes.h"
+#include "peer/peer_safety.h"
 #include "peer/peer_snapshot.h"
 #include "tls/tls.h"
 
@@ -94,6 +95,8 @@ typedef struct peers_changes {
         raft_index (*configuration)(void *arg); /* for HELLO */
         void (*on_turn)(void *arg, raft_id from, rq_bytes word); /* see peers_send_turn(); may be NULL */
         void (*on_backups)(void *arg, const peer_backups *said);   /* may be NULL */
+        void (*on_safety)(void *arg, const peer_safety *said);     /* may be NULL */
+        void (*log_range)(void *arg, raft_index *ret_base, raft_index *ret_last); /* for a witness's HELLO */
         void (*on_alarms)(void *arg, raft_id from, bool asks, rq_bytes list); /* see peers_send_alarms(); may be NULL */
         void (*on_pong)(void *arg, raft_id from, uint64_t number); /* the answer to peers_send_ping(); may be NULL */
         /* The highest term that elections can have led to, as far as this node can tell. A
@@ -247,6 +250,7 @@ rq_err peers_send_turn(peers *p, raft_id to, rq_bytes word);
 /* What is wrong with this node; or asks it of a member. Errors: also RQ_EVERSION. */
 rq_err peers_send_alarms(peers *p, raft_id to, bool asks, rq_bytes list);
 
+rq_err peers_send_safety(peers *p, const peer_safety *safety);
 rq_err peers_send_backups(peers *p, const peer_backups *backups); /* to members of minor 7 (peers_view) or later */
 
 /* Makes a third connection to this member, until peers_snapshot_disconnect(). on_link() tells when
@@ -255,6 +259,7 @@ rq_err peers_send_backups(peers *p, const peer_backups *backups); /* to members 
 rq_err peers_snapshot_connect(peers *p, raft_id to);
 void peers_snapshot_disconnect(peers *p, raft_id to); /* from anywhere */
 rq_err peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]);
+rq_err peers_send_position(peers *p, const peer_snapshot_offer *offer, rq_bytes members); /* needs no third one */
 rq_err peers_send_snapshot_chunk(peers *p, const peer_snapshot_chunk *chunk, rq_bytes data);
 rq_err peers_send_snapshot_reply(peers *p, const peer_snapshot_reply *reply);
 rq_err peers_send_snapshot_wanted(peers *p, const peer_snapshot_wanted *wanted);
@@ -284,6 +289,7 @@ typedef struct peers_view {
         bool up;                         /* in both directions: this node reaches it, and it reaches this node */
         bool refused;                    /* its machine answered last that no node runs there */
         bool tls;                        /* this node's control connection to it is encrypted */
+        bool witness;                    /* by the last HELLO that was let in */
         uint64_t since_us;               /* when that state began, monotonic; 0: at the start */
         bool elsewhere;                  /* it was last seen in another cluster, for good: it has promised something */
         size_t queued_bytes;             /* both connections */

@@ -48,6 +48,7 @@ static void attach(inbound *in, remote *r, peer_class class) {
         peers_learn_address(in->p, r, hello);
         r->feature_level = hello->feature_level;
         r->start = hello->start;
+        r->witness = hello->witness;
         if (older != NULL) {
                 /* The other side has noticed what this node hasn't: the older connection is dead. */
                 older->remote->in[class] = NULL;
@@ -288,6 +289,17 @@ static rq_err take_backups(inbound *in, rq_bytes body) {
         return RQ_OK;
 }
 
+static rq_err take_safety(inbound *in, rq_bytes body) {
+        const peers_changes *changes = &in->p->o.changes;
+        peer_safety said;
+        rq_err r = peer_safety_decode(body, &said);
+        if (r < 0 || said.from != in->remote->id || said.to != in->p->id)
+                return RQ_EPROTO;
+        if (changes->on_safety != NULL && !in->remote->admitted)
+                changes->on_safety(changes->arg, &said);
+        return RQ_OK;
+}
+
 static rq_err take_alarms(inbound *in, rq_bytes body, rq_bytes list) {
         const peers_changes *changes = &in->p->o.changes;
         raft_id from, to;
@@ -463,6 +475,8 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 return take_turn(in, body, payload);
         if (header->type == PEER_BACKUPS)
                 return take_backups(in, body);
+        if (header->type == PEER_SAFETY)
+                return take_safety(in, body);
         if (header->type == PEER_ALARMS)
                 return take_alarms(in, body, payload);
         if (in->remote->admitted && !may_be_unlisted(header->type)) {

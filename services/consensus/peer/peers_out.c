@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log_fields.h"
+#include "peer/peer_seal.h"
 
 enum {
         AT_ONCE_INTERVAL_US = 1000000,
@@ -46,7 +48,8 @@ static void show_user(outbound *out, const peer_hello *hello) {
         const peers_changes *changes = &out->p->o.changes;
         uint8_t body[PEER_JOIN_BYTES];
         rq_bytes credentials;
-        if (!rq_uuid_is_zero(&hello->cluster_id) || hello->expect == 0 || hello->protocol_minor < MINOR_JOIN_FOUNDERS ||
+        if (!rq_uuid_is_zero(&hello->cluster_id) || hello->expect == 0 || hello->witness ||
+            hello->protocol_minor < MINOR_JOIN_FOUNDERS ||
             changes->credentials == NULL || !changes->credentials(changes->arg, &credentials) || credentials.size == 0)
                 return;
         peer_join_encode(false, body);
@@ -64,9 +67,16 @@ static bool awaits_succession(const outbound *out, const peer_hello *hello) {
 static rq_err tell_founding(outbound *out, const peer_hello *hello) {
         peers *p = out->p;
         uint8_t body[PEER_FOUND_BYTES];
-        const rq_bytes record = rq_buf_bytes(&p->record);
+        rq_bytes record = rq_buf_bytes(&p->record);
+        RQ_CLEANUP(rq_buf_done) rq_buf sealed = {0};
         if (record.size == 0 || out->class != PEER_CONTROL)
                 return awaits_succession(out, hello) ? RQ_OK : RQ_ECANCELED; /* comes again later */
+        if (hello->witness) {
+                const rq_err r = peer_seal_records(&(membership_key) {0}, record, &sealed);
+                if (r < 0)
+                        return r;
+                record = rq_buf_bytes(&sealed);
+        }
         show_user(out, hello);
         peer_found_encode(p->o.callbacks.is_virgin(p->o.callbacks.arg), body);
         return peer_link_send(out->link, PEER_FOUND, rq_bytes_of(body, sizeof body), &record, 1);

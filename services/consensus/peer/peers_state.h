@@ -66,6 +66,7 @@ struct remote {
         peer_place place;           /* where its connections come from and go to */
         bool placed;
         bool up;
+        bool witness;               /* see peers_view */
         bool myself;                /* a seed that turned out to be this node */
         bool asked;                 /* for a seed: JOIN is on its way */
         bool tried;                 /* for a seed, as refused_us: see peers_seed */

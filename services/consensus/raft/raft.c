@@ -65,6 +65,8 @@ rq_err raft_init(void *memory, const raft_options *options, const raft_configura
         r->guard_until_us = guard_us > 0 ? options->now_us + guard_us : 0;
         /* No leader was heard in this run: after a start of all nodes there is none to wait for. */
         r->election_deadline_us = options->now_us + guard_us + raft_random_between(r, 0, options->election_us / 2);
+        if (options->witness)
+                r->election_deadline_us += options->election_us;
         *ret_raft = r;
         return RQ_OK;
 }
@@ -203,6 +205,8 @@ static void step_peer_down(raft *r, raft_id id, bool refused) {
          * silence. Not all at the same moment. */
         raft_follow(r, r->term, 0);
         r->election_deadline_us = r->now_us + raft_random_between(r, r->o.heartbeat_us / 4, r->o.heartbeat_us);
+        if (r->o.witness)
+                r->election_deadline_us += r->o.election_us;
 }
 
 static rq_err step_peer(raft *r, const raft_event *event) {

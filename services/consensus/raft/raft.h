@@ -27,6 +27,7 @@ typedef struct raft raft;
 typedef struct raft_options {
         raft_id id;
         bool learner;                /* hazard 25: never campaigns, never votes, whatever the configuration says */
+        bool witness;                /* this node has no database: it leads only to pass its log on */
         raft_term term;              /* hard state: term, vote, what was known to be committed */
         raft_id vote;
         raft_index commit;
@@ -47,8 +48,9 @@ typedef struct raft_options {
         /* A persist that takes longer costs leadership and forbids campaigns, unless this node is
          * alone. */
         uint64_t disk_stall_us;
+        uint64_t quiet_us;           /* while all full voters keep up, a witness gets entries once in this time */
         uint32_t window_messages;    /* appends in flight to one member */
-        uint64_t window_bytes;       /* likewise, or one append */
+        uint64_t window_bytes;       /* likewise, or one append. To a witness: append_bytes */
         uint64_t append_bytes;       /* of one append, or one entry */
 } raft_options;
 
@@ -172,7 +174,8 @@ rq_err raft_restored(raft *r);
  * Errors: RQ_ENOTLEADER (PROPOSE, TRANSFER, CONFIGURE: not the leader, or handing
  * over; READ: no leader known), RQ_EFULL (PROPOSE: not even the first entry fits
  * the limits; CONFIGURE), RQ_EBUSY (CONFIGURE: a change is under way, or no entry
- * of this term is committed yet), RQ_EINVAL (COMPACTED above commit; a
+ * of this term is committed yet, or beside a witness no full voter would have the log),
+ * RQ_EINVAL (COMPACTED above commit; a
  * configuration that isn't one, or a voter that would become a learner together with
  * other changes; TRANSFER to who can't lead; INSTALLED that contradicts what is
  * committed), RQ_EPROTO (MESSAGE: what no correct member sends; it is ignored).

@@ -21,6 +21,8 @@ uint64_t raft_random_between(raft *r, uint64_t low, uint64_t high) {
 /* Anew for each campaign: two that were drawn alike tie only once. */
 void raft_draw_election_timeout(raft *r) {
         r->election_timeout_us = raft_random_between(r, r->o.election_us, 2 * r->o.election_us);
+        if (r->o.witness) /* it stands last */
+                r->election_timeout_us += r->o.election_us;
         r->election_deadline_us = r->now_us + r->election_timeout_us;
 }
 
@@ -191,6 +193,7 @@ void raft_on_vote(raft *r, const raft_message *m) {
         if (m->term > r->term)
                 raft_follow(r, m->term, 0);
 
+        raft_witness_on_vote(r, m, !log_is_up_to_date(r, m));
         bool free_to_vote = r->vote == 0 || r->vote == m->from || m->vote.campaign_term > r->term;
         if (r->o.learner || !free_to_vote || !log_is_up_to_date(r, m)) {
                 answer_vote(r, m, false);
@@ -229,7 +232,7 @@ void raft_on_vote_reply(raft *r, const raft_message *m) {
         if (!current || p == NULL)
                 return;
         p->answered = true;
-        p->granted |= m->vote_reply.granted;
+        p->granted |= m->vote_reply.granted && (!pre || raft_witness_counts(r, p));
         raft_count_votes(r);
 }
 

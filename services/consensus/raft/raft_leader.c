@@ -30,6 +30,7 @@ rq_err raft_become_leader(raft *r) {
         r->leader = r->o.id;
         r->term_first = r->trail.last;
         r->grace_us = r->now_us;
+        r->pace_index = 0;
         r->transfer_to = 0;
         r->transfer_sent = false;
         for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
@@ -96,7 +97,7 @@ static raft_index configuration_index(const raft *r) {
 rq_err raft_configure(raft *r, const raft_configuration *target) {
         raft_configuration joint;
         const raft_configuration *now = raft_configuration_in_use(r);
-        if (r->role != RAFT_LEADER || r->transfer_to != 0)
+        if (r->role != RAFT_LEADER || r->transfer_to != 0 || r->o.witness)
                 return RQ_ENOTLEADER;
         if (target->joint || !raft_members_are_valid(target))
                 return RQ_EINVAL;
@@ -104,6 +105,8 @@ rq_err raft_configure(raft *r, const raft_configuration *target) {
          * leaders in turn could else make majorities that don't meet (erratum to
          * the thesis of 2015). */
         if (now->joint || configuration_index(r) > r->commit || !raft_commit_is_current(r))
+                return RQ_EBUSY;
+        if (!raft_witness_allows(r, target))
                 return RQ_EBUSY;
         if (raft_members_difference(now, target) > 1) {
                 if (!raft_members_join(now, target, &joint))
@@ -134,6 +137,8 @@ void raft_settle(raft *r) {
                 advance_commit(r);
         if (r->role == RAFT_LEADER)
                 follow_up_configuration(r);
+        if (r->role == RAFT_LEADER)
+                raft_witness_settle(r);
         if (r->role == RAFT_LEADER && r->transfer_to != 0 && !r->transfer_sent)
                 raft_transfer_continue(r, false);
         if (r->role == RAFT_LEADER)

@@ -3,7 +3,7 @@
 #include <stddef.h>
 
 bool raft_members_are_valid(const raft_configuration *c) {
-        uint32_t voters = 0, outgoing = 0;
+        uint32_t voters = 0, outgoing = 0, witnesses = 0;
         if (c->count == 0 || c->count > RAFT_MEMBERS_MAX)
                 return false;
         for (uint32_t i = 0; i < c->count; i++) {
@@ -15,7 +15,10 @@ bool raft_members_are_valid(const raft_configuration *c) {
                                 return false;
                 voters += m->voter ? 1 : 0;
                 outgoing += m->outgoing ? 1 : 0;
+                witnesses += m->voter && m->witness ? 1 : 0;
         }
+        if (witnesses > 1 || witnesses == voters) /* each majority has a database */
+                return false;
         return voters >= 1 && voters <= RAFT_VOTERS_MAX && outgoing <= RAFT_VOTERS_MAX && (!c->joint || outgoing >= 1);
 }
 
@@ -58,7 +61,7 @@ bool raft_members_join(const raft_configuration *from, const raft_configuration 
                         continue;
                 if (joint.count == RAFT_MEMBERS_MAX)
                         return false;
-                joint.members[joint.count++] = (raft_member) { .id = m->id, .outgoing = true };
+                joint.members[joint.count++] = (raft_member) { .id = m->id, .outgoing = true, .witness = m->witness };
         }
         *ret_joint = joint;
         return true;
@@ -69,7 +72,8 @@ void raft_members_leave(const raft_configuration *joint, raft_configuration *ret
         for (uint32_t i = 0; i < joint->count; i++) {
                 const raft_member *m = &joint->members[i];
                 if (m->voter || !m->outgoing)
-                        final.members[final.count++] = (raft_member) { .id = m->id, .voter = m->voter };
+                        final.members[final.count++] =
+                                (raft_member) { .id = m->id, .voter = m->voter, .witness = m->witness };
         }
         *ret_final = final;
 }

@@ -7,7 +7,7 @@
 
 #include "raft/raft_types.h"
 
-/* Ids that are there and differ, at least one voter, not too many; outgoing only
+/* Ids that are there and differ, at least one voter with a database, one witness at most, not too many; outgoing only
  * if joint, and then at least one. */
 bool raft_members_are_valid(const raft_configuration *c);
 

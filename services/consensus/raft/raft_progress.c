@@ -71,7 +71,8 @@ void raft_progress_link_lost(raft *r, raft_peer *p) {
 }
 
 void raft_progress_snapshot_done(raft *r, raft_peer *p, raft_index index) {
-        if (p->state == RAFT_SNAPSHOT && index >= r->trail.base_index && index <= r->trail.last)
+        const bool awaited = p->state == RAFT_SNAPSHOT || (raft_witness_is(r, p) && index >= p->next);
+        if (awaited && index >= r->trail.base_index && index <= r->trail.last)
                 probe_from(r, p, index + 1);
 }
 
@@ -127,8 +128,12 @@ static bool commit_is_due(const raft *r, const raft_peer *p) {
             && p->next > p->commit_wanted;
 }
 
+static uint64_t window_bytes(const raft *r, const raft_peer *p) {
+        return raft_witness_is(r, p) ? r->o.append_bytes : r->o.window_bytes;
+}
+
 static bool has_window(const raft *r, const raft_peer *p) {
-        return p->flight_count < r->o.window_messages && (p->flight_count == 0 || p->flight_bytes < r->o.window_bytes);
+        return p->flight_count < r->o.window_messages && (p->flight_count == 0 || p->flight_bytes < window_bytes(r, p));
 }
 
 bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint32_t *ret_count_max,
@@ -142,13 +147,13 @@ bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint
                 if (!probe_is_due(r, p))
                         return false;
         } else {
+                const raft_index last = raft_witness_last(r, p);
                 bool room = has_window(r, p);
-                if (!room)
-                        waiting = 0;
+                waiting = room && last >= p->next ? last + 1 - p->next : 0;
                 if (waiting == 0 && !commit_is_due(r, p))
                         return false;
-                if (p->flight_count > 0 && room && bytes_max > r->o.window_bytes - p->flight_bytes)
-                        bytes_max = r->o.window_bytes - p->flight_bytes;
+                if (p->flight_count > 0 && room && bytes_max > window_bytes(r, p) - p->flight_bytes)
+                        bytes_max = window_bytes(r, p) - p->flight_bytes;
         }
         *ret_message = (raft_message) {
                 .type = RAFT_MSG_APPEND, .from = r->o.id, .to = to, .term = r->term,

@@ -40,6 +40,7 @@ typedef struct raft_peer {
         uint64_t round_confirmed;
         uint64_t round_sent_us;        /* of the confirmed one */
         uint64_t read_round, read_ticket; /* a question that waits for our round read_ticket; 0: none */
+        uint64_t hopeless_until_us;    /* on a witness: its log can't complete this member's */
 } raft_peer;
 
 typedef struct raft_held_configuration {
@@ -94,6 +95,12 @@ struct raft {
         bool transfer_sent;
         uint64_t transfer_deadline_us;
         bool lease_void;               /* somebody may campaign in spite of us, for the rest of the term */
+
+        raft_id offered_to;            /* a witness that leads: who was asked last to take over */
+        raft_index pace_index;         /* a full leader: the full voters are to have this entry, ... */
+        uint64_t pace_us;              /* ... since this time */
+        raft_index witness_last;       /* a witness gets entries up to here */
+        uint64_t eager_until_us, quiet_until_us; /* it gets each at once; it gets more at this time */
 
         uint64_t round;                /* the last one begun */
         uint64_t ticket;               /* the last one given, here or to a member: up to round + 1 */
@@ -178,6 +185,14 @@ rq_err raft_transfer(raft *r, raft_id to);
 void raft_transfer_continue(raft *r, bool again);
 void raft_transfer_expire(raft *r);
 raft_id raft_best_successor(const raft *r); /* 0: none */
+
+/* raft_witness.c */
+void raft_witness_on_vote(raft *r, const raft_message *m, bool lacks_entries);
+bool raft_witness_counts(const raft *r, const raft_peer *p); /* whether its pre-vote is a reason to stand */
+void raft_witness_settle(raft *r);                           /* the end of a leader's step */
+bool raft_witness_is(const raft *r, const raft_peer *p);
+raft_index raft_witness_last(const raft *r, const raft_peer *p); /* the last entry that this member gets for now */
+bool raft_witness_allows(raft *r, const raft_configuration *target); /* a full voter of it has the log */
 
 /* raft_progress.c */
 void raft_progress_begin(raft *r, raft_peer *p);

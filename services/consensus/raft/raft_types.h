@@ -22,6 +22,7 @@ typedef struct raft_member {
         raft_id id;
         bool voter;     /* of the (new) majority */
         bool outgoing;  /* joint: of the old majority */
+        bool witness;   /* it has no database: raft_witness.c */
 } raft_member;
 
 /* Who counts (thesis 4.3). joint: decisions take a majority of `outgoing` and one

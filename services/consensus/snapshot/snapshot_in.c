@@ -124,15 +124,48 @@ static snapshot_verdict judge(const snapshot_receipt *s, const peer_snapshot_off
         return snapshot_judge(&facts, stage);
 }
 
+/* Whether the log of this witness is to begin anew behind the position. If not, the sender is told where to go on. */
+static bool needs_position(snapshot_receipt *s, const peer_snapshot_offer *offer) {
+        const raft *r = driver_raft(s->c->driver);
+        peer_snapshot_offer own = *offer;
+        if (!log_has(s, offer->index, offer->index_term) && offer->index > raft_commit_of(r))
+                return true;
+        if (own.index < raft_trail_of(r)->base_index)
+                own.index = raft_trail_of(r)->base_index;
+        reply(s, &own, PEER_SNAPSHOT_DONE, 0, 0);
+        return false;
+}
+
+/* A witness has no store to wait for. */
+static void take_position(snapshot_receipt *s, const peer_snapshot_offer *offer, rq_bytes members) {
+        if (!needs_position(s, offer))
+                return;
+        base_file_done(&s->base);
+        s->base = (base_file) {
+                .index = offer->index, .term = offer->index_term, .clock_us = offer->clock_us,
+                .database_id = s->c->identity.database_id, .configuration_index = offer->configuration_index,
+        };
+        if (rq_buf_append_bytes(&s->base.configuration, members) < 0)
+                return;
+        s->offer = *offer;
+        s->phase = RECEIPT_COMMITTING;
+        s->rebase_wanted = true;
+        rq_task_post(&s->rebase);
+}
+
 rq_err snapshot_receipt_on_offer(snapshot_receipt *s, const peer_snapshot_offer *offer, rq_bytes payload) {
         membership members;
         consensus *c = s->c;
         const rq_bytes encoded = rq_bytes_of(payload.data, offer->membership_bytes);
-        if (membership_decode(encoded, &members) < 0)
+        if (membership_decode(encoded, &members) < 0 || c->o.config.witness != (offer->bytes == 0))
                 return RQ_EPROTO;
         if (c->unformed || c->stopping || c->storage_failed || s->phase == RECEIPT_COMMITTING || s->rebase_wanted ||
             offer->term < raft_term_of(driver_raft(c->driver)) || raft_role_of(driver_raft(c->driver)) == RAFT_LEADER)
                 return RQ_OK; /* the offer counts as lost, and comes again */
+        if (c->o.config.witness) {
+                take_position(s, offer, encoded);
+                return RQ_OK;
+        }
         const snapshot_verdict verdict = judge(s, offer, SNAPSHOT_OFFERED);
         if (verdict != SNAPSHOT_WELCOME) {
                 reply(s, offer, verdict == SNAPSHOT_NOT_NEEDED ? PEER_SNAPSHOT_DONE : PEER_SNAPSHOT_FAILED, 0, 0);
@@ -309,6 +342,8 @@ static void on_rebase(void *arg) {
         const peer_snapshot_offer offer = s->offer;
         s->rebase_wanted = false;
         forget(s);
+        if (c->o.config.witness && !needs_position(s, &offer)) /* appends have come meanwhile */
+                return;
         s->folder.leave(c, "this node was brought up to date by a snapshot; the write may or may not have happened");
         rq_err r = rebase_now(c->o.io, c->o.dir_fd, c->o.dir_path, &c->identity.disk_uuid, &s->base,
                               c->o.config.segment_bytes);
@@ -348,7 +383,8 @@ static raft_id next_voter(snapshot_receipt *s) {
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 peers_view view;
-                if (!m->members[i].voter || id == s->c->raft_id || !peers_view_of(s->c->peers, id, &view) || !view.up)
+                if (!m->members[i].voter || m->members[i].witness || id == s->c->raft_id ||
+                    !peers_view_of(s->c->peers, id, &view) || !view.up)
                         continue;
                 first = first != 0 ? first : id;
                 next = next == 0 && is_behind ? id : next;

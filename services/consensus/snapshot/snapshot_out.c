@@ -292,7 +292,8 @@ void snapshot_sends_turn(snapshot_sends *s) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 wish *w;
                 raft_progress_view p;
-                if (id == c->raft_id || send_to(s, id) != NULL || !raft_progress_of(driver_raft(c->driver), id, &p))
+                if (id == c->raft_id || m->members[i].witness || send_to(s, id) != NULL ||
+                    !raft_progress_of(driver_raft(c->driver), id, &p))
                         continue;
                 w = wish_of(s, id);
                 if (needs_one(s, w, id) && now_us >= w->after_us && peers_is_up(c->peers, id))
@@ -462,6 +463,12 @@ void snapshot_sends_on_link(snapshot_sends *s, raft_id id, bool up) {
 }
 
 void snapshot_sends_on_reply(snapshot_sends *s, const peer_snapshot_reply *reply) {
+        if (reply->phase == PEER_SNAPSHOT_DONE &&
+            membership_is_witness(driver_membership(s->c->driver, NULL), reply->from)) { /* of a position */
+                driver_snapshot_done(s->c->driver, reply->from, reply->index);
+                consensus_wake(s->c);
+                return;
+        }
         outgoing *x = send_of(s, reply->session);
         if (x == NULL || x->to != reply->from || x->phase < SEND_OFFERED)
                 return;

@@ -45,6 +45,16 @@ static void check_node_id(findings *f, const rq_config *config, const char *own)
                        "node-id = %s; or, to begin anew without its data, empty that folder", own);
 }
 
+static void check_role(findings *f, const rq_config *config) {
+        const bool is_witness = !is_missing(config, "consensus/witness");
+        if (is_witness != rq_config_bool(config, "witness"))
+                finding_remedy(findings_add(f, check, CRITICAL_AS(config_invalid),
+                                            "the node in %s is a %s: the next start fails", rq_config_data_dir(config),
+                                            is_witness ? "witness" : "full node"),
+                               "witness = %s; or remove it from the cluster, and empty that folder",
+                               is_witness ? "true" : "false");
+}
+
 /* Of the founders' list, which names this node, too, nobody is asked to take it in. */
 static bool asks_to_join(const rq_config *config) {
         const char *list = rq_config_string(config, "join");
@@ -101,6 +111,7 @@ static void check_identity(findings *f, const rq_config *config) {
                 return;
         (void) snprintf(own, sizeof own, "%.*s", (int) length, (const char *) bytes + IDENTITY_FIXED_BYTES);
         check_node_id(f, config, own);
+        check_role(f, config);
         check_join(f, config, memcmp(bytes + 24, no_database, sizeof no_database) != 0);
 }
 

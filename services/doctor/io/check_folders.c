@@ -134,7 +134,7 @@ void check_folders(findings *f, const rq_config *config) {
                         (void) snprintf(path, sizeof path, "%s/%s", data_dir, names[i]);
                         there[i] = check_folder(f, path, true);
                 }
-                if (access(data_dir, X_OK) == 0)
+                if (access(data_dir, X_OK) == 0 && !rq_config_bool(config, "witness"))
                         check_pair(f, data_dir, there[0], there[1]);
         }
         for (size_t i = 0; i < sizeof secrets / sizeof secrets[0]; i++)

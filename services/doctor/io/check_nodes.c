@@ -164,6 +164,7 @@ static void check_member(findings *f, const rq_config *config, const http_user *
         *ret_leader = *ret_leader || json_is_true(json_object_get(node, "leader"));
         if (!json_is_true(json_object_get(node, "reachable")))
                 return;
+        n->answered = json_is_true(json_object_get(node, "witness")); /* it has no HTTP */
         if (strcmp(n->name, rq_config_node_id(config)) == 0) {
                 own_node_url(config, own, "/status", url);
                 ask_node(f, user, url, own->way, n);

@@ -54,7 +54,7 @@ static void check_sockets(findings *f, const rq_config *config, bool running) {
         char path[4096];
         struct stat st;
         size_t fine = 0;
-        for (size_t i = 0; i < 2; i++) {
+        for (size_t i = 0; i < (rq_config_bool(config, "witness") ? 1 : 2); i++) {
                 (void) snprintf(path, sizeof path, "%s/%s", rq_config_run_dir(config), names[i]);
                 if (stat(path, &st) < 0) {
                         if (running)
@@ -176,7 +176,7 @@ static void check_port(findings *f, const char *flag, const char *address, const
 
 void check_ports(findings *f, const rq_config *config, const own_node *own, const json_t *status) {
         char address[RQ_ADDRESS_BYTES_MAX];
-        const char *http = rq_config_string(config, "http-addr");
+        const char *http = rq_config_bool(config, "witness") ? "" : rq_config_string(config, "http-addr");
         for (size_t at = 0; rq_address_next(http, &at, address);)
                 if (strncmp(address, "unix:", 5) != 0)
                         check_port(f, "http-addr", address, own, status);

@@ -128,9 +128,11 @@ static void check_readers(findings *f, const rq_config *config) {
         };
         if (geteuid() != 0 || !reach_is_by_units(config))
                 return;
+        const bool witness = rq_config_bool(config, "witness"); /* its one service reads the users, too */
         for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-                check_reader(f, files[i].flag, rq_config_string(config, files[i].flag), files[i].service,
-                             files[i].is_needed);
+                if (!witness || strncmp(files[i].flag, "http-", 5) != 0)
+                        check_reader(f, files[i].flag, rq_config_string(config, files[i].flag),
+                                     witness ? "rq-consensus" : files[i].service, files[i].is_needed);
 }
 
 void check_start(findings *f, const rq_config *config, char *const *argv) {

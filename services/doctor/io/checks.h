@@ -28,6 +28,13 @@ void check_ports(findings *f, const rq_config *config, const own_node *own, cons
 /* What a node that runs says of itself. */
 void check_alarms(findings *f, const json_t *status);
 
+/* On a witness: the status of its rq-consensus, the caller's; NULL: it doesn't answer. And what that says. */
+json_t *witness_status(const rq_config *config);
+void check_witness(findings *f, const json_t *consensus);
+
+/* On any member of a cluster with a witness: on which disks the last writes are. raft: that part of its status. */
+void check_writes(findings *f, const json_t *raft);
+
 /* Could a mistaken DELETE be taken back? */
 void check_undo(findings *f, const json_t *status);
 

@@ -256,6 +256,15 @@ static int member_away(const alarm_facts *f, char text[static ALARM_TEXT_BYTES])
         return f->consensus == NULL ? UNKNOWN : used > 0 ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
 }
 
+static int one_disk(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        const char *where = json_string_value(json_find(f->consensus, "raft.witness.text"));
+        if (where == NULL)
+                return f->consensus != NULL ? RQ_HEALTH_OK : UNKNOWN;
+        (void) snprintf(text, ALARM_TEXT_BYTES, "writes are %.300s", where);
+        return json_integer_value(json_find(f->consensus, "raft.witness.one_disk_since_s")) != 0 ? RQ_HEALTH_CRITICAL
+                                                                                                 : RQ_HEALTH_OK;
+}
+
 static int not_ready(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
         (void) text;
         return f->ready ? RQ_HEALTH_OK : RQ_HEALTH_CRITICAL;
@@ -311,6 +320,9 @@ static const row rows[] = {
           "put one in its place that has the node's Raft host among its subject alternative names: the node reads it "
           "by itself",
           .judge = certificate_misfit },
+        { "one_disk", "the witness can't bring the other full node up to date: writes are on one disk, or refused",
+          "start the other full node, or replace it. A larger witness-log-size lasts longer next time",
+          .judge = one_disk, .of_cluster = true },
         { "member_away", "a member can't be reached by the leader",
           "look at that machine: rqd doctor says there what is wrong, such as a data disk that is missing. If it is "
           "gone for good, remove the member: rqctl node remove",

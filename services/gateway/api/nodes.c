@@ -13,7 +13,7 @@
 
 typedef struct node_element {
         const char *id, *addr, *api_addr, *version, *error;
-        bool voter, reachable, leader;
+        bool voter, witness, reachable, leader;
         uint64_t took_ns;    /* to reach it */
         json_t *lag;         /* entries that the leader has and it hasn't; NULL: not known. Borrowed */
 } node_element;
@@ -33,6 +33,8 @@ static void put_element(json_writer *w, const char *key, const node_element *e) 
         writer_text(w, "addr", e->addr);
         writer_text(w, "version", e->version);
         writer_bool(w, "voter", e->voter);
+        if (e->witness)
+                writer_bool(w, "witness", true);
         writer_bool(w, "reachable", e->reachable);
         writer_bool(w, "leader", e->leader);
         if (e->reachable) {
@@ -66,6 +68,7 @@ static node_element element_of(const exchange *ex, json_t *node) {
         bool self = strcmp(e.id, view->node_id) == 0,
              is_leader = view->leader_id[0] != '\0' && strcmp(e.id, view->leader_id) == 0;
         e.voter = strcmp(text_of(node, "suffrage"), "voter") == 0;
+        e.witness = json_is_true(json_object_get(node, "witness"));
         e.reachable = self || json_is_true(reachable) || (is_leader && !json_is_false(reachable));
         e.leader = is_leader && e.reachable;
         if (json_is_integer(time_us) && json_integer_value(time_us) >= 0 && !self)

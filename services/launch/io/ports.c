@@ -57,6 +57,7 @@ static rq_err check(const char *flag, const char *addresses) {
 }
 
 rq_err ports_check(const rq_config *config) {
-        const rq_err r = check("http-addr", rq_config_string(config, "http-addr"));
+        const rq_err r =
+                rq_config_bool(config, "witness") ? RQ_OK : check("http-addr", rq_config_string(config, "http-addr"));
         return r < 0 ? r : check("raft-addr", rq_config_string(config, "raft-addr"));
 }

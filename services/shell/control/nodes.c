@@ -25,7 +25,10 @@ static void put_node(const json_value *n, bool all, rq_buf *row) {
         const bool leads = document_is_true(json_member(n, "leader"));
         (void) rq_buf_append_text(row, "[");
         cell_put(row, json_member(n, "id"));
-        cell_put_text(row, leads ? "leader" : document_is_true(json_member(n, "voter")) ? "voter" : "replica");
+        cell_put_text(row, leads                                         ? "leader"
+                           : document_is_true(json_member(n, "witness")) ? "witness"
+                           : document_is_true(json_member(n, "voter"))   ? "voter"
+                                                                         : "replica");
         cell_put(row, json_member(n, "addr"));
         cell_put_address(row, json_member(n, "api_addr"), all);
         cell_put(row, json_member(n, "reachable"));

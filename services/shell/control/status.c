@@ -19,6 +19,7 @@ typedef struct view {
         bool led;
         char version[64]; /* of the first node; "": none is known */
         bool versions_differ;
+        char writes[256]; /* with a witness: on which disks they are, as the leader says; "": there is none */
         bool backs_up;
         char backup[64];  /* when the newest automatic backup was made; "": there is none */
 } view;
@@ -149,6 +150,8 @@ static void put_free(rq_buf *row, const json_value *bytes) {
                 cell_put(row, NULL);
 }
 
+static bool is_witness(const json_value *node) { return document_is_true(json_member(node, "witness")); }
+
 /* Adds a node. Programs get all that is known, people what fits a window of 80 columns. */
 static void add_row(view *v, const json_value *node, const json_value *seen, const json_value *status) {
         RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
@@ -160,6 +163,7 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
         (void) rq_buf_append_text(&row, "[");
         cell_put(&row, json_member(node, "id"));
         cell_put_text(&row, leads                                         ? "leader"
+                            : is_witness(node)                             ? "witness"
                             : document_is_true(json_member(node, "voter")) ? "follower"
                             : all                                          ? "read replica"
                                                                            : "replica");
@@ -177,7 +181,13 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
         } else {
                 put_free(&row, free_bytes);
         }
-        put_state(&row, status, all);
+        if (is_witness(node) && document_is_true(json_member(node, "reachable"))) {
+                cell_put_text(&row, "ready");
+                if (all)
+                        cell_put_text(&row, "");
+        } else {
+                put_state(&row, status, all);
+        }
         if (all)
                 cell_put(&row, document_find(status, "settings_for_restart"));
         (void) rq_buf_append_text(&row, "]");
@@ -204,7 +214,7 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
                          rq_bytes_text("the handbook has \"When nodes differ\""));
         if (known)
                 look_for_problems(v, node, status);
-        else
+        else if (!is_witness(node) || !document_is_true(json_member(node, "reachable"))) /* it has no HTTP */
                 complain(v, !answer.untrusted, node,
                          rq_bytes_text(answer.status == 0 ? answer.problem[0] != '\0' ? answer.problem
                                                                                       : "the other nodes can't reach it"
@@ -242,6 +252,8 @@ static void show(view *v) {
                                : v->backs_up         ? "No automatic backup is known"
                                                      : "No automatic backups",
                                v->backup);
+        if (!all)
+                text_put_shown(s->out, rq_bytes_text(v->writes), true);
         if (!all)
                 text_put_shown(s->out, rq_buf_bytes(&v->restarts), true);
         (void) fflush(s->out);
@@ -303,6 +315,10 @@ static void look(control *c) {
         const json_value *leaders_view = nodes != NULL ? ask_leader(c, nodes, &leaders, &leaders_tree) : NULL;
         if (leaders_view == NULL && is_in_no_cluster(c))
                 return;
+        const json_value *writes = document_find(leaders_view, "store.raft.witness.text");
+        if (writes != NULL)
+                (void) snprintf(v.writes, sizeof v.writes, "Writes are %.*s.\n", (int) writes->text.size,
+                                (const char *) writes->text.data);
         for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
                 look_at_node(&v, n, leaders_view);
         if (!v.led && (v.told.size == 0 || memmem(v.told.data, v.told.size, "no_leader ", 10) == NULL))

@@ -16,7 +16,7 @@
 
 enum { NODES = 5, LOG_MAX = 4096, BATCH = 8, WIRE_MAX = 512, WRITES_MAX = 256, RUNS = 1024, CONFIGURATIONS = 1024,
        TERMS_MAX = 4096 };
-enum { HEARTBEAT = 100000, ELECTION = 1000000, STALL = 3000000 }; /* us */
+enum { HEARTBEAT = 100000, ELECTION = 1000000, STALL = 3000000, QUIET = 1000000 }; /* us */
 
 typedef struct held {
         raft_term term;
@@ -52,7 +52,7 @@ typedef struct node {
         uint64_t read_round, ready_round, failed_round; /* the latest */
         raft_index ready_index, read_floor;
         uint64_t floor_round;
-        bool learner;
+        bool learner, witness;
 } node;
 
 typedef struct letter { raft_message message; held entries[BATCH]; } letter;
@@ -118,6 +118,8 @@ static raft_options options_of(network *w, raft_id id) {
         return (raft_options) {
                 .id = id,
                 .learner = n->learner,
+                .witness = n->witness,
+                .quiet_us = QUIET,
                 .term = n->disk_term,
                 .vote = n->disk_vote,
                 .base_index = n->disk_base,

@@ -54,14 +54,14 @@ static void test_every_cut_and_unknown_flags_are_refused(void **state) {
         assert_true(out.members[0].stays && !out.members[0].voter);
         body.data[4 + 16] = 1 | 4; /* a voter can't be that */
         assert_int_equal(membership_decode(rq_buf_bytes(&body), &out), RQ_ECORRUPT);
-        body.data[4 + 16] = 1 | 8;
+        body.data[4 + 16] = 1 | 16;
         assert_int_equal(membership_decode(rq_buf_bytes(&body), &out), RQ_EVERSION);
         body.data[4 + 16] = 1 | 2; /* outgoing, and not joint */
         assert_int_equal(membership_decode(rq_buf_bytes(&body), &out), RQ_ECORRUPT);
         body.data[2] = 1;
         assert_int_equal(membership_decode(rq_buf_bytes(&body), &out), RQ_OK);
         assert_true(out.joint && out.members[0].voter && out.members[0].outgoing && !out.members[1].outgoing);
-        body.data[2] = 2;
+        body.data[2] = 8;
         assert_int_equal(membership_decode(rq_buf_bytes(&body), &out), RQ_EVERSION);
         body.data[2] = 0;
         body.data[4 + 16] = 1;

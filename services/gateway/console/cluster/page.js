@@ -11,6 +11,7 @@ const LOOK_MS = 2000;
 /** @param {any} n @param {any} more */
 function roleOf(n, more) {
   if (n.leader) return "leader";
+  if (n.witness) return "witness";
   return n.voter || more.suffrage === "voter" ? "follower" : "read replica";
 }
 
@@ -27,13 +28,14 @@ function consoleOf(address) {
 class ClusterPage {
   constructor() {
     this.members = h("tbody");
+    this.writes = h("p.writes", { hidden: true });
     this.own = h("dl.figures");
     this.services = h("tbody");
     this.message = h("p.message", { role: "status", hidden: true });
     this.blind = false; // the message says that the node can't be asked
     this.element = h("div.cluster", {}, h("h2", {}, "Members"), this.message,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Node", "Role", "Address", "Round trip", "Lag", "SQLite"].map((t) => h("th", {}, t)), h("td"))), this.members)),
-      h("h2", {}, `This node, ${session.node}`), this.own,
+      this.writes, h("h2", {}, `This node, ${session.node}`), this.own,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Service", "State", "Since", "Restarts"].map((t) => h("th", {}, t)))), this.services)));
   }
 
@@ -58,8 +60,8 @@ class ClusterPage {
 
   /** @param {any} n @param {any} more @param {number} size */
   member(n, more, size) {
-    const role = roleOf(n, more), url = n.id !== session.node && n.reachable ? consoleOf(n.api_addr) : null;
-    const lead = n.leader || role === "read replica" || !n.reachable ? null
+    const role = roleOf(n, more), url = n.id !== session.node && n.reachable && !n.witness ? consoleOf(n.api_addr) : null;
+    const lead = n.leader || n.witness || role === "read replica" || !n.reachable ? null
       : h("button", { disabled: !may("leader-ops"), title: may("leader-ops") ? null : "This takes the permission leader-ops", onclick: () => this.lead(n.id) }, "Make leader");
     const remove = h("button", { disabled: !may("remove") || size < 2, title: may("remove") ? null : "This takes the permission remove", onclick: () => this.remove(n, size) }, "Remove …");
     return h("tr", { "data-key": `${n.id} ${size}` }, h("th", { scope: "row" }, url ? h("a", { href: url }, n.id) : n.id, n.id === session.node ? h("small", {}, " this node") : null),
@@ -72,6 +74,9 @@ class ClusterPage {
   /** @param {any} status */
   show(status) {
     const store = status.store ?? {}, sqlite = store.sqlite3 ?? {}, raft = store.raft ?? {};
+    this.writes.hidden = !raft.witness;
+    this.writes.textContent = raft.witness ? `Writes are ${raft.witness.text}.` : "";
+    this.writes.classList.toggle("error", Boolean(raft.witness?.one_disk_since_s));
     const figures = [
       ["Version", status.build?.version], ["Up for", seconds((Date.parse(status.node?.current_time) - Date.parse(status.node?.start_time)) / 1000)],
       ["Disk free", sqlite.disk ? `${bytes(sqlite.disk.free)} of ${bytes(sqlite.disk.size)}` : "–"], ["Database", bytes(sqlite.db_size ?? 0)], ["Write-ahead log", bytes(sqlite.wal_size ?? 0)], ["Raft log", bytes(raft.log_size ?? 0)],

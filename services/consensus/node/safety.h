@@ -1,0 +1,29 @@
+/* In a cluster with a witness: on which disks the last writes are. The leader judges that, by its followers' progress
+ * and by what the witness says of its log, and tells all members. It is for people, and for -witness-full stop. No
+ * vote and no commit depends on it. */
+#ifndef RQ_CONSENSUS_SAFETY_H
+#define RQ_CONSENSUS_SAFETY_H
+
+#include "node/consensus.h"
+
+enum { SAFETY_TEXT_BYTES = 320 };
+
+typedef struct safety safety;
+
+safety *safety_new(void); /* NULL: no memory. free() ends it */
+
+void safety_turn(consensus *c);
+uint64_t safety_deadline_us(const consensus *c);            /* UINT64_MAX: none */
+void safety_on_peer(void *arg, const peer_safety *said);    /* a callback of c->peers */
+
+/* What this node knows now. Without a leader or without a witness the level is SAFETY_UNKNOWN. */
+peer_safety safety_of(const consensus *c);
+
+/* The same in words, as in: on n1 and the witness (n2 is away). Returns text. */
+const char *safety_text(const consensus *c, char text[static SAFETY_TEXT_BYTES]);
+
+/* Whether a write of this size is refused for the witness's sake. If so, safety_refusal() says why. */
+bool safety_refuses(consensus *c, size_t body_bytes);
+const char *safety_refusal(const consensus *c);
+
+#endif

@@ -1,0 +1,119 @@
+#include "snapshot/position.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "io/log_segment.h"
+#include "node/log_release.h"
+#include "peer/peer_seal.h"
+
+enum {
+        OFFER_US = 200 * 1000,       /* from one offer to the next: it or its answer may be lost */
+        LARGE_US = 10 * 1000 * 1000, /* that the full voters have for a large entry. Then the witness gets it */
+};
+
+typedef struct place {
+        raft_index index;
+        raft_term term;
+        uint64_t clock_us;
+} place;
+
+struct positions {
+        uint64_t next_us;
+        place large;          /* the large entry that was noted last, ... */
+        raft_term large_term; /* ... in this term of this leader, ... */
+        uint64_t large_us;    /* ... at this time */
+};
+
+positions *positions_new(void) { return calloc(1, sizeof(positions)); }
+
+static void offer(consensus *c, raft_id to, const place *at, const membership *members, raft_index members_index) {
+        RQ_CLEANUP(rq_buf_done) rq_buf encoded = {0};
+        if (peer_seal_membership(members, &encoded) < 0)
+                return;
+        const peer_snapshot_offer said = {
+                .from = c->raft_id, .to = to, .term = raft_term_of(driver_raft(c->driver)), .session = 1,
+                .index = at->index, .index_term = at->term, .clock_us = at->clock_us,
+                .configuration_index = members_index, .membership_bytes = (uint32_t) encoded.size,
+        };
+        (void) peers_send_position(c->peers, &said, rq_buf_bytes(&encoded));
+}
+
+static bool is_due(consensus *c) {
+        const uint64_t now_us = rq_clock_mono_us();
+        if (now_us < c->positions->next_us)
+                return false;
+        c->positions->next_us = now_us + OFFER_US;
+        return true;
+}
+
+/* Offers the place where this leader's log begins. The header of its oldest segment has all of it. */
+static void offer_base(consensus *c, raft_id to) {
+        const log_io *io = c->o.io;
+        const raft_trail *trail = raft_trail_of(driver_raft(c->driver));
+        char name[SEGMENT_NAME_BYTES];
+        uint8_t block[SEGMENT_DATA_AT];
+        segment_header header;
+        membership members;
+        size_t size;
+        RQ_CLEANUP(rq_closep) int fd =
+                io->open(io->arg, c->o.dir_fd, segment_name(trail->base_index + 1, name), O_RDONLY);
+        if (fd < 0)
+                return;
+        const rq_err r = log_io_read(io, fd, block, sizeof block, 0, &size);
+        if (r < 0 || segment_header_decode(rq_bytes_of(block, size), &header) < 0 ||
+            header.previous_index != trail->base_index || header.previous_term != trail->base_term ||
+            membership_decode(header.configuration.body, &members) < 0)
+                return; /* it is being dropped just now */
+        const place at = { header.previous_index, header.previous_term, header.clock_us };
+        offer(c, to, &at, &members, header.configuration.index);
+}
+
+void positions_turn(consensus *c) {
+        const raft *r = driver_raft(c->driver);
+        const membership *m = raft_role_of(r) == RAFT_LEADER ? driver_membership(c->driver, NULL) : NULL;
+        for (uint32_t i = 0; m != NULL && !c->o.config.witness && i < m->count; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                raft_progress_view p;
+                if (m->members[i].witness && raft_progress_of(r, id, &p) && p.state == RAFT_SNAPSHOT &&
+                    peers_is_up(c->peers, id) && is_due(c))
+                        offer_base(c, id);
+        }
+}
+
+void positions_note_large(consensus *c, const uint8_t *record) {
+        positions *p = c->positions;
+        const raft_term term = raft_term_of(driver_raft(c->driver));
+        if (p->large_term == term && p->large.index == record_peek_index(record))
+                return;
+        p->large = (place) { record_peek_index(record), record_peek_term(record), record_peek_clock_us(record) };
+        p->large_term = term;
+        p->large_us = rq_clock_mono_us();
+}
+
+static bool full_voters_are_up(const consensus *c) {
+        const membership *m = driver_membership(c->driver, NULL);
+        for (uint32_t i = 0; i < m->count; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                if (m->members[i].voter && !m->members[i].witness && id != c->raft_id && !peers_is_up(c->peers, id))
+                        return false;
+        }
+        return membership_full_voter_count(m) > 1;
+}
+
+bool positions_hold_back(consensus *c, raft_id to, raft_index index) {
+        const positions *p = c->positions;
+        raft_index members_index;
+        if (index != p->large.index || p->large_term != raft_term_of(driver_raft(c->driver)))
+                return false;
+        if (log_release_of_full_voters(c) < index)
+                return full_voters_are_up(c) && rq_clock_mono_us() - p->large_us < LARGE_US;
+        const membership *members = driver_membership_at(c->driver, index, &members_index);
+        if (members == NULL || members_index == 0)
+                return false;
+        if (is_due(c))
+                offer(c, to, &p->large, members, members_index);
+        return true;
+}
