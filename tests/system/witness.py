@@ -302,6 +302,9 @@ def a_witness_joins_and_members_change(c):
     second = c.node("w2", "-witness", *join)
     c.check(second.log_says("the cluster has a witness already"), "a second witness isn't refused")
     second.kill_tree()
+    astray = c.node("n3", "-join", witness.raft_address())
+    c.check(astray.log_says("is a witness, which takes nobody in"), "a node that knows only the witness doesn't say so")
+    astray.kill_tree()
 
     n2.kill_tree()          # for good: another machine takes its place
     c.write(n1, 5)

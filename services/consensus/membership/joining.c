@@ -102,6 +102,22 @@ static void name_older_node(joining *j) {
         j->older = false;
 }
 
+/* Nobody asks a witness, so no answer says that it is the only one in reach. */
+static void name_lone_witness(joining *j) {
+        const peer_hello *witness = NULL;
+        size_t cursor = 0;
+        peers_seed seed;
+        while (peers_next_seed(j->o.peers, &cursor, &seed)) {
+                if (seed.hello != NULL && !seed.hello->witness)
+                        return;
+                if (seed.hello != NULL)
+                        witness = seed.hello;
+        }
+        if (witness != NULL)
+                say(j, "node \"%s\" at %s is a witness, which takes nobody in: -join must name a full node that runs",
+                    witness->node_id, witness->raft_addr);
+}
+
 static void on_ask(void *arg) {
         joining *j = arg;
         const bool there = is_one_cluster(j);
@@ -113,8 +129,10 @@ static void on_ask(void *arg) {
                 j->seen_us = now_us;
         if (!there && j->o.patience_us > 0 && j->o.credentials(j->o.arg, &credentials) && credentials.size > 0)
                 peers_send_join_founders(j->o.peers, credentials);
-        if (there)
+        if (there) {
                 name_older_node(j);
+                name_lone_witness(j);
+        }
         if (there && !j->older && now_us - j->seen_us >= j->o.patience_us) {
                 if (j->o.credentials(j->o.arg, &credentials))
                         peers_send_join(j->o.peers, j->o.stays, credentials);

@@ -97,7 +97,11 @@ static bool full_voters_are_up(const consensus *c) {
         const membership *m = driver_membership(c->driver, NULL);
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (m->members[i].voter && !m->members[i].witness && id != c->raft_id && !peers_is_up(c->peers, id))
+                raft_progress_view p;
+                if (!m->members[i].voter || m->members[i].witness || id == c->raft_id)
+                        continue;
+                if (!peers_is_up(c->peers, id) || !raft_progress_of(driver_raft(c->driver), id, &p) ||
+                    rq_clock_mono_us() - p.contact_us > 2 * c->o.config.election_us)
                         return false;
         }
         return membership_full_voter_count(m) > 1;

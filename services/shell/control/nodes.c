@@ -120,7 +120,9 @@ static bool reach_node(control *c, const char *name, http_client *ret_http, char
         if (name == NULL)
                 return true;
         const json_value *n = find_node(c, name, &answer, &tree), *place = json_member(n, "api_addr");
-        if (n != NULL && (place == NULL || place->text.size == 0))
+        if (json_member(n, "witness") != NULL)
+                session_error(&c->s, "%s is a witness, which has no database and no HTTP", name);
+        else if (n != NULL && (place == NULL || place->text.size == 0))
                 session_error(&c->s, "nobody knows the HTTP address of %s", name);
         if (n == NULL || place == NULL || place->text.size == 0)
                 return false;
