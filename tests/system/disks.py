@@ -52,6 +52,14 @@ int fdatasync(int fd) {
 """
 
 
+def build_stall(folder):
+    source, library = os.path.join(folder, "stall.c"), os.path.join(folder, "stall.so")
+    with open(source, "w") as f:
+        f.write(STALL)
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    return library
+
+
 class Disks:
     """A tmpfs for each node, under one folder."""
 
@@ -653,10 +661,7 @@ def limit_on_the_log_of_a_follower(c):
 def stalled_disk_of_the_leader(c):
     """It loses its role, once; the others go on; it comes back as a follower."""
     folder = tempfile.mkdtemp(prefix="rqstall-", dir=c.args.dir)
-    source, library = os.path.join(folder, "stall.c"), os.path.join(folder, "stall.so")
-    with open(source, "w") as f:
-        f.write(STALL)
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    library = build_stall(folder)
 
     def prepare(cluster):
         for node in cluster:

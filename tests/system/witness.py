@@ -21,11 +21,13 @@ import cases
 import cluster_net
 from clocks import another_clock, off_by, start_with_clock
 from cluster_nodes import Cluster, Refused, ask, document, execute, launcher_first, led, query, signal_all, state_of, wait_for
+from disks import build_stall
 from rqnode import HttpFailure
 from upgrade import RELEASED, build_released
 
 LONG = 60.0
 SMALL_LOG = ["-witness-log-size", "262144"]
+PATIENT = ["-raft-heartbeat-timeout", "3s", "-raft-election-timeout", "3s"]     # a busy machine takes seconds for 64 MiB
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v, at)"
 
 
@@ -359,9 +361,32 @@ def a_clock_of_1970(c):
     c.check("clock" not in other.log().lower(), "a full node doubts its clock")
 
 
+def the_disk_of_the_witness_stalls(c):
+    """The full nodes don't wait for it. One of them alone does, and acknowledges nothing meanwhile."""
+    def start(node):
+        node.command[:0] = ["env", "LD_PRELOAD=" + build_stall(node.work_dir), "ASAN_OPTIONS=verify_asan_link_order=0",
+                            "RQ_TEST_STALL=" + os.path.join(node.work_dir, "stalls")]
+        node.start()
+    leader, other, witness = c.three(start_witness=start)
+    stalls = os.path.join(witness.work_dir, "stalls")
+    with open(stalls, "w", encoding="utf-8"):
+        pass
+    c.write(leader, 50)
+    other.kill_tree()
+    answer = refusal(lambda: document(ask(leader, "POST", "/db/execute?timeout=2s", ["INSERT INTO t(id) VALUES(-1)"], LONG)))
+    c.check(answer.startswith("50"), "a write that only one disk has: %s" % answer)
+    os.unlink(stalls)
+    c.write(leader, 5)
+    leader.kill_tree()
+    other.start()
+    wait_for("the rows", LONG, lambda: query(other, "SELECT count(*) FROM t WHERE id > 0", "linearizable") == [(c.count,)])
+
+
 def it_stays_small_and_quiet(c):
-    leader, other, witness = c.three()
-    sent = lambda: next(p for p in state_of(leader)["progress"] if p["id"] == witness.node_id)["match"]
+    leader, other, witness = c.three(flags=PATIENT)
+
+    def sent():
+        return wait_for("a leader", LONG, lambda: [p["match"] for p in state_of(led([leader, other]))["progress"] if p["id"] == witness.node_id])[0]
     time.sleep(1.5)
     steps = set()
     for _ in range(300):
@@ -369,14 +394,14 @@ def it_stays_small_and_quiet(c):
         steps.add(sent())
     print("  300 writes came to the witness in %d steps" % len(steps))
     value = base64.b64encode(os.urandom(48 << 20))[:(64 << 20) - 4096].decode()
-    execute(leader, "INSERT INTO t(id, v) VALUES(-1, '%s')" % value, timeout=4 * LONG)
+    wait_for("the large write", 4 * LONG, lambda: execute(leader, "INSERT OR REPLACE INTO t(id, v) VALUES(-1, '%s')" % value, timeout=4 * LONG))
     index = state_of(leader)["commit_index"]
     wait_for("the witness is behind the large entry", LONG, lambda: sent() >= index, 0.05)
-    execute(leader, "DELETE FROM t WHERE id = -1")
+    wait_for("a write", LONG, lambda: execute(leader, "DELETE FROM t WHERE id = -1", timeout=LONG))
     leader, other = c.whole([leader, other])
     other.kill_tree()
     for _ in range(c.args.megabytes):
-        execute(leader, "SELECT length('%s')" % ("x" * (1 << 20)), "DELETE FROM t WHERE 0")
+        wait_for("a write", LONG, lambda: execute(leader, "SELECT length('%s')" % ("x" * (1 << 20)), "DELETE FROM t WHERE 0"))
     with open("/proc/%d/status" % witness.find("rq-consensus")[0].pid, encoding="utf-8") as f:
         memory = {line.split(":")[0]: int(line.split()[1]) for line in f if line.startswith(("VmHWM", "VmRSS", "RssAnon"))}
     size = sum(len(content) for content in files_of(witness))
@@ -460,7 +485,7 @@ def the_disk_of_the_witness_is_full(c):
 ROOT_TESTS = [the_full_nodes_lose_each_other, the_disk_of_the_witness_is_full]
 TESTS = [each_one_dies, the_witness_completes_the_survivor, the_witness_is_full, a_full_witness_stops_writes,
          the_witness_loses_its_disk, a_witness_joins_and_members_change, both_full_nodes_are_lost, a_clock_of_1970,
-         it_stays_small_and_quiet, an_older_member_refuses_it, *ROOT_TESTS]
+         the_disk_of_the_witness_stalls, it_stays_small_and_quiet, an_older_member_refuses_it, *ROOT_TESTS]
 
 
 def main():

@@ -101,7 +101,7 @@ static bool full_voters_are_up(const consensus *c) {
                 if (!m->members[i].voter || m->members[i].witness || id == c->raft_id)
                         continue;
                 if (!peers_is_up(c->peers, id) || !raft_progress_of(driver_raft(c->driver), id, &p) ||
-                    rq_clock_mono_us() - p.contact_us > 2 * c->o.config.election_us)
+                    rq_clock_mono_us() - p.contact_us > 4 * c->o.config.election_us)
                         return false;
         }
         return membership_full_voter_count(m) > 1;
