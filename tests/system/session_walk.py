@@ -15,6 +15,7 @@ import cases
 from hrana import Stream, execute, ready
 
 SCHEMA = ("CREATE TABLE p(id INTEGER PRIMARY KEY, v UNIQUE)", "CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p(id) ON DELETE CASCADE, n)",
+          "CREATE TABLE late(id INTEGER PRIMARY KEY, p REFERENCES p(id) DEFERRABLE INITIALLY DEFERRED)",
           "CREATE TABLE seen(id INTEGER PRIMARY KEY, what, total)",
           "CREATE TRIGGER added AFTER INSERT ON c WHEN new.n % 3 = 0 BEGIN INSERT INTO seen(what, total) VALUES(last_insert_rowid(), total_changes()); UPDATE p SET v = v + 1000 WHERE id = new.p; END",
           "CREATE TRIGGER gone AFTER DELETE ON c BEGIN INSERT INTO seen(what, total) VALUES('gone', old.n); END",
@@ -45,6 +46,7 @@ def statement(rng, in_transaction):
                "UPDATE%s p SET v = v + 1 WHERE id %% 3 = %d" % (way, rng.randrange(3)),
                "UPDATE c SET n = changes() WHERE id < %d" % rng.randrange(9),
                "DELETE FROM p WHERE id = %d" % rng.randrange(20), "DELETE FROM c WHERE n = %d" % rng.randrange(9),
+               "INSERT INTO late(p) VALUES(%d)" % rng.randrange(20), "DELETE FROM late",
                "SELECT count(*), sum(v) FROM p", "INSERT INTO nowhere VALUES(1)", "CREATE TABLE IF NOT EXISTS extra(x)", "DROP TABLE IF EXISTS extra"]
     choices += ["BEGIN", "BEGIN IMMEDIATE", "SAVEPOINT a"] if not in_transaction else ["COMMIT", "ROLLBACK", "SAVEPOINT a", "SAVEPOINT b", "ROLLBACK TO a", "RELEASE a", "RELEASE b", "BEGIN"]
     if not in_transaction:
@@ -118,7 +120,7 @@ class ByName(ByRequests):
         if sql not in ("COMMIT", "ROLLBACK"):
             return self.step("POST", "/" + self.name, sql)[0]
         said = self.step("POST", "/%s/commit" % self.name) if sql == "COMMIT" else self.step("DELETE", "/" + self.name)
-        self.name = None
+        self.name = None if said[0] is not None else self.name    # a deferred foreign key keeps it open
         return said[0]
 
     def run(self, *statements):
@@ -144,7 +146,7 @@ def walk(c, node, kind, seed, length, verbose):
     """Returns whether all was equal."""
     rng, db = random.Random(seed), sqlite3.connect(":memory:", isolation_level=None)
     session = kind(node)
-    for sql in ("DROP VIEW IF EXISTS numbers", *("DROP TABLE IF EXISTS " + t for t in ("seen", "c", "p", "extra")), *SCHEMA):
+    for sql in ("DROP VIEW IF EXISTS numbers", *("DROP TABLE IF EXISTS " + t for t in ("seen", "late", "c", "p", "extra")), *SCHEMA):
         session.run(sql)
         by_sqlite(db, sql)
     session = kind(node)    # it has counted other changes until here
@@ -165,9 +167,10 @@ def walk(c, node, kind, seed, length, verbose):
             i = next(i for i, (a, b) in enumerate(zip(found, wanted)) if a != b)
             return c.check(False, "seed %d, %s: %s gives %s, SQLite %s; before it: %s" % (seed, kind.__name__, statements[i], found[i], wanted[i], "; ".join(s for s, _, _ in told[:len(told) - len(statements) + i][-12:])))
     if db.in_transaction:
-        by_sqlite(db, "COMMIT")
-        session.run("COMMIT")
-    tables = ["SELECT * FROM %s ORDER BY id" % t for t in ("p", "c", "seen")]
+        for sql in ("DELETE FROM late", "COMMIT"):
+            by_sqlite(db, sql)
+            session.run(sql)
+    tables = ["SELECT * FROM %s ORDER BY id" % t for t in ("p", "c", "late", "seen")]
     return c.check(session.run(*tables) == [by_sqlite(db, sql) for sql in tables] and start == 0, "seed %d, %s: other rows" % (seed, kind.__name__))
 
 

@@ -336,6 +336,8 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         result->keeps = result->code == SQLITE_CONSTRAINT && c->level >= SQL_RULES_0_2 && !unit_misses_keys(c);
         /* A key that is missed undoes the statement, OR FAIL or not, and is what SQLite names then. */
         if ((result->problem == NULL || result->code == SQLITE_CONSTRAINT) && own_unit && unit_misses_keys(c)) {
+                if (st->changes_rows && c->level >= SQL_RULES_0_3)
+                        writer_functions_undone(&c->functions);
                 result->problem = "FOREIGN KEY constraint failed";
                 result->code = SQLITE_CONSTRAINT;
         }

@@ -256,6 +256,12 @@ void writer_functions_changed(writer_functions *w, int64_t changes) {
         w->unknown &= ~(uint32_t) SESSION_LOST_CHANGES;
 }
 
+void writer_functions_undone(writer_functions *w) {
+        w->total_changes_base += w->changes;
+        w->total_changes -= w->changes;
+        w->changes = 0;
+}
+
 void writer_functions_done(writer_functions *w) {
         (void) sqlite3_finalize(w->no_change);
         w->no_change = NULL;

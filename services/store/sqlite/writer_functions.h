@@ -76,6 +76,8 @@ void writer_functions_end_statement(writer_functions *w);
 void writer_functions_exhaust(writer_functions *w);
 /* To be called after a statement that changes rows: this is changes() from now on. */
 void writer_functions_changed(writer_functions *w, int64_t changes);
+/* That statement fails after all, as at SQLite's own commit: its rows don't count. */
+void writer_functions_undone(writer_functions *w);
 /* To be called after the run: did the statement insert a row? Then *ret_id is its rowid. */
 bool writer_functions_inserted(writer_functions *w, int64_t *ret_id);
 
