@@ -446,7 +446,7 @@ struct node_sql_ahead {
         http_answer answer;
         double begun;
         pthread_t thread;
-        bool has_thread, waited;
+        bool has_thread, waited, has_error;
 };
 
 static void *send_ahead(void *arg) {
@@ -501,17 +501,36 @@ static bool take_session_of(session *s, rq_bytes document) {
         return true;
 }
 
-bool node_sql_wait(node_sql_ahead *a) {
+static void wait_for_answer(node_sql_ahead *a) {
         static const char error[] = "\"error\":"; /* in other texts the quotes are escaped */
-        if (!a->waited) {
-                if (a->has_thread)
-                        (void) pthread_join(a->thread, NULL);
-                a->session->http = a->client;
-                a->waited = true;
-        }
-        const rq_bytes document = rq_buf_bytes(&a->answer.body);
-        return a->answer.status == 200 && memmem(document.data, document.size, error, sizeof error - 1) == NULL &&
-               take_session_of(a->session, document);
+        if (a->waited)
+                return;
+        if (a->has_thread)
+                (void) pthread_join(a->thread, NULL);
+        a->session->http = a->client;
+        a->waited = true;
+        a->has_error = a->answer.status == 200 &&
+                       memmem(a->answer.body.data, a->answer.body.size, error, sizeof error - 1) != NULL;
+}
+
+static void free_ahead(node_sql_ahead *a) {
+        http_answer_done(&a->answer);
+        rq_buf_done(&a->target);
+        rq_buf_done(&a->body);
+        free(a);
+}
+
+bool node_sql_wait(node_sql_ahead *a) {
+        wait_for_answer(a);
+        return a->answer.status == 200 && !a->has_error && take_session_of(a->session, rq_buf_bytes(&a->answer.body));
+}
+
+bool node_sql_drop_if_undone(node_sql_ahead *a) {
+        wait_for_answer(a);
+        if (!a->has_error)
+                return false;
+        free_ahead(a);
+        return true;
 }
 
 void node_sql_end(node_sql_ahead *a) {
@@ -526,10 +545,7 @@ void node_sql_end(node_sql_ahead *a) {
                 answer->sent = true;
         }
         (void) end_showing(&v, answer, answer->status == 200, a->begun);
-        http_answer_done(answer);
-        rq_buf_done(&a->target);
-        rq_buf_done(&a->body);
-        free(a);
+        free_ahead(a);
 }
 
 const json_value *node_sql_read(session *s, rq_bytes sql, bool quiet, http_answer *answer, answer_tree *tree) {

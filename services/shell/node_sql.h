@@ -48,6 +48,10 @@ node_sql_ahead *node_sql_start(session *s, const node_sql *sql);
 /* Waits for the answer. true: no statement has failed, and the next request may be sent before this one is shown. */
 bool node_sql_wait(node_sql_ahead *ahead);
 
+/* For a request that is a transaction: waits, and frees it without a word if a statement has failed. The session is
+ * then as before it. false: it is still to be ended. */
+bool node_sql_drop_if_undone(node_sql_ahead *ahead);
+
 /* Waits, if nobody has, and shows the results at the line where the session is. */
 void node_sql_end(node_sql_ahead *ahead);
 

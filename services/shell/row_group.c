@@ -7,7 +7,7 @@
 #include "node_sql.h"
 #include "transaction.h"
 
-enum { GROUP_STATEMENTS = 10000, GROUP_BYTES = 1024 * 1024, STATEMENT_BYTES = 64 * 1024 };
+enum { LARGE_STATEMENTS = 1000, GROUP_STATEMENTS = 10000, GROUP_BYTES = 1024 * 1024, STATEMENT_BYTES = 64 * 1024 };
 
 /* word: in small letters. */
 static bool says(rq_bytes sql, const char *word) {
@@ -19,14 +19,47 @@ static bool says(rq_bytes sql, const char *word) {
         return false;
 }
 
-/* INSERT ... SELECT ... RETURNING may have any number of rows, and they aren't shown before all have come. */
-static bool may_show_many(rq_bytes sql) { return says(sql, "returning") && says(sql, "select"); }
-
 /* A setting that shows something for each statement, or stops at one, needs their answers one after the other. */
 static bool may_wait(const session *s, rq_bytes sql) {
         return !s->interactive && !s->bail && !s->explain && !s->timer && !s->echo && !s->once && !s->as_rqlite &&
-               !s->force_writes && !transaction_is_open(s) && sql.size <= STATEMENT_BYTES &&
-               statement_adds_rows(sql) && !may_show_many(sql);
+               !s->force_writes && !transaction_is_open(s) && sql.size <= STATEMENT_BYTES && statement_adds_rows(sql);
+}
+
+/* In one transaction a later row could heal what an earlier one did to a deferred foreign key. */
+static bool may_go_whole(session *s) {
+        static const char deferred[] = "SELECT 1 FROM sqlite_schema WHERE sql LIKE '%deferred%' LIMIT 1";
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        row_group *g = &s->rows;
+        if (g->waiting.count < LARGE_STATEMENTS || !s->has_sessions || g->defers)
+                return false;
+        if (g->way == ROWS_UNDECIDED) {
+                const json_value *result = node_sql_read(s, rq_bytes_text(deferred), true, &answer, &tree);
+                g->way = result != NULL && rows_count(result) == 0 ? ROWS_WHOLE : ROWS_SINGLY;
+        }
+        return g->way == ROWS_WHOLE;
+}
+
+static void start(session *s, row_batch *batch, bool whole) {
+        batch->whole = whole;
+        batch->ahead = node_sql_start(s, &(node_sql) { .path = "db/request",
+                                                       .statements = rq_buf_bytes(&batch->rows.json),
+                                                       .transaction = whole,
+                                                       .may_write = true,
+                                                       .lines = batch->rows.lines,
+                                                       .line_count = batch->rows.count });
+        if (batch->ahead == NULL)
+                statement_list_done(&batch->rows);
+}
+
+/* Waits for those that were sent. true: none has failed. */
+static bool wait_for_sent(session *s) {
+        row_batch *sent = &s->rows.sent;
+        if (sent->ahead != NULL && sent->whole && node_sql_drop_if_undone(sent->ahead)) {
+                s->rows.way = ROWS_SINGLY;
+                start(s, sent, false);
+        }
+        return sent->ahead != NULL && node_sql_wait(sent->ahead);
 }
 
 /* Shows what came of those that were sent. */
@@ -56,29 +89,34 @@ static void drop_waiting(session *s) {
 static void send_waiting(session *s) {
         row_group *g = &s->rows;
         row_batch before = {0};
-        if (g->sent.ahead != NULL && node_sql_wait(g->sent.ahead))
+        if (wait_for_sent(s))
                 before = RQ_TAKE(g->sent, (row_batch) {0});
         show(s, &g->sent);
         if (g->waiting.count > 0 && (s->stop || s->abandon || http_cancelled)) {
                 drop_waiting(s);
         } else if (g->waiting.count > 0) {
+                const bool whole = may_go_whole(s);
                 g->sent.rows = RQ_TAKE(g->waiting, (statement_list) {0});
-                g->sent.ahead = node_sql_start(s, &(node_sql) { .path = "db/request",
-                                                                .statements = rq_buf_bytes(&g->sent.rows.json),
-                                                                .may_write = true,
-                                                                .lines = g->sent.rows.lines,
-                                                                .line_count = g->sent.rows.count });
-                if (g->sent.ahead == NULL)
-                        statement_list_done(&g->sent.rows);
+                start(s, &g->sent, whole);
         }
         show(s, &before);
 }
 
 bool row_group_take(session *s, rq_bytes sql) {
-        statement_list *rows = &s->rows.waiting;
-        if (!may_wait(s, sql) || statement_list_add(rows, s, sql) < 0)
+        row_group *g = &s->rows;
+        if (!may_wait(s, sql)) {
+                g->defers = g->defers || says(sql, "deferred"); /* the node isn't asked for temporary tables */
                 return false;
-        if (rows->count == GROUP_STATEMENTS || rows->json.size >= GROUP_BYTES)
+        }
+        /* With SELECT it may have any number of rows, and they aren't shown before all have come. */
+        const bool returns = says(sql, "returning");
+        if ((returns && says(sql, "select")) || statement_list_add(&g->waiting, s, sql) < 0)
+                return false;
+        if (returns)
+                g->way = ROWS_SINGLY; /* an error may then be about the answer, of rows that were kept */
+        /* A node that has nothing to do gets the first ones early. */
+        if (g->waiting.count >= (g->sent.ahead == NULL ? LARGE_STATEMENTS : GROUP_STATEMENTS) ||
+            g->waiting.json.size >= GROUP_BYTES)
                 send_waiting(s);
         return true;
 }
@@ -87,7 +125,9 @@ bool row_group_waits(const session *s) { return s->rows.waiting.count > 0; }
 
 void row_group_send(session *s) {
         send_waiting(s);
+        (void) wait_for_sent(s);
         show(s, &s->rows.sent);
+        s->rows.way = ROWS_UNDECIDED;
 }
 
 void row_group_send_if_idle(session *s, FILE *file) {

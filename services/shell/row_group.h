@@ -1,5 +1,8 @@
 /* INSERT statements of a script travel together: one request for many of them, though each still stands for itself. One
- * request for each would take most of its time on the way. */
+ * request for each would take most of its time on the way.
+ *
+ * A large group is tried as one transaction, which spares the node a savepoint for each statement. If one of them
+ * fails, nothing was done, and the group is sent again without a transaction (docs/decisions/0091). */
 #ifndef RQ_SHELL_ROW_GROUP_H
 #define RQ_SHELL_ROW_GROUP_H
 

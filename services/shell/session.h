@@ -21,11 +21,14 @@ typedef struct statement_list {
 typedef struct row_batch {
         statement_list rows;
         struct node_sql_ahead *ahead;   /* their request; NULL: there are none */
+        bool whole;                     /* it is one transaction */
 } row_batch;
 
 typedef struct row_group {
         statement_list waiting;
         row_batch sent;
+        enum { ROWS_UNDECIDED, ROWS_WHOLE, ROWS_SINGLY } way; /* of large groups, until another statement comes */
+        bool defers;                    /* a statement of the session may have made a deferred foreign key */
 } row_group;
 
 /* transaction.h */

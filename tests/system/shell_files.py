@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """rqsql's results in files and programs, and rows from there, as people who know sqlite3 and psql type it."""
 
+import contextlib
 import os
 import sqlite3
 import subprocess
@@ -187,7 +188,29 @@ def typed(case):
     case.check(w.leave() == 0 and has(s, "inner", "1\n2\n3\n") is True and has(s, "outer", "a\n1\n2\n") is True, "files: %r %r" % (has(s, "inner", ""), has(s, "outer", "")))
 
 
-TESTS = [once_and_output, whole_or_not, dumps_of_sqlite, imports, programs, schemas, separators, files_of_windows, copies, wrong_copies, typed]
+def large_groups(case):
+    """Many INSERT statements are tried as one transaction, and come to the same as in sqlite3 all the same."""
+    s = shell_of(case)
+    ask = "SELECT count(*) AS n, sum(a) AS sum, last_insert_rowid() AS id, changes() AS changed, total_changes() AS total FROM many;"
+    key = "CREATE %sTABLE many(a INTEGER PRIMARY KEY, b REFERENCES many DEFERRABLE INITIALLY DEFERRED);"
+    plain = "CREATE %sTABLE many(a INTEGER PRIMARY KEY, b);"
+    for schema, own, wrong in ((plain % "", True, "INTO many VALUES(1, 1)"), (plain % "", True, "OR ROLLBACK INTO many VALUES(1, 1)"),
+                               (plain % "", True, "OR FAIL INTO many VALUES(-5, 1), (1, 1)"), (plain % "TEMP ", True, "INTO many VALUES(1, 1)"),
+                               (key % "", False, "INTO many VALUES(-5, 2000)"), (key % "", True, "INTO many VALUES(-5, 2000)")):
+        lines = ["PRAGMA foreign_keys=ON;", schema if own else "", *("INSERT INTO many VALUES(%d, 1);" % i for i in range(1, 2500))]
+        lines[1500] = "INSERT %s;" % wrong
+        db = sqlite3.connect(":memory:", isolation_level=None)
+        for line in lines if own else [schema, *lines]:
+            with contextlib.suppress(sqlite3.IntegrityError):
+                db.execute(line)
+        if not own:
+            s.run(schema)
+        code, out, err = s.run("\n".join([*lines, ask, "DROP TABLE many;"]), "-m", "csv", "-noheader")
+        case.check((code, out) == (1, "%d,%d,%d,%d,%d\n" % db.execute(ask).fetchone()) and err.startswith("stdin:1501: Error: ") and err.count("Error") == 1,
+                   "%s %s: %d %r %r, SQLite %s" % (schema, wrong, code, out[:200], err[:200], db.execute(ask).fetchone()))
+
+
+TESTS = [once_and_output, whole_or_not, dumps_of_sqlite, imports, programs, schemas, separators, files_of_windows, copies, wrong_copies, typed, large_groups]
 
 
 if __name__ == "__main__":

@@ -39,12 +39,26 @@ static void leave(statement_scan *scan, rq_bytes text) {
                 scan->inside = 0;
 }
 
+/* Goes to the next byte that may end the statement, or begin a quote or a comment. */
+static void skip_plain(statement_scan *scan, rq_bytes text) {
+        static const bool matters[256] = { [';'] = true, ['\''] = true, ['"'] = true, ['`'] = true,
+                                           ['['] = true, ['-'] = true,  ['/'] = true };
+        size_t at = scan->at;
+        while (at < text.size && !matters[text.data[at]])
+                at++;
+        scan->at = at;
+}
+
 size_t statement_end(statement_scan *scan, rq_bytes text) {
         while (scan->at < text.size) {
                 if (scan->inside != 0) {
                         leave(scan, text);
                         continue;
                 }
+                if (scan->trigger == PLAIN)
+                        skip_plain(scan, text);
+                if (scan->at == text.size)
+                        break;
                 const uint8_t c = text.data[scan->at], next = scan->at + 1 < text.size ? text.data[scan->at + 1] : 0;
                 if (isspace(c)) {
                         scan->at++;
