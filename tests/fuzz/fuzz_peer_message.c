@@ -8,6 +8,9 @@
 #include "peer/peer_backups.h"
 #include "peer/peer_message.h"
 #include "peer/peer_outcomes.h"
+#include "peer/peer_safety.h"
+#include "peer/peer_seal.h"
+#include "record.h"
 
 static void fuzz_header(rq_bytes in) {
         peer_header header;
@@ -161,6 +164,26 @@ static void fuzz_founding(rq_bytes in) {
         rq_assert(listed || founding_judge(&self, true, in, false) == FOUNDING_FOREIGN);
 }
 
+/* Messages of a witness, with right checksums. A write is opened only if it was sealed with the key. */
+static void fuzz_witness(rq_bytes in) {
+        static const membership_key key = { .kind = MEMBERSHIP_KEY_SECRET, .bytes = "a key" };
+        static const uint8_t kinds[] = { RECORD_SEALED, RECORD_CONFIGURATION };
+        peer_safety safety;
+        if (peer_safety_decode(in, &safety) >= 0)
+                rq_assert(safety.level <= SAFETY_STOPPED);
+        for (size_t i = 0; i < sizeof kinds; i++) {
+                record_header header = { .kind = kinds[i], .index = 1, .term = 1 };
+                uint8_t encoded[RECORD_HEADER_BYTES];
+                rq_buf record = {0}, opened = {0};
+                record_header_encode(encoded, &header, in);
+                rq_assert(rq_buf_append(&record, encoded, sizeof encoded) == RQ_OK &&
+                          rq_buf_append_bytes(&record, in) == RQ_OK);
+                rq_assert(peer_seal_open(&key, rq_buf_bytes(&record), &opened) < 0 || kinds[i] != RECORD_SEALED);
+                rq_buf_done(&record);
+                rq_buf_done(&opened);
+        }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -175,6 +198,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         case 4: fuzz_changes(in); break;
         case 5: fuzz_outcomes(in); break;
         case 6: fuzz_starts(in); break;
+        case 7: fuzz_witness(in); break;
         default: fuzz_raft(data[0], in); break;
         }
         return 0;
