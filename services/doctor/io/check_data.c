@@ -11,7 +11,7 @@
 #include "io/checks.h"
 #include "service/service.h"
 
-/* What a service refuses at its start because of the data that is there: --check-config doesn't look at that. */
+/* Finds existing data for which a service would refuse to start. --check-config doesn't look at data. */
 
 static const char check[] = "start";
 
@@ -66,7 +66,7 @@ static bool asks_to_join(const rq_config *config) {
         return list[0] != '\0';
 }
 
-/* Whoever has seen another member, was taken in by a cluster or has founded one with others may have any -join. */
+/* A node that has seen another member, was taken in by a cluster or has founded one with others may have any -join. */
 static bool was_always_alone(const rq_config *config) {
         uint8_t starts[STARTS_SEEN_AT + 4];
         return read_file(config, "consensus/starts", starts, sizeof starts) == sizeof starts &&

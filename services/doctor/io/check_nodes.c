@@ -11,7 +11,7 @@
 
 enum { NODES_MAX = 32, VERSION_BYTES = 64, NAME_BYTES = 128 };
 
-/* What a node says of itself. */
+/* A node's report of itself. */
 typedef struct node_report {
         char name[NAME_BYTES], version[VERSION_BYTES], sqlite[VERSION_BYTES], leader[NAME_BYTES];
         int64_t clock_us; /* ahead of ours */

@@ -399,7 +399,7 @@ static int worse(const void *a, const void *b) {
         return order != 0 ? order : (int) x->rank - (int) y->rank;
 }
 
-/* What follows from another one isn't told beside it. */
+/* Leaves out each alarm that follows from another one. */
 static void leave_out_consequences(node_alarm *list, size_t count) {
         bool explains = false, left_behind = false;
         for (size_t i = 0; i < count; i++) {
