@@ -23,8 +23,6 @@ typedef struct store_config {
         files_options files;   /* -fk, -raft-snap, -raft-snap-wal-size, -raft-snap-int, -history-time */
 } store_config;
 
-enum { STORE_NEW_KEEPS_HISTORY = false };
-
 /* folder_fd: the store's, for the size of its disk. */
 void store_config_read(const rq_config *config, int folder_fd, store_config *ret_config);
 

@@ -589,7 +589,7 @@ applier_options store_applier_options(const store *s) {
                                   .temporaries = s->temporaries,
                                   .changes_bytes_max = s->config.changes_bytes_max,
                                    .history_changes_bytes_max = s->config.history_changes_bytes_max,
-                                   .new_keeps_history = STORE_NEW_KEEPS_HISTORY };
+                                   .new_keeps_history = true };
 }
 
 static rq_err start_parts(store *s) {

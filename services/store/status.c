@@ -317,7 +317,7 @@ static json_t *history_figures(const store *s, bool only_figures) {
                 { "size", span.bytes + (s->state.changes_from == 0 ? rows.bytes : 0) },
                 { "size_limit", s->config.history_bytes_max },
         };
-        const bool is_new = !only_figures && STORE_NEW_KEEPS_HISTORY && s->state.feature_level < SQL_RULES_0_3 &&
+        const bool is_new = !only_figures && s->state.feature_level < SQL_RULES_0_3 &&
                             connection_get_number(s->status_db, "PRAGMA schema_version") == 0;
         json_t *o = figures(list, span.on ? sizeof list / sizeof list[0] : 0);
         (void) json_object_set_new(o, "on", json_boolean(span.on || is_new));

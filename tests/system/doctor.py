@@ -91,7 +91,7 @@ def check_running(t, d, parent):
     d.expect(result, "running", "OK", "this node is ready")
     d.expect(result, "versions", "OK", "n1 0.")
     d.expect(result, "sockets", "OK", "run")
-    d.expect(result, "undo", "OK", "history is off")
+    d.expect(result, "undo", "OK", "history is on")
     t.check(result["node"] == "n1" and result["data_dir"] == node.data_dir, "the head")
     own = d.run("--quick", node.data_dir)
     d.expect(own, "ports", "OK", "-http-addr %s is this node's" % node.address())

@@ -48,7 +48,6 @@ def history_of(node):
 def started(c, *flags):
     node = c.node("n1", *flags)
     node.wait_ready()
-    ask(node, "PUT", "/db/history")
     return node
 
 
@@ -116,6 +115,7 @@ def every_commit_is_there(c):
 
 def what_is_refused(c):
     node = started(c)
+    c.check(history_of(node)["on"], "a new cluster keeps one")
     index = write(node, "CREATE TABLE t(x)")
     for as_of in ("", "0", "yesterday", "10m", index + 1000):
         c.check(read(node, "SELECT 1", as_of).status == 400, "as_of=%s" % as_of)
@@ -136,6 +136,12 @@ def what_is_refused(c):
     status, text = seen(node, "SELECT 1", index)
     c.check(status == 404 and b"rqctl history on" in text, "and says so: %s" % text)
     c.check(not {"history", "changes"} & set(os.listdir(os.path.join(node.data_dir, "store"))), "nothing is left of it")
+    node.stop()
+    node.start()
+    node.wait_ready()
+    write(node, "INSERT INTO t VALUES(1)")
+    c.check(not history_of(node)["on"], "it stays off")
+    c.check(rqctl(c, node, "history", "on")[0] == 0 and seen(node, "SELECT x FROM t", write(node, "UPDATE t SET x = 2") - 1)[0] == [[1]], "until it is switched on")
 
 
 def dropped_tables_come_back(c):
@@ -167,7 +173,6 @@ def dropped_tables_come_back(c):
 def all_nodes_forget(c):
     nodes = c.started(3).nodes
     led(nodes)
-    ask(nodes[0], "PUT", "/db/history")
     write(nodes[0], "CREATE TABLE t(x)")
     index = write(nodes[0], "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3000) SELECT '%s' FROM n" % SECRET)
     for node in nodes:
@@ -215,7 +220,6 @@ def with_users(c, users):
     os.chmod(path, 0o600)
     node = c.node("n1", "-auth", path)
     node.wait_ready()
-    as_user(node, "admin", "PUT", "/db/history")
     return node
 
 

@@ -87,7 +87,7 @@ static void begin_piece(capture *c) {
                 rq_buf_done(&c->piece);
         c->entry_at = SIZE_MAX;
         c->table_count = 0;
-        for (size_t i = 0; i < TABLES_MAX; i++)
+        for (size_t i = 0; i < TABLES_MAX && i < c->table_next; i++)
                 c->tables[i].number = NONE;
 }
 

@@ -37,6 +37,7 @@ enum {
         SEGMENTS_MAX      = 512,              /* about: each is an open file */
         SEGMENT_BYTES_MIN = 64 * 1024,
         SEGMENT_BYTES_MAX = 64 * 1024 * 1024,
+        SMALL_BYTES       = 8 * 1024,
         CHECK_BYTES       = 64 * 1024,
         BYTES_MAX_DEFAULT = 1024 * 1024 * 1024,
 };
@@ -450,7 +451,7 @@ static bool is_too_large(const change_log *log) {
 
 static rq_err write_frame(change_log *log, rq_bytes piece, const change_span *span) {
         const files_io *io = log->options.io;
-        uint8_t head[FRAME_HEAD] = {0};
+        uint8_t head[FRAME_HEAD + SMALL_BYTES];
         if (log->count == 0 || (log->frames.size == 0 && log->tail >= log->segment_bytes)) {
                 rq_err r = change_log_settle(log);
                 if (r >= 0)
@@ -470,8 +471,10 @@ static rq_err write_frame(change_log *log, rq_bytes piece, const change_span *sp
         const uint64_t end = log->tail + FRAME_HEAD + piece.size;
         if (end > log->written)
                 log->written = end;
-        r = files_io_write_at(io, fd, head, sizeof head, log->tail);
-        if (r >= 0)
+        const size_t beside = piece.size <= SMALL_BYTES ? piece.size : 0; /* one write for both */
+        memcpy(head + FRAME_HEAD, piece.data, beside);
+        r = files_io_write_at(io, fd, head, FRAME_HEAD + beside, log->tail);
+        if (r >= 0 && beside == 0)
                 r = files_io_write_at(io, fd, piece.data, piece.size, log->tail + FRAME_HEAD);
         if (r < 0) {
                 log->frames.size -= sizeof log->tail;
