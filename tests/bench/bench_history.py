@@ -1,0 +1,137 @@
+#!/usr/bin/env python3
+"""Benchmark of the history: what it costs writes, beside a node without it; an undo; a past state; branches. See README.md."""
+
+import argparse
+import json
+import os
+import random
+import statistics
+import sys
+import threading
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../system"))
+from cluster_nodes import ask, execute
+from rqnode import Node, exit_on_sigterm
+
+TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, n INTEGER, v TEXT)"
+FILL = "INSERT INTO t(n, v) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT %d) SELECT i, hex(randomblob(%d)) FROM c"
+WORKLOADS = {"inserts": lambda chance, rows: ["INSERT INTO t(n, v) VALUES(?, ?)", chance.randrange(rows), "%0100x" % chance.getrandbits(400)],
+             "hot rows": lambda chance, rows: ["UPDATE t SET n = n + 1 WHERE id = ?", 1 + chance.randrange(100)],
+             "random rows": lambda chance, rows: ["UPDATE t SET n = n + 1 WHERE id = ?", 1 + chance.randrange(rows)]}
+
+
+def started(args, nodes, history, rows, row_bytes=100):
+    node = Node(args.rqd, args.dir)
+    nodes.append(node)
+    node.start()
+    node.wait_ready()
+    ask(node, "PUT" if history else "DELETE", "/db/history")
+    execute(node, TABLE)
+    for done in range(0, rows, 200000):
+        execute(node, FILL % (min(rows - done, 200000), row_bytes // 2), params="timeout=10m", timeout=600)
+    ask(node, "POST", "/snapshot", timeout=600)
+    return node
+
+
+def written(node):
+    """Bytes that the node's processes have made the kernel write, or that it has yet to write."""
+    total = 0
+    for process in node.members():
+        with open("/proc/%d/io" % process.pid, encoding="ascii") as file:
+            figures = dict(line.split(": ") for line in file.read().splitlines())
+        total += int(figures["write_bytes"]) - int(figures["cancelled_write_bytes"])
+    return total
+
+
+def write(node, workload, args, count, clients):
+    """Returns how long each write took."""
+    times = []
+
+    def client(seed):
+        connection, chance = node.client(60.0), random.Random(seed)
+        for _ in range(count // clients):
+            body, began = json.dumps([WORKLOADS[workload](chance, args.rows)]), time.perf_counter()
+            answer = connection.request("POST", "/db/execute", body)
+            times.append(time.perf_counter() - began)
+            assert answer.status == 200 and b"error" not in answer.body, answer.body
+        connection.close()
+    threads = [threading.Thread(target=client, args=(random.random(),)) for _ in range(clients)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    return times
+
+
+def costs(args, nodes):
+    pair = [started(args, nodes, history, args.rows) for history in (False, True)]
+    for workload in WORKLOADS:
+        for clients in (1, 16):
+            cpu, size = ([], []), [0, 0]
+            for _ in range(args.rounds):
+                for which, node in enumerate(pair):
+                    before = node.cpu_seconds_exact(), written(node)
+                    write(node, workload, args, args.writes, clients)
+                    ask(node, "POST", "/snapshot", timeout=60)
+                    cpu[which].append((node.cpu_seconds_exact() - before[0]) / args.writes * 1e6)
+                    size[which] += (written(node) - before[1]) / args.writes / args.rounds
+            print("%-12s %2d clients: CPU %4.0f us, with history %.2f times; %6.0f bytes, %.2f times"
+                  % (workload, clients, statistics.median(cpu[0]), statistics.median(b / a for a, b in zip(*cpu)), size[0], size[1] / size[0]), flush=True)
+
+
+def timed(node, method, target, body=None):
+    began = time.perf_counter()
+    answer = ask(node, method, target, body, timeout=600)
+    assert answer.status == 200 and b'"error"' not in answer.body, answer.body
+    return time.perf_counter() - began, json.loads(answer.body)
+
+
+def undo(args, nodes):
+    node = started(args, nodes, True, 1000000)
+    index = timed(node, "POST", "/db/execute?raft_index&timeout=10m", ["DELETE FROM t"])[1]["raft_index"]
+    before = node.cpu_seconds_exact()
+    found, _ = timed(node, "GET", "/db/undo")
+    took, answer = timed(node, "POST", "/db/undo?timeout=10m&from=%d" % index)
+    print("%d rows: found in %.1f s, taken back in %.1f s; %.1f s of CPU" % (answer["results"][0]["rows_affected"], found, took, node.cpu_seconds_exact() - before))
+
+
+def past(args, nodes):
+    rows = args.megabytes * 1024
+    node = started(args, nodes, True, rows, 1000)
+    index = timed(node, "POST", "/db/execute?raft_index", ["UPDATE t SET n = 0 WHERE id = 1"])[1]["raft_index"]
+    for first in range(0, rows, 10000):
+        execute(node, "UPDATE t SET n = -1 WHERE id > %d AND id <= %d" % (first, first + 10000), timeout=600)
+    times = [timed(node, "GET", "/db/query?as_of=%d&q=SELECT+n+FROM+t+LIMIT+1" % index) for _ in range(5)]
+    assert all(answer["results"][0]["values"] == [[0]] for _, answer in times)
+    print("%d MiB, each page changed since: first row in %.0f ms" % (args.megabytes, statistics.median(took for took, _ in times) * 1000))
+
+
+CASES = [costs, undo, past]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--dir", help="parent of the data directories, on the disk to measure")
+    parser.add_argument("--cases", default=",".join(case.__name__ for case in CASES))
+    parser.add_argument("--rows", type=int, default=500000, help="of the table that is written to")
+    parser.add_argument("--writes", type=int, default=4000, help="of a round")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--megabytes", type=int, default=1024, help="of the database of a past state")
+    args = parser.parse_args()
+    exit_on_sigterm()
+    for case in CASES:
+        nodes = []
+        try:
+            if case.__name__ in args.cases.split(","):
+                case(args, nodes)
+        finally:
+            for node in nodes:
+                node.kill_tree()
+                node.remove()
+
+
+if __name__ == "__main__":
+    main()
