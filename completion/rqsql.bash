@@ -18,7 +18,7 @@ _rqsql() {
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
   -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | -e | --execute | --cmd | --separator | --newline | --nullvalue) ;;
   *)
-    mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --bail --batch --ca-cert --client-cert --client-key --cmd --echo --execute --file --header --help --host
+    mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --bail --batch --branch --ca-cert --client-cert --client-key --cmd --echo --execute --file --header --help --host
       --http-timeout --init --insecure --mode --newline --noheader --nullvalue --password-file --port --prefix --scheme --separator --socket --user
       --version' -- "$cur") ;;
   esac

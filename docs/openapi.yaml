@@ -29,6 +29,7 @@ paths:
         - {$ref: '#/components/parameters/token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
+        - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
         - {$ref: '#/components/parameters/queue'}
@@ -50,6 +51,7 @@ paths:
         '409': {description: 'Nothing was done: the text says what stands against it'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -75,6 +77,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
         - {$ref: '#/components/parameters/level'}
@@ -124,6 +127,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
         - {$ref: '#/components/parameters/level'}
@@ -174,6 +178,7 @@ paths:
         - {$ref: '#/components/parameters/token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
+        - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
         - {$ref: '#/components/parameters/level'}
@@ -197,6 +202,7 @@ paths:
         '409': {description: 'Nothing was done: the text says what stands against it'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -512,6 +518,92 @@ paths:
         '500': {$ref: '#/components/responses/Failed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /db/branches:
+    post:
+      operationId: makeBranch
+      summary: Make a copy to write to, at this node
+      security: [{basic: [branch]}, {token: [branch]}]
+      parameters:
+        - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/level'}
+      responses:
+        '200':
+          description: Its id, and the state that it begins with
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '410': {description: This node does not have that past state}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/branches/{id}/changes:
+    get:
+      operationId: readBranchChanges
+      summary: The changes of rows of a branch
+      security: [{basic: [branch]}, {token: [branch]}]
+      parameters:
+        - {$ref: '#/components/parameters/branch_id'}
+        - {$ref: '#/components/parameters/tables'}
+      responses:
+        '200':
+          description: One JSON object a line
+          content:
+            application/x-ndjson: {}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '410': {description: The branch has more changes than it keeps}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/branches/{id}/apply:
+    post:
+      operationId: applyBranch
+      summary: Make the changes of a branch in the database
+      security: [{basic: [branch, load]}, {token: [branch, load]}]
+      parameters:
+        - {$ref: '#/components/parameters/branch_id'}
+        - {$ref: '#/components/parameters/undo_to'}
+      responses:
+        '200':
+          description: How many changes were made, or why none was
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Results'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/branches/{id}:
+    delete:
+      operationId: deleteBranch
+      summary: Throw a branch away
+      security: [{basic: [branch]}, {token: [branch]}]
+      parameters:
+        - {$ref: '#/components/parameters/branch_id'}
+      responses:
+        '200':
+          description: It is gone
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /db/undo:
     get:
       operationId: lookAtChanges
@@ -680,6 +772,7 @@ paths:
         - {$ref: '#/components/parameters/tables'}
         - {$ref: '#/components/parameters/noleader'}
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/timeout'}
       responses:
@@ -1799,6 +1892,16 @@ components:
       in: query
       description: Read the database as it was. The index of a request, a time before now, or one in UTC. Needs the permission `past`, too
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
+    branch:
+      name: branch
+      in: query
+      description: The request is for this branch. It needs the permission `branch` in place of `query` and `execute`
+      schema: {type: string, format: uuid}
+    branch_id:
+      name: id
+      in: path
+      required: true
+      schema: {type: string, format: uuid}
     undo_from:
       name: from
       in: query

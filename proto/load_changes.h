@@ -9,6 +9,8 @@
 #define RQ_PROTO_LOAD_CHANGES_H
 
 #define LOAD_CHANGES_MAGIC "\0rq undo 1\n"
+/* In its place: the changes are those of a branch, and are to be made, all of them or none. */
+#define LOAD_BRANCH_MAGIC  "\0rq redo 1\n"
 
 enum { LOAD_CHANGES_MAGIC_BYTES = sizeof LOAD_CHANGES_MAGIC - 1, LOAD_CHANGES_SIZE_BYTES = 4 };
 

@@ -21,7 +21,8 @@ enum {
         RQ_MAY_SNAPSHOT          = 1 << 11,
         RQ_MAY_LEADER_OPS        = 1 << 12,
         RQ_MAY_UI                = 1 << 13,
-        RQ_MAY_PAST              = 1 << 14, /* ours: to read past states */
+        RQ_MAY_PAST              = 1 << 14, /* ours: to read past states, */
+        RQ_MAY_BRANCH            = 1 << 15, /* and to make branches and use them */
 };
 
 /* Whether has covers all of needed. If nothing is needed, nothing is covered. */

@@ -39,6 +39,7 @@ static const struct { const char *name; rq_permissions bit;
         { "join-read-replica", RQ_MAY_JOIN_READ_REPLICA },
         { "ui", RQ_MAY_UI },
         { "past", RQ_MAY_PAST },
+        { "branch", RQ_MAY_BRANCH },
 };
 
 enum { PERMISSION_COUNT = sizeof permissions / sizeof permissions[0] };

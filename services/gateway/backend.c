@@ -80,7 +80,7 @@ static ipc_link *link_of(const exchange *ex) {
                 return NULL; /* it isn't known yet of which epoch this node is */
         if (restore_wait_holds(ex))
                 return NULL;
-        if (ex->params.has_as_of && !store_has_past(ex->gw))
+        if ((ex->params.has_as_of || ex->params.has_branch) && !store_has_past(ex->gw))
                 return NULL; /* it is about to be restarted, too */
         if (ex->way == WAY_QUERY)
                 return ipc_connector_link(ex->gw->store);
@@ -177,6 +177,8 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .interactive = ex->interactive,
                 .reads_only = ex->kind == EXCHANGE_CALL && !ex->may_write,
                 .as_of_index = p->as_of_index, .as_of_us = p->as_of_us,
+                .branch = p->branch, .branch_step = p->branch_step,
+                .branch_step_budget = ex->gw->config->write_step_budget,
                 .session = rq_bytes_text(ex->session),
         };
         query.interactive.clock_start_us = ex->gw->node.clock_start_us;

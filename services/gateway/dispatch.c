@@ -350,7 +350,7 @@ static void on_headers(void *arg, http_conn *conn) {
                                  "the body as application/json, so that the browser asks first");
                 return;
         }
-        const char *refusal = past_request_read(e, &p);
+        const char *refusal = past_request_read(e, request, rq_bytes_of(path, path_size), &p);
         if (refusal != NULL) {
                 http_answer_text(conn, 400, refusal);
                 return;

@@ -169,7 +169,8 @@ int main(int argc, char **argv) {
                 (void) fputs("rqsql: out of memory\n", stderr);
                 return EXIT_FAILURE;
         }
-        s.stop = o.as_of != NULL && (!moment_enter(&s, o.as_of) || !moment_settle(&s));
+        s.stop = o.branch != NULL ? !moment_enter_branch(&s, o.branch, o.as_of)
+                                  : o.as_of != NULL && (!moment_enter(&s, o.as_of) || !moment_settle(&s));
         for (size_t i = 0; i < o.input_count && !s.stop; i++) {
                 const bool bail = s.bail;
                 s.bail |= o.inputs[i].bails;

@@ -69,3 +69,61 @@ bool moment_settle(session *s) {
         (void) fputs(".\n", stderr);
         return true;
 }
+
+static bool use_branch(session *s, rq_bytes id) {
+        RQ_CLEANUP(rq_buf_done) rq_buf escaped = {0};
+        if (http_escape(&escaped, id) < 0 || escaped.size == 0 || escaped.size >= MOMENT_BYTES) {
+                session_error(s, "--branch takes the id of a branch, or new");
+                return false;
+        }
+        (void) snprintf(s->http.view, sizeof s->http.view, "branch=%.*s", (int) escaped.size,
+                        (const char *) escaped.data);
+        s->has_no_sessions = true;
+        s->is_past = false;
+        return true;
+}
+
+/* A node of an older version would take the parameter for nothing, and write to the database. */
+static bool has_branch(session *s) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        char path[128];
+        (void) snprintf(path, sizeof path, "db/branches/%s/changes?from=999999999999", strchr(s->http.view, '=') + 1);
+        http_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text(path) }, &answer);
+        if (answer.status != 200)
+                session_refused(s, &answer, false);
+        return answer.status == 200;
+}
+
+static bool make_branch(session *s) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *root = NULL;
+        http_send(&s->http, &(http_request) { .method = "POST", .path = rq_bytes_text("db/branches") }, &answer);
+        if (answer.status == 200)
+                (void) answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root);
+        const json_value *id = json_member(root, "branch");
+        if (id == NULL) {
+                session_refused(s, &answer, false);
+                return false;
+        }
+        if (!use_branch(s, id->text))
+                return false;
+        (void) fprintf(stderr, "Nothing gets into the database. To come back to this copy: rqsql --branch %s\n",
+                       strchr(s->http.view, '=') + 1);
+        return true;
+}
+
+bool moment_enter_branch(session *s, const char *id, const char *as_of) {
+        const bool is_new = strcmp(id, "new") == 0;
+        if (!is_new && as_of != NULL) {
+                session_error(s, "--as-of is for --branch new: another branch has its moment already");
+                return false;
+        }
+        if (is_new ? (as_of != NULL && !moment_enter(s, as_of)) || !make_branch(s)
+                   : !use_branch(s, rq_bytes_text(id)) || !has_branch(s))
+                return false;
+        s->http.hosts[0] = s->http.hosts[s->http.host]; /* no other node has it */
+        s->http.host = 0;
+        s->http.host_count = 1;
+        return true;
+}

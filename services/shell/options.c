@@ -3,7 +3,8 @@
 #include "commands.h"
 #include "connection.h"
 
-enum { BAIL = 256, BATCH, COMMAND, INIT, HEADER, NO_HEADER, NULL_TEXT, SEPARATOR, NEWLINE, ECHO_ALL, AS_OF, MODE };
+enum { BAIL = 256, BATCH, COMMAND, INIT, HEADER, NO_HEADER, NULL_TEXT, SEPARATOR, NEWLINE, ECHO_ALL, AS_OF, BRANCH,
+       MODE };
 
 static const struct option flags[] = {
         { "version", no_argument, NULL, 'v' },
@@ -12,6 +13,7 @@ static const struct option flags[] = {
         { "file", required_argument, NULL, 'f' },
         { "mode", required_argument, NULL, 'm' },
         { "as-of", required_argument, NULL, AS_OF },
+        { "branch", required_argument, NULL, BRANCH },
         { "bail", no_argument, NULL, BAIL },
         /* those of sqlite3 */
         { "batch", no_argument, NULL, BATCH },
@@ -52,6 +54,7 @@ void options_print_help(void) {
                       "      --nullvalue TEXT     shown for NULL\n"
                       "      --cmd SQL            run this first, or a file by --init FILE\n"
                       "      --as-of TIME         read the database as it was: a request, 16:05, or -10m\n"
+                      "      --branch ID          work on a copy at the node; new makes one\n"
                       "      --bail               stop at the first error\n"
                       "      --batch              no prompt, even on a terminal\n"
                       "      --echo               show what is run\n"
@@ -112,6 +115,7 @@ static rq_err take(void *arg, int flag) {
         case 'h': o->help = true; return RQ_OK;
         case BAIL: s->bail = true; return RQ_OK;
         case AS_OF: o->as_of = optarg; return RQ_OK;
+        case BRANCH: o->branch = optarg; return RQ_OK;
         case BATCH: o->batch = true; return RQ_OK;
         case ECHO_ALL: s->echo = true; return RQ_OK;
         case HEADER: s->style.without_names = false; return RQ_OK;

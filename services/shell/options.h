@@ -12,7 +12,7 @@ typedef struct options {
         } inputs[OPTION_INPUTS_MAX]; /* of --execute, --file and --cmd, and SQL without a flag, in their order */
         size_t input_count;
         bool goes_on;           /* there is only --cmd: what people type, or standard input, follows */
-        const char *as_of;      /* or NULL */
+        const char *as_of, *branch; /* or NULL */
         bool batch;             /* no prompt, even on a terminal */
 } options;
 

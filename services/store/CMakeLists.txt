@@ -1,6 +1,6 @@
 # The parts are a library so that unit tests can link them.
 file(GLOB rooms CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
-     read/*.c transactions/*.c apply/*.c undo/*.c changes/*.c transfer/*.c compare/*.c disk/*.c sqlite/*.c core/*.c)
+     read/*.c branches/*.c transactions/*.c apply/*.c undo/*.c changes/*.c transfer/*.c compare/*.c disk/*.c sqlite/*.c core/*.c)
 add_library(rq_store_parts STATIC ${rooms}
             change_links.c change_subscribers.c config.c digests.c dispatch.c gateways.c messages.c reads.c reopen.c results.c service.c snapshots.c status.c)
 target_include_directories(rq_store_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -66,7 +66,7 @@ static void send_answer(const change_links *n, const asker *to, const change_ask
         body.next_index = ask->from.index;
         body.next_sequence = ask->from.sequence;
         body.oldest_index = ask->span.oldest;
-        body.applied_index = n->store->state.index;
+        body.applied_index = ask->of_branch ? ask->span.newest : n->store->state.index;
         body.applied_clock_us = n->store->state.clock_us;
         if (ipc_link_role(to->link) == IPC_TOOL) {
                 r = put_head(&told, &body);
@@ -108,7 +108,7 @@ static void set_limits(change_ask *ask, uint64_t bytes, uint64_t wait_us) {
         ask->until_us = rq_clock_mono_us() + (wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
 }
 
-static rq_err read_message(rq_bytes body, change_ask *ask) {
+static rq_err read_message(const change_links *n, rq_bytes body, change_ask *ask) {
         Rq__ChangesRead *m = rq__changes_read__unpack(NULL, body.size, body.data);
         rq_err r = m == NULL ? RQ_EPROTO : RQ_OK;
         if (m == NULL)
@@ -121,6 +121,9 @@ static rq_err read_message(rq_bytes body, change_ask *ask) {
         ask->form = m->form == RQ__CHANGES_READ__FORM__SUMS           ? CHANGES_SUMMED
                     : m->form == RQ__CHANGES_READ__FORM__TO_TAKE_BACK ? CHANGES_TO_TAKE_BACK
                                                                       : CHANGES_AS_LINES;
+        ask->of_branch = ask->filter.rows_only = m->branch.len > 0;
+        if (ask->of_branch)
+                ask->branch = reads_branch_changes(n->store->reads, rq_bytes_of(m->branch.data, m->branch.len));
         set_limits(ask, m->max_bytes, m->wait_us);
         for (size_t i = 0; i < m->n_tables && r >= 0; i++)
                 r = change_ask_add_table(ask, rq_bytes_of(m->tables[i].data, m->tables[i].len));
@@ -165,7 +168,7 @@ rq_err change_links_read(change_links *n, ipc_link *link, const ipc_frame *frame
         asker *from = calloc(1, sizeof *from);
         rq_err r = ask == NULL || from == NULL ? RQ_ENOMEM
                    : frame->payload.size > 0   ? read_json(frame->payload, ask)
-                                               : read_message(frame->body, ask);
+                                               : read_message(n, frame->body, ask);
         if (r < 0) {
                 change_ask_free(ask);
                 free(from);

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "branches/branches.h"
 #include "core/sql_shape.h"
 #include "core/wait_applied.h"
 #include "log/log.h"
@@ -172,7 +173,7 @@ static void on_turn_end(void *arg) {
 /* Runs the read on the loop's thread, which saves two wake-ups. If that takes more than a little,
  * the read goes to the threads, of which there may be many. */
 static bool run_here(reads *r, read_request *q) {
-        if (r->turn_us >= TURN_US || q->job.query->as_of != NULL)
+        if (r->turn_us >= TURN_US || q->job.query->as_of != NULL || q->job.query->branch != NULL)
                 return false;
         rq_task_post(&r->turn_end);
         uint64_t start_us = rq_clock_mono_us();
@@ -570,6 +571,10 @@ reads *reads_free(reads *r) {
                 rq_wake_done(&r->wake);
         free(r);
         return NULL;
+}
+
+change_log *reads_branch_changes(reads *r, rq_bytes id) {
+        return r->pool != NULL ? branches_hold_changes(read_pool_branches(r->pool), id) : NULL;
 }
 
 const rq_histogram *reads_took(const reads *r) { return &r->took; }

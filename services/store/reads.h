@@ -68,6 +68,9 @@ void reads_stop(reads *r);
 void reads_interrupt(reads *r);
 uint32_t reads_count(const reads *r); /* not yet answered */
 
+/* branches_hold_changes(). */
+struct change_log *reads_branch_changes(reads *r, rq_bytes id);
+
 typedef struct reads_stats {
         read_pool_stats pool;
         uint64_t started, refused, cancelled, failed, starved, sent_bytes;

@@ -308,14 +308,14 @@ static json_t *changes(const store *s) {
 }
 
 /* The first write to a new cluster switches it on, so it counts as on before that. */
-static json_t *history_figures(const store *s, bool only_figures) {
+static json_t *history_figures(const store *s, const reads_stats *reading, bool only_figures) {
         const history_span span = history_span_get(files_history(s->files));
         const change_log_span rows = change_log_span_get(applier_changes(apply_thread_applier(s->writer)));
         const figure list[] = {
                 { "oldest_index", span.oldest.index }, { "oldest_timestamp", span.oldest.clock_us / 1000 },
                 { "undo_index", rows.oldest }, { "time_limit_ms", span.limits.time_us / 1000 },
                 { "size", span.bytes + (s->state.changes_from == 0 ? rows.bytes : 0) },
-                { "size_limit", s->config.history_bytes_max },
+                { "size_limit", s->config.history_bytes_max }, { "branches", reading->pool.branches },
         };
         const bool is_new = !only_figures && s->state.feature_level < SQL_RULES_0_3 &&
                             connection_get_number(s->status_db, "PRAGMA schema_version") == 0;
@@ -394,7 +394,7 @@ char *status_json(store *s, bool only_figures) {
         if (!only_figures)
                 add_state(o, s, &reading);
         add_figures(o, s, &reading, &sizes, &apply);
-        (void) json_object_set_new(o, "history", history_figures(s, only_figures));
+        (void) json_object_set_new(o, "history", history_figures(s, &reading, only_figures));
         (void) json_object_set_new(o, "sqlite3",
                                    only_figures ? sqlite_figures(s, &sizes)
                                                 : sqlite_status(s, &reading, &sizes, apply.queued_records > 0));

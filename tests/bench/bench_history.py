@@ -108,7 +108,22 @@ def past(args, nodes):
     print("%d MiB, each page changed since: first row in %.0f ms" % (args.megabytes, statistics.median(took for took, _ in times) * 1000))
 
 
-CASES = [costs, undo, past]
+def branches(args, nodes):
+    node, made, tails = started(args, nodes, True, args.rows), [], ([], [])
+    for _ in range(args.rounds):
+        tails[0].append(statistics.quantiles(write(node, "random rows", args, args.writes, 4), n=100)[-1])
+        answers = [timed(node, "POST", "/db/branches") for _ in range(16)]
+        made += [took for took, _ in answers]
+        for _, answer in answers:
+            timed(node, "POST", "/db/execute?branch=" + answer["branch"], ["UPDATE t SET n = 0 WHERE id < 1000"])
+        tails[1].append(statistics.quantiles(write(node, "random rows", args, args.writes, 4), n=100)[-1])
+        for _, answer in answers:
+            timed(node, "DELETE", "/db/branches/" + answer["branch"])
+    print("a branch in %.1f ms, %.1f at most; 99th percentile of writes %.1f ms, with 16 branches %.2f times"
+          % (statistics.median(made) * 1000, max(made) * 1000, statistics.median(tails[0]) * 1000, statistics.median(b / a for a, b in zip(*tails))))
+
+
+CASES = [costs, undo, past, branches]
 
 
 def main():

@@ -132,7 +132,7 @@ def comments_say_who_acts():
 # From top to bottom; the service's own files stand above all of them.
 ROOMS = {
     "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
-    "store": ["read", "transactions", "apply", "undo", "changes", "transfer", "compare", "disk", "sqlite", "core"],
+    "store": ["read", "branches", "transactions", "apply", "undo", "changes", "transfer", "compare", "disk", "sqlite", "core"],
     "gateway": ["load", "csv", "json", "http", "messages", "passwords", "core"],
 }
 # These use the service's own files, too: each is a part of what it does for a request.
@@ -493,7 +493,7 @@ def openapi_is_the_api():
         elif m := re.match(r"    (get|head|post|put|delete):$", line):
             method = m.group(1)
         elif m := re.match(r"      security: (.*)$", line):
-            row = next((r for r in wanted if path == r[0]), None) or next((r for r in wanted if r[1] == "PREFIX" and path.startswith(r[0] + "/")), None)
+            row = next((r for r in wanted if path == r[0]), None) or next((r for r in wanted if r[1] == "PREFIX" and path.startswith(r[0].rstrip("/") + "/")), None)
             basic = re.search(r"basic: \[([^]]*)\]", m.group(1))
             told.setdefault(row, {})[method] = basic.group(1) if basic else ""
             check(row is not None, f"{name}: the gateway has no path {path}")

@@ -73,7 +73,7 @@ static rq_err put_backup(rq_buf *out, const params *p) {
 
 static void begin(exchange *ex) {
         const params *p = &ex->params;
-        if (!p->noleader && api_redirect(ex, begin))
+        if (ex->way == WAY_READ && api_redirect(ex, begin))
                 return;
         ex->text.size = 0;
         rq_err r = put_backup(&ex->text, p);
@@ -98,11 +98,14 @@ static void complete(exchange *ex) {
                 api_answer_text(ex, 500, problem);
                 return;
         }
-        ex->way = p->noleader ? WAY_QUERY : WAY_READ;
+        ex->way = p->noleader || p->has_branch ? WAY_QUERY : WAY_READ;
         ex->level = READ_WEAK;
         begin(ex);
 }
 
-static void sent(exchange *ex) { ex->gw->last_backup_wall_us = rq_clock_wall_us(); }
+static void sent(exchange *ex) {
+        if (!ex->params.has_as_of && !ex->params.has_branch) /* these are no backups of the database as it is */
+                ex->gw->last_backup_wall_us = rq_clock_wall_us();
+}
 
 const endpoint_functions backup_endpoint = { .complete = complete, .sent = sent };

@@ -15,6 +15,7 @@
 #include "change_tables.h"
 #include "cluster_switch.h"
 #include "changes.pb-c.h"
+#include "past_request.h"
 
 enum {
         CHANGES_MINOR     = 13,
@@ -142,7 +143,11 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         (void) link;
         if (m == NULL)
                 return RQ_EPROTO;
-        if (m->outcome == RQ__CHANGES__OUTCOME__OFF)
+        if (m->outcome == RQ__CHANGES__OUTCOME__OFF && ex->params.has_branch)
+                refuse(ex, 404, "NO_BRANCH", "no such branch at this node", 0);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && ex->params.has_branch)
+                refuse(ex, 410, "GONE", "the branch has more changes than it keeps", m->oldest_index);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__OFF)
                 refuse(ex, 404, "OFF", "no changes are kept: PUT /db/changes switches that on, for all nodes", 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE)
                 refuse(ex, 410, "GONE",
@@ -205,6 +210,7 @@ static rq_err send_ask(const exchange *ex, ipc_link *store) {
         m.wait_us = r->begun && !ex->params.once ? HEARTBEAT_US : 0; /* a refusal comes before the head of the answer */
         m.row_ids_only = ex->params.row_ids_only;
         m.server_sent = r->events;
+        m.branch = (ProtobufCBinaryData) { ex->params.branch.size, (uint8_t *) (uintptr_t) ex->params.branch.data };
         m.n_tables = change_tables_split(ex->params.tables, tables);
         m.tables = tables;
         return change_tables_ask(store, ex->id, &m);
@@ -219,7 +225,8 @@ static void ask(exchange *ex) {
                 end(ex, (rq_bytes) {0});
         } else if (r->begun && http_conn_queued(ex->conn) > CLIENT_BYTES_MAX) {
                 hold(ex, &for_client, ANSWER_WAIT_US);
-        } else if (store != NULL && ipc_link_protocol_minor(store) < CHANGES_MINOR) {
+        } else if (store != NULL &&
+                   ipc_link_protocol_minor(store) < (ex->params.has_branch ? PAST_MINOR : CHANGES_MINOR)) {
                 refuse(ex, 501, "OLD", "rq-store is of an older version, which keeps no changes", 0);
         } else if (store != NULL && send_ask(ex, store) >= 0) {
                 hold(ex, &for_changes, ANSWER_WAIT_US);
@@ -326,6 +333,13 @@ static void complete(exchange *ex) {
                 switch_changes(ex, method == METHOD_PUT);
 }
 
+static void read_branch(exchange *ex) {
+        ex->params.once = true;
+        if (ex->params.from.size == 0)
+                ex->params.from = rq_bytes_text("1");
+        read_changes(ex);
+}
+
 static void gone(exchange *ex) {
         if (exchange_waits_for(ex, &for_changes))
                 backend_cancel(ex->gw, ex->id);
@@ -337,3 +351,4 @@ static void gone(exchange *ex) {
 
 const endpoint_functions changes_endpoint = { .complete = complete, .drained = drained, .gone = gone };
 const endpoint_functions changes_switch_endpoint = { .complete = complete, .gone = gone };
+const endpoint_functions branch_changes_endpoint = { .complete = read_branch, .drained = drained, .gone = gone };

@@ -78,7 +78,9 @@ static void choose_way(exchange *ex) {
         ex->level = read_level_resolve(read_level_of(ex->params.level), fresh, ex->gw->node.role);
         /* A request whose first words are all reads counts as a read until the store says
          * otherwise. Any other goes to the log at once. */
-        if (is_of(ex, &execute_endpoint) || (ex->request_mode && (!request->all_may_be_read || ex->more.size > 0)))
+        if (ex->params.has_branch)
+                ex->way = WAY_QUERY;
+        else if (is_of(ex, &execute_endpoint) || (ex->request_mode && (!request->all_may_be_read || ex->more.size > 0)))
                 ex->way = WAY_PROPOSE;
         else
                 ex->way = ex->level == READ_NONE ? WAY_QUERY : WAY_READ;

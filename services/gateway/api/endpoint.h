@@ -45,8 +45,9 @@ const endpoint *endpoint_find(rq_bytes path, unsigned method);
 /* Whether it only reads, whatever the method. */
 bool endpoint_only_reads(const endpoint *e);
 
-/* Whether it takes as_of. */
+/* Whether it takes the parameter as_of; branch. */
 bool endpoint_reads_past(const endpoint *e);
+bool endpoint_takes_branch(const endpoint *e);
 
 /* All methods that are allowed at the path of e. */
 unsigned endpoint_methods(const endpoint *e);

@@ -40,6 +40,10 @@
         ROW(changes_switch, "/db/changes", EXACT, PUT | DELETE, MAY(ALL),             TEXT,    BODY_NONE, NOTHING)  \
         ROW(history,      "/db/history", EXACT,  PUT | DELETE, MAY(ALL),                TEXT,    BODY_NONE, NOTHING)  \
         ROW(forget,       "/db/history/forget", EXACT, POST, MAY(ALL),                  TEXT,    BODY_NONE, NOTHING)  \
+        ROW(branch,       "/db/branches", EXACT, POST,       MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
+        ROW(branch_changes, "/db/branches/", PREFIX, GET,    MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
+        ROW(branch_apply, "/db/branches/", PREFIX, POST,     MAY(BRANCH) | MAY(LOAD),   TEXT,    BODY_NONE, NOTHING)  \
+        ROW(branch_end,   "/db/branches/", PREFIX, DELETE,   MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
         ROW(undo_look,    "/db/undo",    EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
         ROW(undo,         "/db/undo",    EXACT,  POST,       MAY(LOAD),                 TEXT,    BODY_NONE, NOTHING)  \
         ROW(sql,          "/db/sql",     PREFIX, GET | POST, MAY(QUERY),                JSON,    BODY_SQL,  NOTHING)  \
@@ -134,7 +138,12 @@ bool endpoint_only_reads(const endpoint *e) {
 }
 
 bool endpoint_reads_past(const endpoint *e) {
-        return e->functions == &query_endpoint || e->functions == &backup_endpoint;
+        return e->functions == &query_endpoint || e->functions == &backup_endpoint || e->functions == &branch_endpoint;
+}
+
+bool endpoint_takes_branch(const endpoint *e) {
+        return e->functions == &query_endpoint || e->functions == &execute_endpoint ||
+               e->functions == &request_endpoint || e->functions == &backup_endpoint;
 }
 
 unsigned endpoint_methods(const endpoint *e) {

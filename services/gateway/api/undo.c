@@ -3,6 +3,8 @@
  *   GET   which requests have changed most rows, and what would be taken back
  *   POST  takes them back, as a load
  *
+ * POST /db/branches/ID/apply goes the same way, with the changes of a branch.
+ *
  * The store of this node gives them, from what it keeps for /db/changes. */
 #include <stdio.h>
 
@@ -46,6 +48,8 @@ static rq_err send_ask(exchange *ex, ipc_link *store) {
         m.until_us = r->until_us;
         m.form = r->sums ? RQ__CHANGES_READ__FORM__SUMS : RQ__CHANGES_READ__FORM__TO_TAKE_BACK;
         m.max_bytes = PIECES_BYTES;
+        m.branch = (ProtobufCBinaryData) { ex->params.branch.size, (uint8_t *) (uintptr_t) ex->params.branch.data };
+        m.newest = ex->params.has_branch && r->last_index == 0;
         m.n_tables = change_tables_split(ex->params.tables, tables);
         m.tables = tables;
         return change_tables_ask(store, ex->id, &m);
@@ -61,10 +65,27 @@ static void refuse(exchange *ex, unsigned status, const char *text) {
                 api_answer_text(ex, status, text);
 }
 
+static const char *against_branch(const Rq__Changes *m, unsigned *ret_status) {
+        *ret_status = m->outcome == RQ__CHANGES__OUTCOME__OFF ? 404 : 409;
+        switch (m->outcome) {
+        case RQ__CHANGES__OUTCOME__OFF: return "no such branch at this node";
+        case RQ__CHANGES__OUTCOME__GONE: return "nothing was applied: the branch has more changes than it keeps";
+        case RQ__CHANGES__OUTCOME__REPLACED:
+                return "nothing was applied: the branch has changed the schema. Send these statements to the database";
+        default: return NULL;
+        }
+}
+
 /* Says why there are no such changes. True: it was said. */
 static bool refused(exchange *ex, const Rq__Changes *m) {
         const undo_request *r = exchange_own(ex);
         char words[WORDS_BYTES];
+        unsigned status;
+        const char *against = ex->params.has_branch ? against_branch(m, &status) : NULL;
+        if (against != NULL) {
+                refuse(ex, status, against);
+                return true;
+        }
         switch (m->outcome) {
         case RQ__CHANGES__OUTCOME__OFF:
                 refuse(ex, 404, "no history is kept, so nothing can be taken back: `rqctl history on` or PUT "
@@ -126,6 +147,10 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         }
         if (r->sums) {
                 answer_sums(ex, m, frame->payload);
+        } else if (ex->params.has_branch && r->last_index == 0) { /* it was asked how far the branch is */
+                r->last_index = m->applied_index;
+                ex->go_on = go_on;
+                exchange_go_on(ex);
         } else if (load_fed(ex, frame->payload) < 0) {
                 refuse(ex, 503, "out of memory, nothing was taken back");
         } else if (!m->more) {
@@ -215,6 +240,20 @@ static void take_back(exchange *ex) {
         load_begin_fed(ex, rq_bytes_of(LOAD_CHANGES_MAGIC, LOAD_CHANGES_MAGIC_BYTES), ask);
 }
 
+static void apply_branch(exchange *ex) {
+        undo_request *r = exchange_own(ex);
+        moment to = {0};
+        if (ex->params.tables.size > 0 || ex->params.from.size > 0 ||
+            (ex->params.to.size > 0 && (!moment_read(ex->params.to, 0, &to) || to.index == 0))) {
+                api_answer_text(ex, 400, "a branch is applied from its beginning on, with all tables. to is an index "
+                                         "of its changes");
+                return;
+        }
+        r->next_index = 1;
+        r->last_index = to.index;
+        load_begin_fed(ex, rq_bytes_of(LOAD_BRANCH_MAGIC, LOAD_CHANGES_MAGIC_BYTES), ask);
+}
+
 static void gone(exchange *ex) {
         const undo_request *r = exchange_own(ex);
         if (exchange_waits_for(ex, &for_changes))
@@ -227,3 +266,4 @@ static void gone(exchange *ex) {
 
 const endpoint_functions undo_look_endpoint = { .complete = look, .gone = gone },
                          undo_endpoint = { .complete = take_back, .gone = gone };
+const endpoint_functions branch_apply_endpoint = { .complete = apply_branch, .gone = gone };

@@ -44,6 +44,7 @@ static const struct param {
         { "from", TEXT, FIELD(from), -1 },
         { "to", TEXT, FIELD(to), -1 },
         { "as_of", TEXT, FIELD(as_of), FIELD(has_as_of) },
+        { "branch", TEXT, FIELD(branch), FIELD(has_branch) },
         { "once", FLAG, FIELD(once), -1 },
         { "row_ids_only", FLAG, FIELD(row_ids_only), -1 },
         { "pretty", FLAG, FIELD(pretty), -1 },

@@ -13,16 +13,17 @@
 typedef struct params {
         bool pretty, timings, transaction, associative, blob_array, qualify_columns, raft_index, token, typed;
         bool freshness_strict, once, row_ids_only, noleader, queue, wait, write, redirect, sync, nonvoters, vacuum;
-        bool compress, only, has_as_of;
+        bool compress, only, has_as_of, has_branch;
         bool has_q, has_session, has_key, has_null, has_freshness, has_timeout, has_linearizable_timeout;
         /* Decoded, and inside the parsed text; empty if absent. */
-        rq_bytes q, session, level, key, ver, fmt, tables, reader, from, to, as_of;
+        rq_bytes q, session, level, key, ver, fmt, tables, reader, from, to, as_of, branch;
         rq_bytes encoding, table, separator, header, decimal, escape, null, on_error, ask, preview; /* of a load */
         rq_bytes named;                      /* not of the query: of a path /session/NAME/... */
         int64_t timeout_ns, freshness_ns, db_timeout_ns, linearizable_timeout_ns, key_timeout_ns;
         int64_t retries, trailing_logs;
         uint64_t min_index, min_epoch;
         uint64_t as_of_index, as_of_us;      /* not of the parser: what as_of means (past_request.h) */
+        unsigned branch_step;                /* likewise: a message_branch_step */
         bool has_min_epoch;                  /* it was min_index=EPOCH.INDEX, as token tells it */
 } params;
 

@@ -1,5 +1,6 @@
 #include "messages/message.h"
 
+#include "base/assert.h"
 #include "messages/statement.h"
 #include "messages/wire.h"
 #include "record.h"
@@ -186,9 +187,20 @@ static uint8_t *put_moment(uint8_t *p, const message_query *q) {
         return wire_put_message(p, 15, rq_bytes_of(fields, (size_t) (end - fields)));
 }
 
+/* Branch: id 1, step 2, step_budget 3, clock_start_us 4. */
+static uint8_t *put_branch(uint8_t *p, const message_query *q) {
+        uint8_t fields[2 + RQ_UUID_TEXT_BYTES + 3 * (1 + WIRE_VARINT_BYTES_MAX)], *end;
+        rq_assert(q->branch.size < RQ_UUID_TEXT_BYTES);
+        end = wire_put_bytes(fields, 1, q->branch.data, q->branch.size);
+        end = wire_put_number(end, 2, q->branch_step);
+        end = wire_put_number(end, 3, q->branch_step_budget);
+        end = wire_put_number(end, 4, q->interactive.clock_start_us);
+        return wire_put_message(p, 16, rq_bytes_of(fields, (size_t) (end - fields)));
+}
+
 /* Query: statements 1, transaction 2, render 3, db_timeout_us 4, request_mode 5, min_index 6, credit_bytes 7,
  * timeout_us 8, max_rows 9, max_bytes 10, backup 11, interactive 12, reads_only 13,
- * session 14, as_of 15. */
+ * session 14, as_of 15, branch 16. */
 static uint8_t *put_query(uint8_t *p, const message_query *q) {
         p = statements_copy(p, q->statements, STATEMENTS_OF_QUERY);
         p = wire_put_number(p, 2, q->transaction);
@@ -207,6 +219,8 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
         p = put_session(p, 14, q->session);
         if (q->as_of_index != 0 || q->as_of_us != 0)
                 p = put_moment(p, q);
+        if (q->branch.size > 0)
+                p = put_branch(p, q);
         return wire_put_number(p, 8, q->timeout_us);
 }
 

@@ -50,6 +50,8 @@ typedef struct message_interactive {
         uint64_t clock_start_us;   /* 0: this machine's clock is right */
 } message_interactive;
 
+typedef enum message_branch_step { BRANCH_READ, BRANCH_WRITE, BRANCH_MAKE, BRANCH_END } message_branch_step;
+
 typedef struct message_query {     /* the Query of READ and QUERY */
         rq_bytes statements;
         bool transaction, request_mode;
@@ -62,6 +64,9 @@ typedef struct message_query {     /* the Query of READ and QUERY */
         message_interactive interactive;
         bool reads_only;
         uint64_t as_of_index, as_of_us; /* both 0: it reads the database as it is */
+        rq_bytes branch;           /* its id; empty: none. It has interactive's clock_start_us */
+        unsigned branch_step;
+        uint64_t branch_step_budget;
         rq_bytes session;          /* as above */
 } message_query;
 

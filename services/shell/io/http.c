@@ -218,7 +218,9 @@ static CURLcode send_once(http_client *c, transfer *t) {
                           c->prefix, (int) t->request->path.size, (const char *) t->request->path.data) < 0)
                 return CURLE_OUT_OF_MEMORY;
         const rq_bytes path = t->request->path;
-        if (c->view[0] != '\0' && path.size > 3 && memcmp(path.data, "db/", 3) == 0 &&
+        const bool is_of_data =
+                (path.size > 3 && memcmp(path.data, "db/", 3) == 0) || rq_bytes_equal(path, rq_bytes_text("boot"));
+        if (c->view[0] != '\0' && is_of_data &&
             rq_buf_printf(&url, "%c%s", memchr(path.data, '?', path.size) != NULL ? '&' : '?', c->view) < 0)
                 return CURLE_OUT_OF_MEMORY;
         set_connection(c, t->request);

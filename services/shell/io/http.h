@@ -21,7 +21,7 @@ typedef struct http_client {
         bool insecure;
         const char *user, *password;       /* or NULL */
         const char *token;                 /* shown instead of them, or NULL */
-        char view[80];                     /* a parameter for all paths below db/, as as_of=12; "": none */
+        char view[80];                     /* a parameter for all requests about data, as as_of=12; "": none */
         long timeout_ms;                   /* of a request for data; 0: as long as the node takes */
 } http_client;
 

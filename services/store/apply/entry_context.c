@@ -66,7 +66,7 @@ rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *ho
         c->disk_uuid = options->disk_uuid;
         c->temporaries = options->temporaries;
         c->analyzed = c->schema_of_transaction = false;
-        rq_err r = writer_functions_install(&c->functions, db, !home->is_view);
+        rq_err r = writer_functions_install(&c->functions, db, !home->is_view && !home->is_branch);
         if (r >= 0)
                 r = math_functions_install(db, &c->level, home->extensions);
         (void) sqlite3_commit_hook(db, on_commit, c);

@@ -28,6 +28,7 @@ typedef struct entry_home {
         void (*set_clock)(void *arg, uint64_t clock_us);
         void *arg;
         bool is_view;              /* a view: nothing is ever committed to it */
+        bool is_branch;            /* a branch (branches/): nobody else sees what is committed to it */
         bool foreign_keys;
         const struct extensions *extensions;
 } entry_home;

@@ -420,14 +420,16 @@ run_next perform_statement(request_run *r, statement *st, parameter_cursor *curs
 /* VACUUM never works in place, which would give rows other ids than on a node that got the database
  * by a copy (hazard 9). A vacuumed copy replaces the database, in a transaction of its own. */
 run_next perform_vacuum(request_run *r, bool last) {
-        const bool in_transaction = r->transaction || r->c->open.open;
+        const bool refused = r->transaction || r->c->open.open || r->c->home.is_branch;
         char problem[DB_COPY_PROBLEM_BYTES] = "cannot VACUUM from within a transaction";
+        if (r->c->home.is_branch) /* it would copy the whole database, three times */
+                (void) strcpy(problem, "cannot VACUUM a branch");
         atomic_fetch_add_explicit(&r->c->statement_count, 1, memory_order_relaxed);
-        if (!in_transaction && !r->alone) {
+        if (!refused && !r->alone) {
                 r->again_alone = true; /* the batch's transaction is in the way */
                 return RUN_AGAIN_ALONE;
         }
-        if (!in_transaction) {
+        if (!refused) {
                 statements_forget(r->c->statements);
                 entry_announce(r->c);
                 atomic_store_explicit(&r->c->may_take_long, true, memory_order_relaxed);

@@ -6,7 +6,7 @@
 #include "sqlite/connection.h"
 
 void unenforced_keys_look(const entry_context *c, const char *sql) {
-        if (c->foreign_keys || c->home.is_view || strcasestr(sql, "REFERENCES") == NULL)
+        if (c->foreign_keys || c->home.is_view || c->home.is_branch || strcasestr(sql, "REFERENCES") == NULL)
                 return;
         const int tables = connection_get_number(c->db, "SELECT count(DISTINCT s.name) FROM main.sqlite_schema s, "
                                                         "pragma_foreign_key_list(s.name) WHERE s.type = 'table'");

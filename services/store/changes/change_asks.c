@@ -45,6 +45,7 @@ struct change_asks {
 void change_ask_free(change_ask *ask) {
         if (ask == NULL)
                 return;
+        (void) change_log_free(ask->branch);
         rq_buf_done(&ask->tables);
         rq_buf_done(&ask->names);
         rq_buf_done(&ask->lines);
@@ -80,7 +81,7 @@ static known_place *find_place(change_asks *a, change_cursor from) {
 
 static void note_place(change_asks *a, const change_ask *ask) {
         known_place *known = find_place(a, ask->from);
-        if (ask->place.segment == 0)
+        if (ask->place.segment == 0 || ask->of_branch)
                 return;
         if (known == NULL)
                 known = &a->known[a->next_known++ % KNOWN_MAX];
@@ -109,7 +110,7 @@ static rq_err read_on(change_asks *a, change_ask *ask) {
                 change_place next;
                 change_span span;
                 a->piece.size = 0;
-                r = change_log_read(a->log, ask->from.index, &ask->place, &next, &a->piece, &span);
+                r = change_log_read(ask->branch ?: a->log, ask->from.index, &ask->place, &next, &a->piece, &span);
                 if (r < 0)
                         break;
                 r = write_piece(a, ask, span.goes_on);
@@ -127,6 +128,8 @@ static rq_err read_on(change_asks *a, change_ask *ask) {
 }
 
 static change_log_span span_for(const change_asks *a, const change_ask *ask) {
+        if (ask->of_branch)
+                return ask->branch != NULL ? change_log_span_get(ask->branch) : (change_log_span) {0};
         return ask->form == CHANGES_AS_LINES ? change_log_followed_get(a->log) : change_log_span_get(a->log);
 }
 
@@ -169,7 +172,8 @@ static bool answer(change_asks *a, change_ask *ask) {
                 return true;
         }
         if (!was_here) {
-                const known_place *known = ask->place.segment == 0 ? find_place(a, ask->from) : NULL;
+                const known_place *known =
+                        ask->place.segment == 0 && !ask->of_branch ? find_place(a, ask->from) : NULL;
                 if (known != NULL)
                         ask->place = known->place;
                 rq_err r = ask->form == CHANGES_SUMMED && ask->sums == NULL ? RQ_ENOMEM : read_on(a, ask);

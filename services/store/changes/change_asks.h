@@ -18,6 +18,8 @@ typedef struct change_ask {
         /* The caller's own. */
         void *asker;
 
+        bool of_branch;           /* it reads not the database's changes, */
+        change_log *branch;       /* but these, which it frees; NULL: there is no such branch */
         change_cursor from;       /* index 0: from the oldest one on; then where to go on */
         bool newest;              /* only tells where to go on */
         _Atomic uint64_t until_us; /* monotonic: an answer comes by then. The caller may still bring it forward */

@@ -38,10 +38,12 @@ static rq_err copy_wanted(change_walk *walk, const change_filter *filter, const 
         rq_err r = RQ_OK;
         while (r >= 0 && (r = change_walk_next(walk, &item)) == RQ_OK) {
                 if (item.index < from->index || (item.index == from->index && item.sequence < from->sequence) ||
-                    item.kind == CHANGE_SCHEMA || (filter->last_index > 0 && item.index > filter->last_index))
+                    (item.kind == CHANGE_SCHEMA && !filter->rows_only) ||
+                    (filter->last_index > 0 && item.index > filter->last_index))
                         continue;
                 const bool is_reload = item.kind == CHANGE_RELOAD;
-                if (is_reload && item.text.size == 0) /* whatever it holds is other rows */
+                /* Whatever the database holds is other rows, or what follows may need the new schema. */
+                if ((is_reload && item.text.size == 0) || item.kind == CHANGE_SCHEMA)
                         return RQ_EDIVERGED;
                 if (!change_filter_has(filter, is_reload ? item.text : change_walk_table(walk, item.table)->name)) {
                         if (!is_reload)

@@ -62,6 +62,7 @@ struct change_log {
         int folder_fd;
         rq_uuid database_id;
         atomic_bool on;
+        atomic_uint holders; /* beside its maker */
 
         pthread_mutex_t mutex;
         /* Under the mutex; only the writer changes them. */
@@ -99,7 +100,7 @@ static void release(segment *s) {
 static void drop_segment(change_log *log, segment *s) {
         char name[NAME_BYTES];
         segment_name(s->number, name);
-        if (unlinkat(log->folder_fd, name, 0) < 0 && errno != ENOENT)
+        if (!log->options.unnamed && unlinkat(log->folder_fd, name, 0) < 0 && errno != ENOENT)
                 (void) rq_log_error(rq_err_from_errno(errno), "Cannot delete " FOLDER_NAME "/%s", name);
         s->gone = true;
         s->users++;
@@ -146,9 +147,10 @@ static rq_err new_segment(change_log *log, uint64_t after) {
         rq_put_u32(head + 12, rq_crc32c(0, head + FACTS_AT, FACTS_BYTES));
         encode_synced(head + SYNCED_AT, 0, 0);
         segment_name(s->number, name);
-        s->fd = io->open(io->context, log->folder_fd, name, O_RDWR | O_CREAT | O_TRUNC);
+        s->fd = log->options.unnamed ? files_io_open_unnamed(io, log->options.store_fd)
+                                     : io->open(io->context, log->folder_fd, name, O_RDWR | O_CREAT | O_TRUNC);
         rq_err r = s->fd < 0 ? files_io_error(errno) : files_io_write_at(io, s->fd, head, sizeof head, 0);
-        if (r >= 0 && io->sync_folder(io->context, log->folder_fd) < 0)
+        if (r >= 0 && !log->options.unnamed && io->sync_folder(io->context, log->folder_fd) < 0)
                 r = files_io_error(errno);
         (void) pthread_mutex_lock(&log->mutex);
         if (r >= 0)
@@ -257,8 +259,13 @@ rq_err change_log_new(const change_log_options *options, change_log **ret_log) {
         return RQ_OK;
 }
 
+change_log *change_log_hold(change_log *log) {
+        (void) atomic_fetch_add(&log->holders, 1);
+        return log;
+}
+
 change_log *change_log_free(change_log *log) {
-        if (log == NULL)
+        if (log == NULL || atomic_fetch_sub(&log->holders, 1) > 0)
                 return NULL;
         for (size_t i = 0; i < log->count; i++)
                 segment_free(log->segments[i]);
@@ -274,7 +281,7 @@ bool change_log_is_on(const change_log *log) { return atomic_load_explicit(&log-
 
 static rq_err open_folder(change_log *log, bool make) {
         const files_io *io = log->options.io;
-        if (log->folder_fd >= 0)
+        if (log->folder_fd >= 0 || log->options.unnamed)
                 return RQ_OK;
         if (make && mkdirat(log->options.store_fd, FOLDER_NAME, 0750) < 0 && errno != EEXIST)
                 return files_io_error(errno);
@@ -552,7 +559,7 @@ void change_log_publish(change_log *log, uint64_t index) {
                 uint32_t suppressed;
                 const bool followed = log->followed_from != ONLY_HISTORY,
                            tells = followed || rq_log_allowed(&log->lost_log, &suppressed);
-                if (tells)
+                if (tells && !log->options.unnamed)
                         rq_log_warning("The write at index %" PRIu64 " changed more rows than %s", index,
                                        followed ? "-changes-limit has room for: who reads changes must read the tables "
                                                   "anew"

@@ -21,11 +21,15 @@ typedef struct change_log_options {
         const files_io *io;
         int store_fd;       /* the store's folder, in which the folder of the changes is */
         uint64_t bytes_max; /* beyond it the oldest segment goes; 0: 1 GiB */
+        bool unnamed;       /* the segments have no names, and end with the log */
 } change_log_options;
 
 /* Nothing is kept yet. Errors: RQ_ENOMEM. */
 rq_err change_log_new(const change_log_options *options, change_log **ret_log);
 change_log *change_log_free(change_log *log); /* accepts NULL, returns NULL */
+
+/* The log stays until change_log_free() was called once more. Returns it. Any thread. */
+change_log *change_log_hold(change_log *log);
 
 /* The writer's thread may call the next ones. */
 

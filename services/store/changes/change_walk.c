@@ -94,6 +94,16 @@ rq_err change_walk_next(change_walk *w, change_item *ret_item) {
         }
 }
 
+void change_item_invert(change_item *item) {
+        const change_item was = *item;
+        item->kind = was.kind == CHANGE_INSERT ? CHANGE_DELETE : was.kind == CHANGE_DELETE ? CHANGE_INSERT : was.kind;
+        item->old_id = was.new_id;
+        item->new_id = was.old_id;
+        item->old_at = was.new_at;
+        item->new_at = was.old_at;
+        item->inverted = !was.inverted;
+}
+
 bool change_cells_read(rq_bytes piece, size_t at, uint64_t count, const change_cell *before, change_cell *ret_cells) {
         change_reader in = { .bytes = piece, .at = at };
         for (uint64_t i = 0; i < count; i++) {

@@ -21,6 +21,7 @@ typedef struct change_item {
         uint32_t table;
         int64_t old_id, new_id;
         size_t old_at, new_at; /* where the values of the old and of the new row begin */
+        bool inverted;       /* change_item_invert() */
         rq_bytes text;       /* of CHANGE_SCHEMA and CHANGE_RELOAD */
 } change_item;
 
@@ -43,6 +44,9 @@ static inline const change_table *change_walk_table(const change_walk *w, uint32
 static inline uint32_t change_walk_tables(const change_walk *w) {
         return (uint32_t) (w->tables.size / sizeof(change_table));
 }
+
+/* Makes the change of a row its opposite. Of an update, the old row then refers to the new one for what is the same. */
+void change_item_invert(change_item *item);
 
 typedef struct change_cell {
         change_value kind;   /* never VALUE_SAME */

@@ -522,13 +522,24 @@ rq_err history_find(history *h, const history_moment *moment, history_mark *ret_
         return r;
 }
 
+static bool has(const history *h, const history_mark *mark) {
+        return h->on && mark->epoch == h->epoch && mark->place >= h->begin;
+}
+
+bool history_has(history *h, const history_mark *mark) {
+        (void) pthread_mutex_lock(&h->mutex);
+        const bool is_there = has(h, mark);
+        (void) pthread_mutex_unlock(&h->mutex);
+        return is_there;
+}
+
 rq_err history_tip_get(history *h, const history_mark *mark, history_tip *ret_tip) {
         RQ_CLEANUP(rq_freep) uint32_t *pages = NULL;
         uint32_t count = 0;
         (void) pthread_mutex_lock(&h->mutex);
         history_tip tip = { .version = history_version(h), .end = h->end };
         const uint32_t copied = h->copied;
-        const bool is_there = h->on && mark->epoch == h->epoch && mark->place >= h->begin;
+        const bool is_there = has(h, mark);
         if (is_there) {
                 const uint32_t saved = commit_at(h, 0)->frames;
                 const bool is_later = mark->frames > h->earlier_frames + saved;

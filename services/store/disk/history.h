@@ -99,6 +99,9 @@ typedef struct history_tip {
 /* Errors: RQ_ECANCELED (what the mark needs is gone), RQ_ENOMEM. */
 rq_err history_tip_get(history *h, const history_mark *mark, history_tip *ret_tip);
 
+/* Whether all is still there that the mark needs. */
+bool history_has(history *h, const history_mark *mark);
+
 /* The first piece at or behind a place, and the end of its segment. False: there is none. */
 bool history_next(history *h, uint64_t *place, uint64_t *ret_end);
 

@@ -181,6 +181,8 @@ rq_err past_check(past *p) {
         return p->failure < 0 ? p->failure : is_behind(p) ? catch_up(p) : RQ_OK;
 }
 
+bool past_is_gone(const past *p) { return !history_has(p->history, &p->mark); }
+
 static int by_page(const void *page, const void *steps) {
         const uint32_t x = *(const uint32_t *) page, y = ((const steps_place *) steps)->page;
         return (x > y) - (x < y);

@@ -23,6 +23,9 @@ rq_err past_read(past *p, uint32_t page, const uint8_t **ret_page);
 /* Whether the history still has this state. Errors: likewise. */
 rq_err past_check(past *p);
 
+/* The same without a look at any file: it knows nothing of damage. */
+bool past_is_gone(const past *p);
+
 /* Closes the file that was read last. An open one would keep its room on the disk when the history deletes it. */
 void past_rest(past *p);
 

@@ -17,6 +17,7 @@ struct past_db {
         char name[32];
         bool registered;
         vfs *own_vfs;       /* the inner one, if the connection may write */
+        const files *files;
         past *past;
         sqlite3 *db;
         rq_err failure;
@@ -133,7 +134,7 @@ static int file_close(sqlite3_file *file) {
         return SQLITE_OK;
 }
 
-/* Syncs and locks: the file has one connection, and ends with it. */
+/* Syncs and locks: the file has one user at a time, and ends with the process. */
 static int file_needs_nothing(sqlite3_file *file, int how) {
         (void) file;
         (void) how;
@@ -217,7 +218,7 @@ static rq_err prepare_writing(past_db *d, const files *f) {
         return d->own_fd < 0 ? files_io_error(errno) : vfs_new(d->io, files_folder_fd(f), -1, -1, &d->own_vfs);
 }
 
-static rq_err connect(past_db *d, const files *f) {
+static rq_err register_vfs(past_db *d, const files *f) {
         const bool writes = d->own_vfs != NULL;
         d->inner = sqlite3_vfs_find(writes ? vfs_writer_name(d->own_vfs) : vfs_reader_name(files_vfs(f)));
         /* Not the whole struct: SQLite changes the link to the next VFS while others come and go. */
@@ -232,14 +233,22 @@ static rq_err connect(past_db *d, const files *f) {
         d->outer.xDelete = vfs_delete;
         d->outer.xAccess = vfs_access;
         d->registered = sqlite3_vfs_register(&d->outer, 0) == SQLITE_OK;
-        rq_err r = d->registered ? RQ_OK : RQ_ENOMEM;
-        if (r >= 0)
-                r = connection_open(files_database_path(f), d->name, writes ? CONNECTION_WRITER : CONNECTION_READER,
-                                    &d->db);
-        if (r >= 0)
-                r = extensions_load(files_extensions(f), d->db);
-        return d->failure < 0 ? d->failure : r;
+        return d->registered ? RQ_OK : RQ_ENOMEM;
 }
+
+static rq_err connect(const past_db *d, connection_kind kind, sqlite3 **ret_db) {
+        sqlite3 *db = NULL;
+        rq_err r = connection_open(files_database_path(d->files), d->name, kind, &db);
+        if (r >= 0)
+                r = extensions_load(files_extensions(d->files), db);
+        if (r >= 0)
+                *ret_db = db;
+        else
+                (void) sqlite3_close(db);
+        return r < 0 && d->failure < 0 ? d->failure : r;
+}
+
+rq_err past_db_open_reader(past_db *d, sqlite3 **ret_db) { return connect(d, CONNECTION_READER, ret_db); }
 
 static void past_db_closep(past_db **d) { *d = past_db_close(*d); }
 
@@ -247,6 +256,7 @@ rq_err past_db_open(files *f, const history_moment *moment, uint64_t own_bytes_m
         RQ_CLEANUP(past_db_closep) past_db *d = calloc(1, sizeof *d);
         if (d == NULL)
                 return RQ_ENOMEM;
+        d->files = f;
         d->own_fd = -1;
         d->own_bytes_max = own_bytes_max;
         d->io = history_files(files_history(f))->io;
@@ -258,7 +268,9 @@ rq_err past_db_open(files *f, const history_moment *moment, uint64_t own_bytes_m
         if (own_bytes_max > 0)
                 r = prepare_writing(d, f);
         if (r >= 0)
-                r = connect(d, f);
+                r = register_vfs(d, f);
+        if (r >= 0 && own_bytes_max > 0)
+                r = connect(d, CONNECTION_WRITER, &d->db);
         if (r >= 0)
                 *ret_db = RQ_TAKE(d, NULL);
         return r;
@@ -281,7 +293,6 @@ past_db *past_db_close(past_db *d) {
 sqlite3 *past_db_connection(const past_db *d) { return d->db; }
 past *past_db_past(const past_db *d) { return d->past; }
 uint64_t past_db_bytes(const past_db *d) { return (uint64_t) d->pages * d->page_size; }
-uint64_t past_db_own_bytes(const past_db *d) { return d->own_bytes; }
 void past_db_set_clock(past_db *d, uint64_t clock_us) { vfs_set_clock(d->own_vfs, clock_us); }
 
 rq_err past_db_failure(const past_db *d) {

@@ -49,7 +49,7 @@ static const char timed_out_text[] = "query timeout";
 struct db_reader {
         files *files;
         sqlite3 *db;
-        past_db *past; /* owns db; NULL: that reads the database as it is */
+        past_db *past; /* what db reads; NULL: the database as it is */
         uint64_t past_index;
         const applier *applier;
         statements *statements;
@@ -168,7 +168,7 @@ static void leave_session(db_reader *r) {
 static void end_answer(db_reader *r, const char *problem) {
         char text[SESSION_NOTES_BYTES];
         json_end(r->json, problem);
-        if (r->past != NULL) {
+        if (r->query->as_of != NULL) {
                 char time[PAST_TIME_BYTES];
                 past_ask_time(past_commit(past_db_past(r->past))->clock_us, time);
                 json_put_as_of(r->json, r->past_index, time);
@@ -180,19 +180,16 @@ static void end_answer(db_reader *r, const char *problem) {
         json_put_session(r->json, text);
 }
 
-rq_err db_reader_new_past(files *f, const applier *a, past_db *take_past, uint64_t index, db_reader **ret_reader) {
+rq_err db_reader_new_past(files *f, const applier *a, past_db *of, uint64_t index, db_reader **ret_reader) {
         db_reader *r = calloc(1, sizeof *r);
-        if (r == NULL) {
-                (void) past_db_close(take_past);
+        if (r == NULL)
                 return RQ_ENOMEM;
-        }
         r->files = f;
-        r->past = take_past;
+        r->past = of;
         r->past_index = index;
-        r->db = take_past != NULL ? past_db_connection(take_past) : NULL;
         r->applier = a;
         r->deadline_us = UINT64_MAX;
-        rq_err e = r->db != NULL ? RQ_OK : files_open_reader(f, &r->db);
+        rq_err e = of != NULL ? past_db_open_reader(of, &r->db) : files_open_reader(f, &r->db);
         if (e == RQ_OK)
                 e = text_functions_install(r->db, NULL);
         if (e == RQ_OK)
@@ -232,9 +229,7 @@ db_reader *db_reader_free(db_reader *r) {
         (void) sqlite3_finalize(r->snapshot);
         (void) statements_free(r->statements);
         (void) json_writer_free(r->json);
-        if (r->past != NULL)
-                (void) past_db_close(r->past);
-        else if (r->db != NULL)
+        if (r->db != NULL)
                 (void) sqlite3_close(r->db);
         free(r);
         return NULL;

@@ -18,10 +18,9 @@ typedef struct db_reader db_reader;
  * Errors: those of files_open_reader. */
 rq_err db_reader_new(files *f, const applier *a, db_reader **ret_reader);
 
-/* A reader of a past state, which it takes, also if it fails. index: what its answers say that they saw. */
+/* A reader of a past state or a branch, which outlives it. index: what its answers say that they saw. */
 struct past_db;
-rq_err db_reader_new_past(files *f, const applier *a, struct past_db *take_past, uint64_t index,
-                          db_reader **ret_reader);
+rq_err db_reader_new_past(files *f, const applier *a, struct past_db *of, uint64_t index, db_reader **ret_reader);
 db_reader *db_reader_free(db_reader *r);
 
 /* Gets a piece of the answer while the query runs, if there is much JSON. The bytes are borrowed.

@@ -2,7 +2,6 @@
 
 #include <malloc.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -14,7 +13,7 @@
 #include "base/clock.h"
 #include "ipc/ipc_window.h"
 #include "log/log.h"
-#include "read/past_ask.h"
+#include "read/past_job.h"
 
 enum {
         QUEUE_MAX        = 16384,
@@ -23,7 +22,6 @@ enum {
         IDLE_EXTRA_US    = 5 * 1000 * 1000,
         STACK_BYTES      = 64 * 1024 * 1024, /* for views of views; memory is used only for what is touched */
         THREADS_KEPT     = 1,
-        PASTS_MAX        = 32,
 };
 
 typedef struct read_worker {
@@ -33,6 +31,7 @@ typedef struct read_worker {
         pthread_cond_t changed; /* signalled for a job, for credit, and at the end */
         db_reader *reader;      /* set under the mutex */
         read_job *job;
+        read_event *last;       /* of a job for a past state or a branch */
         read_event *piece;      /* an event with room for one piece, which its reader fills */
         ipc_window window;      /* pieces of a file are written there instead; without data: there is none */
         int window_fd;          /* until the first piece takes it along */
@@ -48,7 +47,7 @@ struct read_pool {
         transactions *transactions;
         rq_wake *wake;
         uint32_t threads_max, cpus;
-        atomic_uint pasts; /* that are read now */
+        past_jobs pasts;
 
         /* Under the mutex. */
         pthread_mutex_t mutex;
@@ -331,33 +330,29 @@ static read_event *run_read(read_worker *w, db_reader *reader) {
         return e != NULL ? e : end_event(job);
 }
 
-static read_event *refusal(read_job *job, rq_err why, const char *problem) {
-        const read_event_kind kind = why == RQ_ENOENT      ? READ_NOT_FOUND
-                                     : why == RQ_ECANCELED ? READ_GONE
-                                     : why == RQ_EINVAL    ? READ_INVALID
-                                     : why == RQ_EFULL     ? READ_BUSY
-                                                           : READ_FAILED;
-        return make_event(job, kind, 0, rq_bytes_text(problem));
+static void on_past_read(void *arg, db_reader *reader) {
+        read_worker *w = arg;
+        w->last = run_read(w, reader);
 }
 
-/* Each read of a past state has a connection of its own. */
+static void on_past_answer(void *arg, uint64_t index, rq_bytes json) {
+        read_worker *w = arg;
+        w->last = last_event(w, index, json);
+}
+
 static read_event *run_past(read_worker *w) {
-        read_pool *p = w->pool;
-        char problem[PAST_PROBLEM_BYTES] = "32 past states are being read already";
-        db_reader *reader = NULL;
-        past_db *db;
-        uint64_t index;
-        rq_err r = atomic_fetch_add(&p->pasts, 1) < PASTS_MAX ? RQ_OK : RQ_EFULL;
-        if (r >= 0)
-                r = past_ask_open(p->files, p->applier, w->job->query->as_of, 0, &db, &index, problem);
-        if (r >= 0 && db_reader_new_past(p->files, p->applier, db, index, &reader) < 0) {
-                (void) snprintf(problem, sizeof problem, "cannot open the past state for reading");
-                r = RQ_EIO;
-        }
-        read_event *e = r >= 0 ? run_read(w, reader) : refusal(w->job, r, problem);
-        (void) db_reader_free(reader);
-        (void) atomic_fetch_sub(&p->pasts, 1);
-        return e;
+        past_job job = { .query = w->job->query, .stop = &w->job->stop, .read = on_past_read, .send = on_pieces,
+                         .answer = on_past_answer, .arg = w };
+        w->last = NULL;
+        const rq_err r = past_job_run(&w->pool->pasts, &job);
+        if (r >= 0 || r == RQ_EAGAIN)
+                return w->last != NULL ? w->last : end_event(w->job);
+        const read_event_kind kind = r == RQ_ENOENT      ? READ_NOT_FOUND
+                                     : r == RQ_ECANCELED ? READ_GONE
+                                     : r == RQ_EINVAL    ? READ_INVALID
+                                     : r == RQ_EFULL     ? READ_BUSY
+                                                         : READ_FAILED;
+        return make_event(w->job, kind, 0, rq_bytes_text(job.problem));
 }
 
 /* Runs a job, and makes its last event. */
@@ -368,9 +363,11 @@ static read_event *run_job(read_worker *w) {
                 return make_event(job, READ_STOPPED, 0, (rq_bytes) {0});
         if (job->query->interactive != NULL)
                 return run_step(w);
-        if (job->query->as_of != NULL)
+        if (job->query->as_of != NULL || job->query->branch != NULL)
                 return run_past(w);
-        return ensure_reader(w) ? run_read(w, w->reader) : refusal(job, RQ_EIO, no_connection);
+        if (!ensure_reader(w))
+                return make_event(job, READ_FAILED, 0, rq_bytes_text(no_connection));
+        return run_read(w, w->reader);
 }
 
 static read_job *take_queued(read_pool *p) {
@@ -561,6 +558,9 @@ rq_err read_pool_new(files *f, const applier *a, const read_pool_limits *limits,
         (void) pthread_mutex_init(&p->mutex, NULL);
         (void) pthread_cond_init(&p->settled, NULL);
         r = transactions_new(f, a, &limits->transactions, &p->transactions);
+        p->pasts = (past_jobs) { .files = f, .applier = a };
+        if (r >= 0)
+                r = branches_new(&p->pasts.branches);
         if (r >= 0) {
                 (void) pthread_mutex_lock(&p->mutex);
                 r = add_worker(p, reader);
@@ -588,6 +588,7 @@ read_pool *read_pool_free(read_pool *p) {
         (void) pthread_mutex_unlock(&p->mutex);
         join_ended(p);
         p->transactions = transactions_free(p->transactions);
+        p->pasts.branches = branches_free(p->pasts.branches);
         for (read_event *e = p->event_first, *next; e != NULL; e = next) {
                 next = e->next;
                 read_event_free(e);
@@ -764,6 +765,7 @@ static void make_room(read_pool *p, uint64_t now_us) {
 bool read_pool_tend(read_pool *p) {
         join_ended(p);
         transactions_tend(p->transactions);
+        branches_tend(p->pasts.branches);
         (void) pthread_mutex_lock(&p->mutex);
         bool waits = p->first != NULL;
         uint64_t now_us = rq_clock_mono_us();
@@ -777,9 +779,12 @@ bool read_pool_tend(read_pool *p) {
         return waits;
 }
 
+branches *read_pool_branches(const read_pool *p) { return p->pasts.branches; }
+
 void read_pool_stats_get(read_pool *p, read_pool_stats *ret_stats) {
         (void) pthread_mutex_lock(&p->mutex);
         *ret_stats = p->stats;
         (void) pthread_mutex_unlock(&p->mutex);
         transactions_stats_get(p->transactions, &ret_stats->transactions);
+        ret_stats->branches = branches_count(p->pasts.branches);
 }

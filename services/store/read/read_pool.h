@@ -120,6 +120,8 @@ read_event *read_pool_take(read_pool *p);
 enum { READ_TEND_US = 5000 };
 bool read_pool_tend(read_pool *p);
 
+struct branches *read_pool_branches(const read_pool *p);
+
 typedef struct read_pool_stats {
         uint32_t threads, threads_max, idle, queued;
         uint64_t requests, waits; /* jobs that threads ran; those of them that had to wait for a thread */
@@ -127,6 +129,7 @@ typedef struct read_pool_stats {
         uint64_t wait_us;         /* the sum of these waits */
         uint64_t idle_closed, crowded_out;
         transactions_stats transactions;
+        uint32_t branches;
 } read_pool_stats;
 void read_pool_stats_get(read_pool *p, read_pool_stats *ret_stats);
 

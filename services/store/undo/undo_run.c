@@ -47,6 +47,7 @@ typedef struct undo {
         int fd;
         uint64_t file_bytes;
         undo_outcome *outcome;
+        bool of_branch;
         pass pass;
         bool spoiled;        /* others have written to virtual tables since */
         bool moved;          /* a row has another rowid now */
@@ -86,11 +87,15 @@ static void fail(undo *u, int code) {
 
 /* --- the file ---------------------------------------------------------------------------- */
 
-bool undo_is_for(const files_io *io, int fd) {
+static bool begins_with(const files_io *io, int fd, const char *magic) {
         uint8_t begin[LOAD_CHANGES_MAGIC_BYTES];
         size_t size;
         return files_io_read_at(io, fd, begin, sizeof begin, 0, &size) >= 0 && size == sizeof begin &&
-               memcmp(begin, LOAD_CHANGES_MAGIC, sizeof begin) == 0;
+               memcmp(begin, magic, sizeof begin) == 0;
+}
+
+bool undo_is_for(const files_io *io, int fd) {
+        return begins_with(io, fd, LOAD_CHANGES_MAGIC) || begins_with(io, fd, LOAD_BRANCH_MAGIC);
 }
 
 static bool read_exactly(undo *u, void *data, size_t size, uint64_t at) {
@@ -375,8 +380,11 @@ static void take_piece(undo *u, bool backward) {
         change_item item;
         rq_err r;
         u->items.size = 0;
-        while ((r = change_walk_next(&walk, &item)) == RQ_OK)
+        while ((r = change_walk_next(&walk, &item)) == RQ_OK) {
+                if (u->of_branch)
+                        change_item_invert(&item);
                 note(u, rq_buf_append(&u->items, &item, sizeof item));
+        }
         if (r == RQ_ENOMEM)
                 note(u, r);
         else if (r != RQ_EAGAIN)
@@ -395,7 +403,8 @@ static void take_piece(undo *u, bool backward) {
 }
 
 static void go_through(undo *u, pass which) {
-        const bool backward = which == PASS_VIRTUAL || which == PASS_OTHERS;
+        const bool backward = u->of_branch ? which == PASS_VIRTUAL_AGAIN || which == PASS_AGAIN
+                                           : which == PASS_VIRTUAL || which == PASS_OTHERS;
         uint64_t at = backward ? u->file_bytes : LOAD_CHANGES_MAGIC_BYTES;
         u->pass = which;
         while (!is_decided(u) && read_piece(u, backward, &at))
@@ -474,6 +483,15 @@ static void check_keys(undo *u) {
                 refuse(u, text);
 }
 
+static void refuse_branch(undo *u) {
+        const undo_left *first = u->outcome->left;
+        char text[UNDO_PROBLEM_BYTES];
+        (void) snprintf(text, sizeof text, "nothing was applied: the database has moved on in %llu of these rows. "
+                        "%.80s%s%s: %s", (unsigned long long) u->outcome->left_count, first->table,
+                        first->row[0] != '\0' ? ", row " : "", first->row, first->why);
+        refuse(u, text);
+}
+
 static void undo_done(undo *u) {
         forget_tables(u);
         free(u->tables);
@@ -508,6 +526,7 @@ void undo_run(sqlite3 *db, writer_functions *functions, const files_io *io, int 
                 return;
         }
         u.file_bytes = (uint64_t) st.st_size;
+        u.of_branch = begins_with(io, fd, LOAD_BRANCH_MAGIC);
         const int triggers = enable_triggers(db, 0);
         go_through(&u, PASS_LOOK);
         take_virtual(&u);
@@ -516,6 +535,8 @@ void undo_run(sqlite3 *db, writer_functions *functions, const files_io *io, int 
         if (u.told.count > 0)
                 go_through(&u, PASS_AGAIN);
         rebuild(&u);
+        if (u.of_branch && goes_on(&u) && ret_outcome->left_count > 0)
+                refuse_branch(&u);
         if (foreign_keys && goes_on(&u))
                 check_keys(&u);
         (void) enable_triggers(db, triggers);

@@ -5,6 +5,9 @@
  * two rows want the same place at once. Triggers and actions of foreign keys don't run, since what they did was
  * recorded, too. Virtual tables: undo_virtual.h.
  *
+ * The changes of a branch are made in the same way: their opposites are taken back. But if a row would have to stay,
+ * nothing is done, since the others may rely on it.
+ *
  * The outcome is a function of file and database. Knows neither records nor clients. */
 #ifndef RQ_STORE_UNDO_RUN_H
 #define RQ_STORE_UNDO_RUN_H

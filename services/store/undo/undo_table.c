@@ -601,6 +601,9 @@ static undo_result take_back_update(undo_table *t, const change_item *item, rq_t
 
 static bool read_rows(undo_table *t, rq_bytes piece, const change_item *item) {
         const bool has_old = item->kind != CHANGE_INSERT, has_new = item->kind != CHANGE_DELETE;
+        if (item->inverted && has_old && has_new)
+                return change_cells_read(piece, item->new_at, t->count, NULL, t->after) &&
+                       change_cells_read(piece, item->old_at, t->count, t->after, t->before);
         return (!has_old || change_cells_read(piece, item->old_at, t->count, NULL, t->before)) &&
                (!has_new || change_cells_read(piece, item->new_at, t->count, has_old ? t->before : NULL, t->after));
 }

@@ -155,7 +155,8 @@ static void check_content(sqlite3 *db, uint64_t index) {
 /* No crash costs a history that was durable, and each state of it is what the database was. */
 static void check_past(files *f, const store_state *at, rq_rng *rng) {
         const history_span span = history_span_get(files_history(f));
-        past_db *d;
+        past_db *d = NULL;
+        sqlite3 *db = NULL;
         if (shared->oldest != 0 && (!span.on || span.oldest.index != shared->oldest))
                 fail_child(EXIT_DIVERGED, "the history has begun anew");
         if (!span.on || span.oldest.index == 0)
@@ -164,12 +165,13 @@ static void check_past(files *f, const store_state *at, rq_rng *rng) {
                 shared->oldest = span.oldest.index;
         const history_moment moment = { .index = span.oldest.index +
                                                  rq_rng_below(rng, at->index - span.oldest.index + 1) };
-        if (past_db_open(f, &moment, 0, &d) < 0)
+        if (past_db_open(f, &moment, 0, &d) < 0 || past_db_open_reader(d, &db) < 0)
                 fail_child(EXIT_DIVERGED, "a past state can't be opened");
         const history_commit *commit = past_commit(past_db_past(d));
         if (commit->index > moment.index || digests[commit->index] != digests[commit->last_index])
                 fail_child(EXIT_DIVERGED, "a past state is of another index");
-        check_content(past_db_connection(d), commit->index);
+        check_content(db, commit->index);
+        (void) sqlite3_close(db);
         (void) past_db_close(d);
         shared->pasts++;
 }

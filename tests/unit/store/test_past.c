@@ -77,8 +77,10 @@ static rq_err open_at(const place *p, uint64_t index, past_db **ret_db) {
 
 static bool is_right(past_db *d, uint64_t index) {
         const history_commit *commit = past_commit(past_db_past(d));
-        (void) sqlite3_db_release_memory(past_db_connection(d));
-        return commit->index <= index && index <= commit->last_index && digest(past_db_connection(d)) == digests[index];
+        sqlite3 *db = NULL;
+        const bool same = past_db_open_reader(d, &db) == RQ_OK && digest(db) == digests[index];
+        (void) sqlite3_close(db);
+        return same && commit->index <= index && index <= commit->last_index;
 }
 
 /* All from the oldest one on, which is returned; and no earlier one. */
@@ -140,7 +142,6 @@ static void test_each_commit_by_index_and_by_time(void **state) {
         assert_int_equal(assert_all_states(p), 1);
         assert_int_equal(past_db_open(p->files, &(history_moment) { .clock_us = 31 * SECOND_US - 1 }, 0, &d), RQ_OK);
         assert_true(is_right(d, 30));
-        assert_int_equal(sqlite3_exec(past_db_connection(d), "DELETE FROM t", NULL, NULL, NULL), SQLITE_READONLY);
         (void) past_db_close(d);
         assert_int_equal(past_db_open(p->files, &(history_moment) { .clock_us = SECOND_US - 1 }, 0, &d), RQ_ECANCELED);
 }

@@ -1,0 +1,217 @@
+#include "branches/branch.h"
+
+#include <stdlib.h>
+
+#include "apply/crash.h"
+#include "apply/request_run.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/list.h"
+#include "record.h"
+#include "sqlite/connection.h"
+#include "sqlite/sqlite_memory.h"
+#include "sqlite/stmt_rows.h"
+
+enum { CACHE_KIBIBYTES = 2048, FLUSH_BYTES = 32 * 1024 };
+
+struct branch {
+        past_db *db;
+        change_log *changes;
+        capture *capture;
+        obstacle nothing; /* no entry is left out here */
+        entry_context context;
+        uint64_t index, clock_us; /* of its last request */
+
+        /* For the request at hand. */
+        request_run run;
+        const Rq__Query *query;
+        const atomic_bool *stop;
+        branch_send send;
+        void *send_arg;
+        uint64_t deadline_us, rows, bytes_sent, memory_failures;
+        const char *problem;
+        bool gave_up;
+};
+
+static rq_err failure(void *arg) {
+        const branch *b = arg;
+        if (past_db_failure(b->db) < 0)
+                return RQ_EIO;
+        return sqlite_memory_failures() != b->memory_failures ? RQ_ENOMEM : RQ_OK;
+}
+
+static void set_clock(void *arg, uint64_t clock_us) { past_db_set_clock(((branch *) arg)->db, clock_us); }
+
+static bool stops(void *arg) {
+        branch *b = arg;
+        if (b->stop != NULL && rq_clock_mono_us() >= b->deadline_us)
+                b->problem = "the request took longer than db_timeout";
+        return b->stop != NULL && (b->problem != NULL || atomic_load_explicit(b->stop, memory_order_relaxed));
+}
+
+/* --- life ------------------------------------------------------------------------------------ */
+
+static rq_err record_changes(branch *b, const files *f) {
+        const change_log_options options = { .io = &files_io_kernel, .store_fd = files_folder_fd(f), .unnamed = true };
+        rq_err r = change_log_new(&options, &b->changes);
+        if (r < 0 || !capture_is_possible())
+                return r;
+        change_log_use(b->changes, 0, UINT64_MAX);
+        r = change_log_begin(b->changes, &(rq_uuid) {0}, 0);
+        if (r >= 0)
+                r = capture_new(b->changes, &b->capture);
+        if (r >= 0)
+                capture_attach(b->capture, past_db_connection(b->db));
+        b->context.capture = b->capture;
+        return r;
+}
+
+static void branch_freep(branch **b) { *b = branch_free(*b); }
+
+rq_err branch_new(files *f, past_db *take_db, branch **ret_branch) {
+        static const applier_options options = { .spill_dir_fd = -1 };
+        RQ_CLEANUP(branch_freep) branch *b = calloc(1, sizeof *b);
+        if (b == NULL) {
+                (void) past_db_close(take_db);
+                return RQ_ENOMEM;
+        }
+        b->db = take_db;
+        b->memory_failures = sqlite_memory_failures();
+        sqlite3 *db = past_db_connection(b->db);
+        const entry_home home = { .failure = failure, .set_clock = set_clock, .arg = b, .is_branch = true,
+                                  .foreign_keys = files_foreign_keys(f), .extensions = files_extensions(f) };
+        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, home.foreign_keys ? 1 : 0, NULL);
+        connection_set_cache(db, -CACHE_KIBIBYTES);
+        rq_err r = record_changes(b, f);
+        if (r >= 0)
+                r = entry_context_init_at(&b->context, db, &home, &b->nothing, &options);
+        if (r >= 0)
+                r = entry_set_level(&b->context, RECORD_FEATURE_LEVEL);
+        if (r < 0)
+                return r;
+        b->context.functions.stops = stops;
+        b->context.functions.stops_arg = b;
+        *ret_branch = RQ_TAKE(b, NULL);
+        return RQ_OK;
+}
+
+branch *branch_free(branch *b) {
+        if (b == NULL)
+                return NULL;
+        entry_context_done(&b->context);
+        (void) capture_free(b->capture);
+        (void) change_log_free(b->changes);
+        (void) past_db_close(b->db);
+        free(b);
+        return NULL;
+}
+
+past_db *branch_db(const branch *b) { return b->db; }
+change_log *branch_changes(const branch *b) { return b->changes; }
+rq_bytes branch_answer(const branch *b) { return json_bytes(b->context.json); }
+const char *branch_problem(const branch *b) { return b->problem; }
+
+/* --- requests ------------------------------------------------------------------------------------ */
+
+static const char *why_broken(rq_err r) {
+        switch (r) {
+        case RQ_ECANCELED: return "the history of this node has lost the state that it was made of";
+        case RQ_ETOOBIG: return "it has changed more than 4 GiB";
+        case RQ_ENOSPC: return "the disk has no room to spare for it";
+        case RQ_ENOMEM: return "the node is out of memory";
+        default: return "its files can't be read or written";
+        }
+}
+
+const char *branch_wake(branch *b, const Rq__Query *query) {
+        const uint64_t start_us = query->branch->clock_start_us,
+                       now_us = start_us == 0 ? rq_clock_wall_us() : start_us + rq_clock_mono_us();
+        const rq_err r = past_db_failure(b->db) ?: past_check(past_db_past(b->db));
+        b->clock_us = now_us > b->clock_us ? now_us : b->clock_us + 1;
+        set_clock(b, b->clock_us);
+        return r < 0 ? why_broken(r) : NULL;
+}
+
+static bool flush(void *arg, json_writer *w) {
+        branch *b = RQ_LIST_ENTRY(arg, branch, run);
+        const Rq__Query *q = b->query;
+        const rq_bytes bytes = json_bytes(w);
+        b->rows++;
+        if ((q->max_rows > 0 && b->rows > q->max_rows) ||
+            (q->max_bytes > 0 && b->bytes_sent + bytes.size > q->max_bytes)) {
+                b->problem = "the answer is larger than -max-answer-rows and -max-answer-size allow: use LIMIT";
+        } else if (bytes.size >= FLUSH_BYTES) {
+                b->bytes_sent += bytes.size;
+                b->gave_up = !b->send(b->send_arg, 0, bytes);
+                json_reset_bytes(w);
+        }
+        return b->problem == NULL && !b->gave_up && !json_failed(w);
+}
+
+/* Returns a problem of the request as a whole, or NULL. */
+static const char *run(branch *b, const Rq__Query *query) {
+        entry_context *c = &b->context;
+        const json_options options = stmt_rows_options(query->render);
+        Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
+        uint64_t seed;
+        entry.n_statements = query->n_statements;
+        entry.statements = query->statements;
+        entry.mode = query->request_mode ? RQ__SQL_MODE__SQL_REQUEST : RQ__SQL_MODE__SQL_EXECUTE;
+        entry.render = query->render;
+        b->run = (request_run) { .c = c, .entry = &entry, .json = c->json, .flush = flush, .alone = true,
+                                 .spill_fd = -1, .index = ++b->index, .count = query->n_statements,
+                                 .transaction = query->transaction };
+        c->index = b->index;
+        c->clock_us = b->clock_us;
+        if (b->capture != NULL)
+                capture_entry(b->capture, b->index, b->clock_us);
+        rq_random_bytes(&seed, sizeof seed);
+        writer_functions_begin_entry(&c->functions, seed, query->branch->step_budget);
+        json_begin(c->json, &options);
+        crash_reading(query->n_statements > 0 ? query : NULL);
+        const char *problem = request_run_all(&b->run);
+        crash_reading(NULL);
+        b->run.entry = NULL;
+        return problem;
+}
+
+/* Undoes what a request has left open that was broken off, and tells the changes of what it has committed. */
+static rq_err settle(branch *b) {
+        entry_context *c = &b->context;
+        if (b->run.error < 0 || b->run.schema_changed)
+                statements_forget(c->statements);
+        if (!sqlite3_get_autocommit(c->db) && sqlite3_exec(c->db, "ROLLBACK", NULL, NULL, NULL) != SQLITE_OK)
+                return RQ_EIO;
+        entry_rolled_back(c);
+        entry_ended(c);
+        rq_err r = entry_end_temporary(c);
+        if (r >= 0 && b->capture != NULL)
+                r = capture_write(b->capture, false);
+        if (r >= 0 && b->capture != NULL)
+                capture_publish(b->capture, b->index);
+        return r;
+}
+
+branch_outcome branch_write(branch *b, const Rq__Query *query, const atomic_bool *stop, branch_send send, void *arg) {
+        b->query = query;
+        b->stop = stop;
+        b->send = send;
+        b->send_arg = arg;
+        b->deadline_us = query->db_timeout_us == 0 ? UINT64_MAX : rq_clock_mono_us() + query->db_timeout_us;
+        b->rows = b->bytes_sent = 0;
+        b->problem = NULL;
+        b->gave_up = false;
+        b->memory_failures = sqlite_memory_failures();
+        const char *problem = run(b, query);
+        const bool stopped = b->gave_up || atomic_load(stop);
+        b->stop = NULL;
+
+        rq_err r = past_db_failure(b->db) ?: failure(b) ?: settle(b);
+        if (r >= 0 && !stopped && b->problem == NULL) {
+                json_end(b->context.json, problem);
+                r = b->run.error < 0 ? b->run.error : json_failed(b->context.json) ? RQ_ENOMEM : RQ_OK;
+        }
+        if (r < 0)
+                b->problem = why_broken(r);
+        return r < 0 ? BRANCH_BROKEN : stopped ? BRANCH_STOPPED : b->problem != NULL ? BRANCH_REFUSED : BRANCH_DONE;
+}

@@ -1,0 +1,43 @@
+/* A copy of the database to write to, at this node only: a past state with pages of its own (disk/past_db.h). Requests
+ * run on it by the rules of an entry of the log, and their changes of rows are recorded. One thread at a time. */
+#ifndef RQ_STORE_BRANCH_H
+#define RQ_STORE_BRANCH_H
+
+#include <stdatomic.h>
+
+#include "changes/change_log.h"
+#include "disk/past_db.h"
+#include "store.pb-c.h"
+
+#define BRANCH_OWN_BYTES_MAX (UINT64_C(4) * 1024 * 1024 * 1024)
+
+typedef struct branch branch;
+
+/* Takes the past state, which may write, also if it fails. Errors: RQ_ENOMEM, RQ_EIO, RQ_ENOSPC. */
+rq_err branch_new(files *f, past_db *take_db, branch **ret_branch);
+branch *branch_free(branch *b);
+
+past_db *branch_db(const branch *b);
+
+/* The branch's requests that write are its entries, and count from 1. Any thread. */
+change_log *branch_changes(const branch *b);
+
+/* Gets a piece of the answer, in borrowed bytes. It may block. False: stop. */
+typedef bool (*branch_send)(void *arg, uint64_t index, rq_bytes json);
+
+typedef enum branch_outcome {
+        BRANCH_DONE,    /* the rest of the answer is in branch_answer() */
+        BRANCH_STOPPED, /* by send or by *stop. Statements before that one may be done */
+        BRANCH_REFUSED, /* likewise, by a limit of the request: branch_problem() */
+        BRANCH_BROKEN,  /* the branch is of no use any more: branch_problem() */
+} branch_outcome;
+
+/* Runs the statements of /db/execute, or with request_mode those of /db/request. */
+branch_outcome branch_write(branch *b, const Rq__Query *query, const atomic_bool *stop, branch_send send, void *arg);
+rq_bytes branch_answer(const branch *b);
+const char *branch_problem(const branch *b);
+
+/* To be called before each request. Returns why the branch can't go on, as static text, or NULL. */
+const char *branch_wake(branch *b, const Rq__Query *query);
+
+#endif

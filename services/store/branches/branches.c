@@ -1,0 +1,178 @@
+#include "branches/branches.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+
+enum {
+        BRANCHES_MAX = 16,
+        SLOTS        = 4 * BRANCHES_MAX, /* the others tell why a branch has ended */
+        WAITERS_MAX  = 16,               /* of one branch; each holds a reader's thread */
+        ID_BYTES     = RQ_UUID_TEXT_BYTES - 1,
+        LOOK_US      = 10 * 1000,
+};
+
+#define IDLE_US (UINT64_C(3600) * 1000 * 1000)
+
+typedef struct slot {
+        uint8_t id[ID_BYTES];
+        branch *branch;        /* NULL: it has ended, */
+        const char *why_ended; /* for this reason; NULL: the slot was never used */
+        uint64_t used_us;
+        uint32_t waiters;
+        bool taken;
+} slot;
+
+struct branches {
+        pthread_mutex_t mutex;
+        pthread_cond_t given_back;
+        slot slots[SLOTS];
+        uint32_t count;
+};
+
+rq_err branches_new(branches **ret_branches) {
+        branches *all = calloc(1, sizeof *all);
+        pthread_condattr_t attributes;
+        if (all == NULL)
+                return RQ_ENOMEM;
+        (void) pthread_condattr_init(&attributes);
+        (void) pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+        rq_assert(pthread_mutex_init(&all->mutex, NULL) == 0 && pthread_cond_init(&all->given_back, &attributes) == 0);
+        (void) pthread_condattr_destroy(&attributes);
+        *ret_branches = all;
+        return RQ_OK;
+}
+
+branches *branches_free(branches *all) {
+        if (all == NULL)
+                return NULL;
+        for (size_t i = 0; i < SLOTS; i++)
+                (void) branch_free(all->slots[i].branch);
+        (void) pthread_cond_destroy(&all->given_back);
+        (void) pthread_mutex_destroy(&all->mutex);
+        free(all);
+        return NULL;
+}
+
+/* --- under the mutex ------------------------------------------------------------------------- */
+
+static slot *find(branches *all, rq_bytes id) {
+        for (slot *s = all->slots; s < all->slots + SLOTS; s++)
+                if (s->used_us != 0 && rq_bytes_equal(rq_bytes_of(s->id, ID_BYTES), id))
+                        return s;
+        return NULL;
+}
+
+static slot *oldest_free(branches *all) {
+        slot *found = NULL;
+        for (slot *s = all->slots; s < all->slots + SLOTS; s++)
+                if (s->branch == NULL && s->waiters == 0 && (found == NULL || s->used_us < found->used_us))
+                        found = s;
+        return found;
+}
+
+/* The caller frees the branch, without the mutex. */
+static branch *end(branches *all, slot *s, const char *why) {
+        s->why_ended = why;
+        all->count--;
+        return RQ_TAKE(s->branch, NULL);
+}
+
+/* --- the interface ---------------------------------------------------------------------------- */
+
+rq_err branches_add(branches *all, rq_bytes id, branch *take_branch, const char **ret_problem) {
+        rq_err r = id.size == ID_BYTES ? RQ_OK : RQ_EINVAL;
+        (void) pthread_mutex_lock(&all->mutex);
+        if (r >= 0 && find(all, id) == NULL) {
+                slot *s = all->count < BRANCHES_MAX ? oldest_free(all) : NULL;
+                if (s != NULL) {
+                        *s = (slot) { .branch = RQ_TAKE(take_branch, NULL), .used_us = rq_clock_mono_us() };
+                        memcpy(s->id, id.data, ID_BYTES);
+                        all->count++;
+                }
+                r = s != NULL ? RQ_OK : RQ_EFULL;
+        }
+        (void) pthread_mutex_unlock(&all->mutex);
+        (void) branch_free(take_branch);
+        *ret_problem = r == RQ_EFULL ? "this node has 16 branches: delete one" : "that is no id of a branch";
+        return r;
+}
+
+rq_err branches_take(branches *all, rq_bytes id, const atomic_bool *stop, branch **ret_branch,
+                     const char **ret_problem) {
+        (void) pthread_mutex_lock(&all->mutex);
+        slot *s = find(all, id);
+        while (s != NULL && s->taken && s->waiters < WAITERS_MAX && !atomic_load(stop)) {
+                const struct timespec until = rq_clock_wait_time(rq_clock_mono_us() + LOOK_US);
+                s->waiters++;
+                (void) pthread_cond_timedwait(&all->given_back, &all->mutex, &until);
+                s->waiters--;
+        }
+        const rq_err r = s == NULL || s->branch == NULL ? RQ_ENOENT
+                         : atomic_load(stop)            ? RQ_EAGAIN
+                         : s->taken                     ? RQ_EFULL
+                                                        : RQ_OK;
+        *ret_problem = s == NULL        ? "it is at another node, or rq-store was restarted, or the database replaced"
+                       : r == RQ_ENOENT ? s->why_ended
+                                        : "too many requests wait for this branch";
+        if (r >= 0) {
+                s->taken = true;
+                *ret_branch = s->branch;
+        }
+        (void) pthread_mutex_unlock(&all->mutex);
+        return r;
+}
+
+void branches_give_back(branches *all, branch *b, const char *why_ended) {
+        slot *s = all->slots;
+        past_rest(past_db_past(branch_db(b)));
+        (void) pthread_mutex_lock(&all->mutex);
+        while (s->branch != b)
+                s++;
+        s->taken = false;
+        s->used_us = rq_clock_mono_us();
+        branch *ended = why_ended != NULL ? end(all, s, why_ended) : NULL;
+        (void) pthread_mutex_unlock(&all->mutex);
+        (void) pthread_cond_broadcast(&all->given_back);
+        (void) branch_free(ended);
+}
+
+change_log *branches_hold_changes(branches *all, rq_bytes id) {
+        (void) pthread_mutex_lock(&all->mutex);
+        slot *s = find(all, id);
+        change_log *log = s != NULL && s->branch != NULL ? change_log_hold(branch_changes(s->branch)) : NULL;
+        if (log != NULL)
+                s->used_us = rq_clock_mono_us();
+        (void) pthread_mutex_unlock(&all->mutex);
+        return log;
+}
+
+static const char *overdue(const slot *s) {
+        if (s->branch == NULL || s->taken)
+                return NULL;
+        if (rq_clock_mono_us() - s->used_us > IDLE_US)
+                return "it had no request for an hour";
+        return past_is_gone(past_db_past(branch_db(s->branch)))
+                       ? "the history of this node has lost the state that it was made of"
+                       : NULL;
+}
+
+void branches_tend(branches *all) {
+        for (slot *s = all->slots; s < all->slots + SLOTS && branches_count(all) > 0; s++) {
+                (void) pthread_mutex_lock(&all->mutex);
+                const char *why = overdue(s);
+                branch *ended = why != NULL ? end(all, s, why) : NULL;
+                (void) pthread_mutex_unlock(&all->mutex);
+                (void) branch_free(ended);
+        }
+}
+
+uint32_t branches_count(branches *all) {
+        (void) pthread_mutex_lock(&all->mutex);
+        const uint32_t count = all->count;
+        (void) pthread_mutex_unlock(&all->mutex);
+        return count;
+}

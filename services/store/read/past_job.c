@@ -1,0 +1,115 @@
+#include "read/past_job.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { PASTS_MAX = 32 };
+
+static rq_err say(past_job *job, rq_err r, const char *before, const char *problem) {
+        (void) snprintf(job->problem, sizeof job->problem, "%s%s", before, problem);
+        return r;
+}
+
+static rq_err say_ended(past_job *job, const char *why) { return say(job, RQ_ENOENT, "no such branch: ", why); }
+
+static rq_bytes id_of(const past_job *job) {
+        return rq_bytes_of(job->query->branch->id.data, job->query->branch->id.len);
+}
+
+/* Each read has a connection of its own. */
+static rq_err read_from(const past_jobs *all, past_job *job, past_db *db, uint64_t index) {
+        db_reader *reader;
+        const rq_err r = db_reader_new_past(all->files, all->applier, db, index, &reader);
+        if (r < 0) {
+                const rq_err why = past_db_failure(db);
+                return why == RQ_ECANCELED || why == RQ_ECORRUPT
+                               ? say(job, RQ_ECANCELED, "", "this node has lost that state: ask another one")
+                               : say(job, RQ_EIO, "cannot open the past state: ", rq_err_text(r));
+        }
+        job->read(job->arg, reader);
+        (void) db_reader_free(reader);
+        return RQ_OK;
+}
+
+static rq_err read_past(const past_jobs *all, past_job *job) {
+        past_db *db = NULL;
+        uint64_t index;
+        rq_err r = past_ask_open(all->files, all->applier, job->query->as_of, 0, &db, &index, job->problem);
+        if (r >= 0)
+                r = read_from(all, job, db, index);
+        (void) past_db_close(db);
+        return r;
+}
+
+static rq_err make_branch(const past_jobs *all, past_job *job) {
+        char time[PAST_TIME_BYTES], json[256];
+        const char *problem;
+        past_db *db;
+        branch *b;
+        uint64_t index;
+        rq_err r = past_ask_open(all->files, all->applier, job->query->as_of, BRANCH_OWN_BYTES_MAX, &db, &index,
+                                 job->problem);
+        if (r < 0)
+                return r;
+        past_ask_time(past_commit(past_db_past(db))->clock_us, time);
+        r = branch_new(all->files, db, &b);
+        if (r < 0)
+                return say(job, RQ_EIO, "no branch can be made: ", rq_err_text(r));
+        past_rest(past_db_past(db));
+        r = branches_add(all->branches, id_of(job), b, &problem);
+        if (r < 0)
+                return say(job, r, "", problem);
+        (void) snprintf(json, sizeof json, "{\"branch\":\"%.*s\",\"as_of\":{\"index\":%" PRIu64 ",\"time\":\"%s\"}",
+                        (int) id_of(job).size, (const char *) id_of(job).data, index, time);
+        job->answer(job->arg, index, rq_bytes_text(json));
+        return RQ_OK;
+}
+
+/* *ret_why_ended: the branch is to end. */
+static rq_err write_to(past_job *job, branch *b, const char **ret_why_ended) {
+        switch (branch_write(b, job->query, job->stop, job->send, job->arg)) {
+        case BRANCH_DONE:
+                job->answer(job->arg, 0, branch_answer(b));
+                return RQ_OK;
+        case BRANCH_REFUSED:
+                return say(job, RQ_EINVAL, "broken off, and statements before may be done: ", branch_problem(b));
+        case BRANCH_BROKEN:
+                *ret_why_ended = branch_problem(b);
+                return say_ended(job, branch_problem(b));
+        case BRANCH_STOPPED:
+                break;
+        }
+        return RQ_EAGAIN;
+}
+
+static rq_err use_branch(const past_jobs *all, past_job *job) {
+        const Rq__Branch__Step step = job->query->branch->step;
+        const char *problem;
+        branch *b;
+        rq_err r = branches_take(all->branches, id_of(job), job->stop, &b, &problem);
+        if (r < 0)
+                return r == RQ_ENOENT ? say_ended(job, problem) : say(job, r, "", problem);
+        const char *why_ended = step == RQ__BRANCH__STEP__END ? "it was deleted" : branch_wake(b, job->query);
+        if (step == RQ__BRANCH__STEP__END)
+                job->answer(job->arg, 0, rq_bytes_text("{\"results\":[]"));
+        else if (why_ended != NULL)
+                r = say_ended(job, why_ended);
+        else if (step == RQ__BRANCH__STEP__WRITE)
+                r = write_to(job, b, &why_ended);
+        else
+                r = read_from(all, job, branch_db(b), 0);
+        branches_give_back(all->branches, b, why_ended);
+        return r;
+}
+
+rq_err past_job_run(past_jobs *all, past_job *job) {
+        const Rq__Branch *asked = job->query->branch;
+        if (asked != NULL && asked->step != RQ__BRANCH__STEP__MAKE)
+                return use_branch(all, job);
+        const rq_err r = atomic_fetch_add(&all->open, 1) >= PASTS_MAX
+                                 ? say(job, RQ_EFULL, "", "32 past states are being read already")
+                         : asked != NULL ? make_branch(all, job)
+                                         : read_past(all, job);
+        (void) atomic_fetch_sub(&all->open, 1);
+        return r;
+}

@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""Branches: copies to write to, their changes, applying them, and how they end."""
+
+import json
+import os
+import random
+import sqlite3
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import cases
+from changes import content, load
+from cluster_nodes import ask, execute, led, query, wait_for
+from past import as_user, history_of, rqsql, started, with_users, write
+from sql_random import Script
+from undo import ROWS, SHOP, look, take_back, whole
+
+ENDLESS = "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n WHERE i % 1000 = 0"
+
+
+def make(node, more=""):
+    return json.loads(ask(node, "POST", "/db/branches" + more).body)["branch"]
+
+
+def run(node, branch, *statements, path="/db/execute", more=""):
+    return json.loads(ask(node, "POST", "%s?branch=%s%s" % (path, branch, more), list(statements), timeout=60).body)["results"]
+
+
+def rows(node, branch, sql):
+    return query(node, sql, params="branch=" + branch)
+
+
+def changes(node, branch):
+    return [(event["op"], event.get("table")) for line in ask(node, "GET", "/db/branches/%s/changes" % branch).body.splitlines() for event in json.loads(line)["events"]]
+
+
+def apply(node, branch, more=""):
+    answer = ask(node, "POST", "/db/branches/%s/apply%s" % (branch, more), timeout=120)
+    result = json.loads(answer.body)["results"][0] if answer.status == 200 else {"error": "%d %s" % (answer.status, answer.body.decode())}
+    return result.get("error") or result.get("rows_affected", 0)
+
+
+def a_copy_of_its_own(c):
+    node = started(c)
+    early = write(node, "CREATE TABLE t(x UNIQUE)", "INSERT INTO t VALUES(1)")
+    write(node, "INSERT INTO t VALUES(2)")
+    old, new = make(node, "?as_of=%d" % early), make(node)
+    c.check(run(node, new, "INSERT INTO t VALUES(3)", "INSERT INTO t VALUES(3)") == [{"last_insert_id": 3, "rows_affected": 1}, {"error": "UNIQUE constraint failed: t.x"}],
+            "it answers as the database does")
+    run(node, new, "INSERT INTO t VALUES(4)", "INSERT INTO t VALUES(1)", more="&transaction")
+    c.check(run(node, old, "CREATE TABLE u AS SELECT 7 AS y", "SELECT y, abs(unixepoch() - 1000000000) > 0 FROM u", path="/db/request")[1]["values"] == [[7, 1]], "a tried migration")
+    write(node, "DELETE FROM t", "VACUUM")
+    ask(node, "POST", "/snapshot")
+    c.check((rows(node, old, "SELECT x FROM t"), rows(node, new, "SELECT x FROM t"), query(node, "SELECT x FROM t")) == ([(1,)], [(1,), (2,), (3,)], []), "none sees another")
+    c.check(changes(node, new) == [("INSERT", "t")] and history_of(node)["branches"] == 2, "its changes: %s" % changes(node, new))
+    c.check("409" in apply(node, old) and "schema" in apply(node, old), "a change of the schema isn't applied")
+
+    path = os.path.join(node.work_dir, "branch.sqlite")
+    with open(path, "wb") as file:
+        file.write(ask(node, "GET", "/db/backup?branch=" + old).body)
+    db = sqlite3.connect(path)
+    c.check(db.execute("SELECT y, (SELECT * FROM pragma_integrity_check) FROM u").fetchall() == [(7, "ok")], "a backup of it")
+    db.close()
+
+    c.check(ask(node, "POST", "/db/execute?db_timeout=100ms&branch=" + new, ["INSERT INTO t VALUES(5)", ENDLESS], timeout=60).status == 400 and
+            rows(node, new, "SELECT max(x) FROM t") == [(5,)] and len(changes(node, new)) == 2, "a statement that is broken off leaves nothing, and the branch goes on")
+    for sql in ("VACUUM", "ATTACH 'x' AS y", "SELECT load_extension('x')"):
+        c.check("error" in run(node, new, sql)[0], "%s is refused" % sql)
+    for target in ("/db/load?branch=" + new, "/db/tx?branch=" + new, "/db/execute?queue&branch=" + new, "/db/execute?session=&branch=" + new, "/db/execute?branch=", "/boot?branch=" + new,
+                   "/db/execute?branch=main", "/db/branches/" + new, "/db/branches/%s/apply?tables=t" % new):
+        c.check(ask(node, "POST", target, ["INSERT INTO t VALUES(6)"]).status == 400, target)
+    c.at_once([(run, node, new, "INSERT INTO t VALUES(%d)" % number) for number in range(10, 20)])
+    c.check(rows(node, new, "SELECT count(*) FROM t") == [(14,)] and query(node, "SELECT x FROM t") == [], "requests take turns")
+
+    code, out, err = rqsql(c, node, "--branch", "new", "--as-of", str(early), "BEGIN; INSERT INTO t VALUES(8); COMMIT;", "INSERT INTO t VALUES(9)")
+    c.check(code == 0 and rqsql(c, node, "--branch", err.split()[-1], "SELECT sum(x) FROM t")[:2] == (0, "18\n") and query(node, "SELECT x FROM t") == [], "rqsql: %s %s" % (out, err))
+
+
+def how_they_end(c):
+    node = started(c)
+    write(node, "CREATE TABLE t(x)")
+    made = [make(node) for _ in range(16)]
+    c.check(ask(node, "POST", "/db/branches").status == 503, "16 at a time")
+
+    def says(branch, text):
+        answer = ask(node, "POST", "/db/execute?branch=" + branch, ["INSERT INTO t VALUES(1)"])
+        c.check(answer.status == 404 and text in answer.body and ask(node, "GET", "/db/branches/%s/changes" % branch).status == 404 and "404" in apply(node, branch),
+                "%s: %d %s" % (text, answer.status, answer.body))
+    c.check(ask(node, "DELETE", "/db/branches/" + made[0]).status == 200, "one is deleted")
+    says(made[0], b"deleted")
+    ask(node, "POST", "/db/history/forget")
+    wait_for("all have ended with the past", 60, lambda: history_of(node)["branches"] == 0)
+    says(made[1], b"history")
+    branch = make(node)
+    node.stop()
+    node.start()
+    node.wait_ready()
+    says(branch, b"restarted")
+    c.check(rqsql(c, node, "--branch", branch, "INSERT INTO t VALUES(1)")[0] == 1 and query(node, "SELECT x FROM t") == [], "nothing has got into the database")
+    ask(node, "DELETE", "/db/history")
+    c.check(ask(node, "POST", "/db/branches").status == 404, "without a history there are none")
+
+
+def applied_on_all_nodes(c):
+    nodes = c.started(3, ["-fk"]).nodes
+    node = next(n for n in nodes if n is not led(nodes))
+    execute(node, *SHOP)
+    execute(node, "INSERT INTO customers VALUES(1, 'fiona'), (2, 'dec')", ROWS % 200)
+    before, branch = whole(node), make(node)
+    c.check(apply(node, branch) == 0, "nothing is to be applied yet")
+    run(node, branch, "UPDATE orders SET price = price + 1 WHERE id < 50", "DELETE FROM customers WHERE id = 2", "INSERT INTO orders(customer, note) VALUES(1, 'a long note of the branch')")
+    wanted = [part for part in content(lambda sql: rows(node, branch, sql)) if part[0] not in ("notes", "places")]
+    run(node, branch, "DELETE FROM orders")
+
+    index = write(node, "UPDATE orders SET price = 0 WHERE id = 2")
+    moved, said = whole(node), apply(node, branch, "?to=1")
+    c.check("orders, row 2: price was changed since" in str(said) and whole(node) == moved, "if the database has moved on, nothing is applied: %s" % said)
+    c.check(take_back(node, index)[0] > 0 and whole(node) == before, "that is taken back")
+    said = apply(node, branch, "?to=1")
+    for each in nodes:
+        c.check(isinstance(said, int) and whole(each)[1] == wanted, "the database is as the branch was: %s" % said)
+    c.check(apply(node, branch, "?to=1") == 0, "once more, nothing is to be done")
+
+
+def random_requests(c):
+    node, applied = started(c), 0
+    for seed in range(c.args.seed, c.args.seed + c.args.seeds):
+        c.need(load(node, 10).status == 200, "an empty database")
+        script = Script(random.Random(seed))
+        for _ in range(30):
+            if look(node, script) is None:
+                break
+            statements, transaction = script.request()
+            branch, more = make(node), "&transaction" if transaction else ""
+            ask(node, "POST", "/db/request?branch=" + branch + more, statements, timeout=60)
+            said = apply(node, branch)
+            if "schema" in str(said):
+                ask(node, "POST", "/db/request?" + more, statements, timeout=60)
+            else:
+                applied += 1
+                c.need(isinstance(said, int) and content(lambda sql: query(node, sql)) == content(lambda sql, branch=branch: rows(node, branch, sql)),
+                       "seed %d: %s is applied: %s" % (seed, statements, said))
+            ask(node, "DELETE", "/db/branches/" + branch)
+    c.check(applied > 0, "%d requests were applied" % applied)
+
+
+def a_program_that_nobody_trusts(c):
+    node = with_users(c, {"admin": ["all"], "agent": ["branch"], "app": ["query", "execute", "backup", "load", "past"]})
+    as_user(node, "admin", "POST", "/db/execute", ["CREATE TABLE t(x)"])
+    branch, sql = json.loads(as_user(node, "agent", "POST", "/db/branches").body)["branch"], ["INSERT INTO t VALUES(1)"]
+    for method, target, allowed in (("POST", "/db/execute?branch=ID", "agent"), ("POST", "/db/request?branch=ID", "agent"), ("POST", "/db/query?branch=ID", "agent"),
+                                    ("GET", "/db/branches/ID/changes", "agent"), ("POST", "/db/branches", "agent"), ("POST", "/db/query", "app"),
+                                    ("POST", "/db/branches?as_of=-0s", ""), ("GET", "/db/backup?branch=ID", ""), ("POST", "/db/branches/ID/apply", "")):
+        found = {user: as_user(node, user, method, target.replace("ID", branch), sql if method == "POST" else None).status for user in ("agent", "app", "admin")}
+        c.check(found == {user: 200 if user in (allowed, "admin") else 401 for user in found}, "%s %s: %s" % (method, target, found))
+    c.check([as_user(node, user, "DELETE", "/db/branches/" + branch).status for user in ("app", "agent")] == [401, 200], "DELETE")
+
+
+TESTS = [a_copy_of_its_own, how_they_end, applied_on_all_nodes, random_requests, a_program_that_nobody_trusts]
+
+
+def main():
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--seed", type=int, default=1, help="the first one")
+    parser.add_argument("--seeds", type=int, default=3)
+    return cases.main(TESTS, cases.Case, parser.parse_args())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
