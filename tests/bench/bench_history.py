@@ -6,6 +6,7 @@ import json
 import os
 import random
 import statistics
+import subprocess
 import sys
 import threading
 import time
@@ -36,13 +37,11 @@ def started(args, nodes, history, rows, row_bytes=100):
 
 
 def written(node):
-    """Bytes that the node's processes have made the kernel write, or that it has yet to write."""
-    total = 0
-    for process in node.members():
-        with open("/proc/%d/io" % process.pid, encoding="ascii") as file:
-            figures = dict(line.split(": ") for line in file.read().splitlines())
-        total += int(figures["write_bytes"]) - int(figures["cancelled_write_bytes"])
-    return total
+    """Bytes that the disk has taken, whoever wrote them. What the kernel counts for a process is far more: whole folios."""
+    subprocess.run(["sync", "-f", node.data_dir], check=True)
+    device = os.stat(node.data_dir).st_dev
+    with open("/sys/dev/block/%d:%d/stat" % (os.major(device), os.minor(device)), encoding="ascii") as file:
+        return int(file.read().split()[6]) * 512
 
 
 def write(node, workload, args, count, clients):
@@ -129,7 +128,7 @@ CASES = [costs, undo, past, branches]
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
-    parser.add_argument("--dir", help="parent of the data directories, on the disk to measure")
+    parser.add_argument("--dir", help="parent of the data directories, on a disk that nobody else writes to")
     parser.add_argument("--cases", default=",".join(case.__name__ for case in CASES))
     parser.add_argument("--rows", type=int, default=500000, help="of the table that is written to")
     parser.add_argument("--writes", type=int, default=4000, help="of a round")

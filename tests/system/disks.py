@@ -76,7 +76,7 @@ class Disks:
         return {i: os.path.join(place, "data") for i, place in enumerate(self.places)}
 
     def fill(self, i):
-        with open(os.path.join(self.places[i], "filler"), "wb", buffering=0) as f:
+        with open(os.path.join(self.places[i], "filler"), "ab", buffering=0) as f:
             try:
                 while True:
                     f.write(b"\0" * (1 << 20))
@@ -390,9 +390,10 @@ def full_disks_of_all(c):
     time.sleep(1.0)
     before = terms(cluster)
     begin = time.monotonic()
-    for i in range(3):
-        c.disks.fill(i)
-    time.sleep(8.0)
+    for _ in range(16):     # again and again: a store gives back the room of its WAL and its history, which few writes don't use up
+        for i in range(3):
+            c.disks.fill(i)
+        time.sleep(0.5)
     end = time.monotonic()
     print("    writes while full: %s" % dict(load.told(begin + 4, end)), flush=True)
     print("    reads while full: %s" % dict(load.told(begin, end, "reads")), flush=True)
