@@ -235,6 +235,19 @@ def cluster(c):
     c.check(console.rows() == [["7"]], "a read without a leader: %s" % console.rows())
 
 
+def with_a_witness(c):
+    full = c.node("n1")
+    full.wait_ready(60)
+    c.node("w", "-witness", "-join", full.raft_address())
+    console = console_of(c, full)
+    b = console.browser
+    console.page("Cluster")
+    row = b.one("tbody tr", "witness").text
+    c.check("Make leader" not in row, "the row of a witness: %s" % row)
+    said = b.one("p.writes", "Writes are on n1 alone since")
+    c.check(said.value_of_css_property("color") == "rgba(177, 40, 31, 1)", "writes on one disk aren't said in red")
+
+
 def without_a_mouse(c):
     """By keyboard alone, and on a narrow screen: what has the focus keeps it, and no button is out of sight."""
     node = c.node("n1")
@@ -373,4 +386,4 @@ def lacks(test):
 
 if __name__ == "__main__":
     sys.exit(main([sql, texts, schema_forms, pages_of_rows, hostile_rows, long_values, changes_of_rows, lost_answers, exact_values, the_right_cell,
-                   data_in_and_out, cluster, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
+                   data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
