@@ -398,6 +398,22 @@ def disk_full(d):
         d.well()
 
 
+def starts_fail(d):
+    """A service fails at each start, as with a dead disk, until somebody mends that."""
+    machine, drop_in = d.machines[2], "/run/systemd/system/rq-store.service.d/fails.conf"
+    with d.away(machine):
+        machine.sh("mkdir -p %s; printf '[Service]\\nExecStart=\\nExecStart=/bin/false\\n' >%s; systemctl daemon-reload" % (os.path.dirname(drop_in), drop_in))
+        machine.sh("systemctl restart --no-block rq-store")
+        d.sees(d.machines[0], "service_down", "n3: rq-store doesn't answer", of=machine)
+        begin, before = time.monotonic(), int(machine.show("rq-store", "NRestarts"))
+        time.sleep(30)
+        starts, seconds = int(machine.show("rq-store", "NRestarts")) - before, time.monotonic() - begin
+        if not 0 < starts < seconds / 2:
+            raise Failure("%d starts in %.0f s" % (starts, seconds))
+        d.types(machine, "rm %s; systemctl daemon-reload" % drop_in)
+        d.ready(machine)
+
+
 def disk_lost(d):
     """A data disk is gone at boot, and a new one takes its place."""
     machine = d.machines[2]
@@ -421,5 +437,5 @@ CHAPTERS = {
     "replacing": (cluster, rebuilt, replaced),
     "keys": (cluster, encrypted, certificates, backups, moment),
     "faults": (cluster, typo, stray_files, clock, copies, majority_lost),
-    "disks": (cluster, own_disk, disk_full, disk_lost),
+    "disks": (cluster, own_disk, disk_full, starts_fail, disk_lost),
 }
