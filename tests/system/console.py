@@ -18,6 +18,7 @@ from browser import Browser
 from cases import HERE, arguments, main
 from console_edits import exact_values, lost_answers, the_right_cell
 from console_page import MARKUP, BrowserCase, Console, console_of
+from console_past import the_past_of_a_table
 from console_rows import changes_of_rows, hostile_rows, long_values, pages_of_rows
 from console_sql import schema_forms, texts
 from cluster_nodes import ask, execute, led, query, wait_for
@@ -385,5 +386,5 @@ def lacks(test):
 
 
 if __name__ == "__main__":
-    sys.exit(main([sql, texts, schema_forms, pages_of_rows, hostile_rows, long_values, changes_of_rows, lost_answers, exact_values, the_right_cell,
+    sys.exit(main([sql, texts, schema_forms, pages_of_rows, hostile_rows, long_values, changes_of_rows, the_past_of_a_table, lost_answers, exact_values, the_right_cell,
                    data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, types], BrowserCase, arguments(__doc__).parse_args(), lacks))

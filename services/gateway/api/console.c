@@ -32,6 +32,7 @@ static const struct { const char *name; rq_permissions needs; } permissions[] = 
         { "all", RQ_MAY_ALL },       { "query", RQ_MAY_QUERY },   { "execute", RQ_MAY_EXECUTE },
         { "status", RQ_MAY_STATUS }, { "backup", RQ_MAY_BACKUP }, { "load", RQ_MAY_LOAD },
         { "remove", RQ_MAY_REMOVE }, { "ready", RQ_MAY_READY },   { "leader-ops", RQ_MAY_LEADER_OPS },
+        { "past", RQ_MAY_PAST },
 };
 
 static void write_user(json_writer *w, rq_bytes header) {

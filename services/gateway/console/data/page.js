@@ -18,6 +18,7 @@ import { linksOf } from "./links.js";
 import { COUNTED, Pager } from "./pager.js";
 import { Panel } from "./panel.js";
 import { COMPARISONS, countRows, fieldsOf, FIRST, isPartial, readPage, readValue, wholeSql } from "./query.js";
+import { historyOfNode, Timeline } from "./timeline.js";
 import { addressOf, viewOf } from "./view.js";
 
 /** @typedef {import("../schema/catalog.js").Table} Table */
@@ -32,6 +33,8 @@ class DataPage {
     this.filters = new Filters((filters) => this.go({ filters }));
     this.panel = new Panel(() => this.grid?.element.focus());
     this.pager = new Pager({ turn: (place) => this.load(place), stop: () => this.reading.abort(), count: () => this.read((signal) => this.count(Infinity, signal)) });
+    this.timeline = new Timeline(this.changes);
+    this.noHistory = h("p.no-history.quiet", { hidden: true }, "History is off, so no mistake can be taken back. ", h("code", {}, "rqctl history on"), " switches it on for all nodes.");
     this.reading = new AbortController();
     /** @type {Table | undefined} */
     this.table = undefined;
@@ -48,7 +51,7 @@ class DataPage {
     this.discardButton = h("button", { onclick: () => this.discard() }, "Discard");
     this.pending = h("div.pending", { hidden: true }, this.gathered, this.commitButton, this.discardButton);
     this.sheet = h("section.sheet", { "aria-label": "Rows" }, h("header", {}, h("a.back", { href: "#data" }, "‹ Tables"), this.title, h("span.gap"), this.tools),
-      this.filters.element, this.message, h("div.beside", {}, this.place, this.panel.element), this.advice, this.pager.element, this.pending);
+      this.filters.element, this.message, this.timeline.element, h("div.beside", {}, this.place, this.panel.element), this.advice, this.pager.element, this.noHistory, this.pending);
     this.element = h("div.data", { onkeydown: (/** @type {KeyboardEvent} */ event) => this.key(event) }, this.names.element, this.sheet);
     window.addEventListener("beforeunload", (event) => this.changes.all.size > 0 && event.preventDefault());
   }
@@ -69,6 +72,7 @@ class DataPage {
       return;
     }
     if (signal.aborted) return;
+    historyOfNode().then((kept) => (this.noHistory.hidden = kept?.on !== false));
     const table = catalog.find((t) => t.name === (name || before?.name)) ?? (name === "" ? catalog[0] : undefined);
     const isSame = table?.name === before?.name && table?.sql === before?.sql, hadFocus = this.place.contains(document.activeElement) || this.panel.element.contains(document.activeElement);
     const column = isSame ? this.grid?.at.column ?? 0 : 0;
@@ -90,12 +94,20 @@ class DataPage {
     fill(this.title, visible(table.name));
     if (!isSame) this.showTools();
     this.filters.follow(table, this.view.filters);
+    this.showPast(isSame && this.timeline.isOpen);
     await this.load(FIRST, { row: 0, column }, hadFocus);
   }
 
   /** Another view of the same table. @param {Partial<import("./view.js").View>} part */
   go(part) {
     window.location.hash = addressOf(this.shownTable.name, { ...this.asked, ...part });
+  }
+
+  /** Shows the table's past in place of its rows, or the rows again. @param {boolean} isShown */
+  showPast(isShown) {
+    if (isShown) this.timeline.open(this.shownTable, this.view);
+    else this.timeline.close();
+    this.tools.querySelector(".past")?.setAttribute("aria-pressed", String(isShown));
   }
 
   /** @param {KeyboardEvent} event */
@@ -110,8 +122,9 @@ class DataPage {
     const table = this.shownTable, refusal = refusalOf(table), sql = () => wholeSql(table, this.view);
     const row = (/** @type {string} */ text, /** @type {() => void} */ onclick) => h("button", { onclick, disabled: refusal !== "", title: refusal }, text);
     const changing = may("execute") ? [row("Add row", () => this.add([new Map()])), row("Copy row", () => this.copy()), row("Delete row", () => this.changes.remove(table, this.grid?.selectedRows ?? []))] : [];
-    fill(this.tools, changing, h("button", { onclick: () => this.filters.add(this.grid ? fieldsOf(table)[this.grid.place].name : fieldsOf(table)[0]?.name) }, "Filter"),
+    fill(this.tools, changing, h("button.filtering", { onclick: () => this.filters.add(this.grid ? fieldsOf(table)[this.grid.place].name : fieldsOf(table)[0]?.name) }, "Filter"),
       h("button", { onclick: () => chooseColumns(table).then((isOther) => isOther && this.grid && this.draw()) }, "Columns"), h("button", { onclick: () => this.look(false), title: "Space" }, "Value"),
+      h("button.past", { onclick: () => this.showPast(!this.timeline.isOpen), disabled: !may("past"), title: may("past") ? "What has changed, and when" : "Your user lacks the permission past." }, "Past"),
       h("button", { onclick: () => this.reload() }, "Reload"), h("button.plain", { onclick: () => openSql(`${sql()} LIMIT 1000;`) }, "SQL"),
       h("a.file", { download: "", href: "#", onclick: (/** @type {Event} */ e) => (/** @type {HTMLAnchorElement} */ (e.currentTarget).href = urlOf(`/db/query?fmt=csv&for=spreadsheet&timeout=1h&q=${encodeURIComponent(sql())}`)), title: "All rows that fit, as a file for spreadsheets" }, "CSV"));
   }
@@ -233,6 +246,7 @@ class DataPage {
       return;
     }
     this.pager.forget();
+    if (this.timeline.isOpen) this.timeline.read();
     await this.load(this.pager.page.place, this.grid?.at);
     if (this.message.hidden) this.say(said, isError);
     else this.say(`${said} ${this.message.textContent}`, true);
@@ -241,6 +255,7 @@ class DataPage {
   async discard() {
     const { all: { size }, sent } = this.changes, lost = sent ? "They may have been written already. Commit finds that out." : "They are in no table yet, and can't be brought back.";
     if ((size === 1 && !sent) || await confirmed(`Discard ${counted(size, "change")}?`, lost, "Discard")) this.changes.clear();
+    if (this.timeline.isOpen && this.changes.all.size === 0) this.timeline.draw();
     this.grid?.element.focus();
   }
 

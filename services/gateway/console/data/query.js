@@ -130,9 +130,10 @@ function rowOf(table, line, view) {
  * Reads at the node what the leader has, or, while nobody leads, what this node has.
  * @param {string} sql
  * @param {AbortSignal} [signal]
+ * @param {string} [asOf] a past state
  */
-export async function read(sql, signal) {
-  const body = JSON.stringify([sql]), options = { signal, timeout: TIMEOUT };
+export async function read(sql, signal, asOf) {
+  const body = JSON.stringify([sql]), options = { signal, timeout: TIMEOUT, asOf };
   const { results: [result], error } = await run(body, options).catch((failure) => {
     if (failure instanceof ApiError && failure.status === 503) return run(body, { ...options, level: "none" });
     throw failure;
@@ -160,12 +161,13 @@ export function pageSql(table, view, place, condition = [], rows = PAGE_ROWS) {
  * @param {View} view
  * @param {Place} place
  * @param {AbortSignal} signal
+ * @param {string} [asOf]
  * @returns {Promise<{rows: Row[], hasMore: boolean}>} hasMore: in the direction in which it was read
  */
-export async function readPage(table, view, place, signal) {
+export async function readPage(table, view, place, signal, asOf) {
   const parts = place.row === null ? [[]] : behind(table, view, place.row, view.down !== place.backward).map((part) => [part]), rows = [];
   for (const part of parts) {
-    const { lines } = await read(pageSql(table, view, place, part, PAGE_ROWS + 1 - rows.length), signal);
+    const { lines } = await read(pageSql(table, view, place, part, PAGE_ROWS + 1 - rows.length), signal, asOf);
     rows.push(...lines.map((line) => rowOf(table, line, view)));
     if (rows.length > PAGE_ROWS) break;
   }
@@ -189,6 +191,12 @@ export function wholeSql(table, view) {
 /** @param {Table} table @param {Row} row */
 function byKey(table, row) {
   return table.key.map((name, i) => `${quoted(name)} = ${literalOf(row.key[i])}`);
+}
+
+/** The rows of a past state that have the same keys, by their ids. @param {Table} table @param {Row[]} rows @param {AbortSignal} signal @param {string} asOf */
+export async function readSame(table, rows, signal, asOf) {
+  const { lines } = rows.length > 0 ? await read(`${selected(table)} WHERE ${rows.map((row) => `(${byKey(table, row).join(" AND ")})`).join(" OR ")}`, signal, asOf) : { lines: [] };
+  return new Map(lines.map((line) => rowOf(table, line)).map((row) => [row.id, row]));
 }
 
 /**

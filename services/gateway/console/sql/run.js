@@ -89,14 +89,14 @@ export function endpoint() {
 
 /**
  * @param {string} body a JSON array of statements
- * @param {{level?: string, transaction?: boolean, session?: string, key?: string, timeout?: string, signal?: AbortSignal, onRows?: (rows: number, results: Result[]) => void}} options
+ * @param {{level?: string, transaction?: boolean, session?: string, key?: string, timeout?: string, asOf?: string, signal?: AbortSignal, onRows?: (rows: number, results: Result[]) => void}} options
  * session: where the last request of a session ended, "" for a new one; without it each request stands for itself.
  * key: a second request with it does nothing, and gets the answer of the first
  * @returns {Promise<{results: Result[], error: string, session: string}>}
  */
-export async function run(body, { level = "weak", transaction = false, session, key, timeout, signal, onRows } = {}) {
-  const parameters = ["typed", `level=${level}`, transaction && "transaction", session !== undefined && `session=${session}`, timeout && `timeout=${timeout}`];
-  const answer = await request(`${endpoint()}?${parameters.filter(Boolean).join("&")}`, {
+export async function run(body, { level = "weak", transaction = false, session, key, timeout, asOf, signal, onRows } = {}) {
+  const parameters = ["typed", `level=${level}`, transaction && "transaction", session !== undefined && `session=${session}`, timeout && `timeout=${timeout}`, asOf && `as_of=${asOf}`];
+  const answer = await request(`${asOf ? "/db/query" : endpoint()}?${parameters.filter(Boolean).join("&")}`, {
     method: "POST", headers: { "Content-Type": "application/json", ...(key ? { "Idempotency-Key": key } : {}) }, body, signal,
   });
   const reader = new Reader(), decoder = new TextDecoder();
