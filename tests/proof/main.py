@@ -49,6 +49,7 @@ def arguments():
     parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
     parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all)")
     parser.add_argument("--only", action="append", default=[], help="only faults with this in their names")
+    parser.add_argument("--without", action="append", default=[], help="no faults with this in their names")
     parser.add_argument("--no-network", action="store_true", help="without namespaces, and so without faults of the network or of power")
     parser.add_argument("--no-power", action="store_true", help="without power cuts; one node has a small disk, which fills up")
     parser.add_argument("--tls", action="store_true", help="between the nodes, with client certificates")

@@ -115,10 +115,14 @@ class Nemesis:
         last = self.differing[-1] if self.differing else None
         return None if last is None or last.over.is_set() else last.victim
 
-    def draw(self, only):
+    def choose(self, only, without):
+        """By words in their names."""
+        self.kinds = {k: w for k, w in self.kinds.items() if (not only or any(word in k for word in only)) and not any(word in k for word in without)}
+
+    def draw(self):
         """One node at a time has other content: of two nobody would know which is right. Meanwhile nobody is to need its database."""
         left_out = ("bad write", "differing write") if self.differs() else ()
-        kinds = {k: w for k, w in self.kinds.items() if (not only or any(word in k for word in only)) and k not in left_out}
+        kinds = {k: w for k, w in self.kinds.items() if k not in left_out}
         return self.rng.choices(list(kinds), list(kinds.values()))[0] if kinds else None
 
     # -- what

@@ -19,20 +19,21 @@ def build_porcupine():
         raise NodeError("Go can't build porcupine: " + done.stderr.strip())
 
 
-def _judge(command, history):
+def _judge(command, history, refutes):
+    """refutes: a word of its output. A checker that fails without it has given up, or is broken."""
     if os.path.getsize(history) == 0:
         return None
     done = subprocess.run([*command, history], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     with open(history.removesuffix(".edn") + ".verdict", "w", encoding="utf-8") as f:
         f.write(done.stdout)
-    return ["exit code %d: %s" % (done.returncode, " ".join(done.stdout.split())[:600])] if done.returncode else []
+    return ["%s: %s" % ("refuted" if refutes in done.stdout.split() else "undecided", " ".join(done.stdout.split())[:600])] if done.returncode else []
 
 
 def porcupine(folder):
     """None: there is nothing to judge."""
-    return _judge([PORCUPINE], os.path.join(folder, "registers.edn"))
+    return _judge([PORCUPINE], os.path.join(folder, "registers.edn"), "Illegal")
 
 
 def elle(folder, jar):
     """None: there is nothing to judge. The jar's default is strict serializability."""
-    return _judge(["java", "-jar", jar, "--model", "list-append"], os.path.join(folder, "transactions.edn"))
+    return _judge(["java", "-jar", jar, "--model", "list-append"], os.path.join(folder, "transactions.edn"), "false")

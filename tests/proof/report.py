@@ -54,12 +54,12 @@ def picture(history, faults, nodes, begin, end):
         top = PLOT + 6 + LANE * lane
         parts.append('<text x="%d" y="%d" text-anchor="end">%s</text>' % (LEFT - 6, top + 11, node))
         parts += ['<rect x="%d" y="%d" width="%d" height="%d" fill="%s"><title>%.1f s: %s</title></rect>'
-                  % (x(f.struck), top, max(1, x(f.end) - x(f.struck)), LANE - 3, _colour(f), f.struck - begin, escape(f.text))
+                  % (x(f.struck), top, max(2, x(f.end) - x(f.struck)), LANE - 3, _colour(f), f.struck - begin, escape(f.text))
                   for f in faults if node in (f.victims or nodes)]
     step = next(n * 10 ** power for power in range(8) for n in (1, 2, 5) if seconds / (n * 10 ** power) <= 10)
     parts += ['<text x="%d" y="%d" text-anchor="middle">%d s</text>' % (x(begin + at), bottom + 12, at) for at in range(0, int(seconds) + 1, step)]
     legends = (OUTCOMES.items(), ((name, family[0]) for name, family in FAMILIES.items()))
-    return "\n".join(parts) + "</svg>\n<p>Operations:%s &emsp; Faults:%s</p>" % tuple(
+    return "\n".join(parts) + "</svg>\n<p>Operations:%s<br>Faults:%s</p>" % tuple(
         "".join('<i style="background: %s"></i>%s' % (colour, name) for name, colour in legend) for legend in legends)
 
 
@@ -89,7 +89,7 @@ def write_report(path, trial, server, command, published, skipped):
             '<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">',
             "<title>%s</title><style>%s</style>" % (escape(title), STYLE),
             '<h1%s>%s</h1>' % (' class="bad"' * bool(trial.tally.failed), escape(title)),
-            "<p>Seed %d. %d nodes, %d clients, %.0f s, %d operations, %d faults. The same faults again: <code>%s</code></p>"
+            "<p>Seed %d. %d nodes, %d clients, %.0f s, %d operations, %d faults. To run it again: <code>%s</code></p>"
             % (trial.args.seed, len(trial.cluster), trial.args.clients, trial.end - trial.begin, len(history), len(faults), escape(command)),
             picture(history, faults, [node.node_id for node in trial.cluster], trial.begin, trial.end),
             "<table><tr><th>workload</th><th>what must hold</th>%s<th>verdict</th></tr>" % "".join('<th class="n">%s</th>' % outcome for outcome in OUTCOMES),

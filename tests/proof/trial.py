@@ -20,6 +20,7 @@ RECOVERY_DEADLINE = 40.0    # after the last fault has ended: a write through ev
 GOES_ON_AFTER = 3.0         # of a fault of a minority: somebody takes writes
 QUIET_EVERY = 6             # faults; then all is healed and recovery is measured
 HEALED_AFTER = 60.0         # a node whose content differs, when all other faults have ended
+SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer")      # which may come while another one lasts
 NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge")
 
 
@@ -70,8 +71,9 @@ class Trial:
         self.cluster.start()
         print("formed after %.2f s" % self.cluster.wait_ready(60), flush=True)
         self.nemesis = Nemesis(self.cluster, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag))
-        if self.nemesis.draw(self.args.only) is None:
-            print("no fault that can be made here is among %s" % self.args.only)
+        self.nemesis.choose(self.args.only, self.args.without)
+        if not self.nemesis.kinds:
+            print("SKIP faults: none of those that were chosen can be made here")
         is_rq = not self.args.rqlited
         if "changes" in self.args.workloads:
             wait_for("changes are switched on", 60, lambda: ask(self.cluster[0], "PUT", "/db/changes").status == 200, 0.1)
@@ -94,7 +96,7 @@ class Trial:
 
     def strike(self):
         n = self.nemesis
-        kind = n.draw(self.args.only)
+        kind = n.draw()
         if kind is None:
             time.sleep(1.0)
             return
@@ -104,10 +106,10 @@ class Trial:
         if kind.startswith("stop"):
             held = min(held, STOP_SECONDS_MAX)
         second = None
-        if kind != "full disk" and not self.args.only and self.rng.random() < 0.25:
+        kinds = {k: w for k, w in n.kinds.items() if k in SECOND_FAULTS}
+        if kind != "full disk" and kinds and not self.args.only and self.rng.random() < 0.25:
             time.sleep(held / 2)
             held /= 2
-            kinds = {k: w for k, w in n.kinds.items() if k.startswith(("kill", "stop")) and k.endswith(("node", "process")) or k == "transfer"}
             second = n.strike(self.rng.choices(list(kinds), list(kinds.values()))[0])
         time.sleep(held)
         self.watch(fault, second)
@@ -115,7 +117,6 @@ class Trial:
         for one in (second, fault):
             if one and one.undo:
                 one.undo()
-            if one:
                 one.end = time.monotonic()
         code = getattr(fault, "exit_code", 0)
         self.expect(code == 0 or second, "%s: exit code %s, or processes remain" % (fault.text, code))

@@ -69,6 +69,32 @@ func read(path string) (map[string][]porcupine.Operation, error) {
 	return keys, lines.Err()
 }
 
+// Each write without an answer doubles the search. Values are unique, so one whose value nobody has met can be left out.
+// It may have been the reason why a later compare-and-set was refused, so those go with it.
+func withoutUnseen(ops []porcupine.Operation) (kept []porcupine.Operation) {
+	met, firstUnseen := map[string]bool{}, int64(math.MaxInt64)
+	for _, op := range ops {
+		if in, out := op.Input.(request), op.Output.(answer); in.function == "read" {
+			met[out.value] = true
+		} else if out.unknown || out.swapped {
+			met[in.expected] = true
+		}
+	}
+	unseen := func(op porcupine.Operation) bool { return op.Output.(answer).unknown && !met[op.Input.(request).value] }
+	for _, op := range ops {
+		if unseen(op) {
+			firstUnseen = min(firstUnseen, op.Call)
+		}
+	}
+	for _, op := range ops {
+		out := op.Output.(answer)
+		if !unseen(op) && (out.unknown || out.swapped || op.Return < firstUnseen) {
+			kept = append(kept, op)
+		}
+	}
+	return kept
+}
+
 func main() {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "usage: porcupine registers.edn")
@@ -82,6 +108,7 @@ func main() {
 	var wrong []string
 	count := 0
 	for key, ops := range keys {
+		ops = withoutUnseen(ops)
 		count += len(ops)
 		if result := porcupine.CheckOperationsTimeout(register, ops, time.Minute); result != porcupine.Ok {
 			wrong = append(wrong, fmt.Sprintf("register %s: %s", key, result))

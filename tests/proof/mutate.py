@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""Proves that the checkers of tests/prove check: builds rq with one seeded bug after the other (mutants/*.patch), and runs a trial.
+
+A patch begins with what it breaks, the trial's options, and the checkers that must all find it. "stopped" is a cluster that doesn't
+come back. Elle counts if $RQ_TEST_ELLE names its jar, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
+"""
+
+import argparse
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import sys
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(1, str(HERE.parent / "sim"))
+from mutants import copy_tree, run
+
+SEEDS = (1, 2, 3)
+
+
+def failures(tree, options, seconds, seed):
+    """{checker: the kind of its first problem}"""
+    with tempfile.TemporaryDirectory(prefix="rq-mutant-") as folder:
+        output = run([HERE.parent / "prove", "--rqd", tree / "build/bin/rqd", "--seconds", str(seconds), "--seed", str(seed), "--dir", folder, "--out", folder,
+                      *["--porcupine"] * bool(shutil.which("go")), *options], tree).stdout
+    found = re.findall(r"^FAIL (\w+): (?:\d+ problems, first: )?([a-z ]*)", output, re.M)
+    return {checker: kind for checker, kind in found if kind != "undecided"}
+
+
+def hunt(tree, patch, seconds):
+    """(whether all checkers that are named have found it, words). It gets another seed while one of them hasn't."""
+    options, named = re.search(r"^Trial: (.*)\nFound by: (.*)", patch.read_text(), re.M).groups()
+    absent = {"Elle"} if not os.environ.get("RQ_TEST_ELLE") else set()
+    absent |= {"porcupine"} if not shutil.which("go") else set()
+    wanted, found = [name for name in named.split(", ") if name not in absent], {}
+    for seed in SEEDS:
+        found = failures(tree, shlex.split(options), seconds, seed) | found
+        if set(wanted) <= found.keys():
+            break
+    words = ["MISSED BY " + name if name not in found else name if found[name] == "refuted" or name == "stopped" else "%s (%s)" % (name, found[name]) for name in wanted]
+    return set(wanted) <= found.keys(), ", ".join(words)
+
+
+def apply(tree, patch, *options):
+    return run(["patch", "-p1", "--force", "--no-backup-if-mismatch", *options, "-i", patch], tree)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=int, default=15, help="of each trial")
+    parser.add_argument("--tree", help="keep the copy of the tree and its build here, for the next time")
+    parser.add_argument("--patches", action="store_true", help="only see whether the patches still apply")
+    parser.add_argument("numbers", nargs="*", help="only these mutants")
+    args = parser.parse_args()
+    patches = sorted((p for p in (HERE / "mutants").glob("*.patch") if p.name.split("-")[0] in args.numbers or not args.numbers), key=lambda p: int(p.name.split("-")[0]))
+    failed = [patch for patch in patches if apply(HERE.parents[1], patch, "--dry-run").returncode]
+    for patch in failed:
+        print("FAIL %s doesn't apply any more" % patch.name)
+    with tempfile.TemporaryDirectory(prefix="rq-mutants-") as name:
+        tree = pathlib.Path(args.tree or name).resolve()
+        if not args.patches:
+            copy_tree(tree)
+        for patch in [] if args.patches else [patch for patch in patches if patch not in failed]:
+            apply(tree, patch)
+            built = run(["bash", "-c", ". packaging/build-deps.sh && build_release"], tree)
+            apply(tree, patch, "-R")
+            killed, words = hunt(tree, patch, args.seconds) if built.returncode == 0 else (False, "doesn't build:\n" + built.stdout[-1500:])
+            failed += [patch] * (not killed)
+            print("| `%s` | %s | %s |" % (patch.stem, patch.read_text().split("\n")[0], words), flush=True)
+    print("%d passed, %d failed" % (len(patches) - len(failed), len(failed)))
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
