@@ -273,6 +273,24 @@ def who_is_ahead_of_the_node_keeps_its_place(c):
         pass
 
 
+def a_node_that_is_behind_does_not_say_that_none_are_kept(c):
+    """Its consensus sleeps while changes are switched on. A client that was told 404 would stop following them."""
+    nodes = list(c.started(3))
+    leader = led(nodes)
+    behind = next(node for node in nodes if node is not leader)
+    wait_for("404, before they are switched on", 60, lambda: read(behind, "/db/changes?once&from=1")[0] == 404)
+    (consensus,) = behind.find("rq-consensus")
+    send_signal(consensus, signal.SIGSTOP)
+    try:
+        target = "/db/changes?once&timeout=1s&from=%d" % wait_for("the switch", 60, lambda: switch_on(leader) + 1)
+        status, lines = read(behind, target)
+    finally:
+        send_signal(consensus, signal.SIGCONT)
+    c.check(status != 404, "while it is behind: %d %s" % (status, lines))
+    wait_for("a write", 60, lambda: execute(leader, "CREATE TABLE IF NOT EXISTS t(v)"))
+    wait_for("its changes", 60, lambda: any(line.get("events") for line in read(behind, target)[1]))
+
+
 def a_restart_and_a_new_member_change_nothing(c):
     cluster = c.started(3)
     first = switch_on(cluster.nodes[0]) + 1
@@ -305,7 +323,8 @@ def a_browser_comes_back_to_a_drained_node(c):
     c.check(events("application/json").status == 503, "a program is told that the node is drained")
 
 
-TESTS = [a_browser_comes_back_to_a_drained_node, what_a_client_is_told, who_is_ahead_of_the_node_keeps_its_place, a_restart_and_a_new_member_change_nothing, rebuilt_from_events_alone]
+TESTS = [a_browser_comes_back_to_a_drained_node, what_a_client_is_told, who_is_ahead_of_the_node_keeps_its_place, a_node_that_is_behind_does_not_say_that_none_are_kept,
+         a_restart_and_a_new_member_change_nothing, rebuilt_from_events_alone]
 
 
 def main():

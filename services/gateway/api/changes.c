@@ -36,6 +36,7 @@ typedef struct changes_request {
         uint64_t next_index, next_sequence; /* index 0: from now on */
         bool begun, events, known, goes_on;
         bool newest;
+        bool caught_up; /* this node has applied all that was committed when the request came */
 } changes_request;
 
 _Static_assert(sizeof(changes_request) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
@@ -138,7 +139,33 @@ static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
                 ask(ex);
 }
 
+static void refuse_as_off(exchange *ex) {
+        refuse(ex, 404, "OFF", "no changes are kept: PUT /db/changes switches that on, for all nodes", 0);
+}
+
+static void on_caught_up(exchange *ex, unsigned status, rq_bytes result) {
+        changes_request *r = exchange_own(ex);
+        (void) result;
+        r->caught_up = true;
+        if (status == 200)
+                ask(ex);
+        else if (r->newest)
+                refuse_as_off(ex);
+        else /* the client has its place from somewhere, and would give up after a 404 */
+                refuse(ex, 503, "BEHIND", "this node can't tell now whether changes are kept: ask another one", 0);
+}
+
+/* A node that is behind, as after a power cut, may not have come to the entry that switches changes on. */
+static void catch_up(exchange *ex) {
+        rq_list_remove(&ex->waiting);
+        wheel_cancel(&ex->gw->deadlines, &ex->deadline);
+        ex->state = EX_RECEIVING;
+        exchange_renew_id(ex);
+        backend_start_internal(ex, WAY_READ, READ_LINEARIZABLE, "SELECT 1", on_caught_up);
+}
+
 static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
+        const changes_request *r = exchange_own(ex);
         Rq__Changes *m = rq__changes__unpack(NULL, frame->body.size, frame->body.data);
         (void) link;
         if (m == NULL)
@@ -147,8 +174,10 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 refuse(ex, 404, "NO_BRANCH", "no such branch at this node", 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && ex->params.has_branch)
                 refuse(ex, 410, "GONE", "the branch has more changes than it keeps", m->oldest_index);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__OFF && !r->begun && !r->caught_up)
+                catch_up(ex);
         else if (m->outcome == RQ__CHANGES__OUTCOME__OFF)
-                refuse(ex, 404, "OFF", "no changes are kept: PUT /db/changes switches that on, for all nodes", 0);
+                refuse_as_off(ex);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE)
                 refuse(ex, 410, "GONE",
                        "these changes are not on this node any more: another one may have them, else read the tables "
