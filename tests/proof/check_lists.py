@@ -1,9 +1,9 @@
-"""Lists and sets: nothing is lost, nothing is there twice, and no read is older than its level allows. Also the events of changes."""
+"""Lists and sets: nothing is lost, nothing is there twice, and no read is older than its level allows. Also changes and past states."""
 
 import bisect
 from collections import Counter
 
-from history import ACKED, ADD, APPEND, CURRENT, FAILED, LIST, MEMBERS, by_key
+from history import ACKED, ADD, APPEND, CURRENT, FAILED, LIST, MEMBERS, PAST, by_key
 
 
 def check_lists(ops, final):
@@ -122,6 +122,27 @@ def _check_set(key, ops, final):
             problems.append("future: set %s: %r" % (key, op))
         elif missed and op.level in CURRENT:
             problems.append("stale: set %s: %r lacks %s" % (key, op, missed[0]))
+    return problems
+
+
+def check_past(ops, final):
+    """A read asks for the state as of the index `value`. It is told that of `index`, which may be earlier, and has exactly the writes up to there.
+
+    final: as for check_lists(), which judges the appends.
+    """
+    problems = check_lists([op for op in ops if op.kind != PAST], final)
+    for key, own in by_key(ops):
+        values = [value for _, value in final.get(key, [])]
+        placed = [op for op in own if op.kind == APPEND and op.outcome == ACKED and op.index]
+        for op in (op for op in own if op.kind == PAST and op.outcome == ACKED):
+            told = set(op.told)
+            wrong = next((write for write in placed if (write.index <= op.index) != (write.value in told)), None)
+            if op.index > op.value:
+                problems.append("too late: %r was told the state of index %d" % (op, op.index))
+            elif op.told != values[:len(op.told)]:
+                problems.append("diverged: %r is no beginning of the final list: %s" % (op, _difference(op.told, values)))
+            elif wrong:
+                problems.append("wrong state: %r, as of index %d, %s the write at index %d" % (op, op.index, "has" if wrong.value in told else "lacks", wrong.index))
     return problems
 
 

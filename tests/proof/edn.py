@@ -10,7 +10,7 @@ import itertools
 import json
 import os
 
-from history import ACKED, ADD, APPEND, CHANGES, CURRENT, FAILED, READ, SWAP, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, CURRENT, FAILED, PAST, READ, SWAP, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 TYPES = {ACKED: "ok", FAILED: "fail", UNKNOWN: "info"}
 PROCESSES = 1000    # more than there are clients
@@ -45,7 +45,7 @@ def _values(op):
         return op.kind, *[(op.key, op.value)] * 2
     if op.kind == TRANSFER:
         return op.kind, *[dict(zip(("from", "to", "amount", "id"), (*op.expected, op.value)))] * 2
-    asked = op.value if op.kind == CHANGES else op.key
+    asked = {CHANGES: op.value, PAST: {"key": op.key, "as-of": op.value}}.get(op.kind, op.key)
     return "read", (asked, None), (asked, op.told if done else None)
 
 

@@ -21,8 +21,8 @@ ADD, MEMBERS = "add", "members"
 TRANSFER, TOTAL = "transfer", "total"
 # value is a list of steps: (APPEND, key, number) and (READ, key, None). `told` has the steps that were answered, with what was read.
 TRANSACTION = "txn"
-# Of the lists: see check_changes().
-CHANGES = "changes"
+# Of the lists: see check_changes() and check_past().
+CHANGES, PAST = "changes", "past"
 CURRENT = ("linearizable", "strong")     # levels whose answers are never stale
 
 

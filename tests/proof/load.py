@@ -12,11 +12,11 @@ from collections import Counter, defaultdict
 
 import transactor
 from check_bank import check_bank
-from check_lists import check_changes, check_lists, check_sets
+from check_lists import check_changes, check_lists, check_past, check_sets
 from check_registers import check_registers
 from check_transactions import check_transactions
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT, Connections, NoResult
-from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 ACCOUNTS, BALANCE = 8, 100
 BANK = (ACCOUNTS, ACCOUNTS * BALANCE)
@@ -31,12 +31,15 @@ WORKLOADS = {
     "sessions": ({APPEND: 4, LIST: 4}, (3,), 150),
     "keys": ({APPEND: 5, LIST: 2}, (4,), 150),
     "changes": ({CHANGES: 2}, (), 0),
+    "past": ({APPEND: 4, PAST: 3}, (5,), 150),
 }
 OF_RQLITE = ("registers", "lists", "sets", "bank", "transactions")
 PROBES = 9      # the list that Worker.probe() appends to
 LEVELS = {"linearizable": 45, "strong": 15, "weak": 20, "none": 20}
 TABLES = ("reg", "lst", "acct", "xfer", "member", "txn")
 TRIES_WITH_A_KEY = 4
+NORMAL = {ADD: (408,), PAST: (410,)}    # statuses: the queue takes too long; the node doesn't have that state
+EXPECTED = {TRANSFER: "CHECK", PAST: "no such table"}     # errors of SQL: the source can't pay; the state is from before the tables
 
 
 def schema(own_clock):
@@ -67,7 +70,7 @@ def statements(op):
              SWAP: ["UPDATE reg SET v = ? WHERE k = ? AND v = ?", op.value, op.key, op.expected],
              LIST: ["SELECT client, seq FROM lst WHERE k = ? ORDER BY id", op.key],
              MEMBERS: ["SELECT client, seq FROM member WHERE k = ?", op.key],
-             TOTAL: ["SELECT count(*), sum(bal) FROM acct"]}[op.kind]]
+             TOTAL: ["SELECT count(*), sum(bal) FROM acct"]}[LIST if op.kind == PAST else op.kind]]
 
 
 class Shared:
@@ -95,7 +98,7 @@ class Shared:
         rows = results[0].get("values", [])
         if op.kind == READ:
             return rows[0][0] if rows else None
-        if op.kind in (LIST, MEMBERS):
+        if op.kind in (LIST, MEMBERS, PAST):
             return [self.values.setdefault(value, value) for value in map(tuple, rows)]
         if op.kind == TOTAL:
             (row,) = rows
@@ -121,6 +124,7 @@ class Worker:
         self.roams = number >= 2 * len(shared.nodes)
         self.node = shared.nodes[number % len(shared.nodes)]
         self.own = None                     # its last append to a list whose index it was told
+        self.placed = []                    # its appends of the workload "past" whose indexes it was told
         self.session = None                 # (the session's text, the session's last append)
         self.place = shared.first_index     # from which it reads changes next
         self.lacking = set()                # the nodes that no longer have the changes from there
@@ -178,7 +182,7 @@ class Worker:
         op.node = node.node_id
         target = "/db/query?level=" + op.level if op.level else "/db/execute?raft_index" + "&transaction" * (op.kind == TRANSFER)
         try:
-            answer = self.connections.post(node, "%s&timeout=%s%s" % (target, timeout, params), [*statements(op), *more], headers, (408,) * (op.kind == ADD))
+            answer = self.connections.post(node, "%s&timeout=%s%s" % (target, timeout, params), [*statements(op), *more], headers, NORMAL.get(op.kind, ()))
         except NoResult as e:
             # A lost result may have been that the swap wasn't done, or that the source couldn't pay.
             e.tell(op, UNKNOWN if e.outcome == ACKED and op.kind in (SWAP, TRANSFER) else None)
@@ -186,7 +190,7 @@ class Worker:
         wrong = [r["error"] for r in answer["results"] if "error" in r]
         if wrong:
             op.outcome, op.text = FAILED, "200 " + wrong[0]
-            if op.kind != TRANSFER or "CHECK" not in wrong[0]:
+            if op.kind not in EXPECTED or EXPECTED[op.kind] not in wrong[0]:
                 self.shared.surprises[op.text] += 1
             return None
         try:
@@ -243,6 +247,17 @@ class Worker:
         again = Op(APPEND, op.key, op.value)
         if op.told and self.rng.random() < 0.5 and self.send(again, self.any_node() if self.roams else node, headers=headers):
             op.rowids = (op.told, again.told)
+
+    def _past(self, op, node):
+        """A list as of one of this client's writes to it, mostly a recent one."""
+        if op.kind == APPEND or not self.placed:
+            op.kind, op.key, op.value = APPEND, self.shared.key(self.rng, op.workload), (self.number, self.seq)
+            self.placed += [op] * bool(self.send(op, node) and op.index)
+            return
+        write = self.rng.choice(self.placed[-self.rng.choice((3, 30, 3000)):])
+        op.key, op.value, op.level = write.key, write.index, "linearizable"     # else this node may not have come to that index yet
+        answer = self.send(op, node, "&as_of=%d" % op.value)
+        op.index = answer["as_of"]["index"] if answer else None
 
     def _transactions(self, op, node):
         rng = self.rng
@@ -334,6 +349,7 @@ def verify(history, rows, workloads):
         "sets": lambda own: check_sets(own, sets),
         "bank": lambda own: check_bank(own, {row[1]: row[2] for row in rows["acct"]}, [row[2:4] for row in rows["xfer"]], BANK),
         "transactions": lambda own: check_transactions(own, final_transactions(rows)),
+        "past": lambda own: check_past(own, lists),
         "changes": lambda own: check_changes(own, history, lists),
     }
     return {name: checks.get(name, lambda own: check_lists(own, lists))(ops[name]) for name in WORKLOADS if name in (*workloads, "lists")}

@@ -41,6 +41,7 @@ def arguments():
     parser.add_argument("--rqd", default=os.path.join(BUILD, "bin/rqd"))
     parser.add_argument("--rqlited", metavar="PATH", help="try rqlite instead, with the workloads that it has")
     parser.add_argument("--nodes", type=int, choices=(1, 3, 4, 5), default=3)
+    parser.add_argument("--witness", action="store_true", help="the last of three nodes is a witness")
     parser.add_argument("--seconds", type=float, default=3300, help="of faults (default: 55 minutes)")
     parser.add_argument("--faults", type=int, help="so many faults, however long they take")
     parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
@@ -53,7 +54,7 @@ def arguments():
     parser.add_argument("--no-network", action="store_true", help="without namespaces, and so without faults of the network or of power")
     parser.add_argument("--no-power", action="store_true", help="without power cuts; one node has a small disk, which fills up")
     parser.add_argument("--tls", action="store_true", help="between the nodes, with client certificates")
-    parser.add_argument("--elle", metavar="JAR", default=os.environ.get("RQ_TEST_ELLE"), help="Elle judges the transactions, too (default: $RQ_TEST_ELLE)")
+    parser.add_argument("--elle", metavar="JAR", help="Elle judges the transactions, too")
     parser.add_argument("--porcupine", action="store_true", help="porcupine judges the registers, too; Go fetches and builds it")
     parser.add_argument("--out", help="folder for report and histories (default: a new one in build/proof)")
     parser.add_argument("--verbose", action="store_true", help="tell each fault")
@@ -66,6 +67,8 @@ def arguments():
     args.server = args.rqlited or args.rqd
     if set(args.workloads) - set(possible):
         parser.error("rqlite has only these workloads: " + ", ".join(possible))
+    if args.witness and (args.nodes != 3 or args.rqlited):
+        parser.error("--witness is for three nodes of rq")
     if not 0 < args.clients < 99:
         parser.error("--clients: 1 to 98")
     if not os.access(args.server, os.X_OK):
@@ -95,6 +98,8 @@ def set_up(args, stack, skipped):
         flags += [*bad_writes.fragile(folder), "-write-step-budget", STEP_BUDGET]
     cluster = Cluster(args.server, args.nodes, args.dir, [*args.flag, *flags], network, disks.data() if disks else None)
     stack.callback(cluster.kill)
+    if args.witness:
+        cluster[-1].command[-1:-1] = ["-witness"]
     if compiles:
         clocks = Clocks(cluster.nodes, folder, not args.tls)
     elif args.rqlited:

@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 """Proves that the checkers of tests/prove check: builds rq with one seeded bug after the other (mutants/*.patch), and runs a trial.
 
-A patch begins with what it breaks, the trial's options, and the checkers that must all find it. "stopped" is a cluster that doesn't
-come back. Elle counts if $RQ_TEST_ELLE names its jar, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
+A patch begins with what it breaks, the trial's options, and the checkers that must all find it. With "anything" the trial must
+fail, for example since a node doesn't start. Elle counts if --elle names its jar, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
 """
 
 import argparse
-import os
 import pathlib
 import re
 import shlex
@@ -24,23 +23,23 @@ SEEDS = (1, 2, 3)
 def failures(tree, options, seconds, seed):
     """{checker: the kind of its first problem}"""
     with tempfile.TemporaryDirectory(prefix="rq-mutant-") as folder:
-        output = run([HERE.parent / "prove", "--rqd", tree / "build/bin/rqd", "--seconds", str(seconds), "--seed", str(seed), "--dir", folder, "--out", folder,
-                      *["--porcupine"] * bool(shutil.which("go")), *options], tree).stdout
+        output = run([HERE.parent / "prove", "--rqd", tree / "build/bin/rqd", "--seconds", str(seconds), "--seed", str(seed), "--dir", folder, "--out", folder, *options], tree).stdout
     found = re.findall(r"^FAIL (\w+): (?:\d+ problems, first: )?([a-z ]*)", output, re.M)
-    return {checker: kind for checker, kind in found if kind != "undecided"}
+    first = re.findall(r"^FAIL (.{,100})", output, re.M)[:1]
+    return {checker: kind for checker, kind in [*found, *(("anything", text) for text in first)] if kind != "undecided"}
 
 
-def hunt(tree, patch, seconds):
+def hunt(tree, patch, args):
     """(whether all checkers that are named have found it, words). It gets another seed while one of them hasn't."""
     options, named = re.search(r"^Trial: (.*)\nFound by: (.*)", patch.read_text(), re.M).groups()
-    absent = {"Elle"} if not os.environ.get("RQ_TEST_ELLE") else set()
-    absent |= {"porcupine"} if not shutil.which("go") else set()
-    wanted, found = [name for name in named.split(", ") if name not in absent], {}
+    published = {"Elle": args.elle and ["--elle", args.elle.absolute()], "porcupine": shutil.which("go") and ["--porcupine"]}
+    wanted, found = [name for name in named.split(", ") if published.get(name, True)], {}
+    options = shlex.split(options) + [word for name in wanted for word in published.get(name, ())]
     for seed in SEEDS:
-        found = failures(tree, shlex.split(options), seconds, seed) | found
+        found = failures(tree, options, args.seconds, seed) | found
         if set(wanted) <= found.keys():
             break
-    words = ["MISSED BY " + name if name not in found else name if found[name] == "refuted" or name == "stopped" else "%s (%s)" % (name, found[name]) for name in wanted]
+    words = ["MISSED BY " + name if name not in found else name if found[name] == "refuted" else "%s (%s)" % (name, found[name]) for name in wanted]
     return set(wanted) <= found.keys(), ", ".join(words)
 
 
@@ -51,7 +50,7 @@ def apply(tree, patch, *options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=15, help="of each trial")
-    parser.add_argument("--tree", help="keep the copy of the tree and its build here, for the next time")
+    parser.add_argument("--elle", metavar="JAR", type=pathlib.Path)
     parser.add_argument("--patches", action="store_true", help="only see whether the patches still apply")
     parser.add_argument("numbers", nargs="*", help="only these mutants")
     args = parser.parse_args()
@@ -60,14 +59,14 @@ def main():
     for patch in failed:
         print("FAIL %s doesn't apply any more" % patch.name)
     with tempfile.TemporaryDirectory(prefix="rq-mutants-") as name:
-        tree = pathlib.Path(args.tree or name).resolve()
+        tree = pathlib.Path(name)
         if not args.patches:
             copy_tree(tree)
         for patch in [] if args.patches else [patch for patch in patches if patch not in failed]:
             apply(tree, patch)
             built = run(["bash", "-c", ". packaging/build-deps.sh && build_release"], tree)
             apply(tree, patch, "-R")
-            killed, words = hunt(tree, patch, args.seconds) if built.returncode == 0 else (False, "doesn't build:\n" + built.stdout[-1500:])
+            killed, words = hunt(tree, patch, args) if built.returncode == 0 else (False, "doesn't build:\n" + built.stdout[-1500:])
             failed += [patch] * (not killed)
             print("| `%s` | %s | %s |" % (patch.stem, patch.read_text().split("\n")[0], words), flush=True)
     print("%d passed, %d failed" % (len(patches) - len(failed), len(failed)))

@@ -66,9 +66,9 @@ class Fault:
 
 
 class Nemesis:
-    """disks: of some or all nodes, by the node's number, or None. clocks: a Clocks, or None."""
+    """full: the nodes that aren't a witness. disks: of some or all nodes, by the node's number, or None. clocks: a Clocks, or None."""
 
-    def __init__(self, cluster, rng, disks, clocks, keeps_log):
+    def __init__(self, cluster, full, rng, disks, clocks, keeps_log):
         self.cluster = cluster
         self.rng = rng
         self.disks = disks
@@ -84,7 +84,7 @@ class Nemesis:
             if isinstance(cluster.network, cluster_net.PoorNetwork):
                 self.kinds["poor links"] = 12
         self.kinds["strangers"] = 10
-        if self.split and bad_writes.has_compiler() and len(cluster) > 2:
+        if self.split and bad_writes.has_compiler() and len(full) > 2:
             self.kinds["bad write"] = 10
             if keeps_log:           # else who is behind may get the database that differs before anybody knows, and two agree
                 self.kinds["differing write"] = 10

@@ -10,10 +10,10 @@ import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
 from check_bank import check_bank
-from check_lists import check_changes, check_lists, check_sets
+from check_lists import check_changes, check_lists, check_past, check_sets
 from check_registers import check_registers
 from check_transactions import check_transactions
-from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 from trial import compare_dumps
 
 BANK = (2, 200)
@@ -338,6 +338,17 @@ class ChangesTest(unittest.TestCase):
                 (["missed"], [events(1, 25, a)]), (["missed"], [events(1, 35, a, c)]), (["missed"], [events(1, 25, a, (21, 2, 0, "b"))]),
                 (["twice"], [events(1, 15, a), events(16, 19, a)]), (["wrong event"], [events(1, 15, (10, 1, 0, "z"))])):
             self.assertEqual(words(check_changes(reads, [written], {0: [(1, "a"), (2, "b"), (3, "c")]})), wanted, reads)
+
+
+class PastTest(unittest.TestCase):
+    def test_each_kind(self):
+        writes = [append(0, 1, "a"), append(2, 3, "b", UNKNOWN), append(4, 5, "c")]
+        writes[0].index, writes[2].index = 10, 30
+        for wanted, asked, index, told in (([], 30, 30, "abc"), ([], 30, 29, "a"), ([], 29, 29, "ab"), ([], 10, 9, ""), (["too late"], 29, 30, "abc"),
+                                           (["wrong state"], 30, 30, "ab"), (["wrong state"], 29, 29, "abc"), (["diverged"], 30, 30, "ac")):
+            past = op(PAST, 6, 7, asked, list(told))
+            past.index = index
+            self.assertEqual(words(check_past([*writes, past], {0: [(1, "a"), (2, "b"), (3, "c")]})), wanted, (asked, index, told))
 
 
 def transaction(begin, end, *steps, outcome=ACKED):

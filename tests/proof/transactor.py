@@ -80,7 +80,12 @@ class InSession:
         self.connections, self.node, self.state = connections, node, None
 
     def run(self, sql):
-        answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS, "=" + self.state if self.state else ""), [sql])
+        try:
+            answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS, "=" + self.state if self.state else ""), [sql], normal=(404,))
+        except NoResult as e:
+            if e.status == 404:     # the store has lost the transaction
+                raise Refusal(e.text, True) from None
+            raise
         self.state = answer["session"]
         return rows_of(answer["results"][0])
 

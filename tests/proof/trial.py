@@ -43,6 +43,7 @@ class Trial:
     def __init__(self, args, cluster, disks, clocks):
         self.args = args
         self.cluster = cluster
+        self.full = cluster[:len(cluster) - args.witness]     # the nodes that have a database and take requests
         self.disks = disks
         self.clocks = clocks
         self.tally = Tally()
@@ -69,20 +70,20 @@ class Trial:
 
     def setup(self):
         self.cluster.start()
-        print("formed after %.2f s" % self.cluster.wait_ready(60), flush=True)
-        self.nemesis = Nemesis(self.cluster, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag))
+        print("formed after %.2f s" % self.cluster.wait_ready(60, self.full), flush=True)
+        self.nemesis = Nemesis(self.cluster, self.full, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag))
         self.nemesis.choose(self.args.only, self.args.without)
         if not self.nemesis.kinds:
             print("SKIP faults: none of those that were chosen can be made here")
         is_rq = not self.args.rqlited
-        if "changes" in self.args.workloads:
-            wait_for("changes are switched on", 60, lambda: ask(self.cluster[0], "PUT", "/db/changes").status == 200, 0.1)
+        for path in (path for name, path in (("changes", "/db/changes"), ("past", "/db/history")) if name in self.args.workloads):
+            wait_for("PUT " + path, 60, lambda: ask(self.cluster[0], "PUT", path).status == 200, 0.1)
         first = execute(self.cluster[0], *load.schema(is_rq), bad_writes.TABLE, differing.TABLE, params="raft_index").get("raft_index", 0) + 1
-        for node in self.cluster:       # else a local read may rightly find no table
+        for node in self.full:       # else a local read may rightly find no table
             query(node, "SELECT count(*) FROM xfer", "strong")
             wait_for("the tables", 10, lambda node=node: query(
                 node, "SELECT count(*) FROM acct", "none") == [(load.ACCOUNTS,)])
-        shared = load.Shared(self.cluster.nodes, self.args.workloads, is_rq, first, self.surprises)
+        shared = load.Shared(self.full, self.args.workloads, is_rq, first, self.surprises)
         # What probes for recovery belongs to the history like the rest.
         *workers, self.prober = (load.Worker(i, shared, self.args.seed) for i in range(self.args.clients + 1))
         self.load = load.Load(workers, self.args.rate)
@@ -138,7 +139,7 @@ class Trial:
         hit = {*fault.hit, self.nemesis.differs()} - {None}
         if second or len(hit) > (len(self.cluster) - 1) // 2 or seconds < GOES_ON_AFTER:
             return
-        healthy = [n for n in self.cluster if n not in hit]
+        healthy = [n for n in self.full if n not in hit]
         begin, n, op = time.monotonic(), 0, None
         while time.monotonic() - begin < 5.0 and not (op and op.outcome == ACKED):
             op = self.probe(healthy[n % len(healthy)], "500ms")
@@ -152,7 +153,7 @@ class Trial:
 
     def recover(self):
         begin = time.monotonic()
-        for node in self.cluster:
+        for node in self.full:
             while True:
                 op = self.probe(node)
                 if op.outcome == ACKED:
@@ -173,9 +174,9 @@ class Trial:
     def same_content(self, when):
         """A strong read makes each node apply everything; then all have the same rows."""
         def dumps():
-            for node in self.cluster:
+            for node in self.full:
                 query(node, "SELECT count(*) FROM reg", "strong")
-            found = {node.node_id: dump(node, (*load.TABLES, "differing")) for node in self.cluster}
+            found = {node.node_id: dump(node, (*load.TABLES, "differing")) for node in self.full}
             problems.clear()
             problems.extend(compare_dumps(found))
             return None if problems else found
@@ -187,7 +188,7 @@ class Trial:
             self.check(False, "%s: %s: %s" % (when, e, "; ".join(problems[:3])))
             return None
         self.check(True, "")
-        for node in self.cluster:
+        for node in self.full:
             answer = query(node, "PRAGMA integrity_check", "none")
             self.check(answer == [("ok",)], "%s: %s: integrity_check: %s"
                        % (when, node.node_id, answer[:5]))
@@ -199,8 +200,8 @@ class Trial:
         self.findings = load.verify(history, rows, self.args.workloads)
         for name, problems in self.findings.items():
             self.tally.check(not problems, "%s: %d problems, first: %s" % (name, len(problems), "\n    ".join(problems[:5])))
-            self.check(any(op.workload == name and op.outcome == ACKED for op in history),
-                       "%s: nothing was acknowledged, so nothing is checked" % name)
+        untried = self.prober.shared.kinds.keys() - {(op.workload, op.kind) for op in history if op.outcome == ACKED}
+        self.check(not untried, "of these nothing was acknowledged, so nothing is checked: %s" % sorted(untried))
         away = self.nemesis.stopped + [(n.node_id, *t) for t in self.load.stalls for n in self.cluster]
         hung = [op for op in history if op.hung and not any(
             op.node == node and op.begin < end and op.end > since for node, since, end in away)]
@@ -233,7 +234,7 @@ class Trial:
         self.load.stop()
         self.end = time.monotonic()
         self.progress(strikes)
-        for node in self.cluster:       # a queue tries its writes again until they are made
+        for node in self.full:       # a queue tries its writes again until they are made
             wait_for("an empty queue at " + node.node_id, RECOVERY_DEADLINE, lambda: execute(node, params="queue&wait"), 0.1)
         rows = self.rows = self.same_content("in the end")
         if rows is not None:
@@ -245,7 +246,7 @@ class Trial:
         codes = self.cluster.stop()
         self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.cluster.start()
-        self.cluster.wait_ready(60)
+        self.cluster.wait_ready(60, self.full)
         again = self.same_content("after a restart of all")
         self.check(rows is None or again == rows, "a restart of all has changed the content")
         codes = self.cluster.stop()
