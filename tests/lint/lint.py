@@ -97,7 +97,7 @@ def core_is_pure():
             check(ok, f"{rel(path)}:{line}: core/ may not include {name}")
 
 
-SUBJECTS = re.compile(r"(?:^|(?<=[.:] )|(?<=\*\* )|(?<=- ))(?:\*\*)?(?:Who|What|Whoever) (?!is |are |do |does |can |should |must )[a-z][^?]*?[.:](?: |$)")
+SUBJECTS = re.compile(r"(?:^|(?<=[.:] )|(?<=\*\* )|(?<=- ))(?:\*\*)?(?:Who|What|Whoever) [a-z][^?]*?[.:](?: |$)")
 
 
 def sentences_say_who_acts():
@@ -114,8 +114,7 @@ def sentences_say_who_acts():
 
 
 # Sources whose comments still have such sentences, as most headers do. Strike one off when it is mended.
-UNMENDED = ("services/consensus/", "services/store/", "tests/sim/", "tests/unit/consensus/", "tests/unit/store/", "docs/decisions/",
-            "services/doctor/io/check_data.c", "services/doctor/io/check_nodes.c", "services/gateway/alarms/alarms.c", "services/shell/io/http.c")
+UNMENDED = ("services/consensus/", "services/store/", "tests/sim/", "tests/unit/consensus/", "tests/unit/store/", "docs/decisions/")
 
 
 def comments_say_who_acts():

@@ -296,7 +296,7 @@ static bool did_nothing(const http_answer *answer) {
                memmem(answer->body.data, answer->body.size, words, sizeof words - 1) != NULL;
 }
 
-/* What came from a pipe is gone. */
+/* A body that came from a pipe can't be sent again. */
 static bool may_go_elsewhere(const http_request *request) {
         return !request->one_host && (request->upload == NULL || fseeko(request->upload, 0, SEEK_SET) == 0);
 }
