@@ -66,7 +66,7 @@ def run_test(tree, test):
     """As hunt(), by a unit test."""
     started = time.monotonic()
     done = run(["build/tests/" + test], tree)
-    failed = re.search(r"\[  FAILED  \] (test_\w+)", done.stdout)
+    failed = re.search(r"\[  FAILED  \] ([a-z]\w+)", done.stdout)
     return failed is not None, failed.group(1) if failed else "", test, time.monotonic() - started
 
 
