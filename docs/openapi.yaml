@@ -2114,6 +2114,7 @@ components:
         api_addr: {type: string, description: For clients}
         version: {type: string}
         voter: {type: boolean}
+        witness: {type: boolean, description: Only for a witness}
         leader: {type: boolean}
         reachable: {type: boolean}
         time: {type: number, description: The last round trip to it in seconds}
