@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Whole files in and out of one node or of three, at a usual size and at ten times that: what grows faster than the data?
+"""Whole databases on one node or on three, at a usual size and at ten times that: what grows faster than the data?
 
 See README.md.
 """
@@ -13,23 +13,28 @@ import sys
 import tempfile
 import threading
 import time
+from collections import namedtuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from bench import BenchError
 from bench_copies import Exchange, Memory
-from cluster_nodes import Cluster, ask, leader_of, query
-from rqnode import HttpFailure, NodeError, exit_on_sigterm
+from bench_join import is_voter
+from cluster_nodes import Cluster, Refused, ask, execute, leader_of, query, wait_for
+from moments import stored_index
+from rqnode import HttpFailure, Node, NodeError, exit_on_sigterm
 
 # Of scale 1; a row has about 170 bytes with its index.
 DATABASE_ROWS, DUMP_ROWS, CSV_ROWS = 2_500_000, 1_100_000, 1_000_000
 LOADS = {"load_file": ("load.db", "/db/load"), "boot": ("load.db", "/boot"), "load_sql": ("load.sql", "/db/load"), "load_csv": ("load.csv", "/db/load?table=t")}
 BACKUPS = {"backup_file": "/db/backup", "backup_delete": "/db/backup?fmt=delete", "backup_vacuum": "/db/backup?vacuum", "backup_sql": "/db/backup?fmt=sql",
            "backup_gzip": "/db/backup?compress", "rows_csv": "/db/query?fmt=csv&timeout=1h&q=SELECT%20*%20FROM%20t"}
-CASES = ["load_file", *BACKUPS, "load_sql", "load_csv", "boot"]
+TASKS = ["vacuum", "restart", "restore", "join"]       # with the loaded database, in this order
+CASES = ["load_file", *BACKUPS, *TASKS, "load_sql", "load_csv", "boot"]
 HOURS = 3600.0
 PAUSE = 0.05           # of other clients, between two requests
 MIB = 2 ** 20
+Done = namedtuple("Done", "seconds size")
 ROWS = """WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
 SELECT i AS id, 'user' || (i * 736878713 %% 1000000007) AS name, i * 31 %% 1000000 AS n, i / 7.0 AS v, %s AS note FROM n"""
 
@@ -57,10 +62,10 @@ def make_file(folder, name, scale, index="CREATE INDEX i ON t(name);"):
 
 
 class Others:
-    """A client that goes on writing single rows, and one that reads one: how long does the slowest of them wait?"""
+    """A client that goes on writing single rows, and one that reads one: how long do they wait?"""
 
     def __init__(self, node):
-        self.over, self.slowest, self.failed = threading.Event(), {"write": 0.0, "read": 0.0}, 0
+        self.over, self.waits, self.failed = threading.Event(), {"write": [], "read": []}, 0
         ask(node, "POST", "/db/execute", ["CREATE TABLE IF NOT EXISTS others(at INTEGER PRIMARY KEY)"], HOURS)
         self.threads = [threading.Thread(target=self.go_on, args=(node, "write", "/db/execute?timeout=1h", "INSERT INTO others VALUES(NULL)")),
                         threading.Thread(target=self.go_on, args=(node, "read", "/db/query?timeout=1h", "SELECT max(at) FROM others"))]
@@ -75,22 +80,30 @@ class Others:
                 self.failed += client.request("POST", target, json.dumps([statement])).status != 200
             except HttpFailure:
                 self.failed += 1
-            self.slowest[kind] = max(self.slowest[kind], time.monotonic() - begin)
+            self.waits[kind].append(time.monotonic() - begin)
 
     def end(self):
         self.over.set()
         for thread in self.threads:
             thread.join()
-        return {"slowest write s": self.slowest["write"], "slowest read s": self.slowest["read"], "failed": self.failed}
+        figures = {}
+        for kind, waits in self.waits.items():
+            waits = sorted(waits) or [0.0]
+            figures |= {kind + " p50 ms": 1000 * waits[len(waits) // 2], kind + " p99 ms": 1000 * waits[len(waits) * 99 // 100], "slowest %s s" % kind: waits[-1]}
+        return {**figures, "failed": self.failed}
 
 
 class Server:
     """One node or three; all is asked of the leader."""
 
     def __init__(self, args, folder):
+        self.args, self.folder = args, folder
         self.cluster = Cluster(args.rqd, args.nodes, folder, args.flag)
+        self.start()
+
+    def start(self):
         self.cluster.start()
-        self.cluster.wait_ready()
+        self.cluster.wait_ready(HOURS)
         self.node = leader_of(self.cluster)
 
     def load(self, path, target):
@@ -106,9 +119,91 @@ class Server:
             raise BenchError("%s: %d" % (target, x.status))
         return x
 
+    def done(self, begin):
+        return Done(time.monotonic() - begin, os.path.getsize(os.path.join(self.node.data_dir, "store/db.sqlite")))
+
+    def vacuum(self, rows):
+        def run():
+            begin = time.monotonic()
+            execute(self.node, "VACUUM", params="timeout=1h", timeout=HOURS)
+            return self.done(begin)
+        figures = measured(self, run)
+        has_rows(self.node, rows)
+        return figures
+
+    def restart(self, rows):
+        """After kill -9 of all nodes amid writes, until each answers a read."""
+        others = Others(self.node)
+        time.sleep(1)
+        self.cluster.kill()
+        others.end()
+        begin = time.monotonic()
+        self.start()
+        for node in self.cluster:
+            has_rows(node, rows)
+        x = self.done(begin)
+        return {"s": x.seconds, "CPU s": sum(node.cpu_seconds() for node in self.cluster), "peak MiB": max(node.rss_kib(peak=True) for node in self.cluster) / 1024, "MiB": x.size / MIB}
+
+    def restore(self, rows):
+        """From a continuous backup into a folder, to the moment before the last write, until that node answers a read."""
+        objects, config = os.path.join(self.folder, "objects"), os.path.join(self.folder, "backup.json")
+        with open(config, "w", encoding="utf-8") as f:
+            json.dump({"version": 1, "type": "file", "interval": "24h", "continuous": True, "sub": {"dir": objects, "name": "db.sqlite.gz"}}, f)
+        self.restart_with(["-auto-backup", config])
+        wait_for("the first copy", HOURS, lambda: stored_index(objects), 0.2)
+        moment, last = (execute(self.node, sql, params="raft_index")["raft_index"] for sql in ("CREATE TABLE moment(before)", "INSERT INTO t(id) VALUES(%d)" % (rows + 1)))
+        wait_for("the log in the backup", HOURS, lambda: stored_index(objects) >= last, 0.2)
+        execute(self.node, "DELETE FROM t WHERE id = %d" % (rows + 1))
+        self.restart_with([])
+        node = Node(self.args.rqd, self.folder, self.args.flag)
+        try:
+            begin = time.monotonic()
+            command = subprocess.Popen([self.args.rqd, "restore", "--from", config, "--to-index", str(moment), node.data_dir], stdout=subprocess.DEVNULL)
+            _, status, used = os.wait4(command.pid, 0)
+            if status:
+                raise BenchError("rqd restore has failed")
+            node.start()
+            node.wait_ready(HOURS)
+            has_rows(node, rows)
+            query(node, "SELECT * FROM moment")
+            x = self.done(begin)
+            return {"s": x.seconds, "CPU s": used.ru_utime + used.ru_stime + node.cpu_seconds(), "peak MiB": max(used.ru_maxrss, node.rss_kib(peak=True)) / 1024, "MiB": x.size / MIB}
+        finally:
+            node.remove()
+            shutil.rmtree(objects)
+
+    def restart_with(self, flags):
+        self.cluster.stop()
+        plain = [node.command for node in self.cluster]
+        for node in self.cluster:
+            node.command = [*node.command[:-1], *flags, node.command[-1]]
+        self.start()
+        for node, command in zip(self.cluster, plain):
+            node.command = command
+
+    def join(self, rows):
+        """Until a new node is a voter, and answers a read."""
+        new = Node(self.args.rqd, self.folder, ["-join", self.node.raft_address(), *self.args.flag], "new")
+        self.cluster.nodes.append(new)
+
+        def run():
+            begin = time.monotonic()
+            new.start()
+            wait_for("the new node is a voter", HOURS, lambda: is_voter(self.node, "new"), 0.1)
+            new.wait_ready(HOURS)
+            has_rows(new, rows)
+            return self.done(begin)
+        return measured(self, run)
+
     def end(self):
         self.cluster.kill()
         self.cluster.remove()
+
+
+def has_rows(node, rows):
+    found = query(node, "SELECT max(id) FROM t", timeout=HOURS, params="timeout=1h")
+    if found != [(rows,)]:
+        raise BenchError("%s: the last row is %s, wanted %d" % (node.node_id, found, rows))
 
 
 def measured(server, call, *arguments):
@@ -139,7 +234,8 @@ def run_scale(args, folder, scale, show):
     server, wanted = None, args.cases.split(",")
     loads = [case for case in wanted if case in LOADS]
     backups = [case for case in wanted if case in BACKUPS]
-    if backups and not {"load_file", "boot"} & set(loads):
+    tasks = [case for case in TASKS if case in wanted]
+    if (backups or tasks) and not {"load_file", "boot"} & set(loads):
         loads.insert(0, "load_file")
     for case in loads:
         name, target = LOADS[case]
@@ -161,6 +257,9 @@ def run_scale(args, folder, scale, show):
             while name == "load.db" and backups:
                 backup = backups.pop(0)
                 show(backup, scale, measured(server, server.back_up, BACKUPS[backup]))
+            while name == "load.db" and tasks:
+                task = tasks.pop(0)
+                show(task, scale, getattr(server, task)(rows))
         finally:
             server.end()
 
@@ -193,7 +292,7 @@ def main():
         folder = tempfile.mkdtemp(prefix="rqsize-", dir=args.dir)
         try:
             run_scale(args, folder, scale, show)
-        except (BenchError, HttpFailure, NodeError, OSError, ValueError, subprocess.CalledProcessError) as e:
+        except (BenchError, HttpFailure, NodeError, Refused, OSError, ValueError, subprocess.CalledProcessError) as e:
             print("FAIL x%d: %s" % (scale, e), flush=True)
             failed = 1
         finally:

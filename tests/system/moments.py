@@ -31,6 +31,15 @@ SMALL = ("-raft-log-keep-size", "524288", "-raft-snap", "200", "-raft-snap-int",
 STORED = 60.0           # seconds until all that was written is stored
 
 
+def stored_index(objects):
+    """Of the last entry that is in a segment, or that a base copy is as of."""
+    stored = [0]
+    for folder, part in (("log", 2), ("base", 1)):
+        for _, _, names in os.walk(os.path.join(objects, "db.sqlite.gz.continuous", folder)):
+            stored += [int(name.split("-")[part]) for name in names if not name.startswith(".")]
+    return max(stored)
+
+
 class Moment:
     """What the cluster had at an index, and until when nothing changed."""
 
@@ -71,12 +80,7 @@ class Case(cases.Case):
         return sum(any(not n.startswith(".") for n in names) for _, _, names in os.walk(os.path.join(self.objects, "db.sqlite.gz.continuous/log")))
 
     def stored_index(self):
-        """Of the last entry that is in a segment, or that a base copy is as of."""
-        stored = [0]
-        for folder, part in (("log", 2), ("base", 1)):
-            for _, _, names in os.walk(os.path.join(self.objects, "db.sqlite.gz.continuous", folder)):
-                stored += [int(name.split("-")[part]) for name in names if not name.startswith(".")]
-        return max(stored)
+        return stored_index(self.objects)
 
     def write(self, cluster, moments):
         """One write, anywhere, and what is there afterwards. Nobody else writes."""
