@@ -3,7 +3,7 @@
 set(production ${CMAKE_SOURCE_DIR}/services/consensus)
 add_executable(rq-sim check_bounds.c check_commit.c check_election.c check_install.c check_log.c check_members.c check_progress.c check_promises.c
                check_reads.c check_requests.c check_store.c check_witness.c clients.c copies.c disk.c duels.c events.c faults.c main.c net.c node.c node_disk.c shell.c
-               store.c store_outcomes.c store_snapshots.c trace.c world.c
+               steps.c store.c store_outcomes.c store_snapshots.c trace.c world.c
                ${production}/snapshot/rebase.c ${production}/snapshot/snapshot_in.c ${production}/snapshot/snapshot_out.c
                ${production}/snapshot/snapshot_verdict.c ${production}/snapshot/reseed.c ${production}/compare/stuck.c ${production}/compare/divergence.c ${production}/node/log_release.c ${production}/node/plan_writes.c
                ${production}/membership/old_copies.c ${production}/membership/twins.c ${production}/node/starts.c
@@ -12,7 +12,8 @@ add_executable(rq-sim check_bounds.c check_commit.c check_election.c check_insta
 target_include_directories(rq-sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_include_directories(rq-sim PRIVATE $<TARGET_PROPERTY:rq_consensus_parts,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(rq-sim PRIVATE rq_consensus_core rq_consensus_io PkgConfig::OPENSSL)
-target_link_options(rq-sim PRIVATE -Wl,--wrap=rq_clock_mono_us -Wl,--wrap=rq_random_bytes -Wl,--wrap=rq_uuid_random)
+target_link_options(rq-sim PRIVATE -Wl,--wrap=rq_clock_mono_us -Wl,--wrap=rq_random_bytes -Wl,--wrap=rq_uuid_random
+                    -Wl,--wrap=raft_restored -Wl,--wrap=raft_step)
 
 # The same seeds each time, also some with snapshots: what is new is looked for with --forever.
 add_test(NAME sim/all_modes COMMAND rq-sim --seeds 1-60 --mode all --steps 8000)
