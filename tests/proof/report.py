@@ -90,7 +90,7 @@ def write_report(path, trial, server, command, published, skipped):
             '<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">',
             "<title>%s</title><style>%s</style>" % (escape(title), STYLE),
             '<h1%s>%s</h1>' % (' class="bad"' * bool(trial.tally.failed), escape(title)),
-            "<p>Seed %d. %d nodes, %d clients, %.0f s, %d operations, %d faults. To run it again: <code>%s</code></p>"
+            "<p>Seed %d. Nodes: %d. %d clients, %.0f s, %d operations, %d faults. To run it again: <code>%s</code></p>"
             % (trial.args.seed, len(trial.cluster), trial.args.clients, trial.end - trial.begin, len(history), len(faults), escape(command)),
             picture(history, faults, [node.node_id for node in trial.cluster], trial.begin, trial.end),
             "<table><tr><th>workload</th><th>what must hold</th>%s<th>verdict</th></tr>" % "".join('<th class="n">%s</th>' % outcome for outcome in OUTCOMES),
