@@ -205,6 +205,8 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/db/backup", RQ_MAY_BACKUP }, { "/db/pages", RQ_MAY_BACKUP },
                 { "/db/load", RQ_MAY_LOAD },
                 { "/boot", RQ_MAY_LOAD }, { "/db/changes", RQ_MAY_QUERY },
+                { "/db/history", RQ_MAY_ALL }, { "/db/history/forget", RQ_MAY_ALL },
+                { "/db/branches", RQ_MAY_BRANCH }, { "/db/branches/x", RQ_MAY_BRANCH },
                 { "/remove", RQ_MAY_REMOVE }, { "/snapshot", RQ_MAY_SNAPSHOT }, { "/reap", RQ_MAY_SNAPSHOT },
                 { "/leader", RQ_MAY_LEADER_OPS }, { "/drain", RQ_MAY_LEADER_OPS }, { "/promote", RQ_MAY_JOIN },
                 { "/consistency", RQ_MAY_STATUS }, { "/requests", RQ_MAY_ALL },

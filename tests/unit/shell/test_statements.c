@@ -87,9 +87,28 @@ static void pragmas_about_files(void **state) {
         assert_false(statement_tunes(rq_bytes_text("SELECT journal_mode")));
 }
 
+/* wanted NULL: the text drops no table. */
+static void drops(const char *text, const char *wanted) {
+        rq_buf name = {0};
+        assert_int_equal(statement_drops_table(rq_bytes_text(text), &name), wanted != NULL);
+        assert_true(wanted == NULL || rq_bytes_equal(rq_bytes_of(name.data, name.size), rq_bytes_text(wanted)));
+        rq_buf_done(&name);
+}
+
+static void dropped_tables(void **state) {
+        (void) state;
+        drops("drop /* it */ table orders;", "orders");
+        drops("DROP TABLE IF EXISTS main . \"a \"\"b\"\"\"", "a \"b\"");
+        drops("DROP TABLE [main].`x.y`", "x.y");
+        drops("DROP TABLE if", "if");
+        drops("DROP VIEW orders", NULL);
+        drops("DROP TABLE 'open", NULL);
+        drops("DROP TABLE", NULL);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = { cmocka_unit_test(ends), cmocka_unit_test(triggers),
-                                            cmocka_unit_test(kinds),
+                                            cmocka_unit_test(kinds), cmocka_unit_test(dropped_tables),
                                             cmocka_unit_test(pragmas_about_files) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
