@@ -134,7 +134,7 @@ def with_a_witness(nodes, client, tally):
                 "STATUS of the witness: %s" % witness.show("rq-consensus", "StatusText"))
     states = witness.sh("systemctl is-active rq-consensus rq-store rq-gateway rq-gateway.socket", check=False).split()
     tally.check(states == ["active", "inactive", "inactive", "inactive"], "the units of a witness: %s" % states)
-    tally.check(not witness.sh("systemctl --failed --no-legend 'rq*'"), "units of a witness have failed")
+    tally.check(not witness.sh("systemctl list-units --failed --no-legend 'rq*'"), "units of a witness have failed")
     text = witness.sh("rqd doctor --quick", check=False)
     tally.check("this witness runs" in text and "CRITICAL" not in text, "rqd doctor on a witness: %s" % text)
     tally.check(full[1].wait("curl -s --unix-socket /run/rq/http.sock http://rq/status | grep -q 'Suffrage:Voter ID:n1'"), "it has no vote")
