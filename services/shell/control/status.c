@@ -14,6 +14,7 @@ typedef struct view {
         control *c;
         rq_buf rows;      /* as JSON, with commas between them */
         rq_buf critical, warnings; /* what is wrong: a line each, and one with what to do */
+        rq_buf silent;    /* likewise, nodes that don't answer. They come last: the others say what follows from it */
         rq_buf restarts;  /* nodes with settings that wait for a restart: a line each */
         rq_buf told;      /* names of the cluster's alarms that were shown already, with a blank behind each */
         bool led;
@@ -36,9 +37,8 @@ static bool is_told(view *v, const json_value *alarm) {
 }
 
 /* Notes a trouble, and what to do. node: NULL: the whole cluster has it. */
-static void complain(view *v, bool is_critical, const json_value *node, rq_bytes text, rq_bytes remedy) {
+static void complain(rq_buf *to, const json_value *node, rq_bytes text, rq_bytes remedy) {
         const rq_bytes id = node != NULL ? json_member(node, "id")->text : rq_bytes_text("");
-        rq_buf *to = is_critical ? &v->critical : &v->warnings;
         (void) rq_buf_printf(to, "%.*s%s%.*s\n", (int) id.size, (const char *) id.data, node != NULL ? ": " : "",
                              (int) text.size, (const char *) text.data);
         if (remedy.size > 0)
@@ -96,12 +96,12 @@ static void look_for_problems(view *v, const json_value *node, const json_value 
                                      (int) id->text.size, (const char *) id->text.data, (int) settings->text.size,
                                      (const char *) settings->text.data);
         if (alarms == NULL && !document_is_true(document_find(status, "store.ready")))
-                complain(v, true, node, rq_bytes_text("it isn't ready"), (rq_bytes) {0});
+                complain(&v->critical, node, rq_bytes_text("it isn't ready"), (rq_bytes) {0});
         for (const json_value *a = alarms != NULL ? alarms->first : NULL; a != NULL; a = a->next) {
                 const json_value *text = json_member(a, "text"), *remedy = json_member(a, "remedy");
                 if (is_told(v, a))
                         continue;
-                complain(v, document_is(json_member(a, "level"), "critical"),
+                complain(document_is(json_member(a, "level"), "critical") ? &v->critical : &v->warnings,
                          document_is_true(json_member(a, "of_cluster")) ? NULL : node,
                          text != NULL ? text->text : (rq_bytes) {0}, remedy != NULL ? remedy->text : (rq_bytes) {0});
         }
@@ -210,12 +210,12 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
         note_common(v, status);
         add_row(v, node, seen, known ? status : NULL);
         if (document_is(json_member(seen, "outcomes"), "different"))
-                complain(v, true, node, rq_bytes_text("its database differs from that of the others"),
+                complain(&v->critical, node, rq_bytes_text("its database differs from that of the others"),
                          rq_bytes_text("the handbook has \"When nodes differ\""));
         if (known)
                 look_for_problems(v, node, status);
         else if (!is_witness(node) || !document_is_true(json_member(node, "reachable"))) /* it has no HTTP */
-                complain(v, !answer.untrusted, node,
+                complain(answer.untrusted ? &v->warnings : &v->silent, node,
                          rq_bytes_text(answer.status == 0 ? answer.problem[0] != '\0' ? answer.problem
                                                                                       : "the other nodes can't reach it"
                                        : answer.status == 401 ? "it wants a user with the permission status (401)"
@@ -321,13 +321,15 @@ static void look(control *c) {
                                 (const char *) writes->text.data);
         for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
                 look_at_node(&v, n, leaders_view);
+        (void) rq_buf_append_bytes(&v.critical, rq_buf_bytes(&v.silent));
         if (!v.led && (v.told.size == 0 || memmem(v.told.data, v.told.size, "no_leader ", 10) == NULL))
-                complain(&v, true, NULL, rq_bytes_text("no node leads: writes wait"),
+                complain(&v.critical, NULL, rq_bytes_text("no node leads: writes wait"),
                          rq_bytes_text("start the members that are down: a majority must be there"));
         show(&v);
         rq_buf_done(&v.rows);
         rq_buf_done(&v.critical);
         rq_buf_done(&v.warnings);
+        rq_buf_done(&v.silent);
         rq_buf_done(&v.told);
         rq_buf_done(&v.restarts);
 }
