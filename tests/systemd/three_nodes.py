@@ -137,7 +137,7 @@ def with_a_witness(nodes, client, tally):
     tally.check(not witness.sh("systemctl list-units --failed --no-legend 'rq*'"), "units of a witness have failed")
     text = witness.sh("rqd doctor --quick", check=False)
     tally.check("this witness runs" in text and "CRITICAL" not in text, "rqd doctor on a witness: %s" % text)
-    tally.check(full[1].wait("curl -s --unix-socket /run/rq/http.sock http://rq/status | grep -q 'Suffrage:Voter ID:n1'"), "it has no vote")
+    tally.check(full[1].wait(r"printf 'GET /status HTTP/1.0\r\n\r\n' | nc -U /run/rq/http.sock | grep -q 'Suffrage:Voter ID:n1'"), "it has no vote")
     full[0].kill()
     tally.check(witness.wait("systemctl show -P StatusText rq-consensus | grep -q 'writes are on n3 and the witness'"),
                 "STATUS of the witness: %s" % witness.show("rq-consensus", "StatusText"))
