@@ -156,7 +156,17 @@ def a_program_that_nobody_trusts(c):
     c.check([as_user(node, user, "DELETE", "/db/branches/" + branch).status for user in ("app", "agent")] == [401, 200], "DELETE")
 
 
-TESTS = [a_copy_of_its_own, how_they_end, applied_on_all_nodes, random_requests, a_program_that_nobody_trusts]
+def its_memory_counts_as_that_of_reads(c):
+    node = c.node("n1", "-max-read-memory", "32MiB")
+    node.wait_ready()
+    write(node, "CREATE TABLE t(x)")
+    branch = make(node)
+    results = run(node, branch, "INSERT INTO t VALUES(1)", "INSERT INTO t SELECT length(randomblob(40000000))", path="/db/request")
+    c.check("memory" in results[1].get("error", ""), "a large value: %s" % results)
+    c.check(rows(node, branch, "SELECT x FROM t") == [(1,)], "the branch goes on")
+
+
+TESTS = [a_copy_of_its_own, its_memory_counts_as_that_of_reads, how_they_end, applied_on_all_nodes, random_requests, a_program_that_nobody_trusts]
 
 
 def main():

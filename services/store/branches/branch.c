@@ -202,7 +202,9 @@ branch_outcome branch_write(branch *b, const Rq__Query *query, const atomic_bool
         b->problem = NULL;
         b->gave_up = false;
         b->memory_failures = sqlite_memory_failures();
+        sqlite_memory_read_begin(); /* no other node runs it, so it may fail for what this node's reads hold */
         const char *problem = run(b, query);
+        sqlite_memory_read_end();
         const bool stopped = b->gave_up || atomic_load(stop);
         b->stop = NULL;
 
