@@ -22,6 +22,7 @@ import cluster_net
 from clocks import another_clock, off_by, start_with_clock
 from cluster_nodes import Cluster, Refused, ask, document, execute, launcher_first, led, query, signal_all, state_of, wait_for
 from disks import build_stall
+from moments import stored_index
 from rqnode import HttpFailure
 from upgrade import RELEASED, build_released
 
@@ -227,6 +228,8 @@ def the_witness_is_full(c):
     metrics = ask(leader, "GET", "/metrics").body.decode()
     since = re.search(r"^rq_one_disk_since_seconds (\S+)", metrics, re.M)
     c.check(since and float(since[1]) == alone["since_s"] and 'rq_alarm{alarm="one_disk"} 1' in metrics, "metrics: %s" % since)
+    code, said = program(c, "rqctl", "-H", leader.address(), "--yes", "node", "rebuild")
+    c.check(code == 1 and "on one disk" in said, "the only copy of writes may be rebuilt: %s" % said)
     size = sum(len(content) for content in files_of(witness))
     c.check(size < 1100 << 10, "the witness has %d bytes on its disk" % size)
     leader.kill_tree()
@@ -347,6 +350,49 @@ def both_full_nodes_are_lost(c):
     leader, other = c.whole([leader, other])
     document(leader.client(LONG).request("POST", "/db/load", backup, {"Content-Type": "application/octet-stream"}))
     c.has_all(other)
+
+
+def it_joins_a_restored_cluster(c):
+    """The log of a folder that comes from a continuous backup begins without members."""
+    n1 = c.node("r1", start=False)
+    objects, config = os.path.join(n1.work_dir, "objects"), os.path.join(n1.work_dir, "backup.json")
+    with open(config, "w", encoding="utf-8") as f:
+        json.dump({"version": 1, "type": "file", "interval": "1h", "continuous": True, "sub": {"dir": objects, "name": "db.sqlite.gz"}}, f)
+    old = c.node("old", "-auto-backup", config)
+    old.wait_ready(LONG)
+    execute(old, TABLE)
+    wait_for("a copy", LONG, lambda: stored_index(objects), 0.1)
+    c.write(old, 5)
+    index = execute(old, "CREATE TABLE last(x)", params="raft_index")["raft_index"]
+    wait_for("the stored log", LONG, lambda: stored_index(objects) >= index, 0.1)
+    old.kill_tree()
+    code, said = program(c, "rqd", "restore", "--from", config, "--to-index", str(index), n1.data_dir)
+    c.need(code == 0, said)
+    n1.start()
+    n1.wait_ready(LONG)
+    n2 = c.node("r2", "-join", n1.raft_address())
+    n2.wait_ready(LONG)
+    c.node("rw", "-witness", "-join", n1.raft_address())
+    leader, other = c.whole([n1, n2])
+    other.kill_tree()
+    c.write(leader, 5)
+    leader.kill_tree()
+    other.start()
+    c.has_all(other)
+
+
+def it_votes_once_all_have_its_key(c):
+    cluster = c.started(3)
+    leader, away = cluster.leader(), cluster.followers()[0]
+    away.kill_tree()
+    witness = c.node("w", "-witness", "-join", leader.raft_address())
+
+    def voters():
+        return state_of(leader)["latest_configuration"].count("Suffrage:Voter")
+    wait_for("the witness among the members", LONG, lambda: witness.raft_address() in state_of(leader)["latest_configuration"])
+    c.stays("the witness is no voter while a full voter lacks its key", 3.0, lambda: voters() == 3)
+    away.start()
+    wait_for("the witness's vote", LONG, lambda: voters() == 4, 0.1)
 
 
 def a_clock_of_1970(c):
@@ -484,8 +530,9 @@ def the_disk_of_the_witness_is_full(c):
 
 ROOT_TESTS = [the_full_nodes_lose_each_other, the_disk_of_the_witness_is_full]
 TESTS = [each_one_dies, the_witness_completes_the_survivor, the_witness_is_full, a_full_witness_stops_writes,
-         the_witness_loses_its_disk, a_witness_joins_and_members_change, both_full_nodes_are_lost, a_clock_of_1970,
-         the_disk_of_the_witness_stalls, it_stays_small_and_quiet, an_older_member_refuses_it, *ROOT_TESTS]
+         the_witness_loses_its_disk, a_witness_joins_and_members_change, both_full_nodes_are_lost, it_joins_a_restored_cluster,
+         it_votes_once_all_have_its_key, a_clock_of_1970, the_disk_of_the_witness_stalls, it_stays_small_and_quiet,
+         an_older_member_refuses_it, *ROOT_TESTS]
 
 
 def main():

@@ -13,6 +13,7 @@
 #include "log/log_fields.h"
 #include "membership/admission.h"
 #include "membership/feature_level.h"
+#include "node/log_release.h"
 #include "peer/peer_seal.h"
 
 enum { LOOK_INTERVAL_US = 20000, ROUNDS_WARN = 10 };
@@ -419,6 +420,12 @@ static bool follow_addresses(consensus *c, const membership *now, member_change 
         return false;
 }
 
+/* A full voter gets the witness's key with the members. Without it, it could open nothing that the witness keeps. */
+static bool full_voters_have_members(const consensus *c) {
+        raft_index index;
+        return driver_membership(c->driver, &index) != NULL && log_release_of_full_voters(c) >= index;
+}
+
 static bool promote(consensus *c, const membership *now, const bool *alive, uint64_t now_us, member_change *change) {
         const raft *r = driver_raft(c->driver);
         const raft_index last = raft_trail_of(r)->last;
@@ -446,6 +453,8 @@ static bool promote(consensus *c, const membership *now, const bool *alive, uint
                                                m->node_id);
                         continue;
                 }
+                if (m->witness && !full_voters_have_members(c))
+                        continue;
                 member_change_promote(now, alive, id, change);
                 if (change->verdict == MEMBER_CHANGE_WANTED && propose(c, &change->wanted)) {
                         rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED,

@@ -49,6 +49,18 @@ static bool is_due(consensus *c) {
         return true;
 }
 
+/* The log of a restored folder begins without members. So the place is the last entry with members that all full voters
+ * have. clock_us is that of an earlier entry, which is enough: the entry that makes the witness a voter comes later. */
+static void offer_members(consensus *c, raft_id to, uint64_t clock_us) {
+        raft_index index = 0;
+        const membership *members = driver_membership_at(c->driver, log_release_of_full_voters(c), &index);
+        const raft_trail *trail = raft_trail_of(driver_raft(c->driver));
+        if (members == NULL || index <= trail->base_index)
+                return;
+        const place at = { index, raft_trail_term_at(trail, index), clock_us };
+        offer(c, to, &at, members, index);
+}
+
 /* Offers the place where this leader's log begins. The header of its oldest segment has all of it. */
 static void offer_base(consensus *c, raft_id to) {
         const log_io *io = c->o.io;
@@ -64,9 +76,12 @@ static void offer_base(consensus *c, raft_id to) {
                 return;
         const rq_err r = log_io_read(io, fd, block, sizeof block, 0, &size);
         if (r < 0 || segment_header_decode(rq_bytes_of(block, size), &header) < 0 ||
-            header.previous_index != trail->base_index || header.previous_term != trail->base_term ||
-            membership_decode(header.configuration.body, &members) < 0)
+            header.previous_index != trail->base_index || header.previous_term != trail->base_term)
                 return; /* it is being dropped just now */
+        if (membership_decode(header.configuration.body, &members) < 0) {
+                offer_members(c, to, header.clock_us);
+                return;
+        }
         const place at = { header.previous_index, header.previous_term, header.clock_us };
         offer(c, to, &at, &members, header.configuration.index);
 }

@@ -6,8 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "commands.h"
 #include "control/control.h"
+#include "control/documents.h"
 
 enum { WORDS_MAX = 64 };
 
@@ -86,11 +88,26 @@ void control_recover(control *c, int count, char **words) {
         become(c, "rqd", c->yes ? does : asks, 2, own);
 }
 
+/* Beside a full witness, a majority doesn't have all writes. A node that doesn't answer can't tell. */
+static bool writes_are_on_one_disk(control *c) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *status = NULL;
+        return document_ask(&c->s.http, "GET", "status", &answer, &tree, &status) &&
+               document_is(document_find(status, "store.raft.witness.writes"), "alone") &&
+               document_is(document_find(status, "store.raft.state"), "Leader");
+}
+
 /* Of the package's node: another one is started by somebody else's means. */
 void control_rebuild(control *c, int count, char **words) {
         static const char stop[] = "systemctl stop rq.target rq-gateway rq-consensus rq-store",
                           rebuild[] = "rqd recover --rebuild /var/lib/rq", start[] = "systemctl start rq.target";
         (void) count, (void) words;
+        if (writes_are_on_one_disk(c)) {
+                session_error(&c->s, "the last writes are on one disk, and it is this node's: nothing was changed. "
+                                     "Start the other full node, and wait until it has caught up (rqctl status)");
+                return;
+        }
         if (!is_there("/run/systemd/system") || !is_there("/var/lib/rq/consensus")) {
                 session_error(&c->s,
                               "this machine has no node of the package: stop the node, run \"rqd recover --rebuild "
