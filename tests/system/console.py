@@ -196,9 +196,12 @@ def data_in_and_out(c):
     c.check(answers[0].status == 500, "the ended query: %d %s" % (answers[0].status, answers[0].body))
     # The node remembers what it did while nobody looked.
     b.wait("the charts", lambda: len(b.all(".chart path[d^=M]")) >= 4)
-    past = json.loads(ask(node, "GET", "/console/figures/0").body)
-    places = [past["figures"].index(name) + 1 for name in ("reads", "writes", "requests")]
-    c.check(all(any(sample[place] > 0 for sample in past["samples"]) for place in places), "what the node did: %s" % past)
+
+    def has_all_figures():
+        past = json.loads(ask(node, "GET", "/console/figures/0").body)
+        places = [past["figures"].index(name) + 1 for name in ("reads", "writes", "requests")]
+        return all(any(sample[place] > 0 for sample in past["samples"]) for place in places)
+    wait_for("a sample of the node's reads, writes and requests", 60, has_all_figures, 0.5)    # it takes one every five seconds
 
 
 def cluster(c):
