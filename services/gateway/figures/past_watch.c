@@ -94,6 +94,8 @@ rq_err past_watch_init(gateway *gw) {
         if (gw->past == NULL)
                 return RQ_ENOMEM;
         gw->past->behind = gw->past->others_behind = NAN;
+        /* The first sample counts from here. */
+        past_add(&gw->past->past, &(past_counts) { .at_us = rq_clock_mono_us() });
         const rq_err r = rq_timer_init(&gw->past->timer, gw->loop, look, gw);
         if (r >= 0)
                 rq_timer_set(&gw->past->timer, PAST_EVERY_S * 1000 * 1000);
