@@ -11,7 +11,7 @@
 #include "control/control.h"
 #include "control/documents.h"
 
-enum { WORDS_MAX = 64 };
+enum { WORDS_MAX = 64, STATUS_WAIT_MS = 5000 };
 
 /* The program takes the place of this one. before: its own first arguments, with a NULL behind them. */
 static void become(control *c, const char *program, const char *const *before, int count, char **words) {
@@ -93,6 +93,7 @@ static bool writes_are_on_one_disk(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *status = NULL;
+        c->s.http.timeout_ms = STATUS_WAIT_MS; /* a node that hangs must not hold up its own rebuild */
         return document_ask(&c->s.http, "GET", "status", &answer, &tree, &status) &&
                document_is(document_find(status, "store.raft.witness.writes"), "alone") &&
                document_is(document_find(status, "store.raft.state"), "Leader");
