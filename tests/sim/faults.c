@@ -182,14 +182,22 @@ bool faults_stores_are_whole(const world *w) {
         return true;
 }
 
+/* Beside a witness there is one other database. It must be able to get as far as n's without n. Its log isn't
+ * enough for that if an entry on the way may end its store alone: then no database has that entry, and the cluster
+ * rightly waits for an operator. */
+static bool other_gets_as_far(world *w, const sim_node *n) {
+        sim_node *other = w->nodes[n->number == 0];
+        const raft_index sure = w->tuning.obstacles ? other->store.checkpoint.applied : node_holds(w, other);
+        return sure >= n->store.now.applied;
+}
+
 /* What every store of the others has must be enough. */
 static void wipe_store(world *w, sim_node *n) {
         if (w->faults.broken > 0 || !faults_stores_are_whole(w) || n->store.checkpoint.applied == 0)
                 return;
         if (w->tuning.differing && w->founder_count < 5) /* of the other two, one would differ */
                 return;
-        /* Beside a witness, the other database must be able to get as far without this one. */
-        if (w->tuning.witness && node_holds(w, w->nodes[n->number == 0]) < n->store.now.applied)
+        if (w->tuning.witness && !other_gets_as_far(w, n))
                 return;
         if (n->store.up)
                 store_killed(w, n);
