@@ -12,6 +12,7 @@ import random
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -973,6 +974,21 @@ def half_cut_links(c):
     c.clean_stop(cluster)
 
 
+def status_by_a_node_that_misses_another(c):
+    """Two followers have never met. rqctl status, asked of one, finds the other by the leader's word."""
+    cluster = c.formed(network=True)
+    leader = cluster.leader()
+    asked, other = (node for node in cluster if node is not leader)
+    c.network.cut(cluster_net.both_ways([cluster.index(asked)], [cluster.index(other)]))
+    asked.stop()
+    asked.start()
+    c.writes_again(asked, "restarted")
+    shown = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "--json", "-H", asked.address(), "status"], capture_output=True, text=True, check=False)
+    c.check(other.address() in shown.stdout and "can't reach it" not in shown.stderr, "rqctl status: %s" % shown)
+    c.network.heal()
+    c.clean_stop(cluster)
+
+
 def bridge(c, size=3):
     """Two that don't hear each other and one that hears both: somebody leads, and for long."""
     cluster = c.formed(size, network=True)
@@ -1052,7 +1068,7 @@ TESTS = [forms_with_three, forms_with_five, forms_one_by_one, asked_while_it_for
          late_node_catches_up, goes_on_without_one, refuses_without_majority,
          refuses_without_majority_of_five, five_go_on_without_two, fifteen_go_on_without_seven, stopped_leader,
          garbage_on_the_raft_port, stranger, wiped_disk_under_an_old_id]
-NETWORK_TESTS = [isolated_leader, isolated_follower_disturbs_nobody, half_cut_links, bridge,
+NETWORK_TESTS = [isolated_leader, isolated_follower_disturbs_nobody, half_cut_links, status_by_a_node_that_misses_another, bridge,
                  bridge_of_five, cut_off_during_forming]
 
 

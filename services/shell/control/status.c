@@ -152,11 +152,22 @@ static void put_free(rq_buf *row, const json_value *bytes) {
 
 static bool is_witness(const json_value *node) { return document_is_true(json_member(node, "witness")); }
 
+/* The node that was asked may not have met this member yet, or be cut off from it. Then the leader's word counts. */
+static const json_value *address_of(const json_value *node, const json_value *seen) {
+        const json_value *place = json_member(node, "api_addr");
+        return place != NULL && place->text.size > 0 ? place : json_member(seen, "api_addr");
+}
+
+static bool is_witness_there(const json_value *node, const json_value *seen) {
+        return is_witness(node) &&
+               (document_is_true(json_member(node, "reachable")) || document_is_true(json_member(seen, "reachable")));
+}
+
 /* Adds a node. Programs get all that is known, people what fits a window of 80 columns. */
 static void add_row(view *v, const json_value *node, const json_value *seen, const json_value *status) {
         RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
         const bool leads = document_is_true(json_member(node, "leader")), all = v->c->s.style.form == ROWS_JSON;
-        const json_value *place = json_member(node, "api_addr"),
+        const json_value *place = address_of(node, seen),
                          *free_bytes = document_find(status, "store.raft.log.disk_free_bytes"),
                          *behind = leads ? &(json_value) { .kind = JSON_NUMBER, .text = rq_bytes_text("0") }
                                          : json_member(seen, "lag");
@@ -181,7 +192,7 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
         } else {
                 put_free(&row, free_bytes);
         }
-        if (is_witness(node) && document_is_true(json_member(node, "reachable"))) {
+        if (is_witness_there(node, seen)) {
                 cell_put_text(&row, "ready");
                 if (all)
                         cell_put_text(&row, "");
@@ -198,10 +209,9 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
 static void look_at_node(view *v, const json_value *node, const json_value *leaders_view) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        const json_value *status = NULL, *place = json_member(node, "api_addr");
+        const json_value *status = NULL, *seen = seen_by_leader(leaders_view, node), *place = address_of(node, seen);
         RQ_CLEANUP(rq_freep)
         char *address = place != NULL ? strndup((const char *) place->text.data, place->text.size) : NULL;
-        const json_value *seen = seen_by_leader(leaders_view, node);
         http_client http = http_to_node(&v->c->s.http, address != NULL ? address : "");
         http.timeout_ms = NODE_WAIT_MS;
         const bool known = address != NULL && address[0] != '\0' &&
@@ -214,7 +224,7 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
                          rq_bytes_text("the handbook has \"When nodes differ\""));
         if (known)
                 look_for_problems(v, node, status);
-        else if (!is_witness(node) || !document_is_true(json_member(node, "reachable"))) /* it has no HTTP */
+        else if (!is_witness_there(node, seen)) /* it has no HTTP */
                 complain(answer.untrusted ? &v->warnings : &v->silent, node,
                          rq_bytes_text(answer.status == 0 ? answer.problem[0] != '\0' ? answer.problem
                                                                                       : "the other nodes can't reach it"
