@@ -35,7 +35,11 @@ class Console:
         return b.wait("a result", lambda: next((t for t in [b.text(".results footer span")] if t and not t.startswith("Running")), None))
 
     def rows(self):
-        return self.browser.js("[...document.querySelectorAll('.grid .row')].map(r => [...r.querySelectorAll('.cell')].map(c => c.textContent))")
+        """The texts of the rows that are drawn. The rows of a new grid have no cells until the browser has laid it out."""
+        def drawn():
+            found = self.browser.js("[...document.querySelectorAll('.grid .row')].map(r => [...r.querySelectorAll('.cell')].map(c => c.textContent))")
+            return [found] if all(found) else None
+        return self.browser.wait("the cells of the rows", drawn)[0]
 
 
 def console_of(c, node, login="", **options):
