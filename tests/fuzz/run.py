@@ -25,6 +25,7 @@ def build(folder):
     if shutil.which("clang") is None:
         sys.exit("clang is needed (packages clang, libclang-rt-dev)")
     subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", folder, "-DRQ_TESTS=ON", "-DRQ_FUZZ=ON",
+                    "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -gline-tables-only -DNDEBUG",    # compiles sooner, and a report still has its lines
                     "-DRQ_SQLITE_COMPILER=" + (shutil.which("cc") or "clang")],
                    check=True, stdout=subprocess.DEVNULL, env={**os.environ, "CC": "clang"})
     done = subprocess.run(["ninja", "-C", folder, "fuzzers"], capture_output=True, text=True, check=False)

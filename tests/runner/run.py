@@ -290,6 +290,7 @@ def main() -> int:
         return 0
     LOGS.mkdir(parents=True, exist_ok=True)
     os.environ.update(ASAN_OPTIONS="abort_on_error=1", UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1")
+    os.environ.update(CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0")    # examples in Rust are built once, and nobody debugs them
     run = Run(jobs)
     print("%d suites, seed %d, about %d min" % (sum(j.is_suite for j in jobs), args.seed, round(run.left() / 60)), flush=True)
     run.all()

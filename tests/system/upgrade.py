@@ -53,8 +53,8 @@ def build_released(commit):
             subprocess.run(["tar", "x", "-C", work], input=archive.stdout, check=True)
             build = os.path.join(work, "build")
             # With a name of the system the build takes itself for one across machines, and compiles SQLite once instead of twice.
-            subprocess.run(["cmake", "-G", "Ninja", "-S", work, "-B", build, "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_SYSTEM_NAME=Linux"],
-                           stdout=subprocess.DEVNULL, check=True)
+            subprocess.run(["cmake", "-G", "Ninja", "-S", work, "-B", build, "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_SYSTEM_NAME=Linux",
+                            "-DCMAKE_C_COMPILER=" + os.path.join(ROOT, "tests/system/quick-cc")], stdout=subprocess.DEVNULL, check=True)
             subprocess.run(["cmake", "--build", build, "--target", "rqd", "rq-consensus", "rq-store", "rq-gateway"], stdout=subprocess.DEVNULL, check=True)
             shutil.copytree(os.path.join(build, "bin"), cache + ".new/bin")
         os.rename(cache + ".new", cache)

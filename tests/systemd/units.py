@@ -12,6 +12,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import time
 
@@ -71,6 +72,9 @@ def lint(new, tally):
     text = run("rpmlint", "-c", os.path.join(ROOT, "packaging/rpm/rpmlint.toml"), one(new, ".rpm"), check=False)
     tally.check("0 errors, 0 warnings" in text, "rpmlint:\n%s" % text[-2000:])
     tally.check("rq-server-dbgsym" in " ".join(os.listdir(new)), "no package of debug symbols")
+    with tarfile.open(one(new, ".tar.gz")) as archive:
+        telling = [m.name for m in archive if m.isfile() and (ROOT + "/").encode() in archive.extractfile(m).read()]
+    tally.check(not telling, "these files name the folder that they were built in: %s" % telling)
 
 
 def reproduced(new, args, tally, work):
@@ -132,27 +136,30 @@ def build_old(args, out, work):
     run("git", "-C", ROOT, "worktree", "add", "--detach", source, args.old)
     try:
         build(out, os.path.join(work, "old-build"), "--version", OLD_VERSION, "--readers-since", OLD_VERSION, source=source,
-              env={"SOURCE_DATE_EPOCH": "1767225600"})
+              env={"SOURCE_DATE_EPOCH": "1767225600", "CC": os.path.join(ROOT, "tests/system/quick-cc")})
     finally:
         run("git", "-C", ROOT, "worktree", "remove", "--force", source, check=False)
 
 
 def run_all(args, tally, work):
-    new, old, both = (os.path.join(work, n) for n in ("new", "old", "both"))
-    wanted = args.only.split(",") if args.only else ["lint", "node", "systems", "packages", "cluster"]
-    # Of a version that the one before can't read, for the test of a downgrade.
-    build(new, args.build, "--readers-since", args.version)
+    new, old, both = os.path.join(args.build, "tested"), os.path.join(work, "old"), os.path.join(work, "both")
+    wanted = args.only.split(",") if args.only else ["lint", "node", "systems", "packages", "cluster"] + ["reproduced"] * args.long
+    if not args.built:
+        shutil.rmtree(new, ignore_errors=True)
+        # Of a version that the one before can't read, for the test of a downgrade.
+        build(new, args.build, "--readers-since", args.version)
     if args.build_only:
         return
     if "lint" in wanted:
         lint(new, tally)
+    if "reproduced" in wanted:
         reproduced(new, args, tally, work)
     if "packages" in wanted or "cluster" in wanted:
         build_old(args, old, work)
     os.makedirs(both)
     for folder in (old, new):
         for name in os.listdir(folder) if os.path.isdir(folder) else ():
-            os.link(os.path.join(folder, name), os.path.join(both, name))
+            shutil.copy(os.path.join(folder, name), both)
     tree = prepare_tree(args, both)
     probe = os.path.join(work, "probe")
     run("gcc", "-O1", "-D_GNU_SOURCE", "-Wall", "-Werror", "-o", probe, os.path.join(HERE, "probe.c"))
@@ -177,7 +184,9 @@ def main():
     parser.add_argument("--build", default=os.path.join(ROOT, "build-package"), help="build folder of the packages")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     parser.add_argument("--old", help="commit to build as the version before")
-    parser.add_argument("--only", help="of lint,node,systems,packages,cluster")
+    parser.add_argument("--only", help="of lint,node,systems,packages,cluster,reproduced")
+    parser.add_argument("--long", action="store_true", help="also build the packages a second time in another folder, and compare their bytes")
+    parser.add_argument("--built", action="store_true", help="test the packages that --build-only has made")
     parser.add_argument("--build-only", action="store_true", help="build the packages, and test nothing")
     parser.add_argument("--step", help="of node: only steps with one of these in their name")
     args = parser.parse_args()
