@@ -10,6 +10,7 @@ import threading
 import time
 
 from cluster_nodes import Refused, execute, query, wait_for
+from power import sync_folder
 from rqnode import HttpFailure
 
 TABLE = "CREATE TABLE differing(id INTEGER PRIMARY KEY, v INTEGER)"
@@ -23,6 +24,13 @@ READ_SECONDS = 2.0
 PAUSE = 0.05
 
 
+def forget_earlier_ones(node):
+    """A node that differs a second time stays out, unless its operator has deleted aside/. No power cut may bring that back."""
+    store = os.path.join(node.data_dir, "store")
+    shutil.rmtree(os.path.join(store, "aside"), ignore_errors=True)
+    sync_folder(store)
+
+
 class Differing:
     """One such write, and the thread that reads what became of it."""
 
@@ -34,6 +42,7 @@ class Differing:
         self.wrong_reads = 0            # before the node knew
         self.known_after = None         # seconds from the write until it has said so
         self.over = threading.Event()   # healed, or given up
+        forget_earlier_ones(victim)
         self.log_from = os.path.getsize(victim.log_path)
         self.begin = time.monotonic()
         # Behind another fault there may be no leader for a while. Written twice it comes to the same.
@@ -80,8 +89,6 @@ class Differing:
                 time.sleep(PAUSE)
         except OSError as e:
             self.problems.append("the watch ended: %r" % e)
-        if not self.over.is_set():      # as who has looked for the cause does: else the next time it would stay out
-            shutil.rmtree(os.path.join(self.victim.data_dir, "store", "aside"), ignore_errors=True)
         self.over.set()
 
     def wait(self, seconds):

@@ -2,8 +2,8 @@
  *
  * A write is safe once a flush has followed it. The loop device passes the file system's flushes on as fsync.
  *
- *   SIGUSR1  the power is failing: the next flush doesn't return
- *   SIGUSR2  the power is gone: the flush returns, and nothing that is written from now on is kept
+ *   SIGRTMIN + n  the power is failing: n more flushes are made, and the one after them doesn't return
+ *   SIGUSR2       the power is gone: the flush returns, and nothing that is written from now on is kept
  *
  * When it is unmounted, the program draws which of the writes that no flush had followed stay in the image. It draws
  * for each sector or for each page, so writes are torn, and later ones overtake earlier ones. Its standard input has
@@ -21,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { SECTOR_BYTES = 512, PAGE_BYTES = 4096 };
+enum { SECTOR_BYTES = 512, PAGE_BYTES = 4096, FLUSHES_MAX = 15 };
 
 /* Since the last flush. bytes: what was there before, then what was written. */
 typedef struct unflushed {
@@ -34,11 +34,13 @@ static char *image;
 static size_t image_bytes;
 static unflushed *writes;
 static size_t write_count;
-static volatile sig_atomic_t failing, gone;
+static volatile sig_atomic_t flushes_left = -1, gone; /* -1: the power is on */
 
 static void on_signal(int number) {
-        failing = 1;
-        gone |= number == SIGUSR2;
+        if (number == SIGUSR2)
+                gone = 1;
+        else
+                flushes_left = number - SIGRTMIN;
 }
 
 static int on_getattr(const char *path, struct stat *ret_stat, struct fuse_file_info *file) {
@@ -79,9 +81,13 @@ static int on_write(const char *path, const char *buffer, size_t size, off_t off
 static int on_fsync(const char *path, int data_only, struct fuse_file_info *file) {
         (void) path, (void) data_only, (void) file;
         const pid_t parent = getppid();
-        while (failing && !gone && getppid() == parent)
+        while (flushes_left == 0 && !gone && getppid() == parent)
                 usleep(1000);
-        while (!failing && write_count > 0)
+        if (gone)
+                return 0;
+        if (flushes_left > 0)
+                flushes_left--;
+        while (write_count > 0)
                 free(writes[--write_count].bytes);
         return 0;
 }
@@ -117,8 +123,11 @@ int main(int argc, char **argv) {
                 return 2;
         image_bytes = (size_t) found.st_size;
         image = mmap(NULL, image_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-        if (image == MAP_FAILED || sigaction(SIGUSR1, &action, NULL) < 0 || sigaction(SIGUSR2, &action, NULL) < 0)
+        if (image == MAP_FAILED || sigaction(SIGUSR2, &action, NULL) < 0)
                 return 2;
+        for (int n = 0; n <= FLUSHES_MAX; n++)
+                if (sigaction(SIGRTMIN + n, &action, NULL) < 0)
+                        return 2;
         char *options[] = { argv[0], "-f", "-s", argv[2], NULL };
         const int code = fuse_main(4, options, &operations, NULL);
         long seed, kept_percent;

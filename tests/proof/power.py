@@ -22,6 +22,7 @@ from rqnode import NodeError
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "forgetful_disk.c")
 IMAGE_BYTES = 2 << 30       # of which only what is written takes room
 KEPT_PERCENT = (0, 20, 50, 80, 95)
+FLUSHES_MAX = 15            # as in forgetful_disk.c
 WRITE_AND_WAIT = 1 | 2 | 4  # flags of sync_file_range(), which flushes nothing
 ANOTHER_BOOT = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"'
 
@@ -31,6 +32,14 @@ def _run(*words):
     if done.returncode:
         raise NodeError("%s: %s" % (" ".join(words), done.stderr.strip()))
     return done.stdout
+
+
+def sync_folder(path):
+    folder = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(folder)
+    finally:
+        os.close(folder)
 
 
 def missing():
@@ -71,7 +80,8 @@ class ForgetfulDisks(Disks):
         self.servers[i] = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", self.program, place + ".image", place + ".disk"],
                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
         wait_for("the disk of n%d" % (i + 1), 30, lambda: os.path.getsize(place + ".disk"), 0.002)
-        _run("mount", "-t", "ext4", "-o", "loop", place + ".disk", place)
+        # Without noauto_da_alloc, ext4 makes up for a sync that is missing before a rename.
+        _run("mount", "-t", "ext4", "-o", "loop,noauto_da_alloc", place + ".disk", place)
 
     def _switch_off(self, i, draw=""):
         server = self.servers.pop(i)
@@ -84,15 +94,17 @@ class ForgetfulDisks(Disks):
     def power_cut(self, nodes, rng):
         """nodes: {number: node}. The caller sends them SIGKILL inside of this. Behind it their disks are back."""
         procs = [p for node in nodes.values() for p in processes(node, "all")]
-        if rng.random() < 0.7:
+        # The next sync is mostly the log's. To strike amid the syncs of a checkpoint, half of the cuts let some flushes pass.
+        flushes = rng.choice((0, rng.randint(1, FLUSHES_MAX)))
+        if not flushes and rng.random() < 0.8:
             # The kernel may write any page at any time. Then it is in the disk's cache, and may or may not survive.
             signal_all(procs, signal.SIGSTOP)
             for i in nodes:
                 self._write_back(i, rng)
         for i in nodes:
-            self.servers[i].send_signal(signal.SIGUSR1)
+            self.servers[i].send_signal(signal.SIGRTMIN + flushes)
         signal_all(procs, signal.SIGCONT)
-        time.sleep(rng.uniform(0, 0.05))    # the next sync of each node begins, and doesn't end
+        time.sleep(rng.uniform(0, 0.05) + 0.02 * flushes)    # a sync of each node begins, and doesn't end
         draws = {i: "%d %d" % (rng.getrandbits(31), rng.choice(KEPT_PERCENT)) for i in nodes}
         try:
             yield
@@ -118,6 +130,11 @@ class ForgetfulDisks(Disks):
         """Without writing gigabytes."""
         with open(os.path.join(self.places[i], "filler"), "wb") as f, contextlib.suppress(OSError):
             os.posix_fallocate(f.fileno(), 0, IMAGE_BYTES)
+
+    def free(self, i):
+        """No power cut may bring the filler back."""
+        super().free(i)
+        sync_folder(self.places[i])
 
     def summary(self):
         return "%d power cuts of a node; in %d of them the disk kept some of the sectors in its cache and lost others; %d sectors lost of %d" % (

@@ -22,6 +22,8 @@ QUIET_EVERY = 6             # faults; then all is healed and recovery is measure
 HEALED_AFTER = 60.0         # a node whose content differs, when all other faults have ended
 SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer")      # which may come while another one lasts
 NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge")
+# A node that gives up its files is filled again from the log or by the others, so no client would notice a sync that is missing.
+FILES_GIVEN_UP = re.compile(r"Cannot use the database(?!.*of a majority of the nodes)|joins its cluster again as a new member")
 
 
 def compare_dumps(dumps):
@@ -216,10 +218,12 @@ class Trial:
         differed = {one.victim for one in self.nemesis.differing}
         for node in self.cluster:
             with open(node.log_path, errors="replace") as f:
-                lines = [l.strip() for l in f if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and self.nemesis.count["bad write"])
-                         and not (node in differed and differing.SAID + ":" in l)]
-            self.check(not lines or not self.nemesis.split,
-                             "log of %s: %d lines like %s" % (node.node_id, len(lines), lines[:2]))
+                said = f.read().splitlines()
+            lines = [l for l in said if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and self.nemesis.count["bad write"])
+                     and not (node in differed and differing.SAID + ":" in l)]
+            self.check(not lines or not self.nemesis.split, "log of %s: %d lines like %s" % (node.node_id, len(lines), lines[:2]))
+            lines = list(filter(FILES_GIVEN_UP.search, said))
+            self.check(not lines, "files: given up: %d times by %s, first: %s" % (len(lines), node.node_id, lines[:1]))
 
     def run(self):
         self.setup()
