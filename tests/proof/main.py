@@ -54,7 +54,8 @@ def arguments():
     parser.add_argument("--no-network", action="store_true", help="without namespaces, and so without faults of the network or of power")
     parser.add_argument("--no-power", action="store_true", help="without power cuts; one node has a small disk, which fills up")
     parser.add_argument("--tls", action="store_true", help="between the nodes, with client certificates")
-    parser.add_argument("--elle", metavar="JAR", help="Elle judges the transactions, too")
+    parser.add_argument("--elle", metavar="JAR", default=published.default_elle(),
+                        help="Elle judges the transactions, too (default: ../shared/tools/elle.jar beside the checkout, if it is there)")
     parser.add_argument("--porcupine", action="store_true", help="porcupine judges the registers, too; Go fetches and builds it")
     parser.add_argument("--out", help="folder for report and histories (default: a new one in build/proof)")
     parser.add_argument("--verbose", action="store_true", help="tell each fault")

@@ -2,7 +2,7 @@
 """Proves that the checkers of tests/prove check: builds rq with one seeded bug after the other (mutants/*.patch), and runs a trial.
 
 A patch begins with what it breaks, the trial's options, and the checkers that must all find it. With "anything" the trial must
-fail, for example since a node doesn't start. Elle counts if --elle names its jar, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
+fail, for example since a node doesn't start. Elle counts if its jar is there, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
 """
 
 import argparse
@@ -15,7 +15,9 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "sim"))
+sys.path.insert(1, str(HERE.parent / "system"))
 from mutants import copy_tree, run
+from published import default_elle
 
 SEEDS = (1, 2, 3)
 
@@ -50,7 +52,7 @@ def apply(tree, patch, *options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=15, help="of each trial")
-    parser.add_argument("--elle", metavar="JAR", type=pathlib.Path)
+    parser.add_argument("--elle", metavar="JAR", type=pathlib.Path, default=default_elle(), help="default: as for tests/prove")
     parser.add_argument("--patches", action="store_true", help="only see whether the patches still apply")
     parser.add_argument("numbers", nargs="*", help="only these mutants")
     args = parser.parse_args()

@@ -1,12 +1,20 @@
 """Checkers that others have published, on the histories of edn.py. Each returns a list of problems, as ours do."""
 
 import os
+import shutil
 import subprocess
 
 from rqnode import NodeError
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PORCUPINE = os.path.normpath(os.path.join(HERE, "../../build/porcupine"))
+SHARED_ELLE = os.path.normpath(os.path.join(HERE, "../../../shared/tools/elle.jar"))
+SHORT_HISTORY_BYTES = 4 << 20
+
+
+def default_elle():
+    """The jar beside the checkout, if it is there and can be run."""
+    return SHARED_ELLE if os.path.isfile(SHARED_ELLE) and shutil.which("java") else None
 
 
 def build_porcupine():
@@ -36,4 +44,7 @@ def porcupine(folder):
 
 def elle(folder, jar):
     """None: there is nothing to judge. The jar's default is strict serializability."""
-    return _judge(["java", "-jar", jar, "--model", "list-append"], os.path.join(folder, "transactions.edn"), "false")
+    history = os.path.join(folder, "transactions.edn")
+    # A short run is over before the better compiler has paid for itself.
+    options = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"] if os.path.getsize(history) < SHORT_HISTORY_BYTES else []
+    return _judge(["java", *options, "-jar", jar, "--model", "list-append"], history, "false")

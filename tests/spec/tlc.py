@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Has TLC check the specification of the Raft core: its models, its mutants, and runs of the simulator against it. docs/proof.md.
 
-TLC is tla2tools.jar, version 1.8 or later, which $RQ_TEST_TLC names, or else .venv/tla2tools.jar. Without it, or without java,
-this program says so and skips what needs it.
+TLC is tla2tools.jar, version 1.8 or later, which $RQ_TEST_TLC names, or else ../shared/tools/tla2tools.jar beside the checkout.
+Without it, or without java, this program says so and skips what needs it.
 """
 
 import argparse
@@ -22,7 +22,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "system"))
 from rqnode import Tally
 
-JAR = pathlib.Path(os.environ.get("RQ_TEST_TLC") or HERE.parents[1] / ".venv/tla2tools.jar").absolute()
+JAR = pathlib.Path(os.environ.get("RQ_TEST_TLC") or HERE.parents[1].parent / "shared/tools/tla2tools.jar").absolute()
 TABLE = tomllib.loads((HERE / "models.toml").read_text())
 RAFT = (HERE / "Raft.tla").read_text()
 INVARIANTS = ["OneLeaderInATerm", "LogsMatch", "LeadersHaveAllThatIsCommitted", "NodesApplyWhatIsCommitted", "ReadsAreCurrent", "LeasesAreCurrent",
