@@ -168,14 +168,14 @@ def verify_backup(server, target, wanted, folder):
 class Memory:
     """The largest PSS of all processes together that was seen at any time."""
 
-    def __init__(self, node):
-        self.node, self.first, self.over = node, node.pss_kib() or 0, threading.Event()
+    def __init__(self, node, pause=0.05):
+        self.node, self.pause, self.first, self.over = node, pause, node.pss_kib() or 0, threading.Event()
         self.peak = self.first
         self.thread = threading.Thread(target=self.watch)
         self.thread.start()
 
     def watch(self):
-        while not self.over.wait(0.05):
+        while not self.over.wait(self.pause):
             self.peak = max(self.peak, self.node.pss_kib() or 0)
 
     def end(self):

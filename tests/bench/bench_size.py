@@ -25,17 +25,21 @@ from moments import stored_index
 from rqnode import HttpFailure, Node, NodeError, exit_on_sigterm
 
 # Of scale 1; a row has about 170 bytes with its index.
-DATABASE_ROWS, DUMP_ROWS, CSV_ROWS = 2_500_000, 1_100_000, 1_000_000
+SCALE_ROWS = {"load.db": 2_500_000, "load.sql": 1_100_000, "load.csv": 1_000_000}
+NOTE_BYTES, WIDE_NOTE_BYTES = 95, 950
+WIDE_ROWS_FEWER = 6
+INSERT_ROWS = 10_000    # in one statement
+TABLE, INDEX = "CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT, n INT, v REAL, note TEXT)", "CREATE INDEX i ON t(name)"
 LOADS = {"load_file": ("load.db", "/db/load"), "boot": ("load.db", "/boot"), "load_sql": ("load.sql", "/db/load"), "load_csv": ("load.csv", "/db/load?table=t")}
 BACKUPS = {"backup_file": "/db/backup", "backup_delete": "/db/backup?fmt=delete", "backup_vacuum": "/db/backup?vacuum", "backup_sql": "/db/backup?fmt=sql",
            "backup_gzip": "/db/backup?compress", "rows_csv": "/db/query?fmt=csv&timeout=1h&q=SELECT%20*%20FROM%20t"}
-TASKS = ["vacuum", "restart", "restore", "join"]       # with the loaded database, in this order
-CASES = ["load_file", *BACKUPS, *TASKS, "load_sql", "load_csv", "boot"]
+TASKS = ["vacuum", "restart", "join", "restore"]       # with the loaded database, in this order: the last removes the cluster
+CASES = ["load_file", *BACKUPS, *TASKS, "load_sql", "load_csv", "boot", "insert"]
 HOURS = 3600.0
 PAUSE = 0.05           # of other clients, between two requests
 MIB = 2 ** 20
 Done = namedtuple("Done", "seconds size")
-ROWS = """WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
+ROWS = """WITH RECURSIVE n(i) AS (SELECT %d UNION ALL SELECT i + 1 FROM n WHERE i < %d)
 SELECT i AS id, 'user' || (i * 736878713 %% 1000000007) AS name, i * 31 %% 1000000 AS n, i / 7.0 AS v, %s AS note FROM n"""
 
 
@@ -43,22 +47,26 @@ def shell(path, commands):
     subprocess.run(["sqlite3", "-bail", path], input=commands.encode(), check=True)
 
 
-def make_file(folder, name, scale, index="CREATE INDEX i ON t(name);"):
-    """Anew for each load, so that the disk needs to hold one at a time. Returns (rows, sum of n)."""
+def row_count(args, name, scale):
+    return scale * SCALE_ROWS[name] // (WIDE_ROWS_FEWER if args.wide and name != "load.csv" else 1)
+
+
+def select_rows(args, first, last):
+    return ROWS % (first, last, "printf('%%.%dc', 'x') || i" % (WIDE_NOTE_BYTES if args.wide else NOTE_BYTES))
+
+
+def make_file(args, folder, name, rows):
+    """Anew for each load, so that the disk needs to hold one at a time."""
     path, scratch = os.path.join(folder, name), os.path.join(folder, "scratch.db")
-    rows = scale * {"load.db": DATABASE_ROWS, "load.sql": DUMP_ROWS, "load.csv": CSV_ROWS}[name]
-    select = ROWS % (rows, "'note ' || i" if name == "load.csv" else "printf('%.95c', 'x') || i")
     if name == "load.csv":
-        shell(":memory:", ".headers on\n.mode csv\n.once %s\n%s;\n" % (path, select))
+        shell(":memory:", ".headers on\n.mode csv\n.once %s\n%s;\n" % (path, ROWS % (1, rows, "'note ' || i")))
     else:
-        shell(scratch, "PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT, n INT, v REAL, note TEXT);"
-              "INSERT INTO t %s; %s\n" % (select, index))
+        shell(scratch, "PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; %s; INSERT INTO t %s; %s;\n" % (TABLE, select_rows(args, 1, rows), "" if args.plain else INDEX))
         if name == "load.db":
             os.rename(scratch, path)
         else:
             shell(scratch, ".once %s\n.dump\n" % path)
             os.unlink(scratch)
-    return rows
 
 
 class Others:
@@ -113,6 +121,14 @@ class Server:
             raise BenchError("%s: %d %r" % (target, x.status, x.body()[:200]))
         return x
 
+    def insert(self, rows):
+        """Unlike a load, this needs no more disk than the database has."""
+        begin = time.monotonic()
+        execute(self.node, TABLE, *[INDEX] * (not self.args.plain))
+        for first in range(1, rows + 1, INSERT_ROWS):
+            execute(self.node, "INSERT INTO t " + select_rows(self.args, first, min(rows, first + INSERT_ROWS - 1)), params="timeout=1h", timeout=HOURS)
+        return self.done(begin)
+
     def back_up(self, target):
         x = Exchange(self.node, "GET %s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n" % target, timeout=HOURS)
         if x.status != 200:
@@ -145,7 +161,7 @@ class Server:
         return {"s": x.seconds, "CPU s": sum(node.cpu_seconds() for node in self.cluster), "peak MiB": max(node.rss_kib(peak=True) for node in self.cluster) / 1024, "MiB": x.size / MIB}
 
     def restore(self, rows):
-        """From a continuous backup into a folder, to the moment before the last write, until that node answers a read."""
+        """From a continuous backup into a folder, after the cluster is lost, to the moment before the last write, until that node answers a read."""
         objects, config = os.path.join(self.folder, "objects"), os.path.join(self.folder, "backup.json")
         with open(config, "w", encoding="utf-8") as f:
             json.dump({"version": 1, "type": "file", "interval": "24h", "continuous": True, "sub": {"dir": objects, "name": "db.sqlite.gz"}}, f)
@@ -153,8 +169,8 @@ class Server:
         wait_for("the first copy", HOURS, lambda: stored_index(objects), 0.2)
         moment, last = (execute(self.node, sql, params="raft_index")["raft_index"] for sql in ("CREATE TABLE moment(before)", "INSERT INTO t(id) VALUES(%d)" % (rows + 1)))
         wait_for("the log in the backup", HOURS, lambda: stored_index(objects) >= last, 0.2)
-        execute(self.node, "DELETE FROM t WHERE id = %d" % (rows + 1))
-        self.restart_with([])
+        size = self.done(0).size
+        self.end()
         node = Node(self.args.rqd, self.folder, self.args.flag)
         try:
             begin = time.monotonic()
@@ -166,20 +182,16 @@ class Server:
             node.wait_ready(HOURS)
             has_rows(node, rows)
             query(node, "SELECT * FROM moment")
-            x = self.done(begin)
-            return {"s": x.seconds, "CPU s": used.ru_utime + used.ru_stime + node.cpu_seconds(), "peak MiB": max(used.ru_maxrss, node.rss_kib(peak=True)) / 1024, "MiB": x.size / MIB}
+            return {"s": time.monotonic() - begin, "CPU s": used.ru_utime + used.ru_stime + node.cpu_seconds(), "peak MiB": max(used.ru_maxrss, node.rss_kib(peak=True)) / 1024, "MiB": size / MIB}
         finally:
             node.remove()
             shutil.rmtree(objects)
 
     def restart_with(self, flags):
         self.cluster.stop()
-        plain = [node.command for node in self.cluster]
         for node in self.cluster:
             node.command = [*node.command[:-1], *flags, node.command[-1]]
         self.start()
-        for node, command in zip(self.cluster, plain):
-            node.command = command
 
     def join(self, rows):
         """Until a new node is a voter, and answers a read."""
@@ -208,7 +220,7 @@ def has_rows(node, rows):
 
 def measured(server, call, *arguments):
     others = Others(server.node)
-    memories = [Memory(node) for node in server.cluster]
+    memories = [Memory(node, 0.25) for node in server.cluster]
     cpu = sum(node.cpu_seconds() for node in server.cluster)
     try:
         x = call(*arguments)
@@ -232,23 +244,24 @@ def import_by_shell(folder):
 def run_scale(args, folder, scale, show):
     """All cases of one size; a new cluster for each load, since old ones keep log and WAL."""
     server, wanted = None, args.cases.split(",")
-    loads = [case for case in wanted if case in LOADS]
+    loads = [case for case in wanted if case in (*LOADS, "insert")]
     backups = [case for case in wanted if case in BACKUPS]
     tasks = [case for case in TASKS if case in wanted]
-    if (backups or tasks) and not {"load_file", "boot"} & set(loads):
+    if (backups or tasks) and not {"load_file", "boot", "insert"} & set(loads):
         loads.insert(0, "load_file")
     for case in loads:
-        name, target = LOADS[case]
-        path = os.path.join(folder, name)
-        rows = make_file(folder, name, scale, *[""] * args.plain)
+        name, target = LOADS.get(case, ("load.db", None))
+        path, rows = os.path.join(folder, name), row_count(args, name, scale)
+        if target:
+            make_file(args, folder, name, rows)
         server = Server(args, folder)
         try:
-            size = os.path.getsize(path)
-            figures = measured(server, server.load, path, target)
-            figures["MiB"] = size / MIB
-            if case == "load_csv":
-                figures.update(import_by_shell(folder))
-            os.unlink(path)
+            if target:
+                figures = measured(server, server.load, path, target) | {"MiB": os.path.getsize(path) / MIB}
+                figures |= import_by_shell(folder) if case == "load_csv" else {}
+                os.unlink(path)
+            else:
+                figures = measured(server, server.insert, rows)
             if case in wanted:
                 show(case, scale, figures)
             found = query(server.node, "SELECT count(*), max(id) FROM t", timeout=HOURS, params="timeout=1h")
@@ -271,6 +284,7 @@ def main():
     parser.add_argument("--scales", default="1,10", help="1: a database of 400 MiB, a dump of 200 MiB, CSV of a million rows")
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--plain", action="store_true", help="without an index, whose check takes most of the time of a file's load")
+    parser.add_argument("--wide", action="store_true", help="rows of 1 KB instead of 170 bytes, and a sixth as many: the same size in less time")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")
     parser.add_argument("--json", help="write all figures to this file")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary); at scale 10 a node needs up to 20 GiB")
@@ -282,7 +296,7 @@ def main():
 
     def show(case, scale, figures):
         first = found.setdefault(case, figures)
-        grown = "" if first is figures else "  data %.1fx, time %.1fx" % (figures["MiB"] / first["MiB"], figures["s"] / first["s"])
+        grown = "" if first is figures else "  data %.1fx, time %.1fx, CPU %.1fx" % tuple(figures[key] / max(first[key], 0.01) for key in ("MiB", "s", "CPU s"))
         print("x%-3d %-14s %s%s" % (scale, case, "  ".join("%s %.1f" % item for item in figures.items()), grown), flush=True)
         figures["scale"] = scale
         everything.append({"case": case, **figures})
