@@ -245,9 +245,18 @@ def the_witness_is_full(c):
     wait_for("an answer", LONG, lambda: state_of(other))
     c.stays("the node that lacks writes doesn't lead", 3.0, lambda: state_of(other)["state"] != "Leader")
     c.check(witness.log().count("Leader of term") == terms, "the witness has led, though it can complete nobody")
+    code, said = program(c, "rqd", "recover", "--rebuild", leader.data_dir)
+    c.check(code == 1 and "alone may have the last writes" in said, "the stopped node with the only copy of writes may be rebuilt: %s" % said)
     leader.start()
     c.whole([leader, other])
     c.has_all(other)
+    leader.stop()
+    led([other], LONG)
+    code, said = program(c, "rqd", "recover", "--rebuild", "--force", leader.data_dir)
+    c.need(code == 0, "a rebuild while the other full node leads: %s" % said)
+    leader.start()
+    c.whole([leader, other])
+    c.has_all(leader)
 
 
 def a_full_witness_stops_writes(c):

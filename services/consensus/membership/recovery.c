@@ -410,7 +410,7 @@ static rq_err recover_alone(int dir_fd, const char *dir_path, long long db_bytes
 }
 
 /* The cluster is well, and this node alone isn't: it gets its data from the others. */
-static rq_err rebuild(int data_fd, int dir_fd, const char *data_dir, const char *dir_path) {
+static rq_err rebuild(int data_fd, int dir_fd, const char *data_dir, const char *dir_path, bool force) {
         const log_io *io = log_io_read_only();
         RQ_CLEANUP(founding_done) founding f = { .hardstate_file = { .fd = -1 } };
         roll_answer roll[MEMBERSHIP_COUNT_MAX];
@@ -421,6 +421,13 @@ static rq_err rebuild(int data_fd, int dir_fd, const char *data_dir, const char 
         if (!roll_is_majority(&f.membership, 0, roll))
                 return rq_log_error(RQ_EAGAIN, "The other nodes are no majority without this one, so its data may be "
                                                "needed: nothing was changed. Start the nodes that are down first");
+        /* A witness that was full has dropped writes, and no greeting says whether the other full node has them. */
+        const member *witness = membership_witness(&f.membership);
+        if (!force && witness != NULL && !rq_uuid_equal(&witness->disk_uuid, &f.identity.disk_uuid))
+                return rq_log_error(RQ_EAGAIN, "Beside a witness, this node alone may have the last writes: nothing "
+                                               "was changed. Run rqctl status on another full node. If a full node "
+                                               "leads while this one is stopped, run: rqd recover --rebuild --force %s",
+                                    data_dir);
         return rejoining_rebuild(data_fd, dir_fd, data_dir, &f);
 }
 
@@ -433,9 +440,10 @@ static int usage(const char *problem) {
                        "       rqd recover --rejoin DATA_DIR\n"
                        "  Another node was recovered: puts this node's data aside, so that it joins that one at its "
                        "next start.\n"
-                       "       rqd recover --rebuild DATA_DIR\n"
+                       "       rqd recover --rebuild [--force] DATA_DIR\n"
                        "  Puts this node's data aside, so that it gets that of the others at its next start. They "
-                       "must be a majority.\n",
+                       "must be a majority.\n"
+                       "  --force: beside a witness, once you have seen that another full node leads.\n",
                        problem);
         return RQ_EXIT_CONFIG;
 }
@@ -508,7 +516,7 @@ static int run(const wish *w) {
         if (w->rejoin)
                 return rejoining_prepare(data_fd, dir_fd, data_dir) < 0 ? RQ_EXIT_FAILURE : 0;
         if (w->rebuild)
-                return rebuild(data_fd, dir_fd, data_dir, path) < 0 ? RQ_EXIT_FAILURE : 0;
+                return rebuild(data_fd, dir_fd, data_dir, path, w->force) < 0 ? RQ_EXIT_FAILURE : 0;
         const long long db_bytes = fstatat(data_fd, "store/db.sqlite", &db, 0) == 0 ? (long long) db.st_size : -1;
         if (become_owner(dir_fd, path) < 0)
                 return RQ_EXIT_FAILURE;
@@ -538,7 +546,7 @@ int recovery_main(int argc, char **argv) {
         }
         if (w.data_dir == NULL)
                 return usage("which data directory?");
-        if (w.rejoin + w.rebuild + (w.yes || w.force) > 1)
-                return usage("--rejoin and --rebuild go with no other flag");
+        if (w.rejoin + w.rebuild + (w.yes || (w.force && !w.rebuild)) > 1)
+                return usage("--rejoin goes with no other flag, and --rebuild with none but --force");
         return run(&w);
 }

@@ -88,23 +88,34 @@ void control_recover(control *c, int count, char **words) {
         become(c, "rqd", c->yes ? does : asks, 2, own);
 }
 
-/* Beside a full witness, a majority doesn't have all writes. A node that doesn't answer can't tell. */
-static bool writes_are_on_one_disk(control *c) {
+typedef enum last_writes { WRITES_UNKNOWN, WRITES_HERE_ALONE, WRITES_ELSEWHERE } last_writes;
+
+/* Beside a full witness, a majority doesn't have all writes. Unknown: there is no witness, no full node leads, or the
+ * node doesn't answer. */
+static last_writes find_last_writes(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *status = NULL;
         c->s.http.timeout_ms = STATUS_WAIT_MS; /* a node that hangs must not hold up its own rebuild */
-        return document_ask(&c->s.http, "GET", "status", &answer, &tree, &status) &&
-               document_is(document_find(status, "store.raft.witness.writes"), "alone") &&
-               document_is(document_find(status, "store.raft.state"), "Leader");
+        if (!document_ask(&c->s.http, "GET", "status", &answer, &tree, &status))
+                return WRITES_UNKNOWN;
+        const json_value *writes = document_find(status, "store.raft.witness.writes");
+        if (writes == NULL || document_is(writes, "unknown"))
+                return WRITES_UNKNOWN;
+        return document_is(writes, "alone") && document_is(document_find(status, "store.raft.state"), "Leader")
+                       ? WRITES_HERE_ALONE
+                       : WRITES_ELSEWHERE;
 }
 
 /* Of the package's node: another one is started by somebody else's means. */
 void control_rebuild(control *c, int count, char **words) {
         static const char stop[] = "systemctl stop rq.target rq-gateway rq-consensus rq-store",
-                          rebuild[] = "rqd recover --rebuild /var/lib/rq", start[] = "systemctl start rq.target";
+                          start[] = "systemctl start rq.target";
+        const last_writes writes = find_last_writes(c);
+        const char *rebuild = writes == WRITES_ELSEWHERE ? "rqd recover --rebuild --force /var/lib/rq"
+                                                         : "rqd recover --rebuild /var/lib/rq";
         (void) count, (void) words;
-        if (writes_are_on_one_disk(c)) {
+        if (writes == WRITES_HERE_ALONE) {
                 session_error(&c->s, "the last writes are on one disk, and it is this node's: nothing was changed. "
                                      "Start the other full node, and wait until it has caught up (rqctl status)");
                 return;
