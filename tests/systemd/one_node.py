@@ -19,7 +19,7 @@ EXPOSURE = {"rq-store": 3, "rq-gateway": 3, "rq-consensus": 10, "rq-backup": 11,
 
 # What each sandbox must refuse; everything named in ALLOWED must work there.
 REFUSED_TO_ALL = ("netlink_socket packet_socket connect_public write_state_root read_credentials read_shadow write_etc write_usr read_root_home "
-                  "write_sysctl kernel_log writable_code new_user_namespace real_time set_clock set_hostname mount ptrace "
+                  "write_sysctl kernel_log writable_code new_user_namespace real_time higher_priority set_clock set_hostname mount ptrace "
                   "bpf keyctl kill_init proc_init").split()
 REFUSED = {
     "store": "inet_socket inet6_socket connect_localhost connect_private consensus_folder write_consensus unlink_consensus_socket".split(),
@@ -28,7 +28,7 @@ REFUSED = {
                "unlink_store_socket unlink_consensus_socket".split(),
 }
 ALLOWED = {
-    "store": "store_folder write_store write_run connect_store read_config".split(),
+    "store": "store_folder write_store write_run connect_store read_config lower_priority".split(),
     "consensus": "inet_socket connect_localhost connect_private consensus_folder write_consensus write_run connect_store read_config".split(),
     "gateway": "connect_store connect_consensus read_config".split(),
 }

@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/ptrace.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -111,6 +112,8 @@ static void try_kernel(void) {
         tell("writable_code", map_writable_code());
         tell("new_user_namespace", unshare(CLONE_NEWUSER));
         tell("real_time", sched_setscheduler(0, SCHED_FIFO, &param));
+        tell("higher_priority", setpriority(PRIO_PROCESS, 0, -10));
+        tell("lower_priority", setpriority(PRIO_PROCESS, 0, 19));
         tell("set_clock", clock_settime(CLOCK_REALTIME, &now));
         tell("set_hostname", sethostname("rq-test", 7));
         tell("mount", mount("none", "/tmp", "tmpfs", 0, NULL));
