@@ -82,17 +82,6 @@ def beside(work, count):
             one.result()
 
 
-def disk_bytes(folder):
-    """What the folder's disk has been given to write, by all programs, once nothing waits to be written. 0 without a disk."""
-    os.sync()
-    device = os.stat(folder).st_dev
-    try:
-        with open("/sys/dev/block/%d:%d/stat" % (os.major(device), os.minor(device)), encoding="ascii") as f:
-            return int(f.read().split()[6]) * 512
-    except FileNotFoundError:
-        return 0
-
-
 class Http:
     def __init__(self, label, binary, folder, rqctl, nodes):
         self.label, self.rqctl = label, rqctl
@@ -158,15 +147,13 @@ class Pgbench:
         self.server.stop()
 
 
-def one_round(server, rate, folder, options):
-    before = disk_bytes(folder)
+def one_round(server, rate, options):
     work = server.backup if options.beside == "backup" else server.analysis
     with beside(work, BESIDE[options.beside]), standstill() as still:
         begin = time.monotonic()
         times, answered = server.measure(rate, options.connections, options.seconds)
         took = time.monotonic() - begin
-    writes = answered * (options.seconds + (WARM_S if isinstance(server, Pgbench) else 0))
-    return answered, *times, (disk_bytes(folder) - before) / writes, 100 * still.value / took
+    return answered, *times, 100 * still.value / took
 
 
 def main():
@@ -190,15 +177,15 @@ def main():
             servers.append(Http("rq" if i == 0 else binary, binary, folder, rqctl, options.nodes))
         if programs():
             servers.append(Pgbench(folder, options.nodes))
-        print("%-12s %8s %9s %9s %9s %11s %9s   medians of %d rounds of %d s" %
-              ("", "rate", "50 % ms", "90 % ms", "99 % ms", "bytes/write", "still", options.rounds, options.seconds))
+        print("%-12s %8s %9s %9s %9s %9s   medians of %d rounds of %d s" %
+              ("", "rate", "50 % ms", "90 % ms", "99 % ms", "still", options.rounds, options.seconds))
         for rate in map(int, options.rates.split(",")):
             results = {s.label: [] for s in servers}
             for _ in range(options.rounds):
                 for s in servers:
-                    results[s.label].append(one_round(s, rate, folder, options))
+                    results[s.label].append(one_round(s, rate, options))
             for label, rounds in results.items():
-                print("%-12s %8.0f %9.2f %9.2f %9.2f %11.0f %8.1f%%" % (label[-12:], *map(statistics.median, zip(*rounds, strict=True))), flush=True)
+                print("%-12s %8.0f %9.2f %9.2f %9.2f %8.1f%%" % (label[-12:], *map(statistics.median, zip(*rounds, strict=True))), flush=True)
     finally:
         for s in servers:
             s.stop()
