@@ -5,6 +5,7 @@ EXTENDS Raft, TLC
 
 CONSTANTS Founders, Witnesses, With,
           Elections,    \* terms after the first
+          Contested,    \* FALSE: a term has one candidate, and nothing else happens until it has won
           Entries,      \* in a log, after the first
           Writes        \* on their way to a disk
 
@@ -15,15 +16,21 @@ HasRoom(n) == Len(Log(n)) <= Entries
 News(n, t) == (IF t = Term(n) THEN Max(2, node[n].verified + 1) ELSE 2)..Len(reign[t].log)
 Previous(n, t, last) == {last - 1, Min(last - 1, Common(Log(n), reign[t].log))}
 
-Step(n) ==
-    \/ Term(n) <= Elections /\ Stand(n, "candidate")
-    \/ \E ballot \in Ballots : (<<Term(n), Memory(node[n]).vote>> # <<ballot.term, ballot.from>> /\ Vote(n, ballot)) \/ Back(n, ballot)
+MayTry(n) == Term(n) <= Elections /\ (~Contested => Term(n) = highest)
+
+Electing(n) ==
+    \/ \E ballot \in {b \in Ballots : ~Contested => b.term \notin DOMAIN reign} :
+           (<<Term(n), Memory(node[n]).vote>> # <<ballot.term, ballot.from>> /\ Vote(n, ballot)) \/ Back(n, ballot)
     \/ HasRoom(n) /\ Lead(n)
+    \/ \E k \in DOMAIN node[n].writes : Sync(n, k)
+
+Other(n) ==
+    \/ MayTry(n) /\ Stand(n, "candidate")
+    \/ ~Contested /\ highest <= Elections /\ SeeTerm(n, highest)
     \/ \E t \in DOMAIN reign : \E last \in News(n, t) : \E previous \in Previous(n, t, last) : Accept(n, t, previous, last)
     \/ \E i \in DOMAIN Log(n) : Commit(n, i)
-    \/ \E k \in DOMAIN node[n].writes : Sync(n, k)
     \/ PromiseEnds(n)
-    \/ PreVote /\ Term(n) <= Elections /\ AskFirst(n)
+    \/ PreVote /\ MayTry(n) /\ AskFirst(n)
     \/ "stepping down" \in With /\ (StepDown(n) \/ \E t \in 1..highest : SeeTerm(n, t))
     \/ "proposals" \in With /\ HasRoom(n) /\ Propose(n)
     \/ "followers commit" \in With /\ \E i \in DOMAIN Log(n) : LearnCommit(n, i)
@@ -31,9 +38,11 @@ Step(n) ==
     \/ "snapshots" \in With /\ \E found \in Found(n), i \in 2..Len(Committed) : Restart(n, found, i, i)
     \/ "reads" \in With /\ (\A t \in DOMAIN reign : reign[t].rounds = <<>>) /\ BeginRound(n)      \* one read: it changes nothing for another
     \/ "reads" \in With /\ \E t \in DOMAIN reign : reign[t].confirmed[n] = 0 /\ Hear(n, t, 1)
-    \/ "transfer" \in With /\ (HandOver(n) \/ (Term(n) <= Elections /\ Stand(n, "successor")))
+    \/ "transfer" \in With /\ (HandOver(n) \/ (MayTry(n) /\ Stand(n, "successor")))
     \/ "members" \in With /\ HasRoom(n) /\ Leads(n) /\ \E voters \in SUBSET Node, outgoing \in {{}, Config(n).voters} :
            (voters # Config(n).voters \/ Config(n).outgoing # {}) /\ Configure(n, voters, outgoing, Witnesses)
+
+Step(n) == Electing(n) \/ ((~Contested => highest \in {1} \cup DOMAIN reign) /\ Other(n))
 
 Spec == Init(Founders, Witnesses) /\ [][\E n \in Node : Step(n)]_vars
 

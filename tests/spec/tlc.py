@@ -53,7 +53,7 @@ def explore(model, args, raft=RAFT):
     steps = model.get("with", [])
     constants = {"Node": "{a, b, c}", "Nobody": "Nobody", "Founders": names("founders", 3), "SlowDisks": names("slow_disks", 0), "Writes": WRITES,
                  "Witnesses": "{c}" if model.get("witness") else "{}",
-                 "Elections": model["elections"], "Entries": model["entries"], "With": "{%s}" % ", ".join(map(json.dumps, steps)),
+                 "Contested": str(model.get("contested", True)).upper(), "Elections": model["elections"], "Entries": model["entries"], "With": "{%s}" % ", ".join(map(json.dumps, steps)),
                  "PreVote": str("pre-vote" in steps).upper(), "Promises": str("leases" in steps).upper()}
     said = tlc("Model", "SPECIFICATION Spec CONSTRAINT Bounded SYMMETRY Alike VIEW Essence CHECK_DEADLOCK FALSE\nINVARIANTS %s\nCONSTANTS %s" % (
         " ".join(INVARIANTS + model.get("also", [])), " ".join("%s = %s" % item for item in constants.items())), model.get("long"), {"Raft.tla": raft}, args.workers)
