@@ -691,6 +691,46 @@ def restored_folder(c):
     c.same_everywhere(nodes)
 
 
+def start_not_written_down(c):
+    """A leader has a member's promises on its disk, and not the start that gave them. After its restart that member is no old copy."""
+    nodes = c.grown(3)
+    uuids = [state_of(node)["disk_uuid"] for node in nodes]
+    values = []
+    for fault in ("full for a while", "full until the stop"):
+        leader = leader_of(nodes)
+        member = next(n for n in nodes if n is not leader)
+        starts = os.path.join(leader.data_dir, "consensus", "starts")
+        os.mkdir(starts + ".tmp")       # the file can't be replaced, as on a full disk
+        member.kill_tree()
+        member.start()
+        member.wait_ready(LONG)
+        values.append(fault)
+        write(member, fault)
+        c.same_everywhere(nodes, values)
+        if fault == "full for a while":
+            os.rmdir(starts + ".tmp")
+        c.check(leader.stop() == 0, "%s doesn't stop cleanly" % leader.node_id)
+        shutil.rmtree(starts + ".tmp", ignore_errors=True)
+        seen = len(leader.log())
+        leader.start()
+        wait_for("it has judged the member", LONG, lambda: any(s in leader.log()[seen:] for s in ('Connected with node "%s"' % member.node_id, "older copy")), 0.05)
+        leader.wait_ready(LONG)
+        if not c.check("older copy" not in leader.log(), "%s: a healthy member is taken for an old copy" % fault):
+            return
+    c.same_everywhere(nodes, values)
+    c.check([state_of(node)["disk_uuid"] for node in nodes] == uuids, "a member has become a new node")
+    # With the file, a node has lost its own starts, too, and so it comes back as a new one. The others stay.
+    leader = leader_of(nodes)
+    others, uuid = [n for n in nodes if n is not leader], state_of(leader)["disk_uuid"]
+    write(leader, "damaged")
+    c.same_everywhere(nodes, [*values, "damaged"])
+    c.check(leader.stop() == 0, "%s doesn't stop cleanly" % leader.node_id)
+    os.truncate(os.path.join(leader.data_dir, "consensus", "starts"), 10)
+    leader.start()
+    wait_for("it has judged the others", LONG, lambda: "comes with an older copy" in leader.log() or is_back(leader, others, uuid), 0.1)
+    c.check("comes with an older copy" not in leader.log(), "damaged: a healthy member is taken for an old copy")
+
+
 def addresses_change(c):
     nodes = c.grown(3)
     write(nodes[0], "a")
@@ -982,7 +1022,7 @@ def handbook(c):
 
 
 TESTS = [handbook, who_is_there, joins_as_user, forms_as_user, joins_under_load, refuses_what_cannot_be, foreign_clusters, store_of_another_cluster, read_replica, seven, removing, leader_removes_itself, removed_amid_writes,
-         leaves_when_it_stops, reaping, wiped_disk, wiped_founder, restored_folder, killed_while_joining, addresses_change, lists_that_differ, two_clusters_with_one_list, an_old_member_calls]
+         leaves_when_it_stops, reaping, wiped_disk, wiped_founder, restored_folder, start_not_written_down, killed_while_joining, addresses_change, lists_that_differ, two_clusters_with_one_list, an_old_member_calls]
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@
 
 struct old_copies {
         starts starts;                  /* of this folder, and of the other members */
+        bool unwritten;                 /* the disk lacks a start of a member */
         /* Of lines about members, about copies of them elsewhere, and about this node's disk. */
         rq_log_limit limit, limit_elsewhere, limit_disk;
 };
@@ -102,9 +103,26 @@ void old_copies_recall_promises(consensus *c) {
                                c->o.dir_path, rq_err_text(r));
 }
 
+/* Writes down the starts. If the disk is full they are in memory alone, and this run remembers
+ * them. */
+static void store_starts(const consensus *c) {
+        uint32_t more;
+        rq_err r = starts_file_store(c->o.io, c->o.dir_fd, &c->copies->starts.file);
+        c->copies->unwritten = r < 0;
+        if (r < 0 && rq_log_allowed(&c->copies->limit_disk, &more))
+                (void) rq_log_error(r, "Cannot write down what a member said of itself in %s/" STARTS_NAME,
+                                    c->o.dir_path);
+}
+
+/* Promises are written only behind the starts that gave them. Otherwise the next run would take a member's
+ * run for a new one, which had less at its start than it has promised since. */
 void old_copies_keep_promises(const consensus *c) {
         const starts *s = &c->copies->starts;
         if (c->unformed || c->storage_failed)
+                return;
+        if (c->copies->unwritten)
+                store_starts(c);
+        if (c->copies->unwritten)
                 return;
         rq_err r = promises_file_store(c->o.io, c->o.dir_fd, &c->cluster_id, s->promises,
                                        sizeof s->promises / sizeof s->promises[0]);
@@ -115,16 +133,6 @@ void old_copies_keep_promises(const consensus *c) {
 }
 
 /* --- what members say of themselves ------------------------------------------ */
-
-/* Writes down the starts. If the disk is full they are in memory alone, and this run remembers
- * them. */
-static void store_starts(consensus *c) {
-        uint32_t more;
-        rq_err r = starts_file_store(c->o.io, c->o.dir_fd, &c->copies->starts.file);
-        if (r < 0 && rq_log_allowed(&c->copies->limit_disk, &more))
-                (void) rq_log_error(r, "Cannot write down what a member said of itself in %s/" STARTS_NAME,
-                                    c->o.dir_path);
-}
 
 /* Notes the feature level of a node. False: it isn't new. */
 static bool note_level(consensus *c, const rq_uuid *disk_uuid, uint32_t level) {
@@ -232,7 +240,9 @@ static peers_start judge_member(consensus *c, const peer_hello *from, start_mark
                 return PEERS_START_GOOD;
         if (verdict == STARTS_NEW && ret_known->number != 0 && twins_may_return(c, from))
                 return PEERS_START_LATER;
-        if (verdict == STARTS_NEW && !starts_keeps_promise(&c->copies->starts, id, &from->start)) {
+        /* If no start is known, this may be the very run that gave the promise. */
+        if (verdict == STARTS_NEW && ret_known->number != 0 &&
+            !starts_keeps_promise(&c->copies->starts, id, &from->start)) {
                 *ret_known = starts_never;
                 return refuse(c, from);
         }
