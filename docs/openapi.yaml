@@ -608,7 +608,7 @@ paths:
     get:
       operationId: lookAtChanges
       summary: Show which requests have changed most rows, and what would be taken back
-      security: [{basic: [query]}, {token: [query]}]
+      security: [{basic: [query, past]}, {token: [query, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
         - {$ref: '#/components/parameters/undo_to'}
@@ -627,7 +627,7 @@ paths:
     post:
       operationId: takeBackChanges
       summary: Take back what these requests have changed
-      security: [{basic: [load]}, {token: [load]}]
+      security: [{basic: [load, past]}, {token: [load, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
         - {$ref: '#/components/parameters/undo_to'}

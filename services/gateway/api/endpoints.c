@@ -44,8 +44,8 @@
         ROW(branch_changes, "/db/branches/", PREFIX, GET,    MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
         ROW(branch_apply, "/db/branches/", PREFIX, POST,     MAY(BRANCH) | MAY(LOAD),   TEXT,    BODY_NONE, NOTHING)  \
         ROW(branch_end,   "/db/branches/", PREFIX, DELETE,   MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(undo_look,    "/db/undo",    EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(undo,         "/db/undo",    EXACT,  POST,       MAY(LOAD),                 TEXT,    BODY_NONE, NOTHING)  \
+        ROW(undo_look,    "/db/undo",    EXACT,  GET,        MAY(QUERY) | MAY(PAST),    TEXT,    BODY_NONE, NOTHING)  \
+        ROW(undo,         "/db/undo",    EXACT,  POST,       MAY(LOAD) | MAY(PAST),     TEXT,    BODY_NONE, NOTHING)  \
         ROW(sql,          "/db/sql",     PREFIX, GET | POST, MAY(QUERY),                JSON,    BODY_SQL,  NOTHING)  \
         ROW(hrana_pipeline, "/v2/pipeline", EXACT, POST,     MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
         ROW(hrana_pipeline, "/v3/pipeline", EXACT, POST,     MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
