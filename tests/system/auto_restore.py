@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
 from cluster_nodes import Cluster, Refused, ask, execute, query, wait_for
+from past import history_of
 from rqnode import HttpFailure, free_port, send_signal
 
 ROWS = 20000
@@ -98,6 +99,7 @@ def a_new_node(c):
     node.wait_ready(60)
     thread.join()
     c.check(rows_of(node) == ROWS + 1, "it has %d rows" % rows_of(node))
+    c.check(history_of(node)["on"], "it keeps a history, as any new cluster")
     c.check(os.listdir(os.path.join(node.data_dir, "backup")) == ["lock"], "nothing stays in the folder: %s"
             % os.listdir(os.path.join(node.data_dir, "backup")))
 
@@ -275,6 +277,7 @@ def the_folder_of_a_node(c):
     node.wait_ready(60)
     c.check(rows_of(node) == ROWS, "it has %d rows" % rows_of(node))
     execute(node, "INSERT INTO t VALUES(-1, 'more')")
+    c.check(history_of(node)["on"], "it keeps a history, as any new cluster")
     c.check(node.stop() == 0, "it stops")
     code, said = command(c, "restore", "--from", store.config, node.data_dir)
     c.check(code == 1 and "holds a node already" in said, "its folder isn't overwritten: %d %s" % (code, said))

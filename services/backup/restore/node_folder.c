@@ -81,7 +81,8 @@ rq_err node_folder_make(const char *database, const char *data_dir, rq_buf *prob
                 .told = { .fd = -1 }, .fd = open(database, O_RDONLY | O_CLOEXEC),
                 .body = malloc(LOAD_CHUNK_HEADER_BYTES + LOAD_CHUNK_DATA_BYTES),
                 .chunk = { .group = rq_get_u64(group.bytes) },
-                .header = { .kind = RECORD_LOAD_CHUNK, .flags = RECORD_CRITICAL, .feature_level = SQL_RULES_0_2,
+                /* This level finds the database new, and so the cluster keeps a history. */
+                .header = { .kind = RECORD_LOAD_CHUNK, .flags = RECORD_CRITICAL, .feature_level = SQL_RULES_0_3,
                             .term = 1, .clock_us = rq_clock_wall_us(), .database_id = rq_uuid_random() },
         };
         w.header.chunk_group = w.chunk.group;
