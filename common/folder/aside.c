@@ -9,12 +9,21 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 
 enum { PATH_BYTES = 300 };
 
 static void close_dirp(DIR **dir) {
         if (*dir != NULL)
                 (void) closedir(*dir);
+}
+
+static DIR *open_dir(int folder_fd, const char *name) {
+        const int fd = openat(folder_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+        DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+        if (dir == NULL && fd >= 0)
+                (void) close(fd);
+        return dir;
 }
 
 bool rq_aside_is_there(int folder_fd) { return faccessat(folder_fd, RQ_ASIDE_NAME, F_OK, AT_SYMLINK_NOFOLLOW) == 0; }
@@ -46,14 +55,9 @@ static unsigned long number_of(const char *name) {
 /* Finds the highest number. The next folder gets the one behind it, not the first that is free:
  * somebody may have deleted an older one, and the highest is the latest. */
 static rq_err highest_number(int folder_fd, unsigned long *ret_number) {
-        RQ_CLEANUP(rq_closep)
-        int fd = openat(folder_fd, RQ_ASIDE_NAME, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-        if (fd < 0)
-                return rq_err_from_errno(errno);
-        RQ_CLEANUP(close_dirp) DIR *dir = fdopendir(fd);
+        RQ_CLEANUP(close_dirp) DIR *dir = open_dir(folder_fd, RQ_ASIDE_NAME);
         if (dir == NULL)
                 return rq_err_from_errno(errno);
-        (void) RQ_TAKE(fd, -1); /* closed with dir */
         unsigned long highest = 0;
         errno = 0;
         for (const struct dirent *entry; (entry = readdir(dir)) != NULL; errno = 0)
@@ -96,4 +100,29 @@ rq_err rq_aside_end(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]) 
                 return r;
         memcpy(ret_place, place, sizeof place);
         return RQ_OK;
+}
+
+/* The rename has set a file's time of change. */
+static bool is_to_go(DIR *place, const char *name, const rq_aside_limit *limit) {
+        struct stat st;
+        if ((limit->spared != NULL && strcmp(name, limit->spared) == 0) ||
+            fstatat(dirfd(place), name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+                return false;
+        const uint64_t moved_us = (uint64_t) st.st_ctim.tv_sec * 1000000 + (uint64_t) st.st_ctim.tv_nsec / 1000;
+        return moved_us < limit->forgotten_us || (limit->time_us > 0 && moved_us + limit->time_us < rq_clock_wall_us());
+}
+
+unsigned rq_aside_delete(int folder_fd, const rq_aside_limit *limit) {
+        const bool any = limit->forgotten_us > 0 || limit->time_us > 0;
+        RQ_CLEANUP(close_dirp) DIR *all = any ? open_dir(folder_fd, RQ_ASIDE_NAME) : NULL;
+        unsigned count = 0;
+        for (const struct dirent *one; all != NULL && (one = readdir(all)) != NULL;) {
+                RQ_CLEANUP(close_dirp)
+                DIR *place = number_of(one->d_name) > 0 ? open_dir(dirfd(all), one->d_name) : NULL;
+                for (const struct dirent *file;
+                     place != NULL && count < RQ_ASIDE_DELETES_MAX && (file = readdir(place)) != NULL;)
+                        if (is_to_go(place, file->d_name, limit) && unlinkat(dirfd(place), file->d_name, 0) == 0)
+                                count++;
+        }
+        return count;
 }

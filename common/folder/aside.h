@@ -11,6 +11,7 @@
 #define RQ_FOLDER_ASIDE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
 
@@ -34,5 +35,16 @@ rq_err rq_aside_sync(int folder_fd);
 
 /* Everything is there. Makes that durable and gives it its number. ret_place: "aside/3". */
 rq_err rq_aside_end(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]);
+
+/* Which files are to go: those that were set aside before a moment, or longer ago than a time. */
+typedef struct rq_aside_limit {
+        uint64_t forgotten_us; /* by the machine's clock; 0: there is none */
+        uint64_t time_us;      /* 0: no age is too old */
+        const char *spared;    /* files of this name stay; NULL: none does */
+} rq_aside_limit;
+
+/* Deletes up to RQ_ASIDE_DELETES_MAX of them, and returns how many. The folders stay, and so does a move under way. */
+enum { RQ_ASIDE_DELETES_MAX = 32 };
+unsigned rq_aside_delete(int folder_fd, const rq_aside_limit *limit);
 
 #endif

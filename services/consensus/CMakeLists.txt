@@ -22,7 +22,7 @@ target_link_libraries(rq_consensus_peer PUBLIC rq_consensus_core rq_loop rq_log 
 
 rq_consensus_library(rq_consensus_parts membership compare snapshot node)
 target_sources(rq_consensus_parts PRIVATE
-               condition.c dispatch.c feed.c folder.c handover.c members.c node_state.c probes.c relay.c room.c shipping.c service.c
+               condition.c dispatch.c feed.c folder.c handover.c members.c node_state.c probes.c purge.c relay.c room.c shipping.c service.c
                status.c storage.c write_check.c)
 target_link_libraries(rq_consensus_parts PUBLIC rq_consensus_core rq_consensus_io rq_consensus_peer rq_config rq_ipc rq_log rq_service
                       PRIVATE rq_json rq_users PkgConfig::JANSSON)

@@ -29,6 +29,7 @@
 #include "node/store_stream.h"
 #include "node_state.h"
 #include "probes.h"
+#include "purge.h"
 #include "relay.h"
 #include "shipping.h"
 #include "snapshot/snapshot_in.h"
@@ -329,6 +330,7 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
                 .wanted = body->wanted_index,
         };
         c->store_out = body->out;
+        purge_on_store(c, body->history, body->forgotten_us);
         bool valid = read_uuid(body->database_id, &fetch.database_id);
         const peer_profile profile = profile_of(body);
         rq_arena_reset(c->arena);
@@ -360,6 +362,7 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
                 marks[mark_count] = (outcome_mark) { .index = body->marks[mark_count]->index,
                                                     .hash = body->marks[mark_count]->hash };
         c->store_full = body->disk_full;
+        purge_on_store(c, body->history, body->forgotten_us);
         const uint64_t short_group = body->short_group;
         const uint32_t needed_mib = body->needed_mib, free_mib = body->free_mib;
         rq_arena_reset(c->arena);

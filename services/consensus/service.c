@@ -35,6 +35,7 @@
 #include "node/safety.h"
 #include "node_state.h"
 #include "probes.h"
+#include "purge.h"
 #include "shipping.h"
 #include "snapshot/position.h"
 #include "snapshot/snapshot_in.h"
@@ -76,6 +77,7 @@ static void set_timer(consensus *c) {
                 handover_deadline_us(c),
                 probes_deadline_us(c),
                 shipping_deadline_us(c),
+                purge_deadline_us(c),
                 removals_deadline_us(c),
                 snapshot_sends_deadline_us(c->sends),
                 snapshot_receipt_deadline_us(c->receipt),
@@ -129,6 +131,7 @@ static void turn(consensus *c) {
         leader_note_contact(c);
         if (storage_may_compact(c))
                 shipping_on_dropped(c, storage_compact(c, shipping_held(c)));
+        purge_turn(c);
         handover_if_unfit(c);
         steering_turn(c);
         removals_turn(c);
@@ -286,6 +289,7 @@ static bool make_parts(consensus *c) {
         c->feed = feed_new();
         c->handover = handover_new();
         c->probes = probes_new();
+        c->purge = purge_new();
         c->shipping = shipping_new(c->o.config.backs_up);
         c->comparison = comparison_new();
         return c->arena != NULL && c->gateways != NULL && c->clocks != NULL && c->release != NULL &&
@@ -293,7 +297,7 @@ static bool make_parts(consensus *c) {
                c->twins != NULL && c->former != NULL &&
                c->behind != NULL && c->removals != NULL && c->told != NULL && c->members != NULL &&
                c->feed != NULL && c->handover != NULL && c->probes != NULL && c->shipping != NULL &&
-               c->comparison != NULL && c->safety != NULL && c->positions != NULL;
+               c->comparison != NULL && c->safety != NULL && c->positions != NULL && c->purge != NULL;
 }
 
 static void free_parts(consensus *c) {
@@ -301,7 +305,7 @@ static void free_parts(consensus *c) {
                 c->gateways, c->clocks, c->copies,   c->removals, c->told,
                 c->members,  c->feed,   c->handover, c->probes,   c->shipping, c->release, c->backups,
                 c->twins,    c->former, c->behind,   c->pace, c->safety,
-                c->positions,
+                c->positions, c->purge,
         };
         for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
                 free(parts[i]);

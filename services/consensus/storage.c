@@ -40,6 +40,9 @@ struct storage {
         uint64_t refused_bytes;      /* of the last entry that there was no room for on the disk; 0: there was */
         rq_log_limit limit;          /* for lines that say so */
         char refusal[120];           /* why the last entry wasn't admitted */
+        raft_index clean_first;      /* the segments from this entry on were begun after the last purge; 0: none was */
+        uint64_t renew_sequence, drop_sequence; /* of the last such writes */
+        bool renews_again;           /* a purge has begun: what an earlier one has asked for doesn't count */
         rq_buf records;              /* what storage_read() has read */
 };
 
@@ -69,6 +72,10 @@ static rq_err submit(consensus *c, const log_write *write, bool acknowledges, co
                 return r;
         (void) rq_buf_append(&s->queue, &w, sizeof w);
         s->queued_bytes += w.bytes;
+        if (write->renew)
+                s->renew_sequence = w.sequence;
+        if (write->drop_first_index != 0)
+                s->drop_sequence = w.sequence;
         return RQ_OK;
 }
 
@@ -109,6 +116,8 @@ static rq_err learn_placements(storage *s) {
         size_t count = s->report.placements.size / sizeof *p;
         for (size_t i = 0; i < count; i++) {
                 s->hint_wanted |= p[i].opened;
+                if (p[i].is_clean || (p[i].opened && p[i].header.first_index < s->clean_first))
+                        s->clean_first = p[i].header.first_index;
                 rq_err r = p[i].opened ? log_catalog_add_segment(&s->catalog, &p[i].header)
                                        : log_catalog_add_unit(&s->catalog, &p[i].unit, p[i].last_index);
                 if (r < 0)
@@ -239,18 +248,21 @@ static raft_index excess_index(const log_catalog *catalog, uint64_t bytes_max) {
         return catalog->segments[place < catalog->segment_count ? place : catalog->segment_count - 1].last_index;
 }
 
+/* The index up to which neither the store, nor a snapshot under way, nor the continuous backup needs the log. */
+static uint64_t released_here(const consensus *c, raft_index shipped) {
+        const raft_index checkpoint = driver_stream(c->driver)->checkpoint,
+                         held = snapshot_sends_held(c->sends, log_catalog_bytes(&c->storage->catalog)),
+                         least = held < checkpoint ? held : checkpoint;
+        return shipped < least ? shipped : least;
+}
+
 /* The index up to which nobody needs the log any more. A leader knows how far each member is, and
  * tells the others. All nodes keep what a member needs only up to a limit on disk, and nothing on a
  * full one: a member that needs older entries gets a snapshot, and the leader keeps what comes behind
  * that. */
 static uint64_t released_index(const consensus *c, raft_index shipped) {
-        uint64_t released = driver_stream(c->driver)->checkpoint;
+        const uint64_t released = released_here(c, shipped);
         const membership *m = driver_membership(c->driver, NULL);
-        const raft_index held = snapshot_sends_held(c->sends, log_catalog_bytes(&c->storage->catalog));
-        if (held < released)
-                released = held;
-        if (shipped < released)
-                released = shipped;
         if (m == NULL || m->count < 2)
                 return released;
         const raft_index needless = log_release_index(c),
@@ -314,6 +326,43 @@ raft_index storage_give_up(consensus *c, raft_index index, raft_index shipped) {
         while (count < most && catalog->segments[count].last_index < index)
                 count++;
         return count == most || c->storage_failed ? 0 : drop_oldest(c, count + 1);
+}
+
+void storage_purge_begin(storage *s) { s->renews_again = true; }
+
+static raft_index released_for_purge(const consensus *c, raft_index shipped, bool at_once) {
+        const membership *m = driver_membership(c->driver, NULL);
+        const raft_index appliable = raft_appliable_of(driver_raft(c->driver)),
+                         here = c->o.config.witness ? UINT64_MAX : released_here(c, shipped),
+                         others = c->o.config.witness                    ? c->release->heard
+                                  : at_once || (m != NULL && m->count < 2) ? UINT64_MAX
+                                                                           : log_release_index(c),
+                         least = here < others ? here : others;
+        return appliable < least ? appliable : least;
+}
+
+bool storage_purge(consensus *c, raft_index shipped, bool at_once, raft_index *ret_dropped) {
+        storage *s = c->storage;
+        const log_catalog *catalog = &s->catalog;
+        if (s->writer == NULL || catalog->segment_count == 0 || s->renew_sequence > s->report.done)
+                return false;
+        if (RQ_TAKE(s->renews_again, false))
+                s->clean_first = 0;
+        if (s->clean_first == 0) {
+                (void) submit(c, &(log_write) { .renew = true }, false, NULL);
+                return false;
+        }
+        const raft_index released = released_for_purge(c, shipped, at_once);
+        size_t count = 0;
+        while (count + 1 < catalog->segment_count && catalog->segments[count].header.first_index < s->clean_first &&
+               catalog->segments[count].last_index <= released)
+                count++;
+        *ret_dropped = drop_oldest(c, count);
+        return catalog->segments[0].header.first_index >= s->clean_first && s->drop_sequence <= s->report.done;
+}
+
+bool storage_is_blank(const storage *s) {
+        return s->catalog.segment_count == 1 && storage_last_index(s) < s->clean_first;
 }
 
 /* --- reading it again ------------------------------------------------------- */
@@ -409,7 +458,7 @@ rq_err storage_open(consensus *c, founding *f) {
 
 void storage_close(storage *s) {
         s->writer = log_writer_free(s->writer);
-        s->refused_bytes = 0;
+        s->refused_bytes = s->clean_first = s->renew_sequence = s->drop_sequence = 0;
         log_catalog_done(&s->catalog);
         rq_buf_done(&s->queue);
         rq_buf_done(&s->report.placements);

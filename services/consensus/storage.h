@@ -36,6 +36,13 @@ void storage_write(consensus *c, const driver_plan *plan);
 bool storage_may_compact(const consensus *c);
 raft_index storage_compact(consensus *c, raft_index shipped);
 
+/* Rids the folder of all that the log has at the begin. storage_purge() does what it can of that, and is called until
+ * it returns true. It keeps what storage_compact() has to keep; with at_once nothing for members that lack it.
+ * *ret_dropped: the last entry that is gone, if any is. */
+void storage_purge_begin(storage *s);
+bool storage_purge(consensus *c, raft_index shipped, bool at_once, raft_index *ret_dropped);
+bool storage_is_blank(const storage *s); /* nothing was logged since a purge */
+
 /* This entry can't be read, and a member needs it. Drops the log up to it, so that the member gets a snapshot. Returns
  * the last entry that is gone; 0: the own store or the continuous backup may need the log there still. */
 raft_index storage_give_up(consensus *c, raft_index index, raft_index shipped);

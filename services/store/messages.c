@@ -70,7 +70,7 @@ void send_failed(ipc_link *link, uint64_t request_id, Rq__RequestFailed__Outcome
 }
 
 void send_fetch(ipc_link *link, const store_state *state, uint64_t checkpoint_index, uint64_t wanted_index, bool out,
-                const execution_profile *profile) {
+                const execution_profile *profile, uint64_t forgotten_us) {
         uint8_t body[BODY_BYTES_MAX];
         rq_uuid database_id = state->database_id;
         Rq__Fetch message = RQ__FETCH__INIT;
@@ -78,6 +78,8 @@ void send_fetch(ipc_link *link, const store_state *state, uint64_t checkpoint_in
         message.applied_term = state->term;
         message.clock_us = state->clock_us;
         message.checkpoint_index = checkpoint_index;
+        message.history = state->history;
+        message.forgotten_us = forgotten_us;
         message.wanted_index = wanted_index;
         message.out = out;
         message.profile = profile->digest;
@@ -99,12 +101,14 @@ void send_stuck(ipc_link *link, uint64_t index, Rq__Stuck__Why why) {
 }
 
 void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_index, bool disk_full,
-                  const load_shortage *shortage, outcome_marks *marks) {
+                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us) {
         uint8_t body[BODY_BYTES_MAX];
         Rq__OutcomeMark list[APPLIED_MARKS_MAX], *pointers[APPLIED_MARKS_MAX];
         Rq__Applied message = RQ__APPLIED__INIT;
         message.applied_index = state->index;
         message.checkpoint_index = checkpoint_index;
+        message.history = state->history;
+        message.forgotten_us = forgotten_us;
         message.outcome_hash = state->outcome_hash;
         message.disk_full = disk_full;
         message.short_group = shortage->group;

@@ -32,13 +32,13 @@ void send_result_written(ipc_link *link, const result_piece *piece, const result
 void send_failed(ipc_link *link, uint64_t request_id, Rq__RequestFailed__Outcome outcome,
                  Rq__RequestFailed__Reason reason, uint64_t index, const char *text);
 void send_fetch(ipc_link *link, const store_state *state, uint64_t checkpoint_index, uint64_t wanted_index, bool out,
-                const execution_profile *profile);
+                const execution_profile *profile, uint64_t forgotten_us);
 
 void send_stuck(ipc_link *link, uint64_t index, Rq__Stuck__Why why);
 
 enum { APPLIED_MARKS_MAX = 8 }; /* an older consensus takes bodies of at most 256 bytes */
 /* Takes the marks that it has sent out of the list. */
 void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_index, bool disk_full,
-                  const load_shortage *shortage, outcome_marks *marks);
+                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us);
 
 #endif

@@ -112,9 +112,11 @@ static void fetch_if_wanted(store *s) {
         if (status.queued_records > 0 || applier_lo(apply_thread_applier(s->writer)) != s->state.index)
                 return;
         s->fetch_wanted = false;
+        s->forgotten_us = applier_forgotten_us(apply_thread_applier(s->writer));
         s->told_checkpoint_index = files_checkpoint_index(s->files);
         s->told_disk_full = false; /* FETCH doesn't tell it */
-        send_fetch(s->consensus, &s->state, s->told_checkpoint_index, s->wanted_index, s->out, &s->profile);
+        send_fetch(s->consensus, &s->state, s->told_checkpoint_index, s->wanted_index, s->out, &s->profile,
+                   s->forgotten_us);
         s->marks = s->marks_made; /* all marks are told again, since consensus may be another process */
         commit_stream_asked(&s->stream, s->state.index, s->state.term);
         s->told_stuck_index = s->told_large_index = 0;
@@ -213,7 +215,8 @@ static void tell_applied(void *arg) {
         s->told_disk_full = s->disk_full;
         /* Before FETCH, consensus couldn't use it. */
         if (s->consensus != NULL && s->stream.phase != STREAM_NONE)
-                send_applied(s->consensus, &s->state, s->told_checkpoint_index, s->disk_full, &s->shortage, &s->marks);
+                send_applied(s->consensus, &s->state, s->told_checkpoint_index, s->disk_full, &s->shortage, &s->marks,
+                             s->forgotten_us);
         s->shortage = (load_shortage) {0};
         if (s->consensus != NULL && s->marks.count > 0)
                 tell_applied_soon(s, true);
@@ -371,6 +374,7 @@ static void on_applied(void *arg) {
         }
         for (digest_result digest; apply_thread_digest(s->writer, &digest);)
                 store_digested(s, &digest);
+        s->forgotten_us = applier_forgotten_us(apply_thread_applier(s->writer));
         apply_thread_status(s->writer, &status);
         s->disk_full = status.condition == APPLY_RETRYING && status.error == RQ_ENOSPC;
         tell_applied_soon(s, went_on);
@@ -445,12 +449,21 @@ static void watch_writer(store *s) {
                              index, took_us / 1000000);
 }
 
+/* A database that was set aside may be the only copy, until this one has all that its cluster has committed. */
+static void forget_aside(const store *s) {
+        if (s->consensus != NULL && s->commit_index > 0 && s->state.index >= s->commit_index && s->wanted_index == 0 &&
+            s->misfit[0] == '\0')
+                aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), s->forgotten_us,
+                             s->state.history ? s->config.files.history_us : 0);
+}
+
 static void on_tick(void *arg) {
         store *s = arg;
         if (s->writer != NULL)
                 watch_writer(s);
         results_tick(s->results);
         reads_tick(s->reads);
+        forget_aside(s);
         tell_status(s);
         if (s->stopping && rq_clock_mono_us() >= s->stop_by_us)
                 reads_interrupt(s->reads);

@@ -61,6 +61,7 @@ typedef struct store {
         uint64_t running_tell_us; /* the journal tells of that write when it has run so long */
         /* The SQL level that all members know, as the entries say that have come, applied or not. */
         uint32_t members_level;
+        uint64_t forgotten_us;   /* applier_forgotten_us() */
         uint64_t wanted_index;   /* another node's database, as of this entry or later, is to replace this one; 0: no */
         bool out; /* the database differs again: nothing is served until an operator has looked. misfit says why */
         uint64_t opened_index;   /* the entry after which this start went on */

@@ -4,7 +4,9 @@
 import argparse
 import json
 import os
+import pathlib
 import random
+import re
 import statistics
 import subprocess
 import sys
@@ -13,6 +15,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
+import costs as counted
 from cluster_nodes import ask, execute
 from rqnode import Node, exit_on_sigterm
 
@@ -80,6 +83,22 @@ def costs(args, nodes):
                   % (workload, clients, statistics.median(cpu[0]), statistics.median(b / a for a, b in zip(*cpu)), size[0], size[1] / size[0]), flush=True)
 
 
+def of_the_history(folder):
+    """Instructions in the functions by which the store and consensus call on it."""
+    lines = "".join(subprocess.run(["callgrind_annotate", "--auto=no", "--threshold=100", path], capture_output=True, text=True, check=True).stdout
+                    for path in pathlib.Path(folder).glob("callgrind.*"))
+    found = re.findall(r"^ *([\d,]+) .*:(?:history_|capture_|change_log_|row_changes_|applier_tend|applier_forgotten|purge_)", lines, re.M)
+    return sum(int(number.replace(",", "")) for number in found)
+
+
+def instructions(args, _):
+    def of_an_insert(**how):
+        many, life = counted.count(args.rqd, "instructions", "INSERT", counted.MANY, **how)
+        return (many - counted.count(args.rqd, "instructions", "INSERT", counted.FEW, life, **how)[0]) / (counted.MANY - counted.FEW)
+    off, on, left = of_an_insert(history=False), of_an_insert(), of_an_insert(history=False, read=of_the_history)
+    print("an INSERT: %.0f instructions, with history %.3f times; switched off, %.0f of them are the history's" % (off, on / off, left))
+
+
 def timed(node, method, target, body=None):
     began = time.perf_counter()
     answer = ask(node, method, target, body, timeout=600)
@@ -122,7 +141,7 @@ def branches(args, nodes):
           % (statistics.median(made) * 1000, max(made) * 1000, statistics.median(tails[0]) * 1000, statistics.median(b / a for a, b in zip(*tails))))
 
 
-CASES = [costs, undo, past, branches]
+CASES = [costs, instructions, undo, past, branches]
 
 
 def main():

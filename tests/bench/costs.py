@@ -46,9 +46,9 @@ TOOLS = {"instructions": (["taskset", "-c", "0", "valgrind", "-q", "--tool=callg
          "system calls": (["taskset", "-c", "0", "strace", "-D", "-f", "-c", "-o", "%s/strace"], system_calls)}
 
 
-def count(rqd: str, tool: str, request: str, times: int, life: float = 0.0) -> tuple[int, float]:
+def count(rqd: str, tool: str, request: str, times: int, life: float = 0.0, history: bool = True, read=None) -> tuple[int, float]:
     """All that a node does from its start to its end, with so many requests between, and the seconds that it lived: `life` at least."""
-    command, read = TOOLS[tool]
+    command, read = TOOLS[tool][0], read or TOOLS[tool][1]
     with tempfile.TemporaryDirectory(prefix="rq-costs-") as folder:
         node = Node(rqd, prefix=[word % folder if "%s" in word else word for word in command])
         try:
@@ -56,6 +56,8 @@ def count(rqd: str, tool: str, request: str, times: int, life: float = 0.0) -> t
             node.start()
             client = node.client(60.0)
             wait_for("a ready node", 120.0, lambda: client.request("GET", "/readyz").status == 200, 1.0)    # seldom: each request counts
+            if not history:
+                client.request("DELETE", "/db/history")
             target, body = REQUESTS[request]
             for path, text in (("/db/execute", '["CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT)", "INSERT INTO t(v) VALUES(1)"]'), *[(target, body)] * times):
                 answer = client.request("POST", path, text)

@@ -140,7 +140,7 @@ ABOVE = {"gateway": {"alarms", "api", "figures", "hrana", "session"}}
 
 # The service's own files, in the same way.
 FILES = {
-    "consensus": ["main", "service", "condition", "dispatch", "handover", "members", "folder", "write_check", "node_state", "status", "probes", "relay", "feed", "shipping",
+    "consensus": ["main", "service", "condition", "dispatch", "handover", "members", "folder", "write_check", "node_state", "status", "probes", "relay", "purge", "feed", "shipping",
                   "storage", "room"],
 }
 

@@ -20,7 +20,7 @@ from collections import Counter
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
-from cluster_nodes import Cluster, Refused, ask, dump, execute, led, query, state_of, wait_for
+from cluster_nodes import Cluster, Refused, ask, disk_free_bytes, dump, execute, led, query, state_of, wait_for
 from rqnode import HttpFailure, NodeError
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -429,6 +429,35 @@ def full_disk_by_an_answer(c):
         c.check("Cannot apply" not in node.log(), "%s couldn't apply an entry" % node.node_id)
 
 
+def full_disk_by_a_branch(c):
+    """Branches give way before the history does, and long before a write waits."""
+    node = c.formed(size=1)[0]
+    index = json.loads(ask(node, "POST", "/db/execute?raft_index", [large_write(100)]).body)["raft_index"]
+    ask(node, "POST", "/snapshot")
+    least, done = [DISK_BYTES], threading.Event()
+
+    def watch():
+        while not done.wait(0.002):
+            least[0] = min(least[0], disk_free_bytes(node.data_dir))
+
+    def run(sql):
+        branch = json.loads(ask(node, "POST", "/db/branches").body)["branch"]
+        return branch, ask(node, "POST", "/db/execute?branch=" + branch, [sql], timeout=120.0)
+    watcher = threading.Thread(target=watch, daemon=True)
+    watcher.start()
+    for sql in ("INSERT INTO t(pad) SELECT count(*) FROM (%s ORDER BY 2, -i LIMIT 999999)" % LARGE, large_write(100000)):
+        answer = run(sql)[1]
+        c.check(b"no room to spare" in answer.body, "%s…: %d %s" % (sql[:40], answer.status, answer.body[:200]))
+    done.set()
+    watcher.join()
+    c.check(least[0] > 100 << 20, "%d MiB stayed free" % (least[0] >> 20))
+    branch, answer = run(large_write(2000))
+    c.check(answer.status == 200 and b"error" not in answer.body, "a smaller one has room: %s" % answer.body[:200])
+    c.disks.leave(0, 80 << 20)
+    wait_for("it ends when the disk fills", AGAIN, lambda: ask(node, "GET", "/db/branches/%s/changes" % branch).status == 404, 0.2)
+    c.check(query(node, "SELECT count(*) FROM t", "none", "as_of=%d" % (index - 1)) == [(0,)], "the past is still there")
+
+
 def large_write(rows):
     return "INSERT INTO t(pad) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < %d) SELECT hex(zeroblob(1500)) FROM c" % rows
 
@@ -700,7 +729,7 @@ def stalled_disk_of_the_leader(c):
 
 
 TESTS = (full_disk_of_the_leader, full_disk_of_a_follower, full_disk_and_leader_again, full_disk_while_a_member_is_away,
-         full_disk_for_a_large_write_only, full_disks_of_all, full_disk_by_an_answer, full_disk_by_a_write,
+         full_disk_for_a_large_write_only, full_disks_of_all, full_disk_by_an_answer, full_disk_by_a_branch, full_disk_by_a_write,
          full_disk_by_small_writes, full_disk_and_the_same_key_again,
          full_disk_of_one_by_a_write, full_disk_before_old_writes, full_disk_after_a_reboot, full_disk_by_a_snapshot, limit_on_file_sizes, limit_on_the_log_of_a_follower,
          stalled_disk_of_the_leader)

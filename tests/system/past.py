@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The database as it was: as_of for reads, backups and the shells; dropped tables; what is forgotten; who may see it."""
+"""The database as it was: as_of for reads, backups and the shells; dropped tables; loads; who may see it."""
 
 import base64
 import json
@@ -9,15 +9,12 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.parse
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
-from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
+from cluster_nodes import ask, execute, processes, query, signal_all, wait_for
 from undo import ROWS, SHOP, rqctl, take_back, whole
-
-SECRET = "Fiona-4711-of-Hamburg"
 
 
 def write(node, *statements):
@@ -55,18 +52,6 @@ def rqsql(c, node, *words):
     ran = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqsql"), "-H", "127.0.0.1", "-p", str(node.http_port), "-list", "--noheader", *words],
                          capture_output=True, text=True, check=False, timeout=120, stdin=subprocess.DEVNULL)
     return ran.returncode, ran.stdout, ran.stderr
-
-
-def files_with(folder, text):
-    found = []
-    for parent, _, names in os.walk(folder):
-        for name in names:
-            try:
-                with open(os.path.join(parent, name), "rb") as file:
-                    found += [os.path.relpath(file.name, folder)] if text.encode() in file.read() else []
-            except FileNotFoundError:
-                pass
-    return found
 
 
 def every_commit_is_there(c):
@@ -170,37 +155,56 @@ def dropped_tables_come_back(c):
     c.check(seen(node, "SELECT 1", index - 1)[1]["index"] == index - 1, "the state right before it is there")
 
 
-def all_nodes_forget(c):
-    nodes = c.started(3).nodes
-    led(nodes)
-    write(nodes[0], "CREATE TABLE t(x)")
-    index = write(nodes[0], "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3000) SELECT '%s' FROM n" % SECRET)
-    for node in nodes:
-        c.check(seen(node, "SELECT count(*) FROM t", index)[0] == [[3000]], "each node has the past")
-        ask(node, "POST", "/snapshot")
-    write(nodes[0], "DELETE FROM t")
-    nodes[2].stop()
-    led(nodes[:2])
-    code, out, err = rqctl(c, nodes[1], "--yes", "history", "forget")
-    c.check(code == 0 and "backups" in out + err, "rqctl history forget: %s %s" % (out, err))
-    nodes[2].start()
-    for node in nodes:
-        node.wait_ready()
-        wait_for("the state is gone", 60, lambda node=node: read(node, "SELECT 1", index).status == 410)
-        wait_for("no byte of it is left in the store", 60, lambda node=node: not files_with(os.path.join(node.data_dir, "store"), SECRET), 0.2)
-    later = write(nodes[0], "INSERT INTO t VALUES(1)")
-    c.check(take_back(nodes[0], later) == (1, []) and seen(nodes[2], "SELECT * FROM t", later)[0] == [[1]], "the history goes on")
+def file_of(node, name, rows):
+    path = os.path.join(node.work_dir, name)
+    db = sqlite3.connect(path)
+    db.executescript("CREATE TABLE t(x); INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT %d) SELECT randomblob(1000) FROM n" % rows)
+    db.close()
+    with open(path, "rb") as file:
+        return file.read()
 
 
-def the_past_ages_without_writes(c):
-    node = started(c, "-history-time", "2s")
-    index = write(node, "CREATE TABLE t(x)", "INSERT INTO t VALUES('%s')" % SECRET)
-    ask(node, "POST", "/snapshot")
-    write(node, "DELETE FROM t", "VACUUM")
-    began = time.monotonic()
-    wait_for("no byte of it is left in the store", 60, lambda: not files_with(os.path.join(node.data_dir, "store"), SECRET), 0.2)
-    c.check(time.monotonic() - began > 1 and read(node, "SELECT 1", index).status == 410, "it is gone, and not at once")
-    c.check(seen(node, "SELECT count(*) FROM t", "-1s")[0] == [[0]], "what is young enough is there")
+def before_a_large_load(c):
+    node, sums = started(c), {}
+    whole_table = "SELECT count(*), sum(unicode(hex(x))), (SELECT * FROM pragma_integrity_check) FROM t"
+
+    def note(*statements):
+        index = write(node, *statements)
+        sums[index] = [list(query(node, whole_table)[0])]
+
+    def all_are_right():
+        return all(seen(node, whole_table, index)[0] == rows for index, rows in sums.items())
+    note("CREATE TABLE t(x)")
+    for rows in (6000, 9000, 5000):
+        for number in range(6):
+            note("INSERT INTO t VALUES(randomblob(9000))", "DELETE FROM t WHERE rowid %% 500 = %d" % number)
+            if number == 2 and rows != 9000:
+                ask(node, "POST", "/snapshot")
+        client = node.client(120.0)
+        c.need(client.request("POST", "/db/load", file_of(node, "%d.sqlite" % rows, rows), {"Content-Type": "application/octet-stream"}).status == 200, "a load")
+        client.close()
+        note("SELECT 1")
+        c.check(all_are_right(), "all states before a load of %d rows, and the one behind it" % rows)
+    signal_all(processes(node, "rq-store"), signal.SIGKILL)
+    wait_for("the store is back", 60, lambda: read(node, "SELECT 1", max(sums)).status == 200)
+    note("DELETE FROM t WHERE rowid > 100")
+    node.stop()
+    node.start()
+    node.wait_ready()
+    c.check(all_are_right(), "after a kill and a stop")
+
+
+def a_table_is_emptied_within_any_budget(c):
+    node = started(c, "-write-step-budget", "1000000", "-changes-limit", "8MiB")
+    write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b)", "CREATE INDEX by_a ON t(a)", "CREATE INDEX by_b ON t(b)")
+    for rounds in (4, 12):
+        for _ in range(rounds):
+            write(node, "INSERT INTO t(a, b) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 25000) SELECT i, hex(i) FROM n")
+        index = write(node, "DELETE FROM t")
+        c.check(seen(node, "SELECT count(*) FROM t", index - 1)[0][0][0] >= 100000 and query(node, "SELECT * FROM t") == [], "its rows are in the past")
+        if rounds == 4:
+            c.check(take_back(node, index) == (100000, []), "and come back")
+    c.check(ask(node, "GET", "/db/undo?from=%d" % index).status == 410, "beyond -changes-limit, nobody is offered a part of them")
 
 
 def as_user(node, user, method, target, body=None):
@@ -224,16 +228,19 @@ def with_users(c, users):
 
 
 def the_past_has_its_permission(c):
-    users = {"admin": ["all"], "today": ["query", "backup", "execute", "load"], "reader": ["query", "past"], "copier": ["backup", "past"], "past": ["past"]}
+    users = {"admin": ["all"], "today": ["query", "backup", "execute", "load"], "reader": ["query", "past"], "copier": ["backup", "past"], "past": ["past"],
+             "loader": ["load", "past"]}
     node = with_users(c, users)
     as_user(node, "admin", "POST", "/db/execute", ["CREATE TABLE t(x)"])
+    index = json.loads(as_user(node, "admin", "POST", "/db/execute?raft_index", ["INSERT INTO t VALUES(1)"]).body)["raft_index"]
     for method, target, allowed in (("GET", "/db/query?q=SELECT+1&as_of=-0s", {"admin", "reader"}), ("GET", "/db/backup?as_of=-0s", {"admin", "copier"}),
+                                    ("GET", "/db/undo", {"admin", "reader"}), ("POST", "/db/undo?from=%d" % index, {"admin", "loader"}),
                                     ("POST", "/db/history/forget", {"admin"}), ("DELETE", "/db/history", {"admin"}), ("PUT", "/db/history", {"admin"})):
         found = {user: as_user(node, user, method, target).status for user in users}
         c.check(found == {user: 200 if user in allowed else 401 for user in users}, "%s %s: %s" % (method, target, found))
 
 
-TESTS = [every_commit_is_there, what_is_refused, dropped_tables_come_back, all_nodes_forget, the_past_ages_without_writes, the_past_has_its_permission]
+TESTS = [every_commit_is_there, what_is_refused, dropped_tables_come_back, before_a_large_load, a_table_is_emptied_within_any_budget, the_past_has_its_permission]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -11,7 +11,7 @@ enum {
         UNIT_OVERHEAD_BYTES = UNIT_HEADER_BYTES + UNIT_ALIGN,
 };
 
-enum { STEP_HARD, STEP_ENTRIES, STEP_SYNC, STEP_DROP };
+enum { STEP_HARD, STEP_ENTRIES, STEP_SYNC, STEP_RENEW, STEP_DROP };
 
 static bool extend_last(log_queue *queue, const log_write *write, uint64_t sequence) {
         if (queue->items.size == 0 || write->hard || write->drop_first_index != 0)
@@ -101,6 +101,13 @@ static rq_err add_entries(log_batch *b, const log_queued *items, size_t count) {
         return RQ_OK;
 }
 
+static rq_err renew(log_batch *b, const log_queued *items, size_t count) {
+        for (size_t i = 0; i < count; i++)
+                if (items[i].write.renew)
+                        return log_place_renew(&b->place);
+        return RQ_OK;
+}
+
 rq_err log_batch_drop(log_batch *b, const log_queued *items, size_t count) {
         rq_err r = RQ_OK;
         for (size_t i = 0; r >= 0 && i < count; i++)
@@ -124,6 +131,9 @@ rq_err log_batch_perform(log_batch *b, const log_queued *items, size_t count) {
                         break;
                 case STEP_SYNC:
                         r = log_place_sync(&b->place);
+                        break;
+                case STEP_RENEW:
+                        r = renew(b, items, count);
                         break;
                 default:
                         r = log_batch_drop(b, items, count);

@@ -11,10 +11,12 @@
 #include "record.h"
 
 #define BIG_SPARE "big.tmp"
+#define NOT_YET   UINT64_MAX /* as clean_first: the spares are deleted, and a new one is awaited */
 
 enum {
         SPARE_WAIT_MS  = 100,
         BLOCK_BYTES    = 4096,
+        RENEW_SEGMENTS = 4, /* with less free, the log might not get the room of its spares back */
 };
 
 static rq_err open_last(log_place *p, const log_place_options *options) {
@@ -178,6 +180,14 @@ static rq_err name_segment(log_place *p, int fd, const segment_header *header) {
         return RQ_OK;
 }
 
+/* The first index of the last segment; 0: there is none. */
+static uint64_t newest_first(const log_place *p) {
+        uint64_t first = 0;
+        if (p->firsts.size > 0)
+                memcpy(&first, p->firsts.data + p->firsts.size - sizeof first, sizeof first);
+        return first;
+}
+
 static rq_err begin_segment(log_place *p, uint64_t record_bytes) {
         rq_err r = log_place_sync(p);
         if (r < 0)
@@ -208,7 +218,10 @@ static rq_err begin_segment(log_place *p, uint64_t record_bytes) {
         if (r < 0)
                 return r;
         placement.header.configuration = (log_configuration) {0};
-        (void) rq_buf_append(&p->firsts, &placement.header.first_index, sizeof(uint64_t));
+        if (newest_first(p) != placement.header.first_index) /* else it has taken the name of that one */
+                (void) rq_buf_append(&p->firsts, &placement.header.first_index, sizeof(uint64_t));
+        if (p->clean_first != NOT_YET && placement.header.first_index < p->clean_first)
+                p->clean_first = placement.header.first_index;
         (void) rq_buf_append(&p->placements, &placement, sizeof placement);
 
         /* A recycled file isn't in the page cache, and writing a part of a page
@@ -226,22 +239,43 @@ static rq_err begin_segment(log_place *p, uint64_t record_bytes) {
 
 rq_err log_place_begin(log_place *p) { return begin_segment(p, 0); }
 
+rq_err log_place_renew(log_place *p) {
+        if (p->clean_first != NOT_YET) {
+                const int64_t space = p->io->free_bytes(p->io->arg, p->dir_fd);
+                if (space >= 0 && (uint64_t) space < RENEW_SEGMENTS * p->segment_bytes)
+                        return RQ_OK;
+                const rq_err r = log_spare_delete_used(p->spare);
+                if (r < 0)
+                        return r;
+                p->clean_first = NOT_YET;
+        }
+        if (p->spare_name[0] == '\0' && log_spare_ready(p->spare) == 0)
+                return RQ_OK;
+        const rq_err r = begin_segment(p, 0);
+        if (r < 0)
+                return r;
+        p->clean_first = p->header.first_index;
+        ((log_placement *) (void *) (p->placements.data + p->placements.size))[-1].is_clean = true;
+        return RQ_OK;
+}
+
+static rq_err give_back(log_place *p, uint64_t first_index, uint64_t file_bytes) {
+        char name[SEGMENT_NAME_BYTES];
+        const bool is_used_again = first_index >= p->clean_first;
+        return log_spare_recycle(p->spare, segment_name(first_index, name), is_used_again ? file_bytes : 0);
+}
+
 /* Replaces the entries from index on. Within the last segment the next unit says so itself.
  * Segments that begin there or behind are removed, newest first, so that a crash in between leaves
- * no hole. */
+ * no hole. The oldest one stays, since its header is the base of the log. */
 static rq_err truncate_from(log_place *p, uint64_t index, uint64_t previous_term) {
         rq_err r = log_place_sync(p);
         if (r < 0)
                 return r;
-        while (p->firsts.size > 0) {
-                uint64_t first;
-                char name[SEGMENT_NAME_BYTES];
-                memcpy(&first, p->firsts.data + p->firsts.size - sizeof first, sizeof first);
-                if (first < index)
-                        break;
+        for (uint64_t first; p->firsts.size > sizeof first && (first = newest_first(p)) >= index;) {
                 uint64_t file_bytes = p->fd >= 0 ? p->header.file_bytes : 0; /* 0: not known, and the file goes */
                 rq_closep(&p->fd);
-                r = log_spare_recycle(p->spare, segment_name(first, name), file_bytes);
+                r = give_back(p, first, file_bytes);
                 if (r < 0)
                         return r;
                 p->firsts.size -= sizeof first;
@@ -332,13 +366,12 @@ rq_err log_place_add(log_place *p, const log_write *write) {
 
 rq_err log_place_drop(log_place *p, uint64_t first_index, uint64_t file_bytes) {
         uint64_t first;
-        char name[SEGMENT_NAME_BYTES];
         if (p->firsts.size < 2 * sizeof first)
                 return RQ_OK;
         memcpy(&first, p->firsts.data, sizeof first);
         if (first != first_index)
                 return RQ_OK;
-        rq_err r = log_spare_recycle(p->spare, segment_name(first, name), file_bytes);
+        rq_err r = give_back(p, first, file_bytes);
         if (r < 0)
                 return r;
         rq_buf_consume(&p->firsts, sizeof first);

@@ -36,11 +36,13 @@ typedef struct log_write {
         uint64_t last_term, last_clock_us; /* of the last entry */
         rq_bytes records;         /* borrowed until it is reported */
         uint64_t drop_first_index, drop_bytes; /* this segment isn't needed any more; 0: none */
+        bool renew;               /* log_place_renew() */
 } log_write;
 
 /* What the log catalog must learn, in this order. */
 typedef struct log_placement {
         bool opened;              /* true: a new segment; false: a unit */
+        bool is_clean;            /* it is the segment of log_place_renew() */
         segment_header header;    /* without its configuration */
         segment_unit unit;
         uint64_t last_index;      /* of the unit */
@@ -72,6 +74,7 @@ typedef struct log_place {
         uint32_t end_crc;
         bool dirty;               /* something was written and not synced */
         char spare_name[SPARE_NAME_BYTES]; /* a spare that was taken and isn't a segment yet; empty: none */
+        uint64_t clean_first;     /* the files of segments before this entry aren't used again */
 
         segment_unit unit;        /* the open unit, which gathers slices */
         rq_bytes slices[PLACE_SLICES_MAX];
@@ -98,6 +101,11 @@ bool log_place_is_synced(const log_place *place);
 /* Lets the next entry begin a segment of its own. Without such an entry the segment is there, too:
  * the log's base is then where the options say that it ends. Errors: see above. */
 rq_err log_place_begin(log_place *place);
+
+/* Lets the log go on in a file that has nothing of earlier entries. No file that has something of them is used again:
+ * the spares are deleted now, and the segments when they are dropped. It waits neither for a new spare nor for space:
+ * the caller asks again until a placement is_clean. Errors: see above. */
+rq_err log_place_renew(log_place *place);
 
 /* Gives back the oldest segment. */
 rq_err log_place_drop(log_place *place, uint64_t first_index, uint64_t file_bytes);

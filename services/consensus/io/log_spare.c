@@ -38,6 +38,7 @@ struct log_spare {
         uint64_t next_serial;
         uint64_t taken_us; /* when the last one was taken; 0: none was */
         bool hurried;
+        bool any_used;     /* one of them may have been a segment */
         rq_err trouble;   /* of the last attempt: RQ_OK, RQ_ENOSPC, RQ_EIO */
         bool stop;
         uint32_t waiting; /* in log_spare_take() */
@@ -47,6 +48,8 @@ static char *spare_name(uint64_t serial, char name[static SPARE_NAME_BYTES]) {
         (void) snprintf(name, SPARE_NAME_BYTES, SPARE_PREFIX "%010llu", (unsigned long long) (serial % 10000000000u));
         return name;
 }
+
+bool log_spare_is_name(const char *name) { return strncmp(name, SPARE_PREFIX, strlen(SPARE_PREFIX)) == 0; }
 
 static struct timespec deadline_after(uint32_t ms) {
         return rq_clock_wait_time(rq_clock_mono_us() + (uint64_t) ms * 1000);
@@ -183,7 +186,7 @@ static void adopt_one(void *arg, const char *name) {
         char *end = NULL;
         size_t size = strlen(name);
         bool half_made = size > 4 && strcmp(name + size - 4, ".tmp") == 0;
-        if (strncmp(name, SPARE_PREFIX, strlen(SPARE_PREFIX)) != 0 && !half_made)
+        if (!log_spare_is_name(name) && !half_made)
                 return;
         unsigned long long serial = half_made ? 0 : strtoull(name + strlen(SPARE_PREFIX), &end, 10);
         if (half_made || *end != '\0' || s->ready_count == READY_MAX || !has_right_size(s, name)) {
@@ -191,6 +194,7 @@ static void adopt_one(void *arg, const char *name) {
                 return;
         }
         s->serials[s->ready_count++] = serial;
+        s->any_used = true;
         if (serial >= s->next_serial)
                 s->next_serial = serial + 1;
 }
@@ -278,12 +282,27 @@ rq_err log_spare_recycle(log_spare *s, const char *name, uint64_t file_bytes) {
         bool kept = keep && s->ready_count < READY_MAX;
         if (kept)
                 s->serials[s->ready_count++] = serial;
+        s->any_used |= kept;
         s->trouble = s->ready_count > 0 ? RQ_OK : s->trouble;
         (void) pthread_cond_broadcast(&s->ready);
         (void) pthread_cond_signal(&s->work);
         (void) pthread_mutex_unlock(&s->mutex);
         if (keep && !kept)
                 (void) s->io->unlink(s->io->arg, s->dir_fd, spare);
+        return RQ_OK;
+}
+
+rq_err log_spare_delete_used(log_spare *s) {
+        uint64_t serials[READY_MAX];
+        char name[SPARE_NAME_BYTES];
+        (void) pthread_mutex_lock(&s->mutex);
+        const uint32_t count = RQ_TAKE(s->any_used, false) ? RQ_TAKE(s->ready_count, 0) : 0;
+        memcpy(serials, s->serials, sizeof serials);
+        (void) pthread_cond_signal(&s->work);
+        (void) pthread_mutex_unlock(&s->mutex);
+        for (uint32_t i = 0; i < count; i++)
+                if (s->io->unlink(s->io->arg, s->dir_fd, spare_name(serials[i], name)) != 0 && errno != ENOENT)
+                        return RQ_EIO;
         return RQ_OK;
 }
 

@@ -32,6 +32,11 @@ rq_err log_spare_take(log_spare *spare, uint32_t wait_ms, char ret_name[static S
  * Errors: RQ_EIO and the like. */
 rq_err log_spare_recycle(log_spare *spare, const char *name, uint64_t file_bytes);
 
+/* Deletes the spares that may have been segments. The thread makes another one. Errors: RQ_EIO. */
+rq_err log_spare_delete_used(log_spare *spare);
+
+bool log_spare_is_name(const char *name);
+
 /* Any thread. */
 bool log_spare_is_full(log_spare *spare);     /* there was no space for the last one */
 uint32_t log_spare_ready(log_spare *spare);

@@ -31,6 +31,7 @@ static void read_times(const rq_config *config, consensus_config *c) {
         c->reap_learner_us = (uint64_t) rq_config_duration_us(config, "raft-reap-read-only-node-timeout");
         if (c->join_interval_us < JOIN_INTERVAL_US_MIN)
                 c->join_interval_us = JOIN_INTERVAL_US_MIN;
+        c->history_us = (uint64_t) rq_config_duration_us(config, "history-time");
         c->forming_timeout_us = (uint64_t) rq_config_duration_us(config, "bootstrap-expect-timeout");
 }
 

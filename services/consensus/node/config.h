@@ -35,6 +35,7 @@ typedef struct consensus_config {
         uint64_t log_kept_bytes;   /* how much of the log is kept for members that are away */
         uint64_t log_held_bytes;   /* and for members that are getting a snapshot */
         uint64_t segment_bytes;    /* of a new segment */
+        uint64_t history_us;       /* -history-time */
         bool backs_up;             /* -auto-backup: rq-backup may want the log */
         bool step_down;            /* hand leadership over before stopping */
         bool tls;                  /* TLS between nodes */

@@ -82,6 +82,7 @@ typedef struct consensus {
         struct handover *handover;
         struct probes *probes;
         struct shipping *shipping;
+        struct purge *purge;
         /* ... membership/, ... */
         struct forming *forming;    /* NULL: forming is over */
         struct joining *joining;    /* NULL: this node looks for nobody */

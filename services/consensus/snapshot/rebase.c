@@ -31,10 +31,12 @@ typedef struct removal {
         rq_err err;
 } removal;
 
+/* Spares go, too: they have old entries, and the node may have missed an entry that forgets the past. */
 static void remove_segment(void *arg, const char *name) {
         removal *x = arg;
         uint64_t index;
-        if (x->err >= 0 && segment_name_parse(name, &index) && x->io->unlink(x->io->arg, x->dir_fd, name) != 0)
+        const bool is_of_log = segment_name_parse(name, &index) || log_spare_is_name(name);
+        if (x->err >= 0 && is_of_log && x->io->unlink(x->io->arg, x->dir_fd, name) != 0)
                 x->err = rq_err_from_errno(errno);
 }
 

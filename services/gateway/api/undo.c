@@ -100,9 +100,9 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
                 return true;
         case RQ__CHANGES__OUTCOME__REPLACED:
                 (void) snprintf(words, sizeof words,
-                                "the request at index %llu has loaded another database: what was before it can only be "
-                                "restored from a backup. Take back what is behind it by itself",
-                                (unsigned long long) m->next_index);
+                                "the request at index %llu has loaded another database: what was before it is in a "
+                                "backup with as_of=%llu, or in an older backup. Take back what is behind it by itself",
+                                (unsigned long long) m->next_index, (unsigned long long) m->next_index - 1);
                 refuse(ex, 409, words);
                 return true;
         default:

@@ -40,7 +40,8 @@ void control_history_forget(control *c, int count, char **words) {
                 session_error(&c->s, "the past is forgotten, but the VACUUM has failed: deleted rows may still be in "
                                      "free pages of the database");
         else
-                control_done(c, "The past is forgotten. A node that is down forgets it when it is back.\n"
-                                "Deleted data may still be in backups, in mirrors, in a folder aside/ of a node, and "
-                                "in the SQL of the latest entries of the log.");
+                control_done(c, "The past is forgotten, and leaves the nodes' logs within seconds. A node that is down "
+                                "forgets it when it is back.\n"
+                                "Deleted data may still be in backups, in mirrors, in full-text indexes, and in a "
+                                "folder before-... of a node.");
 }

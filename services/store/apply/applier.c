@@ -141,6 +141,7 @@ rq_err applier_new(files *f, const store_state *state, const applier_options *op
                 (void) applier_free(a);
                 return r;
         }
+        applier_finish_forgetting(a);
         *ret = a;
         return RQ_OK;
 }
@@ -191,7 +192,9 @@ static rq_err commit(applier *a, const batch *b) {
         const store_state *next = &b->next;
         const load_progress *load = &b->load;
         a->entry.index = next->index;
-        rq_err ready = row_changes_write(&a->changes, &a->state, next);
+        rq_err ready = b->forgets ? applier_will_forget(a, next->index) : RQ_OK;
+        if (ready >= 0)
+                ready = row_changes_write(&a->changes, &a->state, next);
         if (ready < 0) {
                 roll_back(a);
                 return files_io_may_pass(ready);
@@ -214,12 +217,8 @@ static rq_err commit(applier *a, const batch *b) {
                 statements_forget(a->entry.statements); /* the old ones may empty a table without recording it */
                 attach_changes(a, a->entry.db);
         }
-        if (b->forgets) {
-                row_changes_drop(&a->changes, &a->state);
-                files_forget(a->files, &a->state);
-                a->tending.forgot = true;
-                a->tending.due_us = 0;
-        }
+        if (b->forgets)
+                applier_forget(a);
         const bool load_ended = a->load.open && !load->open;
         if (!load->open) {
                 load_staging_end(a->staging);

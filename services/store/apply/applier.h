@@ -89,9 +89,12 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
 void applier_rest(applier *a);
 
 /* To be called between batches, and after applier_tend_wait_ms() at the latest (UINT32_MAX: it needn't be). Deletes
- * the past that is too old, and what the WAL and *intent* still have of it. */
+ * the past that is too old, and what free pages, the WAL and *intent* still have of it. */
 void applier_tend(applier *a);
 uint32_t applier_tend_wait_ms(const applier *a);
+
+/* When this node was last told to forget the past, by its own clock; 0: never. Any thread. */
+uint64_t applier_forgotten_us(const applier *a);
 
 /* Makes a checkpoint of what is committed and lets the WAL begin anew, so that the disk gets its room
  * back. The history gives up its room, too.

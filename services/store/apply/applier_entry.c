@@ -12,6 +12,7 @@
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "changes/sqlite_rows.h"
 #include "clash.h"
 #include "core/result_queue.h"
 #include "disk/free_room.h"
@@ -383,7 +384,7 @@ static rq_err keep_answer(request_run *r, json_writer *json, apply_output *out, 
 /* Lets full-text tables write what they hold back. Otherwise these changes would be told as those of the next entry
  * of the batch, or of none. False: a table can't write, and the entry is to run alone. */
 static bool write_held_back(entry_context *c) {
-        if (c->capture == NULL || sqlite3_get_autocommit(c->db))
+        if (c->capture == NULL || !rq_sqlite_writes_virtual(c->db))
                 return true;
         (void) sqlite3_step(c->savepoint);
         if (sqlite3_reset(c->savepoint) != SQLITE_OK)

@@ -34,7 +34,9 @@ struct applier {
                 uint64_t due_us;               /* of the next applier_tend(); monotonic */
                 uint64_t wipe_us, wiped_index; /* when old pages go from the WAL and *intent* next; where they did */
                 bool forgot;                   /* they are to go at once */
+                uint64_t free_pages_left;      /* so many may still be wiped before that */
         } tending;
+        _Atomic uint64_t forgotten_us;
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */
         struct {
@@ -70,6 +72,13 @@ db_verify_rules applier_rules_of_files(const applier *a);
 /* Nobody has made a table in the database yet, nor loaded anything: SQLite counts changes of the schema, also those
  * that were taken back. Errors: RQ_EIO, RQ_ENOMEM and the like. */
 rq_err applier_look_if_new(applier *a, bool *ret_new);
+
+/* An entry forgets the past. The first is called before its COMMIT, the second behind it. Errors:
+ * RQ_ENOSPC, RQ_EIO. */
+rq_err applier_will_forget(applier *a, uint64_t index);
+void applier_forget(applier *a);
+/* At a start: forgets what the last run was killed before. */
+void applier_finish_forgetting(applier *a);
 
 /* applier_make_room(), but the history stays. */
 rq_err applier_empty_wal(applier *a, bool *ret_made);

@@ -122,6 +122,7 @@ rq_err entry_set_level(entry_context *c, uint32_t level) {
         c->functions.counts_patterns = level >= SQL_RULES_0_3;
         (void) sqlite3_limit(c->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH,
                              level >= SQL_RULES_0_3 ? CONNECTION_PATTERN_BYTES : OLD_PATTERN_BYTES);
+        capture_clear_at_once(c->db, level >= SQL_RULES_0_3);
         statements_set_level(c->statements, level);
         if (level < SQL_RULES_0_2 && c->old_sqlite == NULL && sqlite_3_40_begin(c->db, &c->old_sqlite) < 0)
                 return RQ_ENOMEM;

@@ -36,7 +36,7 @@ rq_err row_changes_open(row_changes *c, files *f, const store_state *state, cons
         if (r >= 0 && anew)
                 rq_log_notice("Changes of rows are kept from entry %" PRIu64 " on: earlier ones aren't on this node",
                               at.index + 1);
-        if (r == RQ_ENOSPC && change_log_is_on(c->log)) /* reads go on; the first change asks for room again */
+        if (r != RQ_ENOMEM && change_log_is_on(c->log)) /* reads go on; the first change asks for a file again */
                 r = RQ_OK;
         if (r >= 0)
                 r = capture_new(c->log, &c->capture);

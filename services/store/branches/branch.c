@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/list.h"
+#include "disk/free_room.h"
 #include "record.h"
 #include "sqlite/connection.h"
 #include "sqlite/sqlite_memory.h"
@@ -16,6 +17,7 @@ enum { CACHE_KIBIBYTES = 2048, FLUSH_BYTES = 32 * 1024 };
 
 struct branch {
         past_db *db;
+        int folder_fd;
         change_log *changes;
         capture *capture;
         obstacle nothing; /* no entry is left out here */
@@ -76,6 +78,7 @@ rq_err branch_new(files *f, past_db *take_db, branch **ret_branch) {
                 return RQ_ENOMEM;
         }
         b->db = take_db;
+        b->folder_fd = files_folder_fd(f);
         b->memory_failures = sqlite_memory_failures();
         sqlite3 *db = past_db_connection(b->db);
         const entry_home home = { .failure = failure, .set_clock = set_clock, .arg = b, .is_branch = true,
@@ -116,11 +119,18 @@ const char *branch_problem(const branch *b) { return b->problem; }
 static const char *why_broken(rq_err r) {
         switch (r) {
         case RQ_ECANCELED: return "the history of this node has lost the state that it was made of";
-        case RQ_ETOOBIG: return "it has changed more than 4 GiB";
+        case RQ_ETOOBIG: return "it has changed more than 4 GiB, or needed as much for temporary files";
         case RQ_ENOSPC: return "the disk has no room to spare for it";
         case RQ_ENOMEM: return "the node is out of memory";
         default: return "its files can't be read or written";
         }
+}
+
+const char *branch_why_overdue(const branch *b) {
+        if (past_is_gone(past_db_past(b->db)))
+                return why_broken(RQ_ECANCELED);
+        const uint64_t bytes = past_db_own_bytes(b->db) + change_log_span_get(b->changes).bytes;
+        return bytes > FREE_ROOM_TRIFLE_BYTES && free_room_ends_branches(b->folder_fd) ? why_broken(RQ_ENOSPC) : NULL;
 }
 
 const char *branch_wake(branch *b, const Rq__Query *query) {
@@ -129,7 +139,7 @@ const char *branch_wake(branch *b, const Rq__Query *query) {
         const rq_err r = past_db_failure(b->db) ?: past_check(past_db_past(b->db));
         b->clock_us = now_us > b->clock_us ? now_us : b->clock_us + 1;
         set_clock(b, b->clock_us);
-        return r < 0 ? why_broken(r) : NULL;
+        return r < 0 ? why_broken(r) : branch_why_overdue(b);
 }
 
 static bool flush(void *arg, json_writer *w) {

@@ -37,6 +37,9 @@ branch_outcome branch_write(branch *b, const Rq__Query *query, const atomic_bool
 rq_bytes branch_answer(const branch *b);
 const char *branch_problem(const branch *b);
 
+/* Why a branch that no request uses has to end, as static text, or NULL. */
+const char *branch_why_overdue(const branch *b);
+
 /* To be called before each request. Returns why the branch can't go on, as static text, or NULL. */
 const char *branch_wake(branch *b, const Rq__Query *query);
 

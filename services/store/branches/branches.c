@@ -155,9 +155,7 @@ static const char *overdue(const slot *s) {
                 return NULL;
         if (rq_clock_mono_us() - s->used_us > IDLE_US)
                 return "it had no request for an hour";
-        return past_is_gone(past_db_past(branch_db(s->branch)))
-                       ? "the history of this node has lost the state that it was made of"
-                       : NULL;
+        return branch_why_overdue(s->branch);
 }
 
 void branches_tend(branches *all) {

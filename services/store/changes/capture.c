@@ -256,10 +256,7 @@ static const known_table *table_of_change(capture *c, const char *name) {
 
 /* --- rows ------------------------------------------------------------------------------------ */
 
-static void put_value_kind(capture *c, change_value kind) {
-        const uint8_t byte = (uint8_t) kind;
-        note(c, rq_buf_append(&c->piece, &byte, 1));
-}
+static void put_value_kind(capture *c, change_value kind) { note(c, change_put_number(&c->piece, kind)); }
 
 static void put_real(capture *c, double value) {
         uint8_t bytes[8];
@@ -356,6 +353,16 @@ static void on_change(void *arg, sqlite3 *db, int op, const char *schema, const 
         if (op != SQLITE_DELETE)
                 put_row(c, t, sqlite3_preupdate_new, op == SQLITE_UPDATE);
         c->sequence++;
+}
+
+static int wants_row(void *arg) {
+        const capture *c = arg;
+        return c->error >= 0 && !change_log_is_too_large(c->log);
+}
+
+void capture_clear_at_once(sqlite3 *db, bool at_once) {
+        if (rq_sqlite_clear_hook != NULL)
+                rq_sqlite_clear_hook(db, at_once ? wants_row : NULL);
 }
 
 void capture_attach(capture *c, sqlite3 *db) {

@@ -22,6 +22,10 @@ capture *capture_free(capture *c); /* accepts NULL, returns NULL */
  * empty a table without a word: the caller drops them. */
 void capture_attach(capture *c, sqlite3 *db);
 
+/* Whether DELETE without WHERE takes as few steps on this connection as it does without a capture. Version 0.2 counts
+ * steps for each row. It holds for statements that are prepared from now on. */
+void capture_clear_at_once(sqlite3 *db, bool at_once);
+
 /* What follows is of this entry. */
 void capture_entry(capture *c, uint64_t index, uint64_t clock_us);
 

@@ -1,17 +1,25 @@
 #include "changes/change_items.h"
 
-rq_err change_put_kind(rq_buf *buf, change_kind kind) {
-        const uint8_t byte = (uint8_t) kind;
-        return rq_buf_append(buf, &byte, 1);
+/* Each write pays for these, so they call nothing while the buffer has room. */
+static rq_err make_room(rq_buf *buf, size_t more) {
+        return buf->capacity - buf->size >= more ? RQ_OK : rq_buf_reserve(buf, more);
 }
 
-rq_err change_put_number(rq_buf *buf, uint64_t value) {
-        uint8_t bytes[CHANGE_NUMBER_BYTES_MAX];
-        size_t size = 0;
+static void put_number(rq_buf *buf, uint64_t value) {
+        uint8_t *p = buf->data + buf->size;
         for (; value >= 0x80; value >>= 7)
-                bytes[size++] = (uint8_t) (value | 0x80);
-        bytes[size++] = (uint8_t) value;
-        return rq_buf_append(buf, bytes, size);
+                *p++ = (uint8_t) (value | 0x80);
+        *p++ = (uint8_t) value;
+        buf->size = (size_t) (p - buf->data);
+}
+
+rq_err change_put_kind(rq_buf *buf, change_kind kind) { return change_put_number(buf, kind); }
+
+rq_err change_put_number(rq_buf *buf, uint64_t value) {
+        const rq_err r = make_room(buf, CHANGE_NUMBER_BYTES_MAX);
+        if (r >= 0)
+                put_number(buf, value);
+        return r;
 }
 
 rq_err change_put_signed(rq_buf *buf, int64_t value) {
@@ -20,6 +28,12 @@ rq_err change_put_signed(rq_buf *buf, int64_t value) {
 }
 
 rq_err change_put_bytes(rq_buf *buf, rq_bytes bytes) {
-        const rq_err r = change_put_number(buf, bytes.size);
-        return r < 0 ? r : rq_buf_append_bytes(buf, bytes);
+        const rq_err r = make_room(buf, CHANGE_NUMBER_BYTES_MAX + bytes.size);
+        if (r < 0)
+                return r;
+        put_number(buf, bytes.size);
+        if (bytes.size > 0)
+                memcpy(buf->data + buf->size, bytes.data, bytes.size);
+        buf->size += bytes.size;
+        return RQ_OK;
 }

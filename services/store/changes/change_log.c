@@ -409,7 +409,7 @@ rq_err change_log_open(change_log *log, const change_log_position *at, bool *ret
                 return change_log_begin(log, &at->database_id, at->index);
         }
         r = cut(log, at->index);
-        if (r == RQ_ECORRUPT) {
+        if (r == RQ_ECORRUPT || r == RQ_EIO) {
                 *ret_anew = true;
                 return change_log_begin(log, &at->database_id, at->index);
         }
@@ -450,8 +450,7 @@ static uint64_t frame_at(const change_log *log, size_t number) {
         return offset;
 }
 
-/* The transaction has more changes than may be kept, as far as they aren't taken back yet. */
-static bool is_too_large(const change_log *log) {
+bool change_log_is_too_large(const change_log *log) {
         const size_t count = change_log_frames(log);
         return count > 0 && frame_at(log, count - 1) == NOT_WRITTEN;
 }
@@ -491,11 +490,16 @@ static rq_err write_frame(change_log *log, rq_bytes piece, const change_span *sp
         return RQ_OK;
 }
 
+static bool disk_has_room(const change_log *log, size_t more) {
+        return log->options.unnamed ? free_room_lets_branch_grow(log->options.store_fd, log->tail, more)
+                                    : free_room_to_spare(log->options.store_fd) > 0;
+}
+
 rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *span) {
         static const uint64_t none = NOT_WRITTEN;
         const bool may_lose = log->followed_from == ONLY_HISTORY;
-        const bool has_room = log->frames.size == 0 || (!is_too_large(log) && log->tail <= log->bytes_max &&
-                                                        (!may_lose || free_room_to_spare(log->options.store_fd) > 0));
+        const bool has_room = log->frames.size == 0 || (!change_log_is_too_large(log) && log->tail <= log->bytes_max &&
+                                                        (!may_lose || disk_has_room(log, piece.size)));
         const rq_err r = has_room ? write_frame(log, piece, span) : RQ_OK;
         return !has_room || (r < 0 && may_lose) ? rq_buf_append(&log->frames, &none, sizeof none) : r;
 }
@@ -555,7 +559,7 @@ static uint64_t bytes_of_all(const change_log *log) {
 }
 
 void change_log_publish(change_log *log, uint64_t index) {
-        if (is_too_large(log)) {
+        if (change_log_is_too_large(log)) {
                 uint32_t suppressed;
                 const bool followed = log->followed_from != ONLY_HISTORY,
                            tells = followed || rq_log_allowed(&log->lost_log, &suppressed);

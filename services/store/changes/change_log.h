@@ -40,8 +40,8 @@ typedef struct change_log_position {
         uint64_t index, durable_index;
 } change_log_position;
 
-/* Goes on with what is in the folder, as far as it fits the position. If it doesn't, the changes
- * begin behind the position. *ret_anew: they do. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
+/* Goes on with what is in the folder, as far as it fits the position. If it doesn't, or can't be read, the
+ * changes begin behind the position. *ret_anew: they do. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
 rq_err change_log_open(change_log *log, const change_log_position *at, bool *ret_anew);
 /* Forgets all changes, and keeps those of the entries behind this one. */
 rq_err change_log_begin(change_log *log, const rq_uuid *database_id, uint64_t after);
@@ -68,6 +68,8 @@ typedef struct change_span {
  * Errors: RQ_ENOSPC, RQ_EIO. */
 rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *span);
 size_t change_log_frames(const change_log *log);
+/* The transaction has more changes than may be kept, as far as they aren't taken back yet. */
+bool change_log_is_too_large(const change_log *log);
 /* Cuts off what was taken back, which a start would take for changes. To be called before each
  * COMMIT. Errors: RQ_ENOSPC, RQ_EIO. */
 rq_err change_log_settle(change_log *log);

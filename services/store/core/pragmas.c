@@ -84,8 +84,7 @@ static const struct {
         { "reverse_unordered_selects", .rule = RULE_OFF, .instead = "use ORDER BY" },
         { "schema_version", .first = FIRST_READS, .rule = RULE_READS, .instead = "" },
         { "secure_delete", .rule = RULE_OFF, .answer = "secure_delete",
-          .instead = "what was deleted stays in the log for a while, and in backups; VACUUM rids the database file of "
-                     "it" },
+          .instead = "`rqctl history forget` rids all nodes of what was deleted, and VACUUM the database file alone" },
         { "short_column_names", .rule = RULE_ON,
           .instead = "name columns by AS, or use the parameter 'qualify_columns'" },
         { "shrink_memory", .rule = RULE_DOES },

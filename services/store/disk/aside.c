@@ -11,6 +11,7 @@
 #include "disk/database_file.h"
 #include "disk/intent.h"
 #include "disk/state_file.h"
+#include "log/log.h"
 
 /* *state* goes last. As long as it is there, a start finds that the rest is missing, and comes here
  * again. Without it, what is left is no database of ours. Only the mark goes after it, so that the
@@ -66,6 +67,12 @@ bool aside_has_marked(int folder_fd) {
 }
 
 bool aside_is_there(int folder_fd) { return rq_aside_is_there(folder_fd); }
+
+void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t time_us) {
+        const rq_aside_limit limit = { .forgotten_us = forgotten_us, .time_us = time_us, .spared = ASIDE_MARK_NAME };
+        if (rq_aside_delete(folder_fd, &limit) > 0)
+                rq_log_notice("Deleted files in %s/" RQ_ASIDE_NAME ", since their past is to be forgotten", path);
+}
 
 rq_err aside_move(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]) {
         enum { COUNT = sizeof names / sizeof names[0] };

@@ -1,6 +1,6 @@
 /* Keeps a database that can't be used, out of the way. Its files go to a folder beside them. So the
  * node can begin with an empty database and be seeded anew, and somebody can look at what happened.
- * Each time they get a place of their own, which whoever has looked deletes. */
+ * Each time they get a place of their own. */
 #ifndef RQ_STORE_ASIDE_H
 #define RQ_STORE_ASIDE_H
 
@@ -24,6 +24,10 @@ bool aside_is_marked(int folder_fd, rq_buf *ret_reason);
 bool aside_has_marked(int folder_fd);
 
 bool aside_is_there(int folder_fd);
+
+/* Deletes what was set aside before the past was forgotten, or longer ago than time_us (0: no age is too old). The mark
+ * stays. */
+void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t time_us);
 
 /* Moves whatever there is of the database's files. None of them may be open. It may be repeated
  * after a crash that cut it short. ret_place: where the files are, "aside/2". Errors: RQ_EIO and

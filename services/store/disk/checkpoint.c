@@ -406,7 +406,7 @@ rq_err checkpoint_step(checkpoint *c, const store_state *state, bool force) {
 
 /* The next start replaces the database. What the WAL holds then is of no use, so nothing may be
  * moved any more. */
-rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts) {
+rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts, bool keeps_past) {
         state_file done;
         rq_err r = RQ_OK;
         if (checkpoint_broken(c))
@@ -427,7 +427,12 @@ rq_err checkpoint_swap(checkpoint *c, const store_state *position, const databas
                 .extent = { .page_size = facts->page_size },
                 .facts = *facts,
         };
+        atomic_store(&c->hurry, true);
+        if (keeps_past)
+                history_save(c->setup.history, &in, &(write_pace) { .hurry = &c->hurry });
         r = intent_write(c->setup.io, c->setup.intent_fd, &in);
+        if (r == RQ_ENOSPC)
+                history_not_replaced(c->setup.history);
         if (r < 0)
                 return r == RQ_ENOSPC ? r : lost(c, r);
         c->swapped = true;

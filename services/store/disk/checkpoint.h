@@ -72,9 +72,10 @@ void checkpoint_set_before(checkpoint *c, checkpoint_before before, void *arg);
 void checkpoint_soon(checkpoint *c);
 
 /* Notes in a durable intent that the file with these facts is to replace the database, at this
- * position. Waits for a checkpoint that is under way. No other one begins after it. Writer.
+ * position. Waits for a checkpoint that is under way. No other one begins after it. keeps_past: the
+ * history saves the old database first. Writer.
  * Errors: RQ_EAGAIN (readers hold that checkpoint up), RQ_ENOSPC, RQ_EIO. */
-rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts);
+rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts, bool keeps_past);
 
 /* Gives up the pages that finished checkpoints have left in *intent*. False: a checkpoint isn't finished, or the disk
  * fails. Writer. */

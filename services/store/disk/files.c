@@ -415,7 +415,7 @@ bool files_are_restored(const files *f) {
         return on_disk->generation == 0 && on_disk->position.index > 0;
 }
 
-rq_err files_swap(files *f, const store_state *position, uint64_t above, rq_buf *ret_problem) {
+static rq_err swap(files *f, const store_state *position, uint64_t above, bool keeps_past, rq_buf *ret_problem) {
         database_facts facts;
         /* This includes entries that only a checkpoint knows of. */
         const uint64_t on_disk = checkpoint_state(f->checkpoint)->position.index;
@@ -431,12 +431,20 @@ rq_err files_swap(files *f, const store_state *position, uint64_t above, rq_buf 
         rq_err r = swap_prepare(f->io, f->folder_fd, &facts, ret_problem);
         if (r < 0)
                 return r;
-        r = checkpoint_swap(f->checkpoint, position, &facts);
+        r = checkpoint_swap(f->checkpoint, position, &facts, keeps_past);
         if (r < 0)
                 (void) rq_buf_printf(ret_problem, SWAP_FILE_NAME ": cannot become the database: %s", rq_err_text(r));
         else
                 f->swapped = true;
         return r;
+}
+
+rq_err files_swap(files *f, const store_state *position, uint64_t above, rq_buf *ret_problem) {
+        return swap(f, position, above, false, ret_problem);
+}
+
+rq_err files_swap_loaded(files *f, const store_state *position, rq_buf *ret_problem) {
+        return swap(f, position, FILES_SWAP_ANY, true, ret_problem);
 }
 
 wal_position files_wal_position(const files *f) { return wal_index_position(vfs_wal_index(f->vfs)); }

@@ -149,6 +149,8 @@ bool files_broken(const files *f);
  * RQ_ENOENT, RQ_EAGAIN (readers hold a checkpoint up), RQ_EIO, RQ_ENOSPC, RQ_ENOMEM. */
 #define FILES_SWAP_ANY UINT64_MAX
 rq_err files_swap(files *f, const store_state *position, uint64_t above, rq_buf *ret_problem);
+/* The same for a file that the next entry loads. The history goes on, and takes a copy of the old database for that. */
+rq_err files_swap_loaded(files *f, const store_state *position, rq_buf *ret_problem);
 
 /* SWAP_FILE_NAME belongs to who has claimed it, until it is given up or the files are opened anew.
  * False: somebody else has it. Any thread. */

@@ -2,6 +2,7 @@
 #ifndef RQ_STORE_FREE_ROOM_H
 #define RQ_STORE_FREE_ROOM_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* What nobody takes who can do without, since others write meanwhile: the database, the log. */
@@ -12,9 +13,15 @@ enum { FREE_ROOM_LOG_BYTES = 8 * 1024 * 1024 };
 /* The bytes that this process may still write to the file system of fd. UINT64_MAX: that can't be found out. */
 uint64_t free_room(int fd);
 
-/* What of that may be taken for the past, and for branches. A tenth of the disk stays free, but at least 64 MiB, and
- * at most 1 GiB. */
+/* What of that may be taken for the past. A tenth of the disk stays free, but at least 64 MiB, and at most 1 GiB. */
 uint64_t free_room_to_spare(int fd);
+
+/* Branches give way before the past does. A file of a branch grows only while twice as much stays free, which is looked
+ * at once for each trifle. While less than one and a half times as much is free, a branch that has more than a trifle
+ * ends. */
+enum { FREE_ROOM_TRIFLE_BYTES = 1024 * 1024 };
+bool free_room_lets_branch_grow(int fd, uint64_t bytes, uint64_t more);
+bool free_room_ends_branches(int fd);
 
 /* The size of the file system. 0: that can't be found out. */
 uint64_t free_room_of_disk(int fd);

@@ -286,6 +286,9 @@ static void publish(history *h, const piece_head *head, bool is_new) {
         h->generation = head->generation;
 }
 
+/* The piece of a replacement is for the next start alone. It has a segment of its own, which stays unlisted. */
+static bool is_of_replacement(const piece_head *head) { return head->last.pages == 0; }
+
 static rq_err write_piece(history *h, piece_source *from, piece_head *head) {
         const files_io *io = h->files.io;
         const uint64_t least = piece_bytes_least(from, head);
@@ -295,18 +298,25 @@ static rq_err write_piece(history *h, piece_source *from, piece_head *head) {
         if (least > from->bytes_max || free_room(h->store_fd) < growth + least + FREE_ROOM_RESERVE_BYTES)
                 return least > h->limits.bytes_max ? RQ_ETOOBIG : RQ_ENOSPC;
 
-        const segment *last = segment_for(h, head);
+        const segment *last = is_of_replacement(head) ? NULL : segment_for(h, head);
         RQ_CLEANUP(rq_closep) int fd = last != NULL ? open_segment(h, last->number, O_RDWR) : -1;
         rq_err r = last == NULL ? make_segment(h, &fd) : fd < 0 ? files_io_error(errno) : RQ_OK;
         if (r >= 0)
                 r = piece_write(from, head, fd, last != NULL ? last->bytes : 0);
         if (r >= 0 && io->sync(io->context, fd) < 0)
                 r = files_io_error(errno);
-        if (r >= 0)
+        if (r >= 0 && !is_of_replacement(head))
                 publish(h, head, last == NULL);
-        else if (last == NULL)
+        if (r < 0 && last == NULL)
                 delete_segment(h, h->number + 1);
         return r;
+}
+
+/* A replacement counts as one more commit, which cuts off all pages. */
+static rq_err add_replacement(const intent *in, rq_buf *commits, const history_commit *before) {
+        const history_commit end = { .index = in->position.index, .last_index = in->position.index,
+                                     .clock_us = in->position.clock_us, .frames = before->frames + 1 };
+        return rq_buf_append(commits, &end, sizeof end);
 }
 
 /* RQ_ENOENT: the history begins behind this checkpoint. */
@@ -314,15 +324,18 @@ static rq_err save(history *h, const intent *in, const write_pace *pace) {
         RQ_CLEANUP(rq_buf_done) rq_buf commits = {0};
         RQ_CLEANUP(rq_freep) uint32_t *pages = NULL;
         RQ_CLEANUP(frame_list_done) frame_list frames = {0};
+        const bool replaces = in->kind == INTENT_SWAP;
         uint32_t page_count = 0, count = 0;
 
         (void) pthread_mutex_lock(&h->mutex);
         const uint32_t copied = h->copied;
-        while (count < commit_count(h) && commit_at(h, count)->frames <= in->extent.frames)
+        while (count < commit_count(h) && (replaces || commit_at(h, count)->frames <= in->extent.frames))
                 count++;
         rq_err r = count == 0 ? RQ_ENOENT : rq_buf_append(&commits, h->commits.data, count * sizeof(history_commit));
-        if (r >= 0 && (pages = list_pages(h, in->extent.frames, &page_count)) == NULL)
+        if (r >= 0 && (pages = list_pages(h, commit_at(h, count - 1)->frames, &page_count)) == NULL)
                 r = RQ_ENOMEM;
+        if (r >= 0 && replaces)
+                r = add_replacement(in, &commits, commit_at(h, count++ - 1));
         (void) pthread_mutex_unlock(&h->mutex);
         if (r >= 0)
                 r = frame_list_make(pages, page_count, copied, &frames);
@@ -335,7 +348,7 @@ static rq_err save(history *h, const intent *in, const write_pace *pace) {
                             .page_size = h->files.page_size, .commit_count = count - 1, .first = from.commits[0],
                             .last = from.commits[count - 1] };
         memcpy(head.salts, in->extent.salts, WAL_SALTS_BYTES);
-        if (head.last.frames != in->extent.frames || in->extent.page_size != head.page_size)
+        if ((!replaces && head.last.frames != in->extent.frames) || in->extent.page_size != head.page_size)
                 return RQ_ECORRUPT;
         return count == 1 && segment_count(h) == 0 ? RQ_ENOENT : write_piece(h, &from, &head);
 }
@@ -344,16 +357,22 @@ void history_save(history *h, const intent *in, const write_pace *pace) {
         (void) pthread_mutex_lock(&h->work);
         const rq_err r = h->generation != in->generation ? save(h, in, pace) : RQ_ENOENT;
         if (r < 0 && r != RQ_ENOENT) {
-                begin_anew(h, in->extent.frames);
+                begin_anew(h, in->kind == INTENT_SWAP ? UINT32_MAX : in->extent.frames);
                 if (r != h->told)
                         rq_log_warning("The history of this node begins anew at index %" PRIu64 ": %s",
                                        in->position.index,
-                                       r == RQ_ETOOBIG  ? "one checkpoint changes more than -history-limit has room for"
+                                       r == RQ_ETOOBIG  ? "more is changed at once than -history-limit has room for"
                                        : r == RQ_ENOSPC ? "the disk has no room to spare for it"
                                                         : rq_err_text(r));
         }
         if (r != RQ_ENOENT)
                 h->told = r;
+        (void) pthread_mutex_unlock(&h->work);
+}
+
+void history_not_replaced(history *h) {
+        (void) pthread_mutex_lock(&h->work);
+        delete_segment(h, h->number + 1);
         (void) pthread_mutex_unlock(&h->work);
 }
 
@@ -410,8 +429,8 @@ static bool cut_segment(const history *h, segment *s, uint64_t generation, piece
 /* Whether the piece is of the last checkpoint that has begun. If not, the file was changed without a history. */
 static bool is_of(const piece_head *head, const recovery *found) {
         const intent *in = &found->last;
-        return in->kind != INTENT_SWAP && rq_uuid_equal(&head->disk_id, &in->disk_id) &&
-               head->generation == in->generation && head->last.frames == in->extent.frames &&
+        return rq_uuid_equal(&head->disk_id, &in->disk_id) && head->generation == in->generation &&
+               (in->kind == INTENT_SWAP ? is_of_replacement(head) : head->last.frames == in->extent.frames) &&
                memcmp(head->salts, in->extent.salts, WAL_SALTS_BYTES) == 0 &&
                head->page_size == found->state.database.page_size;
 }
@@ -427,10 +446,14 @@ static bool go_on(history *h, const recovery *found) {
                 return false;
 
         history_commit first = last.last;
-        if (found->way == RECOVER_INTENT) /* a full disk may have left its pages in a WAL of their own */
-                first.frames = found->keep.frames;
-        else if (found->keep.frames == 0 || memcmp(found->keep.salts, last.salts, WAL_SALTS_BYTES) != 0)
+        if (is_of_replacement(&last)) {
                 first.frames = 0;
+                first.pages = (uint32_t) (found->state.database.bytes / last.page_size);
+        } else if (found->way == RECOVER_INTENT) { /* a full disk may have left its pages in a WAL of their own */
+                first.frames = found->keep.frames;
+        } else if (found->keep.frames == 0 || memcmp(found->keep.salts, last.salts, WAL_SALTS_BYTES) != 0) {
+                first.frames = 0;
+        }
         if (first.frames > found->keep.frames)
                 return false;
         rq_assert(rq_buf_append(&h->commits, &first, sizeof first) >= 0);

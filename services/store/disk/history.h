@@ -42,8 +42,11 @@ void history_trim(history *h, uint64_t now_us);
 
 /* --- the checkpoint's thread --------------------------------------------------------------- */
 
-/* To be called before the intent is written. The commit that it names must have been noted. May be repeated. */
+/* To be called before the intent is written. The commit that it names must have been noted. May be repeated.
+ * For a replacement of the file it saves all pages, which only the next start finds. If that intent isn't written,
+ * history_not_replaced() deletes them. */
 void history_save(history *h, const intent *in, const write_pace *pace);
+void history_not_replaced(history *h);
 
 /* --- any thread ----------------------------------------------------------------------------- */
 

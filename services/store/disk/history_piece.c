@@ -20,6 +20,8 @@ enum {
         PAGE_BYTES_MIN = 512,
         PAGE_BYTES_MAX = 65536,
         FLUSH_BYTES    = 128 * 1024,
+        NEAR_FRAMES    = 2,  /* to read one frame in vain costs less than one more call */
+        RUN_BYTES      = 68 * 1024, /* of frames that one call reads; the largest one fits */
 };
 
 #define CUT_OFF UINT32_MAX /* as a frame: later than all others */
@@ -164,7 +166,7 @@ typedef struct writer {
         uint64_t begin, offset; /* of the piece, and of what isn't written yet */
         uint8_t *out;           /* that; FLUSH_BYTES, and room for a step and a checksum */
         size_t size;
-        uint8_t *pages;         /* room for two */
+        uint8_t *runs;          /* room for two of RUN_BYTES */
         pace_state written;
 } writer;
 
@@ -195,16 +197,39 @@ static rq_err put_old(writer *w, const fate *f) {
         return add(w, page_size + PIECE_CRC_BYTES);
 }
 
+/* Reads a page's versions below *low with one call, as far as they lie close together, and lowers *low. */
+static rq_err read_run(const live_files *from, const fate *f, uint32_t *low, uint8_t *ret_run) {
+        const size_t frame_bytes = WAL_FRAME_HEADER_BYTES + from->page_size;
+        const uint32_t last = frame_of(f->frames[--*low]);
+        while (*low > 0 && frame_of(f->frames[*low]) - frame_of(f->frames[*low - 1]) <= NEAR_FRAMES &&
+               (last - frame_of(f->frames[*low - 1]) + 1) * frame_bytes <= RUN_BYTES)
+                --*low;
+        const uint32_t first = frame_of(f->frames[*low]);
+        const size_t size = (last - first + 1) * frame_bytes;
+        size_t there;
+        const rq_err r = files_io_read_at(from->io, from->wal_fd, ret_run, size,
+                                          WAL_HEADER_BYTES + (uint64_t) (first - 1) * frame_bytes, &there);
+        return r < 0 ? r : there < size ? RQ_ECORRUPT : RQ_OK;
+}
+
 static rq_err put_steps(writer *w, const fate *f, uint32_t *ret_bytes) {
         const uint32_t page_size = w->from->files.page_size;
-        uint8_t *older = w->pages, *newer = w->pages + page_size;
-        uint32_t crc = f->page;
+        uint8_t *run = w->runs, *newer = NULL;
+        uint32_t crc = f->page, low = f->count;
         uint64_t bytes = 0;
         for (uint32_t i = f->count; i > 0; i--) {
-                rq_err r = live_page_read(&w->from->files, f->page, frame_of(f->frames[i - 1]), older);
+                rq_err r = RQ_OK;
+                if (i == low) {
+                        run = run == w->runs ? w->runs + RUN_BYTES : w->runs; /* the other one has the newer version */
+                        r = read_run(&w->from->files, f, &low, run);
+                }
                 if (r < 0)
                         return r;
-                uint8_t *p = w->out + w->size;
+                const size_t behind = frame_of(f->frames[i - 1]) - frame_of(f->frames[low]);
+                uint8_t *older = run + behind * (WAL_FRAME_HEADER_BYTES + page_size) + WAL_FRAME_HEADER_BYTES,
+                        *p = w->out + w->size;
+                if (f->page == 1)
+                        database_page1_seal(older);
                 const size_t size = i < f->count ? page_step_make(frame_of(f->frames[i]), older, newer, page_size, p)
                                     : f->is_cut  ? page_step_make(CUT_OFF, older, NULL, page_size, p)
                                                  : 0;
@@ -213,9 +238,7 @@ static rq_err put_steps(writer *w, const fate *f, uint32_t *ret_bytes) {
                 r = bytes > UINT32_MAX ? RQ_ETOOBIG : add(w, size);
                 if (r < 0)
                         return r;
-                p = newer;
                 newer = older;
-                older = p;
         }
         rq_put_u32(w->out + w->size, crc);
         *ret_bytes = (uint32_t) bytes;
@@ -248,12 +271,12 @@ rq_err piece_write(const piece_source *from, piece_head *head, int fd, uint64_t 
         for (fate f; next_fate(&all, &f);)
                 head->page_count++;
         const size_t size = (size_t) lists_bytes(head), pages_bytes = (size_t) head->page_count * LISTED_BYTES;
-        RQ_CLEANUP(rq_freep) uint8_t *lists = calloc(1, size), *pages = malloc(2 * (size_t) head->page_size),
+        RQ_CLEANUP(rq_freep) uint8_t *lists = calloc(1, size), *runs = malloc(2 * RUN_BYTES),
                                      *out = malloc(FLUSH_BYTES + head->page_size + PAGE_STEP_MORE_BYTES);
-        if (lists == NULL || pages == NULL || out == NULL)
+        if (lists == NULL || runs == NULL || out == NULL)
                 return RQ_ENOMEM;
 
-        writer w = { .from = from, .fd = fd, .begin = offset, .offset = offset + size, .out = out, .pages = pages };
+        writer w = { .from = from, .fd = fd, .begin = offset, .offset = offset + size, .out = out, .runs = runs };
         const rq_err r = put_pages(&w, head, lists + HEAD_BYTES);
         if (r < 0)
                 return r;

@@ -3,6 +3,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "disk/lone_file.h"
+
 enum { PIECE_BYTES = 64 * 1024 };
 
 static void drop_pieces(memory_file *f, uint64_t kept) {
@@ -93,37 +95,6 @@ static int size_of_file(sqlite3_file *base, sqlite3_int64 *ret_size) {
         return SQLITE_OK;
 }
 
-/* There is nothing to sync, and nobody else to lock out. */
-
-static int ignore(sqlite3_file *base, int argument) {
-        (void) base;
-        (void) argument;
-        return SQLITE_OK;
-}
-
-static int check_reserved(sqlite3_file *base, int *ret_reserved) {
-        (void) base;
-        *ret_reserved = 0;
-        return SQLITE_OK;
-}
-
-static int control(sqlite3_file *base, int op, void *argument) {
-        (void) base;
-        (void) op;
-        (void) argument;
-        return SQLITE_NOTFOUND;
-}
-
-static int sector_size(sqlite3_file *base) {
-        (void) base;
-        return 4096;
-}
-
-static int characteristics(sqlite3_file *base) {
-        (void) base;
-        return SQLITE_IOCAP_POWERSAFE_OVERWRITE;
-}
-
 void memory_file_open(memory_file *file) {
         static const sqlite3_io_methods methods = {
                 .iVersion = 1,
@@ -131,14 +102,14 @@ void memory_file_open(memory_file *file) {
                 .xRead = read_file,
                 .xWrite = write_file,
                 .xTruncate = truncate_file,
-                .xSync = ignore,
+                .xSync = lone_file_ignore,
                 .xFileSize = size_of_file,
-                .xLock = ignore,
-                .xUnlock = ignore,
-                .xCheckReservedLock = check_reserved,
-                .xFileControl = control,
-                .xSectorSize = sector_size,
-                .xDeviceCharacteristics = characteristics,
+                .xLock = lone_file_ignore,
+                .xUnlock = lone_file_ignore,
+                .xCheckReservedLock = lone_file_check_reserved,
+                .xFileControl = lone_file_control,
+                .xSectorSize = lone_file_sector_size,
+                .xDeviceCharacteristics = lone_file_characteristics,
         };
         *file = (memory_file) { .base.pMethods = &methods };
 }

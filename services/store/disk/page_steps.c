@@ -11,7 +11,7 @@ enum {
         LOOK_BYTES = 256,    /* so much is compared at a time; a page has 512 bytes or more */
 };
 
-static uint64_t word_at(const uint8_t *page, uint32_t at) {
+static uint64_t word_at(const uint8_t *page, size_t at) {
         uint64_t word;
         memcpy(&word, page + at, sizeof word);
         return word;
@@ -26,21 +26,29 @@ static uint8_t *put_run(uint8_t *p, const uint8_t *older, uint32_t from, uint32_
         return p + RUN_HEAD + (end - from);
 }
 
+/* The first word from here on that differs; page_size: none does. */
+static uint32_t next_difference(const uint8_t *older, const uint8_t *newer, uint32_t at, uint32_t page_size) {
+        for (;;) {
+                while (at % LOOK_BYTES == 0 && at < page_size && memcmp(older + at, newer + at, LOOK_BYTES) == 0)
+                        at += LOOK_BYTES;
+                if (at == page_size)
+                        return at;
+                const uint32_t end = (at | (LOOK_BYTES - 1)) + 1;
+                for (size_t word = at; word < end; word += WORD)
+                        if (word_at(older, word) != word_at(newer, word))
+                                return (uint32_t) word;
+                at = end;
+        }
+}
+
 /* Between two runs of words lies a word that isn't written, which pays for two heads. */
 static uint8_t *put_runs(uint8_t *p, const uint8_t *older, const uint8_t *newer, uint32_t page_size) {
-        for (uint32_t at = 0; at < page_size;) {
-                if (at % LOOK_BYTES == 0 && memcmp(older + at, newer + at, LOOK_BYTES) == 0) {
-                        at += LOOK_BYTES;
-                } else if (word_at(older, at) == word_at(newer, at)) {
+        for (uint32_t at = 0; (at = next_difference(older, newer, at, page_size)) < page_size;) {
+                const uint32_t from = at;
+                const bool zeros = word_at(older, at) == 0;
+                while (at < page_size && word_at(older, at) != word_at(newer, at) && (word_at(older, at) == 0) == zeros)
                         at += WORD;
-                } else {
-                        const uint32_t from = at;
-                        const bool zeros = word_at(older, at) == 0;
-                        while (at < page_size && word_at(older, at) != word_at(newer, at) &&
-                               (word_at(older, at) == 0) == zeros)
-                                at += WORD;
-                        p = put_run(p, older, from, at, zeros);
-                }
+                p = put_run(p, older, from, at, zeros);
         }
         return p;
 }

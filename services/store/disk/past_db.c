@@ -5,11 +5,10 @@
 
 #include "base/cleanup.h"
 #include "disk/free_room.h"
+#include "disk/lone_file.h"
 #include "disk/vfs.h"
 #include "sqlite/connection.h"
 #include "sqlite/extensions.h"
-
-enum { ROOM_LOOK_BYTES = 1024 * 1024 }; /* so much is written between two looks at the disk */
 
 struct past_db {
         sqlite3_vfs outer;  /* the first member. It is the inner one, but for the database and its journal */
@@ -73,11 +72,11 @@ rq_err past_db_read(past_db *d, uint64_t offset, void *data, size_t size) {
         return r;
 }
 
-/* It takes no room that the database may need. */
+/* It takes no room that the database or its history may need. */
 static rq_err make_own(past_db *d, uint32_t page) {
         if (d->own_bytes + d->page_size > d->own_bytes_max)
                 return RQ_ETOOBIG;
-        if (d->own_bytes % ROOM_LOOK_BYTES == 0 && free_room_to_spare(d->own_fd) < ROOM_LOOK_BYTES)
+        if (!free_room_lets_branch_grow(d->own_fd, d->own_bytes, d->page_size))
                 return RQ_ENOSPC;
         if (page / 8 >= d->own.size) {
                 const size_t more = page / 8 + 1 - d->own.size;
@@ -134,50 +133,20 @@ static int file_close(sqlite3_file *file) {
         return SQLITE_OK;
 }
 
-/* Syncs and locks: the file has one user at a time, and ends with the process. */
-static int file_needs_nothing(sqlite3_file *file, int how) {
-        (void) file;
-        (void) how;
-        return SQLITE_OK;
-}
-
-static int file_check_reserved(sqlite3_file *file, int *ret_reserved) {
-        (void) file;
-        *ret_reserved = 0;
-        return SQLITE_OK;
-}
-
-static int file_control(sqlite3_file *file, int op, void *argument) {
-        (void) file;
-        (void) op;
-        (void) argument;
-        return SQLITE_NOTFOUND;
-}
-
-static int file_sector_size(sqlite3_file *file) {
-        (void) file;
-        return 512;
-}
-
-static int file_characteristics(sqlite3_file *file) {
-        (void) file;
-        return SQLITE_IOCAP_POWERSAFE_OVERWRITE;
-}
-
 static const sqlite3_io_methods methods = {
         .iVersion = 1,
         .xClose = file_close,
         .xRead = file_read,
         .xWrite = file_write,
         .xTruncate = file_truncate,
-        .xSync = file_needs_nothing,
+        .xSync = lone_file_ignore,
         .xFileSize = file_size,
-        .xLock = file_needs_nothing,
-        .xUnlock = file_needs_nothing,
-        .xCheckReservedLock = file_check_reserved,
-        .xFileControl = file_control,
-        .xSectorSize = file_sector_size,
-        .xDeviceCharacteristics = file_characteristics,
+        .xLock = lone_file_ignore,
+        .xUnlock = lone_file_ignore,
+        .xCheckReservedLock = lone_file_check_reserved,
+        .xFileControl = lone_file_control,
+        .xSectorSize = lone_file_sector_size,
+        .xDeviceCharacteristics = lone_file_characteristics,
 };
 
 /* The journal is one more temporary file. */
@@ -215,7 +184,11 @@ static int vfs_access(sqlite3_vfs *outer, const char *name, int flags, int *ret_
 
 static rq_err prepare_writing(past_db *d, const files *f) {
         d->own_fd = files_io_open_unnamed(d->io, files_folder_fd(f));
-        return d->own_fd < 0 ? files_io_error(errno) : vfs_new(d->io, files_folder_fd(f), -1, -1, &d->own_vfs);
+        const rq_err r =
+                d->own_fd < 0 ? files_io_error(errno) : vfs_new(d->io, files_folder_fd(f), -1, -1, &d->own_vfs);
+        if (r >= 0)
+                vfs_limit_temporary(d->own_vfs, d->own_bytes_max);
+        return r;
 }
 
 static rq_err register_vfs(past_db *d, const files *f) {
@@ -293,9 +266,14 @@ past_db *past_db_close(past_db *d) {
 sqlite3 *past_db_connection(const past_db *d) { return d->db; }
 past *past_db_past(const past_db *d) { return d->past; }
 uint64_t past_db_bytes(const past_db *d) { return (uint64_t) d->pages * d->page_size; }
+uint64_t past_db_own_bytes(const past_db *d) { return d->own_bytes; }
 void past_db_set_clock(past_db *d, uint64_t clock_us) { vfs_set_clock(d->own_vfs, clock_us); }
 
 rq_err past_db_failure(const past_db *d) {
         const vfs_failure other = d->own_vfs != NULL ? vfs_failed(d->own_vfs, false) : VFS_OK;
-        return d->failure < 0 ? d->failure : other == VFS_FULL ? RQ_ENOSPC : other == VFS_IO ? RQ_EIO : RQ_OK;
+        return d->failure < 0          ? d->failure
+               : other == VFS_FULL     ? RQ_ENOSPC
+               : other == VFS_TOO_MUCH ? RQ_ETOOBIG
+               : other == VFS_IO       ? RQ_EIO
+                                       : RQ_OK;
 }

@@ -10,7 +10,8 @@
 
 typedef struct past_db past_db;
 
-/* own_bytes_max: what may be written; 0: it is only read. Errors: as past_open(), and RQ_ENOSPC. */
+/* own_bytes_max: what may be written of pages, and again of temporary files; 0: it is only read. Errors: as
+ * past_open(), and RQ_ENOSPC. */
 rq_err past_db_open(files *f, const history_moment *moment, uint64_t own_bytes_max, past_db **ret_db);
 past_db *past_db_close(past_db *d); /* the connection's statements must be finalized */
 
@@ -26,6 +27,8 @@ past *past_db_past(const past_db *d);
  * Errors: as past_read(). */
 uint64_t past_db_bytes(const past_db *d);
 rq_err past_db_read(past_db *d, uint64_t offset, void *data, size_t size);
+
+uint64_t past_db_own_bytes(const past_db *d); /* of the pages that were written */
 
 void past_db_set_clock(past_db *d, uint64_t clock_us); /* of the date functions, if it may write */
 

@@ -12,6 +12,8 @@
 
 #include "base/assert.h"
 #include "disk/database_file.h"
+#include "disk/free_room.h"
+#include "disk/lone_file.h"
 #include "disk/memory_file.h"
 #include "disk/wal_check.h"
 #include "disk/wal_room.h"
@@ -50,6 +52,7 @@ struct vfs {
         atomic_uint_fast64_t own_bytes; /* the end of what was written there */
         rq_log_limit failure_log; /* the writer's thread */
         bool registered;
+        uint64_t temporary_bytes, temporary_bytes_max; /* of a branch; 0: they aren't counted */
 
         /* Locks of the database file, as in https://sqlite.org/lockingv3.html */
         pthread_mutex_t mutex;
@@ -67,6 +70,7 @@ typedef struct vfs_file {
         wal_index_user user;
         wal_seal seal; /* of a WAL */
         wal_room room; /* likewise */
+        uint64_t bytes; /* its part of temporary_bytes */
 } vfs_file;
 
 /* Failures */
@@ -105,8 +109,32 @@ static int write_errno(rq_err r) { return r != RQ_ENOSPC ? EIO : errno == EFBIG 
 
 /* Files */
 
+/* Counts a temporary file of a branch up to this size. False: it may not grow so far, and that is recorded. */
+static bool count_temporary(vfs_file *file, uint64_t bytes) {
+        vfs *v = file->vfs;
+        if (v->temporary_bytes_max == 0 || bytes <= file->bytes)
+                return true;
+        const uint64_t more = bytes - file->bytes;
+        const bool is_too_much = v->temporary_bytes + more > v->temporary_bytes_max;
+        if (is_too_much || !free_room_lets_branch_grow(file->fd, file->bytes, more)) {
+                atomic_store(&v->failure, is_too_much ? VFS_TOO_MUCH : VFS_FULL);
+                return false;
+        }
+        v->temporary_bytes += more;
+        file->bytes = bytes;
+        return true;
+}
+
+static void uncount_temporary(vfs_file *file, uint64_t bytes) {
+        if (bytes >= file->bytes)
+                return;
+        file->vfs->temporary_bytes -= file->bytes - bytes;
+        file->bytes = bytes;
+}
+
 static int file_close(sqlite3_file *base) {
         vfs_file *file = (vfs_file *) base;
+        uncount_temporary(file, 0);
         if (file->role == ROLE_TEMP)
                 (void) close(file->fd);
         return SQLITE_OK;
@@ -172,6 +200,8 @@ static int file_write(sqlite3_file *base, const void *data, int size, sqlite3_in
         rq_err r;
         if (!may_write(file))
                 return record(file, EIO, SQLITE_IOERR_WRITE);
+        if (file->role == ROLE_TEMP && !count_temporary(file, (uint64_t) offset + (uint64_t) size))
+                return SQLITE_FULL;
         if (file->role == ROLE_WAL && file->vfs->of == NULL &&
             !wal_room_is_left(&file->room, file->vfs->database_fd, data, (size_t) size, (uint64_t) offset))
                 return record(file, ENOSPC, SQLITE_IOERR_WRITE);
@@ -191,14 +221,9 @@ static int file_truncate(sqlite3_file *base, sqlite3_int64 size) {
         const files_io *io = file->vfs->io;
         if (!may_write(file))
                 return record(file, EIO, SQLITE_IOERR_TRUNCATE);
+        uncount_temporary(file, (uint64_t) size);
         return io->truncate(io->context, file->fd, (off_t) size) < 0 ? record(file, errno, SQLITE_IOERR_TRUNCATE)
                                                                      : SQLITE_OK;
-}
-
-static int file_sync(sqlite3_file *base, int flags) {
-        (void) base;
-        (void) flags;
-        return SQLITE_OK;
 }
 
 static int file_size(sqlite3_file *base, sqlite3_int64 *ret_size) {
@@ -273,18 +298,6 @@ static int file_check_reserved(sqlite3_file *base, int *ret_reserved) {
         return SQLITE_OK;
 }
 
-static int file_control(sqlite3_file *base, int op, void *argument) {
-        (void) base;
-        (void) op;
-        (void) argument;
-        return SQLITE_NOTFOUND;
-}
-
-static int file_sector_size(sqlite3_file *base) {
-        (void) base;
-        return 4096;
-}
-
 static int file_characteristics(sqlite3_file *base) {
         (void) base;
         /* Large values are read without their pages in between. */
@@ -321,13 +334,13 @@ static const sqlite3_io_methods methods = {
         .xRead = file_read,
         .xWrite = file_write,
         .xTruncate = file_truncate,
-        .xSync = file_sync,
+        .xSync = lone_file_ignore,
         .xFileSize = file_size,
         .xLock = file_lock,
         .xUnlock = file_unlock,
         .xCheckReservedLock = file_check_reserved,
-        .xFileControl = file_control,
-        .xSectorSize = file_sector_size,
+        .xFileControl = lone_file_control,
+        .xSectorSize = lone_file_sector_size,
         .xDeviceCharacteristics = file_characteristics,
         .xShmMap = file_shm_map,
         .xShmLock = file_shm_lock,
@@ -597,6 +610,8 @@ const char *vfs_reader_name(const vfs *v) {
 void vfs_set_clock(vfs *v, uint64_t clock_us) {
         atomic_store(&v->clock_us, clock_us);
 }
+
+void vfs_limit_temporary(vfs *v, uint64_t bytes_max) { v->temporary_bytes_max = bytes_max; }
 
 vfs_failure vfs_failed(vfs *v, bool clear) {
         return (vfs_failure) (clear ? atomic_exchange(&v->failure, VFS_OK) : atomic_load(&v->failure));

@@ -20,7 +20,7 @@
 
 typedef struct vfs vfs;
 
-typedef enum vfs_failure { VFS_OK, VFS_FULL, VFS_IO } vfs_failure;
+typedef enum vfs_failure { VFS_OK, VFS_FULL, VFS_IO, VFS_TOO_MUCH } vfs_failure;
 
 /* Registers the VFSes with SQLite. Descriptors and io are borrowed until vfs_free.
  * Errors: RQ_ENOMEM. */
@@ -46,6 +46,10 @@ const char *vfs_reader_name(const vfs *v);
 
 /* Sets the time of the writer's date functions, in microseconds since 1970. */
 void vfs_set_clock(vfs *v, uint64_t clock_us);
+
+/* For a branch: the writer's temporary files have at most so many bytes together (VFS_TOO_MUCH), and take only the room
+ * that a branch may take (VFS_FULL). */
+void vfs_limit_temporary(vfs *v, uint64_t bytes_max);
 
 /* The first failure of the writer's files since the last call with clear. */
 vfs_failure vfs_failed(vfs *v, bool clear);

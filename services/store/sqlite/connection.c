@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "log/log.h"
+#include "sqlite/wipe.h"
 
 /* The system's library may be older than ours (packaging/Sqlite.cmake). */
 enum { FUNCTION_ARGUMENTS_MAX = SQLITE_VERSION_NUMBER >= 3048000 ? 1000 : 127 };
@@ -84,6 +85,8 @@ rq_err connection_error(int sqlite_code) {
 
 static int configure(sqlite3 *db, connection_kind kind) {
         int r = SQLITE_OK;
+        if (rq_sqlite_wipe_deleted != NULL)
+                rq_sqlite_wipe_deleted(db);
         for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
                 (void) sqlite3_limit(db, limits[i].id, limits[i].value);
                 if (sqlite3_limit(db, limits[i].id, -1) != limits[i].value)

@@ -15,6 +15,7 @@
 #include "disk/past_db.h"
 #include "sqlite/connection.h"
 #include "sqlite/extensions.h"
+#include "sqlite/wipe.h"
 
 enum {
         PAGES_AT_A_TIME = 1024, /* pages between two looks at the flag */
@@ -79,6 +80,8 @@ static rq_err open_copy(const char *path, sqlite3 **ret_db) {
         RQ_CLEANUP(close_database) sqlite3 *db = NULL;
         int code = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE,
                                    NULL);
+        if (code == SQLITE_OK && rq_sqlite_wipe_deleted != NULL)
+                rq_sqlite_wipe_deleted(db);
         if (code == SQLITE_OK)
                 code = sqlite3_exec(db, pragmas_of_copy, NULL, NULL, NULL);
         if (code != SQLITE_OK)

@@ -51,7 +51,7 @@ void load_swap_undo(files *f, const char *path) {
 
 bool load_swap_commit(files *f, const store_state *position, const char *path) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        if (files_swap(f, position, FILES_SWAP_ANY, &problem) == RQ_OK)
+        if (files_swap_loaded(f, position, &problem) == RQ_OK)
                 return true;
         rq_log_info("The loaded file is copied into the database: %.*s", (int) problem.size,
                     (const char *) problem.data);

@@ -338,6 +338,34 @@ static void test_every_call_fails_once(void **state) {
         }
 }
 
+static void renew(log_place *place) {
+        for (const uint64_t before = place->stats.segments_begun; place->stats.segments_begun == before; usleep(1000))
+                assert_int_equal(log_place_renew(place), RQ_OK);
+}
+
+/* A log that is one empty segment is renewed again, gets a large entry, and has that replaced. */
+static void test_a_renewed_log_keeps_its_base(void **state) {
+        static fault_io f; /* outlives a thread that a failed test leaves behind */
+        (void) state;
+        fault_io_init(&f);
+        log_place place = open_at_end(&f.io);
+        append(&place, 1, 4, 1, 0, 64);
+        renew(&place);
+        assert_int_equal(log_place_drop(&place, 1, SEGMENT_BYTES), RQ_OK);
+        renew(&place);
+        append(&place, 5, 5, 1, 1, SEGMENT_BYTES);
+        assert_int_equal(place.firsts.size, sizeof(uint64_t));
+        append(&place, 5, 5, 2, 1, 64);
+        assert_int_equal(place.firsts.size, sizeof(uint64_t));
+        append(&place, 5, 40, 4, 1, 64);
+        log_place_close(&place);
+        log_recovered log = recover(&f.io, 4);
+        assert_int_equal(log.base_index, 4);
+        assert_int_equal(log.last_index, 40);
+        check_readable(&log, 5, 40, term_after_deep_cut, 64);
+        log_recovered_done(&log);
+}
+
 static void test_half_made_spares_are_removed(void **state) {
         static fault_io f; /* outlives a thread that a failed test leaves behind */
         (void) state;
@@ -367,6 +395,7 @@ int main(void) {
                                                 tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_full_disk_stalls_and_recovers, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_every_call_fails_once, set_up_folder, tear_down_folder),
+                cmocka_unit_test_setup_teardown(test_a_renewed_log_keeps_its_base, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_half_made_spares_are_removed, set_up_folder, tear_down_folder),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

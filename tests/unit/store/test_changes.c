@@ -342,6 +342,58 @@ static void test_a_start_on_a_full_disk(void **state) {
         bench_free(b);
 }
 
+/* Only the heads of segments can be read while *context. */
+static ssize_t read_unless_broken(void *context, int fd, void *data, size_t size, off_t offset) {
+        if (!*(const bool *) context || offset == 0)
+                return files_io_kernel.pread(NULL, fd, data, size, offset);
+        errno = EIO;
+        return -1;
+}
+
+static void test_a_start_with_a_segment_that_cant_be_read(void **state) {
+        (void) state;
+        bool is_broken = true, anew;
+        files_io io = files_io_kernel;
+        io.context = &is_broken;
+        io.pread = read_unless_broken;
+        bench *b = started();
+        entry(b, "INSERT INTO t(id) VALUES(7)");
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        const change_log_position at = { .database_id = applier_state(b->applier)->database_id, .index = 3 };
+        bench_close(b);
+        change_log *log;
+        assert_int_equal(change_log_new(&(change_log_options) { .io = &io, .store_fd = b->dir_fd }, &log), RQ_OK);
+        assert_int_equal(change_log_open(log, &at, &anew), RQ_OK);
+        assert_true(anew);
+        (void) change_log_free(log);
+        bench_open(b);
+        entry(b, "INSERT INTO t(id) VALUES(8)");
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        const change_log_span span = change_log_span_get(applier_changes(b->applier));
+        assert_int_equal(span.oldest, 4);
+        assert_int_equal(span.newest, 4);
+        bench_free(b);
+}
+
+/* Version 0.2 deletes row by row, and its entries must come to the same here. */
+static void test_emptying_a_table_takes_no_steps(void **state) {
+        (void) state;
+        for (uint32_t level = SQL_RULES_0_2; level <= SQL_RULES_0_3; level++) {
+                bench *b = bench_new();
+                b->feature_level = level;
+                bench_open(b);
+                entry(b, "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b REAL)", ROWS("1", "5000"));
+                switch_changes(b, true);
+                b->step_budget = 3000;
+                entry(b, "DELETE FROM t");
+                assert_int_equal(run_queued(b, 0), RQ_OK);
+                char *told = changes_from(b, (change_cursor) { .index = 3 }, &all);
+                assert_int_equal(strstr(told, "\"old_row_id\":5000,") != NULL, level == SQL_RULES_0_3);
+                free(told);
+                bench_free(b);
+        }
+}
+
 /* More than are looked at in one go. */
 static void test_any_of_many_entries(void **state) {
         enum { COUNT = 3000 };
@@ -533,6 +585,8 @@ int main(void) {
                 cmocka_unit_test(test_going_on_amid_an_entry),
                 cmocka_unit_test(test_a_restart_after_a_large_rollback),
                 cmocka_unit_test(test_a_start_on_a_full_disk),
+                cmocka_unit_test(test_a_start_with_a_segment_that_cant_be_read),
+                cmocka_unit_test(test_emptying_a_table_takes_no_steps),
                 cmocka_unit_test(test_a_disk_that_is_full_for_a_while),
                 cmocka_unit_test(test_any_of_many_entries),
                 cmocka_unit_test(test_full_text_in_batches_of_any_size),

@@ -1,0 +1,160 @@
+#include "purge.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "folder/aside.h"
+#include "io/identity.h"
+#include "log/log.h"
+#include "shipping.h"
+#include "storage.h"
+
+#define PURGED_NAME "purged"
+#define WITNESS_US  (UINT64_C(3600) * 1000 * 1000) /* it can't see which entry forgets the past */
+
+enum {
+        BUSY_US    = 200 * 1000,
+        REST_US    = 60 * 1000 * 1000,
+        AWAY_US    = 10 * 60 * 1000 * 1000, /* a member that comes back within this time still gets the log */
+        LINE_BYTES = 64,
+};
+
+/* The folder has nothing that was logged before a purge began. */
+typedef struct purged {
+        uint64_t wall_us;      /* when it began */
+        uint64_t forgotten_us; /* what the store had said then */
+} purged;
+
+struct purge {
+        bool history;          /* as the store says */
+        uint64_t forgotten_us;
+        uint64_t due_us;
+        bool loaded;
+        purged done;
+        bool runs;
+        purged running;
+        uint64_t began_us;     /* monotonic */
+};
+
+purge *purge_new(void) { return calloc(1, sizeof(purge)); }
+uint64_t purge_deadline_us(const consensus *c) { return c->purge->due_us; }
+
+void purge_on_store(consensus *c, bool history, uint64_t forgotten_us) {
+        purge *p = c->purge;
+        if (history == p->history && forgotten_us == p->forgotten_us)
+                return;
+        p->history = history;
+        p->forgotten_us = forgotten_us;
+        p->due_us = 0;
+        consensus_wake(c);
+}
+
+/* --- the file -------------------------------------------------------------------------------- */
+
+/* Without the file, nothing is older than the node. */
+static purged load(const consensus *c) {
+        RQ_CLEANUP(rq_buf_done) rq_buf line = {0};
+        struct stat st;
+        char *rest;
+        if (log_io_load(c->o.io, c->o.dir_fd, PURGED_NAME, LINE_BYTES, &line) >= 0 &&
+            rq_buf_append(&line, "", 1) >= 0) {
+                const uint64_t wall_us = strtoull((const char *) line.data, &rest, 10);
+                return (purged) { .wall_us = wall_us, .forgotten_us = strtoull(rest, NULL, 10) };
+        }
+        const bool is_born = fstatat(c->o.dir_fd, IDENTITY_NAME, &st, 0) == 0;
+        return (purged) { .wall_us = is_born ? (uint64_t) st.st_mtime * 1000000 : rq_clock_wall_us() };
+}
+
+/* If that fails, the next start purges once more. */
+static void store(const consensus *c, const purged *done) {
+        char line[LINE_BYTES];
+        (void) snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64 "\n", done->wall_us, done->forgotten_us);
+        (void) log_io_replace(c->o.io, c->o.dir_fd, PURGED_NAME, rq_bytes_text(line));
+}
+
+/* --- the turn -------------------------------------------------------------------------------- */
+
+/* How long an entry may stay; 0: for ever. */
+static uint64_t time_us_of(const consensus *c) {
+        return c->purge->history || c->o.config.witness ? c->o.config.history_us : 0;
+}
+
+static bool is_news(const purge *p, const purged *since) {
+        return p->forgotten_us != 0 && p->forgotten_us != since->forgotten_us;
+}
+
+/* A clock that was set back counts as well. */
+static uint64_t age_us(const purge *p) {
+        const uint64_t wall_us = rq_clock_wall_us();
+        return wall_us > p->done.wall_us ? wall_us - p->done.wall_us : p->done.wall_us - wall_us;
+}
+
+static bool is_due(const consensus *c) {
+        const purge *p = c->purge;
+        const uint64_t half_us = time_us_of(c) / 2,
+                       every_us = c->o.config.witness && half_us > WITNESS_US ? WITNESS_US : half_us;
+        if (p->runs)
+                return is_news(p, &p->running);
+        return is_news(p, &p->done) || (every_us > 0 && age_us(p) >= every_us && !storage_is_blank(c->storage));
+}
+
+/* Whether a member that lacks the entries has to get a snapshot instead. Beside a witness, the writes that it lacks may
+ * be on this node alone, and then they are to be in its log and in its database. */
+static bool waits_no_more(const consensus *c, uint64_t now_us) {
+        const purge *p = c->purge;
+        const uint64_t time_us = c->o.config.history_us;
+        return membership_witness(driver_membership(c->driver, NULL)) == NULL &&
+               now_us - p->began_us >= (time_us < AWAY_US ? time_us : AWAY_US) &&
+               (is_news(p, &p->done) || (p->history && age_us(p) >= time_us));
+}
+
+/* What was set aside may be the only copy, until this node follows a leader and has a database that fits. */
+static bool delete_aside(const consensus *c) {
+        const raft *r = driver_raft(c->driver);
+        const rq_aside_limit limit = { .forgotten_us = c->purge->forgotten_us, .time_us = time_us_of(c) };
+        const bool is_well = raft_leader_of(r) != 0 && raft_commit_is_known(r) && !c->removed &&
+                             (c->o.config.witness || driver_stream(c->driver)->state == STREAM_OPEN);
+        if (!is_well)
+                return rq_aside_is_there(c->o.dir_fd);
+        const unsigned count = rq_aside_delete(c->o.dir_fd, &limit);
+        if (count > 0)
+                rq_log_notice("Deleted files in %s/" RQ_ASIDE_NAME ", since their past is to be forgotten",
+                              c->o.dir_path);
+        return count == RQ_ASIDE_DELETES_MAX;
+}
+
+void purge_turn(consensus *c) {
+        purge *p = c->purge;
+        const uint64_t now_us = rq_clock_mono_us(), part_us = c->o.config.history_us / 48;
+        if (now_us < p->due_us)
+                return;
+        p->due_us = now_us + (part_us > REST_US || part_us == 0 ? REST_US : part_us > BUSY_US ? part_us : BUSY_US);
+        if (c->unformed || c->stopping || c->storage_failed)
+                return;
+        if (!p->loaded)
+                p->done = load(c);
+        p->loaded = true;
+        if (is_due(c)) {
+                if (!p->runs)
+                        p->began_us = now_us;
+                p->runs = true;
+                p->running = (purged) { .wall_us = rq_clock_wall_us(), .forgotten_us = p->forgotten_us };
+                storage_purge_begin(c->storage);
+        }
+        raft_index dropped = 0;
+        const bool is_over = p->runs && storage_purge(c, shipping_held(c), waits_no_more(c, now_us), &dropped);
+        shipping_on_dropped(c, dropped);
+        if (is_over) {
+                if (is_news(p, &p->done))
+                        rq_log_notice("The log has nothing any more from before the past was forgotten");
+                p->runs = false;
+                p->done = p->running;
+                store(c, &p->done);
+        }
+        if (delete_aside(c) || p->runs)
+                p->due_us = now_us + BUSY_US;
+}
