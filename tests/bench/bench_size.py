@@ -38,13 +38,14 @@ CASES = ["load_file", *BACKUPS, *TASKS, "load_sql", "load_csv", "boot", "insert"
 HOURS = 3600.0
 PAUSE = 0.05           # of other clients, between two requests
 MIB = 2 ** 20
+FAILURES = (BenchError, HttpFailure, NodeError, Refused, OSError, ValueError, subprocess.CalledProcessError)
 Done = namedtuple("Done", "seconds size")
 ROWS = """WITH RECURSIVE n(i) AS (SELECT %d UNION ALL SELECT i + 1 FROM n WHERE i < %d)
 SELECT i AS id, 'user' || (i * 736878713 %% 1000000007) AS name, i * 31 %% 1000000 AS n, i / 7.0 AS v, %s AS note FROM n"""
 
 
 def shell(path, commands):
-    subprocess.run(["sqlite3", "-bail", path], input=commands.encode(), check=True)
+    subprocess.run(["sqlite3", "-bail", path], input=commands.encode(), stdout=subprocess.DEVNULL, check=True)
 
 
 def row_count(args, name, scale):
@@ -210,6 +211,7 @@ class Server:
     def end(self):
         self.cluster.kill()
         self.cluster.remove()
+        self.cluster.nodes.clear()
 
 
 def has_rows(node, rows):
@@ -273,6 +275,9 @@ def run_scale(args, folder, scale, show):
             while name == "load.db" and tasks:
                 task = tasks.pop(0)
                 show(task, scale, getattr(server, task)(rows))
+        except FAILURES:
+            server.cluster.dump_logs()
+            raise
         finally:
             server.end()
 
@@ -306,7 +311,7 @@ def main():
         folder = tempfile.mkdtemp(prefix="rqsize-", dir=args.dir)
         try:
             run_scale(args, folder, scale, show)
-        except (BenchError, HttpFailure, NodeError, Refused, OSError, ValueError, subprocess.CalledProcessError) as e:
+        except FAILURES as e:
             print("FAIL x%d: %s" % (scale, e), flush=True)
             failed = 1
         finally:
