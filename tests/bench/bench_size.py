@@ -226,6 +226,9 @@ def measured(server, call, *arguments):
     cpu = sum(node.cpu_seconds() for node in server.cluster)
     try:
         x = call(*arguments)
+    except BaseException:
+        server.cluster.kill()       # else the other clients wait for a VACUUM that goes on filling the disk
+        raise
     finally:
         seen = [memory.end() for memory in memories]
         waited = others.end()
