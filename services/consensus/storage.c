@@ -19,11 +19,14 @@
 enum {
         HINT_INTERVAL_US   = 1000000,
         RECORDS_KEPT_BYTES = 4 * 1024 * 1024, /* of the buffer for reading */
+        /* The log writer deletes segments between two writes. The gigabytes that a load leaves behind would hold it
+         * up for so long that its disk counts as stalled. As much as may be uncommitted, so the drops keep pace. */
+        DROPPING_BYTES_MAX = 64 * 1024 * 1024,
 };
 
 /* What was handed to the log writer and isn't durable yet. */
 typedef struct unwritten {
-        uint64_t sequence, bytes;
+        uint64_t sequence, bytes, drop_bytes;
         bool acknowledges; /* the core waits for this write */
         raft_persisted when_durable;
 } unwritten;
@@ -35,6 +38,7 @@ struct storage {
         rq_wake wake;
         rq_buf queue;                /* unwritten, oldest first */
         uint64_t queued_bytes;       /* of all of them */
+        uint64_t dropping_bytes;     /* of the segments that they drop */
         uint64_t hint, hint_at_us;   /* commit hint on its way to disk, and since when */
         bool hint_wanted;
         uint64_t refused_bytes;      /* of the last entry that there was no room for on the disk; 0: there was */
@@ -62,7 +66,7 @@ static void fail(consensus *c, rq_err err) {
 
 static rq_err submit(consensus *c, const log_write *write, bool acknowledges, const raft_persisted *when_durable) {
         storage *s = c->storage;
-        unwritten w = { .bytes = write->records.size, .acknowledges = acknowledges };
+        unwritten w = { .bytes = write->records.size, .drop_bytes = write->drop_bytes, .acknowledges = acknowledges };
         if (when_durable != NULL)
                 w.when_durable = *when_durable;
         rq_err r = rq_buf_reserve(&s->queue, sizeof w);
@@ -72,6 +76,7 @@ static rq_err submit(consensus *c, const log_write *write, bool acknowledges, co
                 return r;
         (void) rq_buf_append(&s->queue, &w, sizeof w);
         s->queued_bytes += w.bytes;
+        s->dropping_bytes += w.drop_bytes;
         if (write->renew)
                 s->renew_sequence = w.sequence;
         if (write->drop_first_index != 0)
@@ -139,6 +144,7 @@ static void on_wake(void *arg) {
         const unwritten *newest = NULL;
         for (; done < count && w[done].sequence <= s->report.done; done++) {
                 s->queued_bytes -= w[done].bytes;
+                s->dropping_bytes -= w[done].drop_bytes;
                 if (w[done].acknowledges)
                         newest = &w[done];
         }
@@ -282,6 +288,14 @@ static size_t droppable(const log_catalog *catalog, uint64_t released) {
         return compaction_count(lasts, catalog->segment_count, released);
 }
 
+/* How many of these oldest segments go now. A writer that waits for space gets all of them. */
+static size_t paced(const storage *s, size_t count) {
+        size_t now = 0;
+        for (uint64_t bytes = s->dropping_bytes; now < count && bytes < DROPPING_BYTES_MAX; now++)
+                bytes += s->catalog.segments[now].header.file_bytes;
+        return storage_is_stalled(s) ? count : now;
+}
+
 /* Returns the last entry that is gone; 0: none is. */
 static raft_index drop_oldest(consensus *c, size_t count) {
         log_catalog *catalog = &c->storage->catalog;
@@ -315,7 +329,7 @@ raft_index storage_compact(consensus *c, raft_index shipped) {
                 return drop_oldest(c, witness_log_droppable(c, catalog, storage_is_full(c)));
         const uint64_t released = released_index(c, shipped);
         return catalog->segments[COMPACTION_KEEP_SEGMENTS].last_index <= released
-                       ? drop_oldest(c, droppable(catalog, released)) : 0;
+                       ? drop_oldest(c, paced(c->storage, droppable(catalog, released))) : 0;
 }
 
 raft_index storage_give_up(consensus *c, raft_index index, raft_index shipped) {
@@ -357,7 +371,7 @@ bool storage_purge(consensus *c, raft_index shipped, bool at_once, raft_index *r
         while (count + 1 < catalog->segment_count && catalog->segments[count].header.first_index < s->clean_first &&
                catalog->segments[count].last_index <= released)
                 count++;
-        *ret_dropped = drop_oldest(c, count);
+        *ret_dropped = drop_oldest(c, paced(s, count));
         return catalog->segments[0].header.first_index >= s->clean_first && s->drop_sequence <= s->report.done;
 }
 
@@ -463,5 +477,5 @@ void storage_close(storage *s) {
         rq_buf_done(&s->queue);
         rq_buf_done(&s->report.placements);
         s->report = (log_report) {0};
-        s->queued_bytes = 0;
+        s->queued_bytes = s->dropping_bytes = 0;
 }
