@@ -136,7 +136,7 @@ func (b *backend) Watch(ctx context.Context, revision int64) server.WatchResult 
 			if changes, err = b.table.Changes(ctx, after); err == nil {
 				after = changes[len(changes)-1].Revision
 				select {
-				case batches <- server.EventBatch{Events: events(changes), CurrentRev: after}:
+				case batches <- server.EventBatch{Events: events(changes, state.Compacted), CurrentRev: after}:
 				case <-ctx.Done():
 					return
 				}
@@ -149,11 +149,15 @@ func (b *backend) Watch(ctx context.Context, revision int64) server.WatchResult 
 	return result
 }
 
-func events(changes []table.Change) []*server.Event {
+// As in etcd, an event has no value before it if that is compacted, although the table may still have it in memory.
+func events(changes []table.Change, compacted int64) []*server.Event {
 	made := make([]*server.Event, len(changes))
 	for i := range changes {
 		c := &changes[i]
-		made[i] = &server.Event{Create: c.Created, Delete: c.Deleted, KV: keyValue(&c.Row), PrevKV: keyValue(c.Before)}
+		made[i] = &server.Event{Create: c.Created, Delete: c.Deleted, KV: keyValue(&c.Row)}
+		if c.Revision > compacted {
+			made[i].PrevKV = keyValue(c.Before)
+		}
 	}
 	return made
 }
