@@ -45,7 +45,8 @@ def start_kubernetes(c, folder, kines):
         api.wait_ready()
     c.run(Program(os.path.join(folder, "controllers.log"), [
         os.path.join(os.path.dirname(program), "kube-controller-manager"), "--kubeconfig", config, "--secure-port=0", "--root-ca-file", certificate,
-        "--service-account-private-key-file", key, "--flex-volume-plugin-dir", os.path.join(folder, "volumes")]))
+        "--service-account-private-key-file", key, "--flex-volume-plugin-dir", os.path.join(folder, "volumes"),
+        "--leader-elect-lease-duration=3m", "--leader-elect-renew-deadline=2m"]))      # a busy machine takes long to restart a kine
     return apis
 
 
@@ -75,8 +76,8 @@ def kubernetes_while_leaders_and_kines_die(c):
                 leader.start()
         load.check()
         controllers_work(c, apis[number % 2], name)
-        print("       round %d: %.0f s, %d events at each server, %d lists, %d writes were sent again"
-              % (number + 1, time.monotonic() - begin, len(load.watches[0].events), load.lists, load.repeated), flush=True)
+        print("       round %d: %.0f s, %d events at each server, %d lists, %d writes were sent again, the longest took %.1f s"
+              % (number + 1, time.monotonic() - begin, len(load.watches[0].events), load.lists, load.repeated, load.longest), flush=True)
     for each in c.programs:
         c.check(each.process.poll() is None, "%s still runs" % each.command[0])
     print("       revision %d, compacted up to %d" % query(whole(full), "SELECT (SELECT max(id) FROM kine), prev_revision FROM kine WHERE name = 'compact_rev_key'")[0])

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The driver of rq-kine against real nodes. This compiles nothing of kine, and downloads nothing.
 
---kills 20 prints how long requests take while nodes die. --all also vets the packages that import kine.
+--kills 20 prints how long requests take while nodes die. --long builds with kine, vets all, and runs its conformance tests.
 """
 
 import functools
@@ -11,8 +11,9 @@ import statistics
 import subprocess
 import sys
 
-from kine_programs import BUILD, LONG, MODULE, Case, cases, go, go_missing, wait_for, whole  # isort: split
+from kine_programs import BUILD, LONG, MODULE, Case, cases, go, go_missing, wait_for, whole
 from cluster_nodes import ask, launcher_first, signal_all
+from conformance import the_storage_tests_of_kubernetes
 
 OWN = ["./client", "./table", "./settings", "./tests"]
 
@@ -42,7 +43,7 @@ def at(nodes):
 def the_code_is_tidy(c):
     untidy = subprocess.check_output(["gofmt", "-l", MODULE], text=True)
     c.check(not untidy, "gofmt would change " + untidy)
-    c.check(not go("vet", *(["./..."] if c.args.all else OWN)), "go vet finds nothing")
+    c.check(not go("vet", *(["./..."] if c.args.long else OWN)), "go vet finds nothing")
 
 
 def settings_are_read(c):
@@ -131,6 +132,8 @@ if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--kills", type=int, default=1)
-    parser.add_argument("--all", action="store_true")
+    parser.add_argument("--long", action="store_true")
+    parser.set_defaults(run="")
+    args = parser.parse_args()
     sys.exit(cases.main([the_code_is_tidy, settings_are_read, the_table_keeps_keys_and_changes, each_file_gives_space_back, users_and_certificates,
-                         no_request_fails_when_a_node_dies], Case, parser.parse_args(), go_missing))
+                         no_request_fails_when_a_node_dies, *[the_storage_tests_of_kubernetes] * args.long], Case, args, go_missing))

@@ -85,6 +85,7 @@ class Round:
         self.c, self.apis, self.count = c, apis, count
         self.path = "/api/v1/namespaces/%s/configmaps" % name
         self.done, self.repeated, self.lists, self.acknowledged, self.stale = 0, 0, 0, set(), []
+        self.longest = 0.0
         apis[0].insist("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
         begin = version(apis[0].insist("GET", self.path)[1])
         self.watches = [Watch(api, self.path, begin, 3 * count + 1) for api in apis]
@@ -113,7 +114,9 @@ class Round:
         thing = {"metadata": {"name": name, "labels": {"load": "yes"}}, "data": {"step": step, "filler": "x" * 500}}
         method, path, if_done = {"ADDED": ("POST", self.path, 409), "MODIFIED": ("PUT", self.path + "/" + name, 200),
                                  "DELETED": ("DELETE", self.path + "/" + name, 404)}[step]
+        begin = time.monotonic()
         status, answer, repeated = api.insist(method, path, None if step == "DELETED" else thing)
+        self.longest = max(self.longest, time.monotonic() - begin)
         self.repeated += repeated
         if status < 300 and step != "DELETED":
             self.acknowledged.add((version(answer), step, name, step))
