@@ -308,12 +308,12 @@ static rq_err decide_fresh(recover_context *c) {
 /* Doing */
 
 static rq_err open_wal(recover_context *c) {
-        if (c->found.wal_fd >= 0)
-                return RQ_OK;
-        c->found.wal_fd = open_file(c, DATABASE_WAL_NAME, O_RDWR | O_CREAT);
+        if (c->found.wal_fd < 0)
+                c->found.wal_fd = open_file(c, DATABASE_WAL_NAME, O_RDWR | O_CREAT);
         if (c->found.wal_fd < 0)
                 return files_io_error(errno);
-        /* The WAL of an intent must not vanish with its name. */
+        /* The WAL of an intent must not vanish with its name. And a killed process may have renamed *state* without a
+         * sync: the log drops all entries up to the index that it names. */
         return c->io->sync_folder(c->io->context, c->folder_fd) < 0 ? files_io_error(errno) : RQ_OK;
 }
 
