@@ -204,8 +204,31 @@ def a_witness_keeps_the_second_copy(c):
     wait_for("the witness has dropped it, too", LONG, lambda: oldest(witness) > index, 0.1)
 
 
-TESTS = [all_nodes_forget, a_start_finishes_it, the_past_ages_without_writes, free_pages_beside_writes, a_member_stays_away, the_only_copy_stays,
-         a_witness_keeps_the_second_copy]
+def writes_go_on_meanwhile(c):
+    """Entries behind the command's own lie in the same segment of the log. No timer brings their checkpoint."""
+    node = c.node("n1", "-raft-snap-int", "1h", "-raft-snap", "100000000", "-raft-snap-wal-size", "0")
+    node.wait_ready()
+    write(node, "CREATE TABLE t(x)", "CREATE TABLE kept(x)", ["INSERT INTO t VALUES(?)", SECRET], "DELETE FROM t")
+    stop = threading.Event()
+
+    def trickle():
+        while not stop.wait(0.002):
+            execute(node, "INSERT INTO kept VALUES(1)")
+
+    def forget():
+        try:
+            code, out, err = rqctl(c, node, "--yes", "history", "forget")
+            c.check(code == 0, "rqctl history forget: %s %s" % (out, err))
+            wait_for("the log's purge", LONG, lambda: "The log has nothing any more" in node.log(), 0.2)
+        finally:
+            stop.set()
+
+    c.at_once([(trickle,), (forget,)])
+    becomes_clean(c, node)
+
+
+TESTS = [all_nodes_forget, writes_go_on_meanwhile, a_start_finishes_it, the_past_ages_without_writes, free_pages_beside_writes, a_member_stays_away,
+         the_only_copy_stays, a_witness_keeps_the_second_copy]
 
 
 def main():

@@ -11,6 +11,9 @@
 enum { TEND_US_MIN = 1000 * 1000, TEND_US_MAX = 10 * 1000 * 1000 };
 enum { TRIFLE_BYTES = 64 * 1024 }; /* so little room helps no write */
 enum { SLICE_BYTES = 512 * 1024, SLICE_PAUSE_US = 20 * 1000 }; /* of free pages, in one transaction */
+enum { PAUSE_FACTOR = 10 }; /* a slice gets slower with the length of the free list, and writes wait for it */
+/* After forgetting, the log goes on in a new segment. The old one goes only behind a checkpoint of its last entry. */
+enum { PROMPT_US = 30 * 1000 * 1000 };
 
 rq_err applier_look_if_new(applier *a, bool *ret_new) {
         sqlite3_stmt *stmt = NULL;
@@ -113,7 +116,9 @@ static void go_on_wiping(applier *a) {
                 a->tending.wiped_index = a->state.index;
 }
 
-static bool is_tended(const applier *a) { return a->state.history || a->tending.forgot; }
+static bool is_tended(const applier *a) {
+        return a->state.history || a->tending.forgot || a->tending.prompt_until_us != 0;
+}
 
 void applier_tend(applier *a) {
         if (!is_tended(a))
@@ -126,8 +131,14 @@ void applier_tend(applier *a) {
         history_trim(h, wall_us);
         row_changes_trim(&a->changes, &a->state, wall_us);
 
-        if (a->tending.forgot && wipe_wal(a))
+        if (a->tending.forgot && wipe_wal(a)) {
                 a->tending.forgot = false;
+                a->tending.prompt_until_us = now_us + PROMPT_US;
+        }
+        if (now_us < a->tending.prompt_until_us)
+                files_checkpoint_soon(a->files);
+        else
+                a->tending.prompt_until_us = 0;
         if (a->tending.wipe_us == 0)
                 a->tending.wipe_us = now_us + slack_us;
         if (now_us >= a->tending.wipe_us && a->tending.wiped_index != a->state.index) {
@@ -136,10 +147,12 @@ void applier_tend(applier *a) {
         }
         if (a->tending.free_pages_left > 0)
                 go_on_wiping(a);
-        const uint64_t pause_us = a->tending.free_pages_left > 0                ? SLICE_PAUSE_US
-                                  : a->tending.forgot || slack_us < TEND_US_MIN ? TEND_US_MIN
-                                                                                : slack_us;
-        a->tending.due_us = now_us + (pause_us < TEND_US_MAX ? pause_us : TEND_US_MAX);
+        const uint64_t end_us = rq_clock_mono_us(), rest_us = PAUSE_FACTOR * (end_us - now_us);
+        const bool soon = a->tending.forgot || a->tending.prompt_until_us != 0 || slack_us < TEND_US_MIN;
+        const uint64_t pause_us = a->tending.free_pages_left > 0 ? rest_us > SLICE_PAUSE_US ? rest_us : SLICE_PAUSE_US
+                                  : soon                         ? TEND_US_MIN
+                                                                 : slack_us;
+        a->tending.due_us = end_us + (pause_us < TEND_US_MAX ? pause_us : TEND_US_MAX);
 }
 
 uint32_t applier_tend_wait_ms(const applier *a) {

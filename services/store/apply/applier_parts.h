@@ -34,6 +34,7 @@ struct applier {
                 uint64_t due_us;               /* of the next applier_tend(); monotonic */
                 uint64_t wipe_us, wiped_index; /* when old pages go from the WAL and *intent* next; where they did */
                 bool forgot;                   /* they are to go at once */
+                uint64_t prompt_until_us;      /* so long after forgetting, each look asks for a checkpoint */
                 uint64_t free_pages_left;      /* so many may still be wiped before that */
         } tending;
         _Atomic uint64_t forgotten_us;
