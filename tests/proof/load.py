@@ -185,7 +185,7 @@ class Worker:
             answer = self.connections.post(node, "%s&timeout=%s%s" % (target, timeout, params), [*statements(op), *more], headers, NORMAL.get(op.kind, ()))
         except NoResult as e:
             # A lost result may have been that the swap wasn't done, or that the source couldn't pay.
-            e.tell(op, UNKNOWN if e.outcome == ACKED and op.kind in (SWAP, TRANSFER) else None)
+            e.tell(op, FAILED if op.kind == PAST else UNKNOWN if e.outcome == ACKED and op.kind in (SWAP, TRANSFER) else None)
             return None
         wrong = [r["error"] for r in answer["results"] if "error" in r]
         if wrong:

@@ -36,7 +36,7 @@ def _colour(fault):
 
 
 def picture(history, faults, nodes, begin, end):
-    """Above, a dot for the time that each operation took. Below, a lane for each node with its faults."""
+    """Above, a dot for the time that each operation took; where dots meet, the commonest outcome shows. Below, a lane for each node with its faults."""
     seconds = max(end - begin, 1e-3)
 
     def x(at):
@@ -48,8 +48,10 @@ def picture(history, faults, nodes, begin, end):
     parts = ['<svg viewBox="0 0 %d %d" role="img" aria-label="How long operations took, and the faults of each node, over time">' % (WIDTH, bottom + 16)]
     for taken, label in ((1e-3, "1 ms"), (1e-2, "10 ms"), (0.1, "100 ms"), (1, "1 s"), (10, "10 s")):
         parts.append('<path d="M%d %dH%d" stroke="#ddd"/><text x="%d" y="%d" text-anchor="end">%s</text>' % (LEFT, y(taken), WIDTH - 20, LEFT - 6, y(taken) + 4, label))
+    count = Counter(((x(op.begin) // 2 * 2, y(op.end - op.begin) // 2 * 2), op.outcome) for op in history)
+    commonest = dict(key for key, _ in reversed(count.most_common()))
     for outcome, colour in OUTCOMES.items():
-        dots = {(x(op.begin) // 2 * 2, y(op.end - op.begin) // 2 * 2) for op in history if op.outcome == outcome}
+        dots = [dot for dot, its in commonest.items() if its == outcome]
         parts.append('<path stroke="%s" stroke-width="2" d="%s"/>' % (colour, "".join("M%d %dh2" % dot for dot in sorted(dots))))
     for lane, node in enumerate(nodes):
         top = PLOT + 6 + LANE * lane

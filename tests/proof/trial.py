@@ -219,7 +219,7 @@ class Trial:
         for node in self.cluster:
             with open(node.log_path, errors="replace") as f:
                 said = f.read().splitlines()
-            lines = [l for l in said if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and self.nemesis.count["bad write"])
+            lines = [l for l in said if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and "SIGABRT" in l and self.nemesis.count["bad write"])
                      and not (node in differed and differing.SAID + ":" in l)]
             self.check(not lines or not self.nemesis.split, "log of %s: %d lines like %s" % (node.node_id, len(lines), lines[:2]))
             lines = list(filter(FILES_GIVEN_UP.search, said))
@@ -269,9 +269,10 @@ class Trial:
             times = sorted(self.recovery)
             print("  recovery: %d times, median %.2f s, max %.2f s"
             % (len(times), times[len(times) // 2], times[-1]))
-        for one in self.nemesis.differing:
-            print("  %s differed: it said so %s, %d wrong reads until then" % (one.victim.node_id, "never" if one.known_after is None
-                  else "after %.1f s" % one.known_after, one.wrong_reads))
+        if self.nemesis.differing:
+            known = [one.known_after for one in self.nemesis.differing if one.known_after is not None]
+            print("  a node differed %d times, and said so %d times, within %.1f s; %d wrong reads until then"
+                  % (len(self.nemesis.differing), len(known), max(known, default=0), sum(one.wrong_reads for one in self.nemesis.differing)))
         if isinstance(self.disks, ForgetfulDisks):
             print("  " + self.disks.summary())
         writes = sorted(op.end for op in self.history() if op.outcome == ACKED and op.kind in (WRITE, SWAP, APPEND, ADD, TRANSFER))
