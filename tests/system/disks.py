@@ -35,10 +35,11 @@ STALL = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
-/* Waits while the file RQ_TEST_STALL exists. */
-static void wait_while_stalled(void) {
-        const char *path = getenv("RQ_TEST_STALL");
+/* Waits while the file exists that this variable names. */
+static void wait_while_stalled(const char *variable) {
+        const char *path = getenv(variable);
         while (path != NULL && access(path, F_OK) == 0)
                 usleep(5000);
 }
@@ -46,8 +47,14 @@ int fdatasync(int fd) {
         static int (*real)(int);
         if (real == NULL)
                 real = (int (*)(int)) dlsym(RTLD_NEXT, "fdatasync");
-        wait_while_stalled();
+        wait_while_stalled("RQ_TEST_STALL");
         return real(fd);
+}
+int unlinkat(int folder, const char *name, int flags) {
+        int (*real)(int, const char *, int) = (int (*)(int, const char *, int)) dlsym(RTLD_NEXT, "unlinkat");
+        if (strstr(name, ".log") != NULL)
+                wait_while_stalled("RQ_TEST_STALL_DROPS");
+        return real(folder, name, flags);
 }
 """
 
@@ -728,11 +735,38 @@ def stalled_disk_of_the_leader(c):
         shutil.rmtree(folder, ignore_errors=True)
 
 
+def long_log_goes_in_parts(c):
+    """Writes wait for the segments that the log's writer deletes. So it gets a part at a time, however long the log is."""
+    folder = tempfile.mkdtemp(prefix="rqstall-", dir=c.args.dir)
+    stall = os.path.join(folder, "stall")
+
+    def prepare(cluster):
+        cluster[0].command[:0] = ["env", "LD_PRELOAD=" + build_stall(folder), "ASAN_OPTIONS=verify_asan_link_order=0", "RQ_TEST_STALL_DROPS=" + stall]
+
+    def log_mib():
+        return state_of(node)["log_size"] >> 20
+    try:
+        (node,) = c.formed(False, prepare, 1, ["-raft-snap", "100000", "-raft-snap-int", "1h", "-raft-log-keep-size", "8MiB"])
+        for _ in range(120):
+            execute(node, ["INSERT INTO t(pad) VALUES(length(?))", "x" * 1000000])
+        with open(stall, "w"):
+            pass
+        whole = log_mib()
+        ask(node, "POST", "/snapshot")
+        wait_for("the first part goes", AGAIN, lambda: log_mib() < whole)
+        c.check(log_mib() > 20, "of %d MiB, all but %d are to be deleted at once" % (whole, log_mib()))
+        os.unlink(stall)
+        wait_for("the rest goes", AGAIN, lambda: log_mib() < 10)
+        c.writes_again()
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
 TESTS = (full_disk_of_the_leader, full_disk_of_a_follower, full_disk_and_leader_again, full_disk_while_a_member_is_away,
          full_disk_for_a_large_write_only, full_disks_of_all, full_disk_by_an_answer, full_disk_by_a_branch, full_disk_by_a_write,
          full_disk_by_small_writes, full_disk_and_the_same_key_again,
          full_disk_of_one_by_a_write, full_disk_before_old_writes, full_disk_after_a_reboot, full_disk_by_a_snapshot, limit_on_file_sizes, limit_on_the_log_of_a_follower,
-         stalled_disk_of_the_leader)
+         stalled_disk_of_the_leader, long_log_goes_in_parts)
 
 
 if __name__ == "__main__":
