@@ -92,10 +92,12 @@ def of_the_history(folder):
 
 
 def instructions(args, _):
-    def of_an_insert(**how):
+    def of_an_insert(history, *reads):
+        how = {"history": history, "read": lambda folder: [read(folder) for read in reads]}
         many, life = counted.count(args.rqd, "instructions", "INSERT", counted.MANY, **how)
-        return (many - counted.count(args.rqd, "instructions", "INSERT", counted.FEW, life, **how)[0]) / (counted.MANY - counted.FEW)
-    off, on, left = of_an_insert(history=False), of_an_insert(), of_an_insert(history=False, read=of_the_history)
+        few, _ = counted.count(args.rqd, "instructions", "INSERT", counted.FEW, life, **how)
+        return [(a - b) / (counted.MANY - counted.FEW) for a, b in zip(many, few)]
+    (off, left), (on,) = of_an_insert(False, counted.instructions, of_the_history), of_an_insert(True, counted.instructions)
     print("an INSERT: %.0f instructions, with history %.3f times; switched off, %.0f of them are the history's" % (off, on / off, left))
 
 
@@ -127,18 +129,26 @@ def past(args, nodes):
 
 
 def branches(args, nodes):
-    node, made, tails = started(args, nodes, True, args.rows), [], ([], [])
+    """Each run with branches is compared with the runs without them before and behind it. These two show what chance does."""
+    node, made, ratios, chance, tails = started(args, nodes, True, args.rows), [], [], [], []
+
+    def tail():
+        ask(node, "POST", "/snapshot", timeout=60)
+        return statistics.quantiles(write(node, "random rows", args, args.writes, 4), n=100)[-1]
+    tails.append(tail())
     for _ in range(args.rounds):
-        tails[0].append(statistics.quantiles(write(node, "random rows", args, args.writes, 4), n=100)[-1])
         answers = [timed(node, "POST", "/db/branches") for _ in range(16)]
         made += [took for took, _ in answers]
         for _, answer in answers:
             timed(node, "POST", "/db/execute?branch=" + answer["branch"], ["UPDATE t SET n = 0 WHERE id < 1000"])
-        tails[1].append(statistics.quantiles(write(node, "random rows", args, args.writes, 4), n=100)[-1])
+        beside = tail()
         for _, answer in answers:
             timed(node, "DELETE", "/db/branches/" + answer["branch"])
-    print("a branch in %.1f ms, %.1f at most; 99th percentile of writes %.1f ms, with 16 branches %.2f times"
-          % (statistics.median(made) * 1000, max(made) * 1000, statistics.median(tails[0]) * 1000, statistics.median(b / a for a, b in zip(*tails))))
+        tails.append(tail())
+        ratios.append(beside / statistics.geometric_mean(tails[-2:]))
+        chance.append(tails[-1] / tails[-2])
+    print("a branch in %.1f ms, %.1f at most; 99th percentile of writes %.1f ms, with 16 branches %.2f times (%.2f to %.2f); two runs without differ by %.2f to %.2f"
+          % (statistics.median(made) * 1000, max(made) * 1000, statistics.median(tails) * 1000, statistics.median(ratios), min(ratios), max(ratios), min(chance), max(chance)))
 
 
 CASES = [costs, instructions, undo, past, branches]
