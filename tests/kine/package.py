@@ -5,6 +5,7 @@ With --k3s it runs that program on both servers, without agents, and pulls the p
 """
 
 import argparse
+import glob
 import os
 import shutil
 import subprocess
@@ -21,7 +22,7 @@ from machines import Failure, Machine, run
 from rqnode import Tally, exit_on_sigterm
 
 NETWORK = os.path.join(ROOT, "tests", "systemd", "network.sh")
-KUBECTL = "/packages/k3s kubectl --request-timeout 20s "
+KUBECTL = "/packages/kubectl --request-timeout 20s "
 SWAPPED = ("10.0.0.1:4001,https://10.0.0.2", "10.0.0.2:4001,https://10.0.0.1")
 
 
@@ -64,8 +65,8 @@ def etcd_answers(servers, tally):
 
 
 def start_k3s(machine):
-    machine.sh("ip route replace default dev host0; systemd-run -u k3s -p Restart=always /packages/k3s server --disable-agent --node-ip %s"
-               " --advertise-address %s --egress-selector-mode disabled --disable traefik,metrics-server,servicelb" % (machine.ip, machine.ip))
+    machine.sh("ip route replace default dev host0; systemd-run -u k3s -p Restart=always -E PATH=$PATH:/packages /packages/k3s server --disable-agent"
+               " --node-ip %s --advertise-address %s --egress-selector-mode disabled --disable traefik,metrics-server,servicelb" % (machine.ip, machine.ip))
     if not machine.wait(KUBECTL + "get --raw /readyz", 600):
         raise Failure("k3s isn't ready: " + machine.journal("-u k3s -n 40"))
 
@@ -86,7 +87,7 @@ def k3s_outlives_a_server(servers, tally):
         tally.check(living.show("k3s", "NRestarts") == "0", "the other k3s has kept running: " + living.journal("-u k3s -n 20"))
         dying.kill()
         dying.boot()
-        dying.sh("dpkg -i /packages/rq-server_*.deb /packages/rq-kine_*.deb", timeout=600)
+        dying.sh("dpkg -i /packages/rq-server_*.deb /packages/rq-kine_*.deb && systemctl start rq.target rq-kine", timeout=600)   # /usr isn't kept
         start_k3s(dying)
         tally.check(dying.ok(KUBECTL + "get deployment after-" + dying.name), "the server is back, and has what it missed")
     for machine in servers:
@@ -116,6 +117,9 @@ def test(args, work, tally):
     shutil.copy(shutil.which("etcdctl"), packages)
     if args.k3s:
         shutil.copy(args.k3s, os.path.join(packages, "k3s"))
+        os.symlink("k3s", os.path.join(packages, "kubectl"))
+        for plugin in glob.glob(os.path.join(os.path.dirname(args.k3s), "host-local")):
+            shutil.copy(plugin, packages)
     tree, prefix, machines = units.prepare_tree(args, packages, more=["openssl"]), "rqk%d" % os.getpid(), []
     try:
         run(NETWORK, "up", prefix, "3", "10.0.0")
@@ -142,7 +146,7 @@ def test(args, work, tally):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rq-server", help="the deb (default: it is built)")
-    parser.add_argument("--k3s", help="the program")
+    parser.add_argument("--k3s", help="the program. One that was built by go build needs CNI's host-local beside it")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     args, tally = parser.parse_args(), Tally()
     exit_on_sigterm()
