@@ -155,7 +155,8 @@ static bool is_witness(const json_value *node) { return document_is_true(json_me
 /* The node that was asked may not have met this member yet, or be cut off from it. Then the leader's word counts. */
 static const json_value *address_of(const json_value *node, const json_value *seen) {
         const json_value *place = json_member(node, "api_addr");
-        return place != NULL && place->text.size > 0 ? place : json_member(seen, "api_addr");
+        const bool known = place != NULL && place->text.size > 0;
+        return known || !document_is_true(json_member(seen, "reachable")) ? place : json_member(seen, "api_addr");
 }
 
 static bool is_witness_there(const json_value *node, const json_value *seen) {
