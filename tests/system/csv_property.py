@@ -130,7 +130,8 @@ def tables_of_python(case):
         refusal = load(client, table)
         if refusal is not None:
             refused += 1
-            case.check(any(advice in refusal for advice in ODD_ADVICE), "seed %d: refused without advice, told %s: %s\n%r" % (seed, table.told, refusal, table.file[:SHOWN_BYTES]))
+            expected = ODD_ADVICE if table.file.decode("utf-8-sig").strip() else ("the file is empty",)
+            case.check(any(advice in refusal for advice in expected), "seed %d: refused without advice, told %s: %s\n%r" % (seed, table.told, refusal, table.file[:SHOWN_BYTES]))
         else:
             loaded, at_once = loaded + 1, at_once + (table.told == told)
             wrong = difference(exported(client), table.wanted())
