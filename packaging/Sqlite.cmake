@@ -78,11 +78,15 @@ list(TRANSFORM sqlite_options PREPEND -D)
 # a minute or more to compile and is kept beside the source. Its name has all that it depends on.
 set(RQ_SQLITE_COMPILER ${CMAKE_C_COMPILER} CACHE STRING "Compiler of SQLite, for builds by another one that take the object which is there")
 option(RQ_SQLITE_TRAINED "Compile SQLite a second time by what a run of SqliteTraining.c tells, as packages do: queries take a fifth less time" OFF)
-set(sqlite_debug -g1) # lines of code only, which compiles faster
+option(RQ_SQLITE_HASTY "Compile SQLite in half the time, to slower code, as ./quickstart and ./check do. Training overrides it" OFF)
 if(RQ_SQLITE_TRAINED)
-  set(sqlite_debug -g)
+  set(sqlite_effort -O2 -g)
+elseif(RQ_SQLITE_HASTY)
+  set(sqlite_effort -O1 -g1) # -g1: lines of code only, which compiles faster
+else()
+  set(sqlite_effort -O2 -g1)
 endif()
-set(sqlite_compile ${RQ_SQLITE_COMPILER} -O2 ${sqlite_debug} -w -ffp-contract=off -fno-strict-aliasing -fstack-protector-strong -D_FORTIFY_SOURCE=2 -DNDEBUG
+set(sqlite_compile ${RQ_SQLITE_COMPILER} ${sqlite_effort} -w -ffp-contract=off -fno-strict-aliasing -fstack-protector-strong -D_FORTIFY_SOURCE=2 -DNDEBUG
     ${sqlite_options} -ffile-prefix-map=${sqlite_dir}=sqlite -fdebug-prefix-map=${CMAKE_BINARY_DIR}=.)
 set(sqlite_hash "")
 foreach(name sqlite3.c math/functions.h math/names.h)

@@ -68,7 +68,7 @@ build_in() {
   while [ $# -gt 0 ] && [ "$1" != -- ]; do options+=("$1"); shift; done
   shift || true
   log=$(mktemp)
-  cmake -G Ninja -S . -B "$folder" "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
+  cmake -G Ninja -S . -B "$folder" -DRQ_SQLITE_HASTY=ON "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
   rm -f "$log"
   cmake --build "$folder" ${1:+--target "$@"}
 }

@@ -218,7 +218,7 @@ def show_waits(label, server, args):
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--shell", default="sqlite3", help="the sqlite3 shell, best of the same version")
     parser.add_argument("--peer", help="another server's program, to compare with")
     parser.add_argument("--rows", type=int, default=200000)

@@ -282,7 +282,7 @@ CASES = {"backlog": (Counted, backlog), "flow": (Counted, flow), "delay": (Bench
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--peer", help="rqlited")
     parser.add_argument("--programs", default=os.path.join(HERE, "../../build-sim/tests"), help="where count_changes and count_posts are")
     parser.add_argument("--cases", default=",".join(CASES))

@@ -45,7 +45,7 @@ def fill(cluster, mib):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--mib", type=int, default=400, help="of the database")
     parser.add_argument("--cases", default="insert_c64,insert_c1", help="of bench_cluster.py")
     parser.add_argument("--seconds", type=int, default=60)

@@ -156,7 +156,7 @@ CASES = [costs, instructions, undo, past, branches]
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="parent of the data directories, on a disk that nobody else writes to")
     parser.add_argument("--cases", default=",".join(case.__name__ for case in CASES))
     parser.add_argument("--rows", type=int, default=500000, help="of the table that is written to")

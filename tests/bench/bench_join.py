@@ -124,7 +124,7 @@ def measure(args, folder):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="data directories are made there")
     parser.add_argument("--mib", type=int, default=1024, help="of data")
     parser.add_argument("--nodes", type=int, default=3)

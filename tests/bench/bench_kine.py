@@ -45,6 +45,7 @@ def creates(c):
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
+    parser.set_defaults(rqd=os.path.join(cases.HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--count", type=int, default=4000)
     parser.add_argument("--clients", type=int, default=16)

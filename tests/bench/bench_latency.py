@@ -159,7 +159,7 @@ def one_round(server, rate, options):
 def main():
     exit_on_sigterm()
     args = argparse.ArgumentParser(description=__doc__)
-    args.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    args.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     args.add_argument("--peer", action="append", default=[], help="another server of this HTTP interface; may be given again")
     args.add_argument("--rates", default="2000,4000,0", help="requests a second; 0: as fast as they can")
     args.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="PostgreSQL then has two standbys, and waits for one")

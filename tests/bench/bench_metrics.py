@@ -62,7 +62,7 @@ class Server:
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--older", help="another build of rqd, to compare with")
     parser.add_argument("--peer", help="rqlited, which tells the like under /debug/vars")
     parser.add_argument("--seconds", type=int, default=10)

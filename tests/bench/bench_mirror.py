@@ -46,7 +46,7 @@ def read_us(db, count=20000):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--rates", default="0,1000,5000", help="writes a second beside the probes")
     parser.add_argument("--seconds", type=int, default=10)
     parser.add_argument("--json", help="file for the figures")

@@ -45,7 +45,7 @@ def measure(way, node, path, args):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"), help="the shell lies beside it")
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"), help="the shell lies beside it")
     parser.add_argument("--rows", type=int, default=100000)
     parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--dir", help="parent of the data directory (default: temporary)")

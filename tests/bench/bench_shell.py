@@ -122,7 +122,7 @@ def measure(side, case, base, args):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"), help="the shell lies beside it")
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"), help="the shell lies beside it")
     parser.add_argument("--peer", help="rqlited, with rqlite beside it")
     parser.add_argument("--cases", default=",".join(CASES), help="of: " + ", ".join(CASES))
     parser.add_argument("--rounds", type=int, default=3)

@@ -287,7 +287,7 @@ def run_scale(args, folder, scale, show):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--cases", default=",".join(CASES), help="of: " + ", ".join(CASES))
     parser.add_argument("--scales", default="1,10", help="1: a database of 400 MiB, a dump of 200 MiB, CSV of a million rows")
     parser.add_argument("--nodes", type=int, default=1)

@@ -45,7 +45,7 @@ def without(work, build, patch):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build", type=lambda text: pathlib.Path(text).resolve())
+    parser.add_argument("--build", default="build-package", type=lambda text: pathlib.Path(text).resolve())
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--patches", action="store_true", help="beside itself without each patch for speed")
     args = parser.parse_args()

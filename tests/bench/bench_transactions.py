@@ -247,7 +247,7 @@ class Theirs:
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--sqld", help="libSQL's server, if it is to be compared: then this one speaks its protocol, too")
     parser.add_argument("--turns", action="store_true", help="only transactions that begin with a write and wait for their turn, at three nodes")
     parser.add_argument("--clients", default="1,32")

@@ -75,7 +75,7 @@ def bytes_of_a_write(server, folder, rate, options):
 def main():
     exit_on_sigterm()
     args = argparse.ArgumentParser(description=__doc__)
-    args.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    args.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     args.add_argument("--peer", action="append", default=[], help="another server of this HTTP interface; may be given again")
     args.add_argument("--rates", default="1,10,200", help="requests a second")
     args.add_argument("--connections", type=int, default=64)

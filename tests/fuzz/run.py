@@ -24,7 +24,7 @@ MAX_LEN = {"database_header": 256, "json_body": 8192, "http": 8192, "log_recover
 def build(folder):
     if shutil.which("clang") is None:
         sys.exit("clang is needed (packages clang, libclang-rt-dev)")
-    subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", folder, "-DRQ_TESTS=ON", "-DRQ_FUZZ=ON",
+    subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", folder, "-DRQ_TESTS=ON", "-DRQ_FUZZ=ON", "-DRQ_SQLITE_HASTY=ON",
                     "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -gline-tables-only -DNDEBUG",    # compiles sooner, and a report still has its lines
                     "-DRQ_SQLITE_COMPILER=" + (shutil.which("cc") or "clang")],
                    check=True, stdout=subprocess.DEVNULL, env={**os.environ, "CC": "clang"})

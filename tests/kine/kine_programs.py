@@ -20,7 +20,7 @@ LONG = 120.0
 
 def go(*words, folder=MODULE, **settings):
     """What it prints. The options are those of build-package, so all builds share Go's cache."""
-    environment = {**os.environ, "CGO_ENABLED": "0", "GOTOOLCHAIN": "local", "GOFLAGS": "-trimpath -buildvcs=false", **settings}
+    environment = {**os.environ, "CGO_ENABLED": "0", "GOTOOLCHAIN": "local", "GOFLAGS": "-trimpath -buildvcs=false " + os.environ.get("GOFLAGS", ""), **settings}
     done = subprocess.run(["go", *words], cwd=folder, env=environment, capture_output=True, text=True, check=False)
     if done.returncode:
         raise NodeError("go %s: %s" % (" ".join(words), (done.stdout + done.stderr)[-3000:]))

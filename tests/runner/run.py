@@ -263,6 +263,14 @@ def seed_of_commit() -> int:
     return int(done.stdout[:7] or "1", 16)
 
 
+def compile_hastily() -> None:
+    """The tests' programs in Rust and Go run for seconds, and nobody debugs them. Optimising them would take minutes."""
+    os.environ.update(CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0", CGO_CFLAGS="-O0")
+    version = re.search(r"go1\.(\d+)", subprocess.getoutput("go version"))
+    if version and int(version[1]) >= 22:    # not each older one reads quotes in GOFLAGS
+        os.environ["GOFLAGS"] = "-trimpath '-gcflags=all=-N -l -dwarf=false' " + os.environ.get("GOFLAGS", "")
+
+
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./check", description="Installs what the tests need, builds, runs them, and ends with one line: N passed, M failed, K skipped. "
                                                                        "All suites take some 30 minutes on two cores.",
@@ -290,7 +298,8 @@ def main() -> int:
         return 0
     LOGS.mkdir(parents=True, exist_ok=True)
     os.environ.update(ASAN_OPTIONS="abort_on_error=1", UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1")
-    os.environ.update(CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0")    # examples in Rust are built once, and nobody debugs them
+    if not args.long:
+        compile_hastily()
     run = Run(jobs)
     print("%d suites, seed %d, about %d min" % (sum(j.is_suite for j in jobs), args.seed, round(run.left() / 60)), flush=True)
     run.all()
