@@ -112,7 +112,7 @@ void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_
         message.outcome_hash = state->outcome_hash;
         message.disk_full = disk_full;
         message.short_group = shortage->group;
-        message.needed_mib = (uint32_t) (shortage->needed >> 20);
+        message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */
         message.free_mib = (uint32_t) (shortage->free >> 20);
         for (; message.n_marks < marks->count && message.n_marks < APPLIED_MARKS_MAX; message.n_marks++) {
                 Rq__OutcomeMark *mark = &list[message.n_marks];

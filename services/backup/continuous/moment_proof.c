@@ -29,7 +29,7 @@ static rq_err look_at_disk(object_store *store, const char *key, const chain_nam
         if (free_bytes >= wanted)
                 return RQ_OK;
         return rq_buf_printf(problem, "%s has too little room to try it: %llu MiB are free, %llu are needed", folder,
-                             (unsigned long long) (free_bytes >> 20), (unsigned long long) (wanted >> 20)) < 0
+                             (unsigned long long) (free_bytes >> 20), (unsigned long long) (wanted >> 20) + 1) < 0
                        ? RQ_ENOMEM : RQ_ENOSPC;
 }
 

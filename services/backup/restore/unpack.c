@@ -122,7 +122,7 @@ static rq_err look_at_disk(unpack *u, rq_buf *problem) {
         return rq_buf_printf(problem,
                              "the disk has too little room: %llu MiB more are needed, %llu MiB are free. Make room, "
                              "and try again",
-                             (unsigned long long) ((missing + spared) >> 20),
+                             (unsigned long long) ((missing + spared) >> 20) + 1,
                              (unsigned long long) (free_bytes >> 20)) < 0 ? RQ_ENOMEM : RQ_ENOSPC;
 }
 
