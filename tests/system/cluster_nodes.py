@@ -14,6 +14,9 @@ from rqnode import HOST, HttpFailure, Node, NodeError, free_port, send_signal
 SERVICES = ("rq-gateway", "rq-consensus", "rq-store")
 LAUNCHER = "rqd"
 
+# For tests that are not about elections: a leader stays, though a busy machine stops it for a second or two.
+PATIENT = ["-raft-heartbeat-timeout", "3s", "-raft-election-timeout", "3s"]
+
 
 class Refused(Exception):
     """An answer other than 200, or with an error in it."""

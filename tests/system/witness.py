@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
 import cluster_net
 from clocks import another_clock, off_by, start_with_clock
-from cluster_nodes import Cluster, Refused, ask, document, execute, launcher_first, led, query, signal_all, state_of, wait_for
+from cluster_nodes import PATIENT, Cluster, Refused, ask, document, execute, launcher_first, led, query, signal_all, state_of, wait_for
 from disks import build_stall
 from moments import stored_index
 from rqnode import HttpFailure
@@ -28,8 +28,7 @@ from upgrade import RELEASED, build_released
 
 LONG = 60.0
 SMALL_LOG = ["-witness-log-size", "262144"]
-PATIENT = ["-raft-heartbeat-timeout", "3s", "-raft-election-timeout", "3s"]     # a busy machine takes seconds for 64 MiB
-TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v, at)"
+TABLE = "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, v, at)"
 
 
 class Case(cases.Case):
@@ -47,7 +46,7 @@ class Case(cases.Case):
         cluster.start(cluster[:2])
         (start_witness or type(witness).start)(witness)
         cluster.wait_ready(LONG, cluster[:2])
-        execute(cluster[0], TABLE)
+        wait_for("a table", LONG, lambda: execute(cluster[0], TABLE))
         return (*self.whole(cluster[:2]), witness)
 
     @staticmethod
@@ -112,6 +111,14 @@ def doctor(c, node):
     return {(f["state"].upper(), f["text"]) for f in found if f["check"] in ("running", "witness", "nodes", "cluster", "ports", "sockets", "folders", "start")}
 
 
+def comes_to_say(c, who, say, is_right):
+    """These tools wait only seconds for a node, and a busy machine may take longer."""
+    deadline = time.monotonic() + LONG
+    while not is_right(said := say()) and time.monotonic() < deadline:
+        time.sleep(0.2)
+    c.check(is_right(said), "%s: %s" % (who, said))
+
+
 def refusal(call):
     try:
         call()
@@ -168,7 +175,8 @@ def each_one_dies(c):
                 victim.kill_tree()
                 for writer in writers:
                     acknowledged |= writer.end()
-                lost = acknowledged - {row[0] for row in query(survivor.node, "SELECT id FROM t", "linearizable")}
+                rows = wait_for("a read", LONG, lambda node=survivor.node: [query(node, "SELECT id FROM t", "linearizable")])[0]
+                lost = acknowledged - {row[0] for row in rows}
                 c.check(not lost, "the %s has died, and %d acknowledged writes are lost" % (who, len(lost)))
                 victim.start()
                 if victim is not witness:
@@ -183,12 +191,12 @@ def the_witness_completes_the_survivor(c):
     nodes = json.loads(ask(leader, "GET", "/nodes?ver=2").body)["nodes"]
     c.check([n["id"] for n in nodes if n.get("witness")] == [witness.node_id], "/nodes: %s" % nodes)
     c.check([p.comm for p in launcher_first(witness)] == ["rqd", "rq-consensus"], "more than rq-consensus runs on the witness")
-    code, table = program(c, "rqctl", "-H", other.address(), "status")
-    c.check(re.search(r"n3 +\| witness .* ready", table) and "Writes are on n" in table and "CRITICAL" not in table, "%d %s" % (code, table))
+    comes_to_say(c, "rqctl status", lambda: program(c, "rqctl", "-H", other.address(), "status")[1],
+                 lambda table: re.search(r"n3 +\| witness .* ready", table) and "Writes are on n" in table and "CRITICAL" not in table)
     wait_for("the witness's status line", LONG, lambda: "writes are on n" in status_line(witness), 0.1)
     for node in (witness, leader):
-        found = doctor(c, node)
-        c.check({state for state, _ in found} == {"OK"} and any("writes are on n" in text for _, text in found), "doctor: %s" % found)
+        comes_to_say(c, "doctor", lambda node=node: doctor(c, node),
+                     lambda found: {state for state, _ in found} == {"OK"} and any("writes are on n" in text for _, text in found))
     other.kill_tree()
     c.write(leader, 50, "'a secret of mine ' || hex(randomblob(8))")
     said = wait_writes(leader, "witness")["text"]
@@ -196,7 +204,7 @@ def the_witness_completes_the_survivor(c):
     wait_for("the witness's status line", LONG, lambda: said in status_line(witness), 0.1)
     large = refusal(lambda: execute(leader, "INSERT INTO t(v) VALUES('%s')" % ("x" * (5 << 20))))
     c.check(large.startswith("503") and "may have 4 MiB" in large, large[:300])
-    rows = query(leader, "SELECT * FROM t")
+    rows = wait_for("a read", LONG, lambda: query(leader, "SELECT * FROM t"))
     c.check(any(b"a secret of mine" in content for content in files_of(leader)), "the test doesn't find what it looks for")
     c.check(not any(b"a secret of mine" in content for content in files_of(witness)), "the witness has a write in plain text")
 
@@ -205,7 +213,7 @@ def the_witness_completes_the_survivor(c):
     witness.start()
     other.start()
     c.has_all(other)
-    c.check(query(other, "SELECT * FROM t") == rows, "the survivor has other rows")
+    c.check(wait_for("a read", LONG, lambda: query(other, "SELECT * FROM t")) == rows, "the survivor has other rows")
     c.check(witness.log_says("Leader of term"), "the witness hasn't led")
     c.write(other)
     leader.start()
@@ -223,8 +231,8 @@ def the_witness_is_full(c):
     c.check(alone["text"].startswith("on %s alone since 2" % leader.node_id) and "the witness is full" in alone["text"], alone["text"])
     wait_for("the witness's status line", LONG, lambda: alone["text"] in status_line(witness), 0.1)
     for node in (witness, leader):
-        c.check(("CRITICAL", "writes are " + alone["text"]) in doctor(c, node), "doctor on %s: %s" % (node.node_id, doctor(c, node)))
-    c.check("CRITICAL - writes are " + alone["text"] in program(c, "rqctl", "-H", leader.address(), "status")[1], "rqctl status")
+        comes_to_say(c, "doctor on " + node.node_id, lambda node=node: doctor(c, node), lambda found: ("CRITICAL", "writes are " + alone["text"]) in found)
+    comes_to_say(c, "rqctl status", lambda: program(c, "rqctl", "-H", leader.address(), "status")[1], lambda table: "CRITICAL - writes are " + alone["text"] in table)
     metrics = ask(leader, "GET", "/metrics").body.decode()
     since = re.search(r"^rq_one_disk_since_seconds (\S+)", metrics, re.M)
     c.check(since and float(since[1]) == alone["since_s"] and 'rq_alarm{alarm="one_disk"} 1' in metrics, "metrics: %s" % since)
@@ -239,8 +247,7 @@ def the_witness_is_full(c):
 
     leader.kill_tree()
     terms = witness.log().count("Leader of term")
-    plan = program(c, "rqd", "recover", other.data_dir)[1]
-    c.check("The witness knows of" in plan and "all are given up" in plan, plan)
+    comes_to_say(c, "rqd recover", lambda: program(c, "rqd", "recover", other.data_dir)[1], lambda plan: "The witness knows of" in plan and "all are given up" in plan)
     other.start()
     wait_for("an answer", LONG, lambda: state_of(other))
     c.stays("the node that lacks writes doesn't lead", 3.0, lambda: state_of(other)["state"] != "Leader")
@@ -260,7 +267,7 @@ def the_witness_is_full(c):
 
 
 def a_full_witness_stops_writes(c):
-    leader, other, witness = c.three([*SMALL_LOG, "-witness-full", "stop"])
+    leader, other, witness = c.three([*SMALL_LOG, "-witness-full", "stop"], PATIENT)
     c.fill(leader, 512)     # while both are there it is never full
     other.kill_tree()
     wait_writes(leader, "witness")
@@ -271,6 +278,8 @@ def a_full_witness_stops_writes(c):
         c.count += 1
     c.need(said.startswith("503") and "-witness-full stop" in said, said)
     wait_writes(leader, "refused")
+    code, said = program(c, "rqctl", "-H", leader.address(), "--yes", "node", "rebuild")
+    c.check(code == 1 and "on one disk" in said, "the only full node that has all writes may be rebuilt: %s" % said)
     c.has_all(leader)
     leader.kill_tree()
     other.start()

@@ -1,6 +1,7 @@
 /* Tasks that need this machine itself: other programs do them, and are found under one name here. */
 #include <errno.h>
 #include <glob.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,8 +91,8 @@ void control_recover(control *c, int count, char **words) {
 
 typedef enum last_writes { WRITES_UNKNOWN, WRITES_HERE_ALONE, WRITES_ELSEWHERE } last_writes;
 
-/* Beside a full witness, a majority doesn't have all writes. Unknown: there is no witness, no full node leads, or the
- * node doesn't answer. */
+/* Beside a full witness, a majority doesn't have all writes. Unknown: there is no witness, no full node leads, the
+ * node doesn't answer, or it runs on another machine. */
 static last_writes find_last_writes(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
@@ -100,11 +101,15 @@ static last_writes find_last_writes(control *c) {
         if (!document_ask(&c->s.http, "GET", "status", &answer, &tree, &status))
                 return WRITES_UNKNOWN;
         const json_value *writes = document_find(status, "store.raft.witness.writes");
-        if (writes == NULL || document_is(writes, "unknown"))
+        char host[HOST_NAME_MAX + 1] = "";
+        (void) gethostname(host, sizeof host - 1);
+        const bool is_local = document_is(document_find(status, "os.hostname"), host);
+        if (writes == NULL || document_is(writes, "unknown") || !is_local)
                 return WRITES_UNKNOWN;
-        return document_is(writes, "alone") && document_is(document_find(status, "store.raft.state"), "Leader")
-                       ? WRITES_HERE_ALONE
-                       : WRITES_ELSEWHERE;
+        /* "refused": the witness is full, and may no longer have all that the other full node lacks. */
+        const bool on_leader = document_is(writes, "alone") || document_is(writes, "refused");
+        return on_leader && document_is(document_find(status, "store.raft.state"), "Leader") ? WRITES_HERE_ALONE
+                                                                                             : WRITES_ELSEWHERE;
 }
 
 /* Of the package's node: another one is started by somebody else's means. */
@@ -116,7 +121,7 @@ void control_rebuild(control *c, int count, char **words) {
                                                          : "rqd recover --rebuild /var/lib/rq";
         (void) count, (void) words;
         if (writes == WRITES_HERE_ALONE) {
-                session_error(&c->s, "the last writes are on one disk, and it is this node's: nothing was changed. "
+                session_error(&c->s, "the last writes may be on one disk, this node's: nothing was changed. "
                                      "Start the other full node, and wait until it has caught up (rqctl status)");
                 return;
         }
