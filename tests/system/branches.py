@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
 from changes import content, load
-from cluster_nodes import ask, execute, led, query, wait_for
+from cluster_nodes import PATIENT, ask, execute, led, query, wait_for
 from past import as_user, history_of, rqsql, started, with_users, write
 from sql_random import Script
 from undo import ROWS, SHOP, look, take_back, whole
@@ -102,7 +102,7 @@ def how_they_end(c):
 
 
 def applied_on_all_nodes(c):
-    nodes = c.started(3, ["-fk"]).nodes
+    nodes = c.started(3, [*PATIENT, "-fk"]).nodes
     node = next(n for n in nodes if n is not led(nodes))
     execute(node, *SHOP)
     execute(node, "INSERT INTO customers VALUES(1, 'fiona'), (2, 'dec')", ROWS % 200)

@@ -75,9 +75,9 @@ class LargeScript(Script):
         return statements, whole
 
 
-def learn(node):
+def learn(node, timeout=5):
     columns = {}
-    for kind, table, column in query(node, COLUMNS, "weak", timeout=5):
+    for kind, table, column in query(node, COLUMNS, "weak", timeout=timeout):
         columns.setdefault((table, kind), []).append(column)
     return [Table(name, kind, tuple(names)) for (name, kind), names in columns.items()]
 

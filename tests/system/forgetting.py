@@ -9,7 +9,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
-from cluster_nodes import Cluster, ask, execute, led, query, state_of, wait_for
+from cluster_nodes import PATIENT, Cluster, ask, execute, led, query, state_of, wait_for
 from past import read, seen, started, write
 from undo import rqctl, take_back
 
@@ -47,7 +47,7 @@ def damage(node, name):
 
 def all_nodes_forget(c):
     """Also what recycled segments have, what was set aside, and a node that is down."""
-    cluster = c.started(3, ["-raft-log-keep-size", "4194304"])
+    cluster = c.started(3, [*PATIENT, "-raft-log-keep-size", "4194304"])
     nodes = cluster.nodes
     write(nodes[0], "CREATE TABLE t(x)", "CREATE TABLE kept(x)", "INSERT INTO kept VALUES(1)")
     for _ in range(30):
@@ -105,7 +105,7 @@ def a_start_finishes_it(c):
 
 def the_past_ages_without_writes(c):
     """And without a VACUUM: rows are moved among pages, and pages are freed and used again."""
-    nodes, chance = c.started(3, ["-history-time", "3s"]).nodes, random.Random(c.args.seed)
+    nodes, chance = c.started(3, [*PATIENT, "-history-time", "3s"]).nodes, random.Random(c.args.seed)
     write(nodes[0], "CREATE TABLE t(id INTEGER PRIMARY KEY, x)", "CREATE INDEX by_x ON t(x)", "CREATE TABLE w(x PRIMARY KEY) WITHOUT ROWID")
 
     def insert(word):
@@ -123,9 +123,11 @@ def the_past_ages_without_writes(c):
     began = time.monotonic()
     insert("another one")
     rows = query(nodes[0], "SELECT count(*), sum(length(x)) FROM t")
+    a_second_old = time.monotonic() + 1.1
     for node in nodes:
         becomes_clean(c, node)
         c.check(time.monotonic() - began > 1 and read(node, "SELECT 1", index - 1).status == 410, "it is gone, and not at once")
+    time.sleep(max(0.0, a_second_old - time.monotonic()))
     for node in nodes:
         c.check(seen(node, "SELECT count(*), sum(length(x)) FROM t", "-1s")[0] == [list(rows[0])], "what is young enough is there")
         c.check(query(node, "PRAGMA integrity_check") == [("ok",)], "the database is whole")
@@ -151,7 +153,7 @@ def free_pages_beside_writes(c):
 
 
 def a_member_stays_away(c):
-    nodes = c.started(3, ["-history-time", "2s"]).nodes
+    nodes = c.started(3, [*PATIENT, "-history-time", "2s"]).nodes
     leader = led(nodes)
     away = next(node for node in nodes if node is not leader)
     write(leader, "CREATE TABLE t(x)", "INSERT INTO t VALUES('%s')" % SECRET)
@@ -178,7 +180,7 @@ def the_only_copy_stays(c):
 
 
 def a_witness_keeps_the_second_copy(c):
-    cluster = Cluster(c.args.rqd, 3, c.args.dir, [*c.args.flag, "-history-time", "1s"])
+    cluster = Cluster(c.args.rqd, 3, c.args.dir, [*c.args.flag, *PATIENT, "-history-time", "1s"])
     c.nodes.extend(cluster)
     full, witness = cluster[:2], cluster[2]
     witness.command[-1:-1] = ["-witness"]

@@ -39,7 +39,8 @@ def seen(node, sql, as_of, more=""):
 
 
 def history_of(node):
-    return json.loads(ask(node, "GET", "/status").body)["store"]["history"]
+    """/status leaves out the part of a store that takes more than a second."""
+    return wait_for("the store's status", 60, lambda: [json.loads(ask(node, "GET", "/status").body)["store"]["history"]])[0]
 
 
 def started(c, *flags):

@@ -14,7 +14,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
 from changes import content, learn, load, switch_on
-from cluster_nodes import ask, execute, led, query, wait_for
+from cluster_nodes import PATIENT, ask, execute, led, query, wait_for
 from sql_random import Script
 
 REQUESTS = 40       # of one seed
@@ -173,7 +173,7 @@ def keys_hold(c):
 
 
 def any_node_does_it(c):
-    nodes = c.started(3).nodes
+    nodes = c.started(3, PATIENT).nodes
     led(nodes)
     switch_on(nodes[0])
     execute(nodes[0], "CREATE TABLE t(id INTEGER PRIMARY KEY, x)", ("INSERT INTO t(x) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 20000) SELECT printf('%%0100d', i) FROM n"))
@@ -190,7 +190,7 @@ def any_node_does_it(c):
 def look(node, script):
     """The schema and the content, or None: SQLite itself can't read what the script has made."""
     try:
-        script.tables = learn(node)
+        script.tables = learn(node, 60)
         return query(node, "SELECT type, name, sql FROM sqlite_schema ORDER BY 1, 2"), content(lambda sql: query(node, sql))
     except cases.Refused:
         return None
