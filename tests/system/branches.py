@@ -138,8 +138,9 @@ def random_requests(c):
                 ask(node, "POST", "/db/request?" + more, statements, timeout=60)
             else:
                 applied += 1
-                c.need(isinstance(said, int) and content(lambda sql: query(node, sql)) == content(lambda sql, branch=branch: rows(node, branch, sql)),
-                       "seed %d: %s is applied: %s" % (seed, statements, said))
+                found, wanted = content(lambda sql: query(node, sql)), content(lambda sql, branch=branch: rows(node, branch, sql))
+                c.need(isinstance(said, int) and found == wanted,
+                       "seed %d: applied: %s. Database and branch: %s, after %s" % (seed, said, [(a, b) for a, b in zip(found, wanted) if a != b][:1], statements))
             ask(node, "DELETE", "/db/branches/" + branch)
     c.check(applied > 0, "%d requests were applied" % applied)
 

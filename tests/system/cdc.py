@@ -38,6 +38,9 @@ class Hook(BaseHTTPRequestHandler):
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
+        if len(body) < int(self.headers["Content-Length"]):     # its sender was killed, and sends it again
+            self.close_connection = True
+            return
         status = self.server.webhook.take(self.path, self.headers, body)
         if status == HANG:
             self.server.webhook.over.wait(20)

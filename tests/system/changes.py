@@ -108,10 +108,11 @@ def patiently(seconds, call):
 
 
 def content(run):
-    """But for virtual columns, which may fail."""
+    """But for virtual columns, which may fail, and for stored ones beside JSON: SQLite lets them see whether a text came
+    from a JSON function, which the row doesn't tell."""
     found = [tuple(row) for row in run(TABLES)]
     for name, sql in list(found):
-        names = [c for c, in run("SELECT name FROM pragma_table_xinfo('%s') WHERE hidden <> 2" % name.replace("'", "''"))]
+        names = [c for c, in run("SELECT name FROM pragma_table_xinfo('%s') WHERE hidden NOT IN (2, %d)" % (name.replace("'", "''"), 3 if "json_" in sql else 2))]
         rowid = "" if sql.upper().rstrip().endswith("WITHOUT ROWID") else "_rowid_, "
         rows = run("SELECT %s%s FROM %s ORDER BY 1, 2" % (rowid, ", ".join("hex(quote(%s))" % quoted(c) for c in names), quoted(name)))
         found.append((name, [tuple(row) for row in rows]))

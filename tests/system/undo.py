@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import cases
 from changes import content, learn, load, switch_on
 from cluster_nodes import PATIENT, ask, execute, led, query, wait_for
-from sql_random import Script
+from sql_random import Script, quoted
 
 REQUESTS = 40       # of one seed
 SHOP = [
@@ -191,6 +191,9 @@ def look(node, script):
     """The schema and the content, or None: SQLite itself can't read what the script has made."""
     try:
         script.tables = learn(node, 60)
+        for table in script.tables:
+            if table.kind == "table":
+                query(node, "SELECT * FROM " + quoted(table.name))    # a row whose virtual column fails can't be inserted again
         return query(node, "SELECT type, name, sql FROM sqlite_schema ORDER BY 1, 2"), content(lambda sql: query(node, sql))
     except cases.Refused:
         return None
