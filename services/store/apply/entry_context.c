@@ -148,7 +148,7 @@ void entry_reload_schema(entry_context *c) {
 }
 
 void entry_ended(entry_context *c) {
-        if (statements_take_dropped(c->statements))
+        if (statements_take_skewed(c->statements))
                 entry_reload_schema(c);
 }
 

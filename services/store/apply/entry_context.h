@@ -106,8 +106,8 @@ rq_err entry_end_temporary(entry_context *c);
 /* Ends our own table in the schema temp, which entries from SQL_RULES_0_3 on don't find there. To be called outside any
  * transaction. */
 rq_err entry_end_table(entry_context *c);
-/* To be called after each entry. Reads the schema anew if something was dropped. SQLite's picture
- * of the schema depends on what was dropped since it was read. Estimates, and with them plans and
+/* To be called after each entry. Reads the schema anew after DROP, ALTER TABLE and CREATE INDEX. SQLite's picture
+ * of the schema depends on such statements since it was read. Estimates, and with them plans and
  * the order of rows, would differ between a node that has been running and one that has just
  * started. */
 void entry_ended(entry_context *c);

@@ -220,6 +220,17 @@ static bool is_page_number(authorizer *a, int action, const char *table, const c
                a->level >= SQL_RULES_0_2;
 }
 
+/* SQLite's estimates depend on what was dropped. And whenever it parses a CREATE INDEX, it raises its estimate of a
+ * small table: also if the statement fails, and for each index that an ALTER TABLE looks at. */
+static void note_skew(authorizer *a, int action, const char *name) {
+        const bool drops = action == SQLITE_DROP_INDEX || action == SQLITE_DROP_TABLE || action == SQLITE_DROP_VIEW ||
+                           action == SQLITE_DROP_VTABLE;
+        const bool parses_index = action == SQLITE_ALTER_TABLE ||
+                                  (action == SQLITE_CREATE_INDEX && strncmp(name, "sqlite_autoindex_", 17) != 0);
+        if (drops || (parses_index && a->level >= SQL_RULES_0_3))
+                a->seen.skews = a->skewed = true;
+}
+
 static int authorize(void *arg, int action, const char *first, const char *second, const char *schema,
                      const char *trigger) {
         authorizer *a = arg;
@@ -265,6 +276,7 @@ static int authorize(void *arg, int action, const char *first, const char *secon
                 if (a->level >= SQL_RULES_0_2 && is_temp(first))
                         return on_temporary(a, false);
                 a->seen.ddl = true;
+                note_skew(a, action, first);
                 return SQLITE_OK;
         case SQLITE_CREATE_INDEX:
         case SQLITE_CREATE_TABLE:
@@ -279,8 +291,7 @@ static int authorize(void *arg, int action, const char *first, const char *secon
                 if (is_temp(schema))
                         return on_temporary(a, action != SQLITE_DROP_INDEX && action != SQLITE_DROP_TABLE);
                 a->seen.ddl = true;
-                a->dropped |= action == SQLITE_DROP_INDEX || action == SQLITE_DROP_TABLE ||
-                              action == SQLITE_DROP_VIEW || action == SQLITE_DROP_VTABLE;
+                note_skew(a, action, first);
                 return SQLITE_OK;
         case SQLITE_INSERT:
         case SQLITE_UPDATE:

@@ -18,6 +18,7 @@ enum { REFUSAL_BYTES = 1024 };
 typedef struct statement_traits {
         bool ddl, inserts, changes, uses_changes, writes_statistics, analyzes;
         bool writes_temporary, makes_temporary;
+        bool skews; /* it may leave SQLite with other estimates than a restart would bring */
         bool lengthy; /* it calls a function that isn't brief */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
         bool asks_pragma;
@@ -40,7 +41,7 @@ typedef struct authorizer {
         bool refused;      /* it may not run: why is in refusal, */
         bool missing;      /* and for a client of version 0.1 what it names doesn't exist */
         char refusal[REFUSAL_BYTES];
-        bool dropped;      /* a statement drops something; stays true until the owner sets it back */
+        bool skewed;       /* a statement skews; stays true until the owner sets it back */
         /* Its own: */
         const struct extensions *extensions;
         bool foreign_keys; /* as the connection enforces them */

@@ -84,10 +84,10 @@ void statements_allow_own_tables(statements *s, bool allowed) {
 
 void statements_forget(statements *s) { statement_cache_forget(&s->cache); }
 
-bool statements_take_dropped(statements *s) {
-        const bool dropped = s->authorizer.dropped;
-        s->authorizer.dropped = false;
-        return dropped;
+bool statements_take_skewed(statements *s) {
+        const bool skewed = s->authorizer.skewed;
+        s->authorizer.skewed = false;
+        return skewed;
 }
 
 static bool is_writer(const statements *s) { return s->authorizer.rules == STATEMENTS_WRITER; }
@@ -234,6 +234,8 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
         bool remember = sql.size <= CACHED_TEXT_MAX && sqlite3_stmt_isexplain(stmt) == 0;
         if (seen->reads_page && sqlite3_stmt_readonly(stmt) != 0)
                 remember = false; /* if SQLite itself prepared it anew, it would show no page numbers */
+        if (seen->skews && s->authorizer.level >= SQL_RULES_0_3)
+                remember = false; /* the authorizer must hear of each run */
         cached_statement *c = cached_statement_new(sql, remember, stmt);
         if (c == NULL) {
                 (void) sqlite3_finalize(stmt);

@@ -87,8 +87,9 @@ bool statements_is_trusted(statements *s, rq_bytes sql, uint64_t schema_index);
  * would prepare a cached one anew, past our rules. */
 void statements_forget(statements *s);
 
-/* Whether a statement was prepared since the last call that drops a table, a view or an index. */
-bool statements_take_dropped(statements *s);
+/* Whether a statement was prepared since the last call that may change SQLite's estimates: it drops
+ * something, alters a table, or creates an index. */
+bool statements_take_skewed(statements *s);
 
 /* Lets the text of a dump write what is otherwise refused: statistics. */
 void statements_allow_own_tables(statements *s, bool allowed);

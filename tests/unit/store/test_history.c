@@ -63,9 +63,45 @@ static void test_a_restart_changes_nothing(void **state) {
         }
 }
 
+/* The content after a statement has run twice, and a plan has then decided an order of rows. */
+static char *ordered_after(const char *sql, bool restart) {
+        bench *b = bench_new();
+        bench_open(b);
+        entry(b, "CREATE TABLE t(a, b, c)", "CREATE INDEX i ON t(b) WHERE c IS NOT NULL", "CREATE TABLE other(x, y)",
+              "INSERT INTO t VALUES(0, 3, 1), (0, 2, 2), (0, 1, 3)", "ANALYZE");
+        entry(b, sql);
+        entry(b, sql);
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        if (restart) {
+                bench_close(b);
+                bench_open(b);
+        }
+        entry(b, "CREATE TABLE ordered AS SELECT c FROM t WHERE c");
+        char *found = all_of(b);
+        bench_free(b);
+        return found;
+}
+
+/* Whenever SQLite parses a CREATE INDEX, it takes a small table for one of 1,000 rows. ALTER TABLE parses all. */
+static void test_a_parsed_index_leaves_no_trace(void **state) {
+        static const char *const statements[] = {
+                "ALTER TABLE other RENAME COLUMN x TO x", "ALTER TABLE other RENAME TO another",
+                "ALTER TABLE other DROP COLUMN y", "CREATE UNIQUE INDEX fails ON t(a)",
+        };
+        (void) state;
+        for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {
+                char *stays = ordered_after(statements[i], false), *restarts = ordered_after(statements[i], true);
+                if (strcmp(stays, restarts) != 0)
+                        fail_msg("after %s:\n%s\nbut after a restart:\n%s", statements[i], stays, restarts);
+                free(stays);
+                free(restarts);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_restart_changes_nothing),
+                cmocka_unit_test(test_a_parsed_index_leaves_no_trace),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
