@@ -139,7 +139,10 @@ static db_reader *reader_of(bench *b) {
 #define POINT "SELECT v FROM t WHERE id = ?"
 #define LENGTH "SELECT length(v) FROM t WHERE id = ?"
 #define POINT_TWO "{\"results\":[{\"columns\":[\"v\"],\"types\":[\"text\"],\"values\":[[\"two\"]]}]"
-#define COUNT_TO "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT ?) SELECT max(x) FROM c"
+/* To 1 it counts without a temporary table, which under the sanitizers takes nearly as long as a quick read may. */
+#define COUNT_TO                                                                                                       \
+        "SELECT CASE WHEN ?1 = 1 THEN 1 ELSE "                                                                         \
+        "(WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT ?1) SELECT max(x) FROM c) END"
 
 static void test_what_was_quick_is_tried(void **state) {
         bench *b = *state;
