@@ -75,7 +75,7 @@ def count(rqd: str, tool: str, request: str, times: int, life: float = 0.0, hist
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=str(HERE.parents[1] / "build/bin/rqd"))
+    parser.add_argument("--rqd", default=str(HERE.parents[1] / "build-package/bin/rqd"))
     parser.add_argument("--write", action="store_true", help="what is found becomes the budget")
     args = parser.parse_args()
     exit_on_sigterm()

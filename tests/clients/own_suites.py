@@ -145,7 +145,7 @@ def enter_own_network():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sources", required=True)
-    parser.add_argument("--rqd", default="build/bin/rqd")
+    parser.add_argument("--rqd", default="build-package/bin/rqd")
     parser.add_argument("--only", choices=SUITES, help="this suite alone")
     parser.add_argument("--by", choices=SCHEMES, help="this protocol alone")
     args = parser.parse_args()

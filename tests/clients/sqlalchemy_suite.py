@@ -54,7 +54,7 @@ def results(interpreter, url, work, only):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--folder", required=True)
-    parser.add_argument("--rqd", default="build/bin/rqd")
+    parser.add_argument("--rqd", default="build-package/bin/rqd")
     parser.add_argument("--only", default="", help="the tests whose names have this, as -k of pytest")
     args = parser.parse_args()
     exit_on_sigterm()

@@ -21,11 +21,11 @@ TARGETS = ("json_body", "http", "hrana", "load_file", "params", "ipc", "log_reco
 MAX_LEN = {"database_header": 256, "json_body": 8192, "http": 8192, "log_recover": 16384, "ipc": 8192, "peer_link": 8192, "peer_tls": 8192}
 
 
-def build(folder):
+def build(folder, hasty):
     if shutil.which("clang") is None:
         sys.exit("clang is needed (packages clang, libclang-rt-dev)")
     subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", folder, "-DRQ_TESTS=ON", "-DRQ_FUZZ=ON", "-DRQ_SQLITE_HASTY=ON",
-                    "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -gline-tables-only -DNDEBUG",    # compiles sooner, and a report still has its lines
+                    "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O%d -gline-tables-only -DNDEBUG" % (not hasty),    # compiles sooner, and a report still has its lines
                     "-DRQ_SQLITE_COMPILER=" + (shutil.which("cc") or "clang")],
                    check=True, stdout=subprocess.DEVNULL, env={**os.environ, "CC": "clang"})
     done = subprocess.run(["ninja", "-C", folder, "fuzzers"], capture_output=True, text=True, check=False)
@@ -78,6 +78,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=10, help="for each target (default 10)")
     parser.add_argument("--rss-mb", type=int, default=1024, help="memory that a target may use (default 1024)")
     parser.add_argument("--build", default=os.path.join(ROOT, "build-fuzz"), help="build folder (default build-fuzz)")
+    parser.add_argument("--hasty", action="store_true", help="compile in half the time, without optimisation: for runs of a few seconds")
     parser.add_argument("--no-build", action="store_true", help="run what is there")
     parser.add_argument("--build-only", action="store_true", help="run nothing")
     parser.add_argument("--merge", action="store_true", help="add what was found to the seeds instead of running")
@@ -88,7 +89,7 @@ def main():
     targets = args.targets or TARGETS
     folder = os.path.abspath(args.build)
     if not args.no_build:
-        build(folder)
+        build(folder, args.hasty)
     if args.build_only:
         return 0
     if args.merge:

@@ -20,7 +20,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build-check" / "logs"
 UNSTEADY = ROOT / "tests" / "unsteady"
 CORES = os.cpu_count() or 1
-MOST = 2 * CORES + 1    # jobs at once: those that mostly wait have bursts, too
+MOST = 3 * CORES        # jobs at once: those that mostly wait have bursts, too
 LIMIT_SECONDS = 1800    # a job that takes longer hangs
 SUMMARY = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?", re.M)
 CTEST = re.compile(r"^\d+% tests passed, (\d+) tests failed out of (\d+)$", re.M)
@@ -107,7 +107,7 @@ def read_plan(args: argparse.Namespace) -> list[Job]:
     with open(ROOT / "tests/suites.toml", "rb") as f:
         plan = tomllib.load(f)
     known = times.read()
-    rqd = "build-check/bin/rqd" if args.quick else "build/bin/rqd"
+    rqd = "build-check/bin/rqd" if args.quick else "build-package/bin/rqd"
     jobs = []
     for row in plan["suite"]:
         if args.quick and not row.get("quick") or args.names and not any(n.lower() in row["name"].lower() for n in args.names):
@@ -126,7 +126,7 @@ def read_plan(args: argparse.Namespace) -> list[Job]:
         row = builds[name]
         needs = row.get("needs", [])
         if name not in (job.name for job in jobs):
-            script = ". packaging/build-deps.sh; " + row["run"]
+            script = ". packaging/build-deps.sh; " + (row.get("long", row["run"]) if args.long else row["run"])
             jobs.append(Job(row, ["bash", "-c", script], needs, known.get(name, times.UNKNOWN), False))
             wanted += needs
     return jobs
@@ -264,8 +264,9 @@ def seed_of_commit() -> int:
 
 
 def compile_hastily() -> None:
-    """The tests' programs in Rust and Go run for seconds, and nobody debugs them. Optimising them would take minutes."""
-    os.environ.update(CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0", CGO_CFLAGS="-O0")
+    """The tests' programs in other languages run for seconds, and nobody debugs them. Optimising them would take minutes."""
+    os.environ.update(CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0", CGO_CFLAGS="-O0", GOGC="400", PIP_COMPILE="false")
+    os.environ["MAVEN_OPTS"] = "-XX:TieredStopAtLevel=1 " + os.environ.get("MAVEN_OPTS", "")
     version = re.search(r"go1\.(\d+)", subprocess.getoutput("go version"))
     if version and int(version[1]) >= 22:    # not each older one reads quotes in GOFLAGS
         os.environ["GOFLAGS"] = "-trimpath '-gcflags=all=-N -l -dwarf=false' " + os.environ.get("GOFLAGS", "")

@@ -1232,7 +1232,7 @@ def run(node, args, tally):
 def main():
     here = os.path.dirname(os.path.abspath(__file__))
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(here, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(here, "../../build-package/bin/rqd"))
     parser.add_argument("--peer-mode", action="store_true",
                         help="skip the rows where we deviate (the server is rqlite)")
     parser.add_argument("--only", help="run only groups with this text in their name")

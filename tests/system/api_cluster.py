@@ -125,7 +125,7 @@ def run(tally, cluster):
 def main():
     here = os.path.dirname(os.path.abspath(__file__))
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(here, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(here, "../../build-package/bin/rqd"))
     args = parser.parse_args()
     exit_on_sigterm()
     tally = Tally()

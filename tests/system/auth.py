@@ -353,7 +353,7 @@ GROUPS = [permissions, hashes, pipelined, reload, forgotten_program, flood, cors
 def main():
     here = os.path.dirname(os.path.abspath(__file__))
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(here, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(here, "../../build-package/bin/rqd"))
     parser.add_argument("--only", help="run only groups with this text in their name")
     args = parser.parse_args()
     exit_on_sigterm()

@@ -138,7 +138,8 @@ def random_requests(c):
                 ask(node, "POST", "/db/request?" + more, statements, timeout=60)
             else:
                 applied += 1
-                found, wanted = content(lambda sql: query(node, sql)), content(lambda sql, branch=branch: rows(node, branch, sql))
+                found = content(lambda sql: query(node, sql), computed_again=True)
+                wanted = content(lambda sql, branch=branch: rows(node, branch, sql), computed_again=True)
                 c.need(isinstance(said, int) and found == wanted,
                        "seed %d: applied: %s. Database and branch: %s, after %s" % (seed, said, [(a, b) for a, b in zip(found, wanted) if a != b][:1], statements))
             ask(node, "DELETE", "/db/branches/" + branch)

@@ -13,6 +13,7 @@ from rqnode import NodeError
 
 PATIENCE = 30.0
 KEPT_FROM_OUTSIDE = "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"
+HIDDEN_PAGES = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess"    # they double the time of a start
 
 
 class Browser:
@@ -22,7 +23,7 @@ class Browser:
         options = webdriver.ChromeOptions()
         options.binary_location = "/usr/bin/chromium"
         self.downloads = tempfile.TemporaryDirectory(prefix="rqtest-downloads-")
-        for flag in ["headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "no-first-run", "disable-background-networking",
+        for flag in ["headless=new", "no-sandbox", "disable-gpu", "disable-features=" + HIDDEN_PAGES, "no-first-run", "disable-background-networking",
                      "disable-component-update", "disable-sync", "host-resolver-rules=" + KEPT_FROM_OUTSIDE, "window-size=%d,%d" % size,
                      *(["ignore-certificate-errors-spki-list=" + trusted_key, "user-data-dir=" + os.path.join(self.downloads.name, "profile")]
                        if trusted_key else [])]:

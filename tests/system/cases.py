@@ -115,7 +115,7 @@ def run(test, make, args, tally):
 def arguments(doc):
     """The parser of the arguments that every suite has."""
     parser = argparse.ArgumentParser(description=doc.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--only", action="append", default=[], help="tests with this in their names")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")

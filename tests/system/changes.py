@@ -8,6 +8,7 @@ Hundreds of seeds: changes.py --only rebuilt --seeds 300 --seconds 1800. One aga
 import json
 import os
 import random
+import re
 import signal
 import sqlite3
 import sys
@@ -107,12 +108,13 @@ def patiently(seconds, call):
             time.sleep(0.05)
 
 
-def content(run):
-    """But for virtual columns, which may fail, and for stored ones beside JSON: SQLite lets them see whether a text came
-    from a JSON function, which the row doesn't tell."""
+def content(run, computed_again=False):
+    """But for virtual columns, which may fail. computed_again: also but for stored ones that call a JSON function. SQLite lets
+    these see whether a text came from another such function, which the row doesn't tell."""
     found = [tuple(row) for row in run(TABLES)]
     for name, sql in list(found):
-        names = [c for c, in run("SELECT name FROM pragma_table_xinfo('%s') WHERE hidden NOT IN (2, %d)" % (name.replace("'", "''"), 3 if "json_" in sql else 2))]
+        skipped = 3 if computed_again and re.search(r" AS \(.*json_(array|object|quote)\(.*\) STORED", sql, re.S) else 2
+        names = [c for c, in run("SELECT name FROM pragma_table_xinfo('%s') WHERE hidden NOT IN (2, %d)" % (name.replace("'", "''"), skipped))]
         rowid = "" if sql.upper().rstrip().endswith("WITHOUT ROWID") else "_rowid_, "
         rows = run("SELECT %s%s FROM %s ORDER BY 1, 2" % (rowid, ", ".join("hex(quote(%s))" % quoted(c) for c in names), quoted(name)))
         found.append((name, [tuple(row) for row in rows]))

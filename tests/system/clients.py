@@ -179,7 +179,7 @@ def three_nodes(tally, args, ready):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--work", default=os.path.join(HERE, "../../build/clients"), help="where packages and programs are kept")
     parser.add_argument("--only", help="only this language")
     parser.add_argument("--shell", help="path of rqlite's shell, to try that too")

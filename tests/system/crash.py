@@ -388,7 +388,7 @@ class Test:
 def main():
     here = os.path.dirname(os.path.abspath(__file__))
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(here, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(here, "../../build-package/bin/rqd"))
     parser.add_argument("--rounds", type=int, default=60)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--writers", type=int, default=8)

@@ -336,8 +336,10 @@ def check_closed_ports(t, d, parent):
     node.start() # rq-consensus gives up, and is started again, ever later
 
     def between_two_starts():
+        """rq-consensus may end or start between two of the doctor's questions: then its own answer is among the findings."""
         checks = d.run("--quick", node.data_dir)["checks"]
-        return checks if any("is closed: rq-consensus is starting" in c["text"] for c in checks) else None
+        said = " ".join(c["text"] for c in checks)
+        return checks if "is closed: rq-consensus is starting" in said and "rq-consensus doesn't answer" in said and "in no cluster yet" not in said else None
 
     wrong = [c for c in wait_for("it is between two starts", 60, between_two_starts) if c["check"] in ("ports", "running", "cluster") and c["state"] != "OK"]
     t.check([(c["check"], c["state"]) for c in wrong] == [("ports", "WARNING"), ("running", "CRITICAL")] and all(c["remedy"] for c in wrong),

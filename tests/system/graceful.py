@@ -156,7 +156,7 @@ class Test:
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--max-pause-ms", type=float, default=0, help="more than that is a failure; 0: none is")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")

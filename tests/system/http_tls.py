@@ -317,7 +317,7 @@ def refused_flags(b):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     args = parser.parse_args()
     exit_on_sigterm()
     tally = Tally()

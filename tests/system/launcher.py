@@ -722,7 +722,7 @@ CHECKS = (
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default="build/bin/rqd")
+    parser.add_argument("--rqd", default="build-package/bin/rqd")
     parser.add_argument("--only", help="names of checks that contain this")
     parser.add_argument("--stand-ins-only", action="store_true", help="leave the real services alone")
     args = parser.parse_args()

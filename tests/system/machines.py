@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The same writes (machines.sql) come to the same content on unlike machines, compared to the last bit.
 
-usage: machines.py --rqd build/bin/rqd    a node, and one without the CPU's newer instructions and with another time zone and locale
+usage: machines.py --rqd build-package/bin/rqd    a node, and one without the CPU's newer instructions and with another time zone and locale
        machines.py --arm64 build          SQLite as that build folder has it, natively and on an emulated arm64: some ten minutes,
                                           most of them for the compiler. Needs gcc-aarch64-linux-gnu, libc6-dev-arm64-cross, qemu-user-static
 """

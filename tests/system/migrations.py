@@ -96,7 +96,7 @@ def run(tally, name, node, foreign_keys, recording, send):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--only", default="", help="recordings whose name has this")
     args = parser.parse_args()
     exit_on_sigterm()

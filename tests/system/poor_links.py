@@ -128,7 +128,7 @@ def run(args, network, tally, flags, name):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=6, help="for each kind of link")
     parser.add_argument("--only", choices=("plain", "TLS"))

@@ -215,8 +215,18 @@ def read_proc(pid):
     return Proc(pid, int(field[1]), comm, field[0], int(field[19]), cpu)
 
 
+def kernel_threads():
+    try:
+        with open("/proc/2/task/2/children", encoding="ascii") as f:
+            return set(f.read().split()) if read_proc(2).comm == "kthreadd" else set()
+    except OSError:     # in a container
+        return set()
+
+
 def proc_table():
-    return [p for p in (read_proc(int(d)) for d in os.listdir("/proc") if d.isdigit()) if p]
+    """All processes but the kernel's threads, which are most of them."""
+    pids = {name for name in os.listdir("/proc") if name.isdigit()} - kernel_threads()
+    return [p for p in map(read_proc, sorted(map(int, pids))) if p]
 
 
 def send_signal(proc, sig):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Random statements through a session and through a connection of plain SQLite: the same answers and the same rows.
 
-    tests/system/session_walk.py --rqd build/bin/rqd --seed 7 --seeds 1 --verbose
+    tests/system/session_walk.py --rqd build-package/bin/rqd --seed 7 --seeds 1 --verbose
 """
 
 import json

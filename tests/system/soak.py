@@ -10,7 +10,7 @@ Memory is what a service has allocated, as gdb reads it from malloc. A process h
 what was freed, and how much depends on what came when: of it only a part may be new. In an hour with --rate 10 some
 100,000 requests come between the two measures, so that a few bytes kept of each would be found.
 
-An hour: tests/system/soak.py --rqd build/bin/rqd --minutes 60. With --rate 10 it leaves the machine to others.
+An hour: tests/system/soak.py --rqd build-package/bin/rqd --minutes 60. With --rate 10 it leaves the machine to others.
 ./check doesn't run it.
 """
 

@@ -216,7 +216,7 @@ def empty_database():
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(ROOT, "build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(ROOT, "build-package/bin/rqd"))
     parser.add_argument("--plain", default=os.path.join(ROOT, "build-check/tests/plain_sqlite"), help="the program of plain_sqlite.c, of the node's SQLite")
     parser.add_argument("--seconds", type=float, default=40.0, help="begin no seed after so long")
     parser.add_argument("--seed", type=int, default=1, help="the first one")

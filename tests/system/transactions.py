@@ -229,7 +229,7 @@ def limits(node, client, tally):
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")
     args = parser.parse_args()

@@ -194,7 +194,7 @@ def look(node, script):
         for table in script.tables:
             if table.kind == "table":
                 query(node, "SELECT * FROM " + quoted(table.name))    # a row whose virtual column fails can't be inserted again
-        return query(node, "SELECT type, name, sql FROM sqlite_schema ORDER BY 1, 2"), content(lambda sql: query(node, sql))
+        return query(node, "SELECT type, name, sql FROM sqlite_schema ORDER BY 1, 2"), content(lambda sql: query(node, sql), computed_again=True)
     except cases.Refused:
         return None
 
@@ -222,7 +222,7 @@ def seed_holds(c, node, seed):
         if plan["requests"] == 0 or plan["schema_changes"] > 0:
             continue
         done, left = take_back(node, index + 1, last)
-        now = content(lambda sql: query(node, sql))
+        now = content(lambda sql: query(node, sql), computed_again=True)
         if not c.check(isinstance(done, int) and not left and now == then,
                        "seed %d: requests %d to %s are taken back: %s %s" % (seed, index + 1, plan["to"], done, left or [(a, b) for a, b in zip(then, now) if a != b][:1])):
             return False

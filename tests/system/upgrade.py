@@ -287,7 +287,7 @@ def stopped_0_1(old, args, tally):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(ROOT, "build/bin/rqd"))
+    parser.add_argument("--rqd", default=os.path.join(ROOT, "build-package/bin/rqd"))
     parser.add_argument("--only", choices=sorted(RELEASED), help="from this version")
     parser.add_argument("--build-only", action="store_true", help="build the released versions, and test nothing")
     parser.add_argument("--dir", help="where the nodes' folders are")
