@@ -57,6 +57,9 @@ typedef struct service {
         char status[NOTIFY_STATUS_BYTES];
 } service;
 
+/* RUN may lie on flash, where each new launcher.json costs some 10 kB. */
+#define LATE_REPORT_US (60 * UINT64_C(1000000))
+
 struct supervisor {
         const rq_config *config;
         char *const *argv;
@@ -70,9 +73,10 @@ struct supervisor {
         char notify_name[NOTIFY_NAME_BYTES];
         struct event *signal_event, *notify_event;
         rq_task report;
+        rq_timer late_report;             /* for an index that has moved on */
         rq_timer own_watchdog;
         uint64_t own_watchdog_us;
-        bool ends_with_terminal, announced, stopping, report_failed;
+        bool ends_with_terminal, announced, stopping, report_failed, report_is_old;
         pid_t started_by;
         bool forced, killed;              /* at the end: by a second signal; because it didn't end in time */
         uint64_t stop_since_us;
@@ -100,6 +104,8 @@ static void on_report(void *arg) {
         if (r < 0 && !s->report_failed) /* once: a full disk is told by those it hurts */
                 (void) rq_log_error(r, "Cannot write %s/launcher.json", rq_config_run_dir(s->config));
         s->report_failed = r < 0;
+        s->report_is_old = false;
+        rq_timer_cancel(&s->late_report);
 
         char status[256];
         size_t used = 0;
@@ -417,8 +423,12 @@ static bool all_up(const supervisor *s) {
 static void service_said(service *v, const notify_message *m) {
         supervisor *s = v->owner;
         if (m->has_status && strcmp(v->status, m->status) != 0) {
+                if (!notify_differs_by_index_only(v->status, m->status))
+                        rq_task_post(&s->report);
+                else if (!s->report_is_old)
+                        rq_timer_set(&s->late_report, LATE_REPORT_US);
+                s->report_is_old = true;
                 memcpy(v->status, m->status, sizeof v->status);
-                rq_task_post(&s->report);
         }
         if (m->extend_us > 0) {
                 uint64_t now_us = rq_clock_mono_us();
@@ -496,6 +506,8 @@ static rq_err open_all(supervisor *s) {
         if (r == RQ_OK)
                 r = rq_task_init(&s->report, s->loop, on_report, s);
         if (r == RQ_OK)
+                r = rq_timer_init(&s->late_report, s->loop, on_report, s);
+        if (r == RQ_OK)
                 r = rq_timer_init(&s->own_watchdog, s->loop, on_own_watchdog, s);
         for (int i = 0; i < s->count && r == RQ_OK; i++)
                 r = rq_timer_init(&s->services[i].deadline, s->loop, on_deadline, &s->services[i]);
@@ -570,6 +582,7 @@ supervisor *supervisor_free(supervisor *s) {
         for (int i = 0; i < s->count; i++)
                 rq_timer_done(&s->services[i].deadline);
         rq_timer_done(&s->own_watchdog);
+        rq_timer_done(&s->late_report);
         rq_task_done(&s->report);
         if (s->signal_event != NULL)
                 event_free(s->signal_event);

@@ -79,3 +79,21 @@ rq_err notify_receive(int fd, notify_message *ret_message) {
         notify_parse(text, ret_message);
         return RQ_OK;
 }
+
+static bool ends_with(const char *begin, const char *end, const char *word) {
+        const size_t size = strlen(word);
+        return (size_t) (end - begin) >= size && memcmp(end - size, word, size) == 0;
+}
+
+bool notify_differs_by_index_only(const char *a, const char *b) {
+        const char *const begin = a;
+        while (*a == *b && *a != '\0') {
+                a++;
+                b++;
+                if (ends_with(begin, a, "index ") || ends_with(begin, a, "entry ")) {
+                        a += strspn(a, "0123456789");
+                        b += strspn(b, "0123456789");
+                }
+        }
+        return *a == *b;
+}

@@ -28,4 +28,7 @@ rq_err notify_receive(int fd, notify_message *ret_message);
 /* Reads "NAME=value" lines; unknown ones are skipped. Leaves pid alone. */
 void notify_parse(char *text, notify_message *message);
 
+/* Whether two STATUS texts say the same, but for the number behind "index " or "entry ", which each write changes. */
+bool notify_differs_by_index_only(const char *a, const char *b);
+
 #endif

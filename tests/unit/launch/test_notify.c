@@ -42,6 +42,19 @@ static void test_assignments(void **state) {
         assert_int_equal(strlen(m.status), NOTIFY_STATUS_BYTES - 1);
 }
 
+static void test_an_index_that_moves_is_no_news(void **state) {
+        (void) state;
+        assert_true(notify_differs_by_index_only("applying, at entry 99", "applying, at entry 100"));
+        assert_true(notify_differs_by_index_only("term 2, index 7, 2 of 2 peers", "term 2, index 81, 2 of 2 peers"));
+        assert_true(notify_differs_by_index_only("", ""));
+        assert_false(notify_differs_by_index_only("term 2, index 7, 2 of 2 peers", "term 2, index 81, 1 of 2 peers"));
+        assert_false(notify_differs_by_index_only("term 2, index 7", "term 3, index 7"));
+        assert_false(notify_differs_by_index_only("follower of n1, index 7", "follower of n2, index 7"));
+        assert_false(notify_differs_by_index_only("at entry 9", "at entry 9: no room"));
+        assert_false(notify_differs_by_index_only("at entry 9", ""));
+        assert_false(notify_differs_by_index_only("", "at entry 9"));
+}
+
 static void test_socket(void **state) {
         char name[NOTIFY_NAME_BYTES];
         struct sockaddr_un address = { .sun_family = AF_UNIX };
@@ -126,6 +139,7 @@ static void test_report(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_assignments),
+                cmocka_unit_test(test_an_index_that_moves_is_no_news),
                 cmocka_unit_test(test_socket),
                 cmocka_unit_test(test_report),
         };
