@@ -96,7 +96,7 @@ def main():
         for target in targets:
             merge(folder, target)
         return 0
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as one_for_each_core:
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as one_for_each_core:
         passed = sum(one_for_each_core.map(lambda target: fuzz(folder, target, args.seconds, args.rss_mb), targets))
     print("%d passed, %d failed" % (passed, len(targets) - passed))
     return 0 if passed == len(targets) else 1

@@ -40,6 +40,7 @@ class Job:
         self.name: str = row["name"]
         self.command, self.needs, self.expected, self.is_suite = command, needs, expected, is_suite
         self.alone: bool = row.get("alone", False)
+        self.fills: bool = row.get("fills", False)
         self.apart: bool = row.get("apart", False)
         self.again: bool = row.get("again", False)
         self.outside: bool = row.get("outside", not is_suite)
@@ -59,13 +60,14 @@ class Job:
         name = re.sub(r"[^\w]+", "-", self.name).strip("-")
         return LOGS / (name + (".log" if self.tries < 2 else ".again.log"))
 
-    def start(self) -> None:
+    def start(self, modestly: bool = False) -> None:
         self.tries += 1
         self.begun = time.monotonic()
+        one_core = ["taskset", "--cpu-list", str(max(os.sched_getaffinity(0)))] if modestly else []
         own_network = ["--network"] if not self.outside and os.geteuid() == 0 else []
         with open(self.log, "wb") as log:
             # A session of its own: Ctrl-C reaches this program, which passes it on.
-            self.process = subprocess.Popen([sys.executable, str(ROOT / "tests/runner/contained.py"), *own_network, str(self.log) + ".cpu", *self.command],
+            self.process = subprocess.Popen([sys.executable, str(ROOT / "tests/runner/contained.py"), *own_network, str(self.log) + ".cpu", *one_core, *self.command],
                                             cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def ended(self) -> bool:
@@ -145,10 +147,11 @@ class Run:
         return job.expected.seconds + max((self.urgency(j) for j in self.waiting if job.name in j.needs), default=0.0)
 
     def may_start(self, job: Job) -> bool:
-        if any(j.name in job.needs for j in self.waiting + self.running) or any(j.alone for j in self.running):
+        both = self.waiting + self.running
+        if any(j.name in job.needs for j in both):
             return False
-        if job.alone:
-            return not self.running and all(j.alone for j in self.waiting)
+        if (job.alone or job.fills) and any(j.alone for j in both):    # the last part of a run: one of each kind at a time
+            return all(j.alone or j.fills for j in both) and not any(j.alone == job.alone for j in self.running)
         load = sum(j.cores for j in self.running)
         return not self.running or len(self.running) < MOST and load + job.cores <= CORES + 0.1
 
@@ -156,9 +159,9 @@ class Run:
         """Seconds, by what the jobs took the last time."""
         now = time.monotonic()
         both = self.waiting + self.running
-        shared = sum(max(j.cores, CORES / MOST) * j.expected.seconds for j in both if not j.alone) / CORES
+        shared = sum(max(j.cores, CORES / MOST) * j.expected.seconds for j in both if not j.alone and not j.fills) / CORES
         longest = max((j.expected.seconds - (now - j.begun if j.process else 0.0) for j in both if not j.alone), default=0.0)
-        return max(shared, longest) + sum(j.expected.seconds for j in both if j.alone)
+        return max(shared, longest) + max(sum(j.expected.seconds for j in both if j.alone), sum(j.expected.seconds for j in both if j.fills))
 
     def say(self, job: Job) -> None:
         assert job.verdict is not None
@@ -182,7 +185,7 @@ class Run:
             if self.may_start(job):
                 self.waiting.remove(job)
                 self.running.append(job)
-                job.start()
+                job.start(job.fills and any(j.alone for j in self.waiting + self.running))
         for job in [j for j in self.running if j.ended()]:
             self.running.remove(job)
             self.say(job)

@@ -13,7 +13,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=60)
     parser.add_argument("--seed", type=int, default=100000, help="the first one")
     args = parser.parse_args()
-    firsts = [args.seed + core * 1000000 for core in range(os.cpu_count() or 1)]
+    firsts = [args.seed + core * 1000000 for core in range(len(os.sched_getaffinity(0)))]
     running = [subprocess.Popen([args.sim, "--seeds", "%d-%d" % (first, first + 999999), "--mode", "all", "--seconds", str(args.seconds)],
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") for first in firsts]
     failed = 0
