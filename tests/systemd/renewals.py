@@ -70,9 +70,11 @@ def renewed(machine, tally):
 
     clients = Clients(machine)
     clients.start()
-    machine.sh(put % ("two", "two"))
+    # temporary names that are gone when they are to be copied
+    machine.sh("cd %s; for i in $(seq 300); do echo $i >passing.$i; mv passing.$i passed; done; rm passed; " % FOLDER + put % ("two", "two"))
     took = until(machine, second)
-    check(took is not None, "replaced files aren't used")
+    told = machine.journal("-u 'rq-credentials*' -n 60")
+    check(took is not None and "Failed to start" not in told, "replaced files aren't used, or copying has failed: %s" % told)
     # certbot: a link into its own folder, and a reload as its hook
     machine.sh("umask 077; mkdir -p /etc/letsencrypt/live/db; cp /tmp/two.pem /etc/letsencrypt/live/db/fullchain.pem; cp /tmp/two.key /etc/letsencrypt/live/db/privkey.pem; "
                "ln -sf /etc/letsencrypt/live/db/fullchain.pem %s/http.pem; ln -sf /etc/letsencrypt/live/db/privkey.pem %s/http.key; sleep 4" % (FOLDER, FOLDER))
