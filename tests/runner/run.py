@@ -146,9 +146,12 @@ class Run:
         """How long it takes from this job's begin to the end of all that waits for it."""
         return job.expected.seconds + max((self.urgency(j) for j in self.waiting if job.name in j.needs), default=0.0)
 
+    def is_ready(self, job: Job) -> bool:
+        return not any(j.name in job.needs for j in self.waiting + self.running)
+
     def may_start(self, job: Job) -> bool:
         both = self.waiting + self.running
-        if any(j.name in job.needs for j in both):
+        if not self.is_ready(job):
             return False
         if (job.alone or job.fills) and any(j.alone for j in both):    # the last part of a run: one of each kind at a time
             return all(j.alone or j.fills for j in both) and not any(j.alone == job.alone for j in self.running)
@@ -186,6 +189,8 @@ class Run:
                 self.waiting.remove(job)
                 self.running.append(job)
                 job.start(job.fills and any(j.alone for j in self.waiting + self.running))
+            elif not job.is_suite and not job.fills and self.is_ready(job):
+                break    # small suites would take each place that becomes free, and what needs this build would come last
         for job in [j for j in self.running if j.ended()]:
             self.running.remove(job)
             self.say(job)
