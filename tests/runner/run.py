@@ -131,6 +131,8 @@ def read_plan(args: argparse.Namespace) -> list[Job]:
             script = ". packaging/build-deps.sh; " + (row.get("long", row["run"]) if args.long else row["run"])
             jobs.append(Job(row, ["bash", "-c", script], needs, known.get(name, times.UNKNOWN), False))
             wanted += needs
+    for job in jobs:
+        job.fills &= not args.long
     return jobs
 
 
@@ -191,6 +193,8 @@ class Run:
                 job.start(job.fills and any(j.alone for j in self.waiting + self.running))
             elif not job.is_suite and not job.fills and self.is_ready(job):
                 break    # small suites would take each place that becomes free, and what needs this build would come last
+        if not self.running:
+            sys.exit("./check: these wait for each other, see tests/suites.toml: %s" % ", ".join(j.name for j in self.waiting))
         for job in [j for j in self.running if j.ended()]:
             self.running.remove(job)
             self.say(job)
