@@ -78,7 +78,7 @@ list(TRANSFORM sqlite_options PREPEND -D)
 # a minute or more to compile and is kept beside the source. Its name has all that it depends on.
 set(RQ_SQLITE_COMPILER ${CMAKE_C_COMPILER} CACHE STRING "Compiler of SQLite, for builds by another one that take the object which is there")
 option(RQ_SQLITE_TRAINED "Compile SQLite a second time by what a run of SqliteTraining.c tells, as packages do: queries take a fifth less time" OFF)
-option(RQ_SQLITE_HASTY "Compile SQLite in half the time, to slower code, as ./quickstart and ./check do. Training overrides it" OFF)
+option(RQ_SQLITE_HASTY "Compile SQLite in half the time, to slower code, as ./quickstart and sanitized builds do. Training overrides it" OFF)
 if(RQ_SQLITE_TRAINED)
   set(sqlite_effort -O2 -g)
 elseif(RQ_SQLITE_HASTY)

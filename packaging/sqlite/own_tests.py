@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs SQLite's own tests with the patches beside this file: all but those of faults, crashes, fuzzing and damaged files.
 
-    packaging/sqlite/own_tests.py [--build build] [--work DIR] [NAME ...]     NAME: only files whose names contain it
+    packaging/sqlite/own_tests.py [--build DIR] [--work DIR] [NAME ...]     NAME: only files whose names contain it
 
 Needs Tcl (tcl-dev) and a build of rq, whose SQLite is tried. What fails is run again with the unchanged release: only a
 difference counts. All of it takes an hour of one core."""
@@ -64,7 +64,7 @@ def outcome(program: pathlib.Path, file: pathlib.Path) -> tuple[int, str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", metavar="NAME", nargs="*")
-    parser.add_argument("--build", type=pathlib.Path, default=HERE.parents[1] / "build")
+    parser.add_argument("--build", type=pathlib.Path, default=HERE.parents[1] / "build-package")
     parser.add_argument("--work", type=pathlib.Path, default=HERE.parents[1] / "build/sqlite-tests")
     args = parser.parse_args()
     work = args.work.resolve()
