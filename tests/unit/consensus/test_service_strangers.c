@@ -417,6 +417,15 @@ static bool has_ping(int fd, rq_buf *received, uint8_t ret_body[static PEER_PING
         return false;
 }
 
+/* A service that hangs up says "later". So it does while it hasn't seen that a connection has ended. */
+static uint16_t come_until_judged(const peer_hello *hello) {
+        const uint64_t end_us = rq_clock_mono_us() + 60000000;
+        uint16_t type;
+        while ((type = come(hello, NULL)) == 0 && rq_clock_mono_us() < end_us)
+                (void) usleep(10000);
+        return type;
+}
+
 /* A copy of n2 is started elsewhere while n2 is connected. It isn't let in before n2 was asked whether
  * it lives, and not then either. n2 stays what it was, also at its next start. */
 static void test_a_copy_beside_its_node_is_refused(void **state) {
@@ -438,7 +447,6 @@ static void test_a_copy_beside_its_node_is_refused(void **state) {
         (void) strcpy(copy.raft_addr, "127.0.0.1:2");
         copy.start.nonce = 1234567;
         const uint64_t end_us = rq_clock_mono_us() + 60000000;
-        uint16_t type;
         int asked = 0;
         while (!has_ping(to_node[asked], &received[asked], ping) && rq_clock_mono_us() < end_us) {
                 assert_int_equal(come(&copy, NULL), 0);
@@ -448,20 +456,18 @@ static void test_a_copy_beside_its_node_is_refused(void **state) {
         out.size = 0;
         put_frame(&out, PEER_PONG, rq_bytes_of(ping, sizeof ping), (rq_bytes) {0});
         assert_int_equal(send(to_node[asked], out.data, out.size, MSG_NOSIGNAL), out.size);
-        while ((type = come(&copy, NULL)) == 0 && rq_clock_mono_us() < end_us)
-                (void) usleep(10000);
-        assert_int_equal(type, PEER_OLD_COPY);
+        assert_int_equal(come_until_judged(&copy), PEER_OLD_COPY);
         assert_true(on_disk().seen[0].refused == 1234567 && on_disk().seen[0].mark.number == 3);
 
         /* The node is away: neither the copy nor its next start takes its place. */
         (void) close(from_node);
         (void) close(to_node[0]);
         (void) close(to_node[1]);
-        assert_int_equal(come(&copy, NULL), PEER_OLD_COPY);
+        assert_int_equal(come_until_judged(&copy), PEER_OLD_COPY);
         copy.start = (peer_start) { .number = 5, .nonce = 89, .earlier = { 1234567, 21, 14, 7 } };
-        assert_int_equal(come(&copy, NULL), PEER_OLD_COPY);
+        assert_int_equal(come_until_judged(&copy), PEER_OLD_COPY);
         const peer_hello again = hello_of(&n2, 4);
-        assert_int_equal(come(&again, NULL), PEER_PONG);
+        assert_int_equal(come_until_judged(&again), PEER_PONG);
         assert_int_equal(on_disk().seen[0].mark.number, 4);
         rq_buf_done(&out);
         rq_buf_done(&received[0]);
