@@ -71,8 +71,8 @@ def terms(cluster):
     return max(int(state_of(node, 30.0)["term"]) for node in cluster)
 
 
-def measure(args, cluster, tally, name, links, acked, may_lack_leader):
-    """Elections, seconds, and whether a write has failed."""
+def measure(args, cluster, tally, name, links, acked):
+    """Elections, and seconds."""
     before, load, begin = terms(cluster), Load(cluster, links), time.monotonic()
     time.sleep(args.seconds)
     load.stop()
@@ -83,9 +83,8 @@ def measure(args, cluster, tally, name, links, acked, may_lack_leader):
              1000 * times[-1], elections, len(load.failed), dict(Counter(w[:60] for _, w in load.failed))), flush=True)
     acked += [v for _, _, v in load.done]
     tally.check(load.done, "%s, %s: no write" % (name, links))
-    failed = [one for one in load.failed if not (may_lack_leader and one[1] == "503 leader not found")]
-    tally.check(not failed, "%s, %s: %d writes failed: %s" % (name, links, len(failed), failed[:2]))
-    return elections, took, bool(load.failed)
+    tally.check(not load.failed, "%s, %s: %d writes failed: %s" % (name, links, len(load.failed), load.failed[:2]))
+    return elections, took
 
 
 def run(args, network, tally, flags, name):
@@ -102,11 +101,10 @@ def run(args, network, tally, flags, name):
             network.poor(loss, one_way_ms, one_way_ms / 10)
             time.sleep(1.0)
             # Where every seventh packet is lost, three in a row are lost now and then, but hardly in two measurements.
-            # TCP then pauses for seconds, so a node may be without a leader for longer than a write waits for one.
             for last in (False, True) if loss else (False, False, True):     # and a busy machine holds an election by itself, but hardly each time
-                elections, took, refused = measure(args, cluster, tally, name, links, acked, loss > 0 and not last)
+                elections, took = measure(args, cluster, tally, name, links, acked)
                 bearable = 1 + took / 10 if loss else 0
-                if elections <= bearable and not refused or last:
+                if elections <= bearable or last:
                     break
             if elections > bearable:
                 for node in cluster:
