@@ -6,6 +6,7 @@ role (mostly, where packets are lost); plain and with TLS. Needs root, network n
 import argparse
 import os
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -21,6 +22,17 @@ from rqnode import HttpFailure, NodeError, Tally, exit_on_sigterm
 HERE = os.path.dirname(os.path.abspath(__file__))
 LINKS = (("good", 0.0, 0.0), ("60 ms there and back", 0.0, 30.0), ("60 ms each way", 0.0, 60.0), ("15 % loss", 0.15, 1.0),
          ("15 % loss, 60 ms there and back", 0.15, 30.0))
+TCP_RTO_MIN_US = 45
+
+
+def prepare_old_kernel(network):
+    """What docs/operations.md tells an operator whose kernel doesn't let a node shorten TCP's waits."""
+    with socket.socket() as probe:
+        try:
+            probe.getsockopt(socket.IPPROTO_TCP, TCP_RTO_MIN_US)
+        except OSError:
+            for i in range(network.size):
+                subprocess.run([*network.prefix(i), "ip", "route", "change", cluster_net.SUBNET + "0/24", "dev", "eth0", "rto_min", "50ms"], check=True)
 
 
 def tls_flags(folder, hosts):
@@ -146,6 +158,7 @@ def main():
     exit_on_sigterm()
     tally = Tally()
     network = cluster_net.PoorNetwork(args.nodes)
+    prepare_old_kernel(network)
     with tempfile.TemporaryDirectory(prefix="rqtls-", dir=args.dir) as folder:
         if args.only != "TLS":
             run(args, network, tally, [], "plain")

@@ -12,6 +12,10 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 
+#ifndef TCP_RTO_MIN_US
+#define TCP_RTO_MIN_US 45 /* since Linux 6.15 */
+#endif
+
 enum {
         READ_AHEAD_BYTES   = 256 * 1024,
         TLS_RECORD_FIRST   = 0x14, /* to 0x17: RFC 8446, 5.1 */
@@ -19,6 +23,7 @@ enum {
         OUT_IDLE_BYTES_MAX = 256 * 1024, /* so much of the buffer is kept for the next turn */
         UNACKNOWLEDGED_MS  = 3000,  /* then the connection is given up: after a partition a new one is faster than
                                      * the old one's back-off */
+        RESEND_AFTER_US    = 50000, /* behind the round trip; above the 40 ms that a receiver delays its ACK */
         KEEPALIVE_IDLE_S   = 3,
         KEEPALIVE_COUNT    = 5,
 };
@@ -46,13 +51,15 @@ struct peer_link {
 /* Sets the options of a connection's socket. With TCP_USER_TIMEOUT, which dialled connections have,
  * one lost probe would end an idle connection. So only accepted ones have keep-alive. */
 void peer_socket_prepare(int fd, bool accepted) {
-        const int on = 1, idle = KEEPALIVE_IDLE_S, interval = 1, count = KEEPALIVE_COUNT;
+        const int on = 1, idle = KEEPALIVE_IDLE_S, interval = 1, count = KEEPALIVE_COUNT, resend_us = RESEND_AFTER_US;
         const unsigned timeout_ms = UNACKNOWLEDGED_MS;
         /* Each option only improves something: the connection works without it. */
         (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
         /* A heartbeat lost twice must not make the third wait twice as long: links that lose packets would cost
          * elections. */
         (void) setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
+        /* With the kernel's own 200 ms, three losses in a row outlast an election timeout. */
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_RTO_MIN_US, &resend_us, sizeof resend_us);
         if (!accepted) {
                 (void) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
                 return;
