@@ -2,6 +2,7 @@
 """rqctl: an administrator's tasks, from a new cluster of three with certificates on."""
 
 import argparse
+import http.server
 import json
 import os
 import shlex
@@ -353,6 +354,40 @@ def bench(t, c):
     t.check(code == 1 and "no workload" in err and c.run("bench", "--rate", "x")[0] == 2, "wrong words: %r" % err)
 
 
+class OtherServer(http.server.BaseHTTPRequestHandler):
+    """Answers the INSERTs of a bench in each way that HTTP has, and every fifth one not at all."""
+
+    protocol_version = "HTTP/1.1"
+    ANSWERS = (b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n",
+               b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}", b"HTTP/1.0 200 OK\r\n\r\n{}", b"")
+
+    def do_POST(self):
+        kind = 0
+        if b"VALUES(?)" in self.rfile.read(int(self.headers["Content-Length"])):
+            kind = len(self.server.inserts) % len(self.ANSWERS)
+            self.server.inserts.append((self.path, self.headers["Authorization"]))
+        self.wfile.write(self.ANSWERS[kind])
+        self.close_connection = kind >= 2
+
+
+def bench_of_another_server(t, c):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), OtherServer) as server:
+        server.inserts = []
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        words = ["-H", "127.0.0.1:%d" % server.server_port, "-P", "/behind", "-u", "ann:secret", "bench", "insert", "--json"]
+        code, out, err = c.run(*words, "--seconds", "2", "--rate", "50", "--connections", "1", where=False)
+        t.check(len(server.inserts) >= 5 and set(server.inserts) == {("/behind/db/execute", "Basic YW5uOnNlY3JldA==")}, "prefix and password: %r" % server.inserts[:6])
+        t.check(code == 1 and json.loads(out)[0]["errors"] == len(server.inserts) // 5, "only requests without an answer fail, and none is repeated: %d %r %r" % (len(server.inserts), out, err))
+        server.inserts.clear()
+        slow = subprocess.Popen([c.program, *words, "--seconds", "600", "--rate", "1", "--connections", "8"], stdout=subprocess.DEVNULL)
+        wait_for(lambda: server.inserts)
+        slow.send_signal(signal.SIGINT)
+        t.check(wait_for(lambda: slow.poll() is not None) and 0 < len(server.inserts) < 8, "Ctrl-C ends the waits for the next requests: %d were sent" % len(server.inserts))
+        slow.kill()
+        slow.wait()
+        server.shutdown()
+
+
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser()
@@ -374,6 +409,7 @@ def main():
             settings(t, c, rqd, started)
             requests(t, c)
             bench(t, c)
+            bench_of_another_server(t, c)
             consistency(t, c)
             drain(t, c)
             cluster(t, c, started)

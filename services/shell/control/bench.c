@@ -13,7 +13,8 @@
 #include "control/plot.h"
 #include "core/answer_tree.h"
 
-enum { ROWS = 100000, ROWS_AT_ONCE = 5000, THREADS_MAX = 1000, STACK_BYTES = 512 * 1024 };
+enum { ROWS = 100000, ROWS_AT_ONCE = 5000, THREADS_MAX = 1000, SLEEPERS_MAX = 8, STACK_BYTES = 512 * 1024 };
+enum { LOOK_US = 100000 }; /* between two looks at Ctrl-C */
 
 typedef enum workload { INSERT, QUEUE, READ, MIXED, WORKLOADS } workload;
 static const char *const names[WORKLOADS] = { "insert", "queue", "read", "mixed" };
@@ -41,7 +42,7 @@ struct run {
         /* Of a fixed rate, under the mutex: */
         pthread_mutex_t mutex;
         uint64_t next;          /* which request is due */
-        bool waiting;           /* a thread waits for that */
+        unsigned sleepers;      /* threads that wait until a request is due */
         worker *idle;           /* the others, the one that was busy last first */
 };
 
@@ -99,44 +100,46 @@ static void send_one(worker *w, uint64_t due_us) {
                   &(http_request) { .method = "POST",
                                    .path = rq_buf_bytes(&path),
                                    .type = "application/json",
-                                   .body = rq_buf_bytes(&body) },
+                                   .body = rq_buf_bytes(&body),
+                                   .quick = true },
                   &answer);
         note(w, rq_clock_mono_us() - due_us, &answer);
 }
 
-/* Waits until a request is due. One thread at a time waits for that, and then wakes the one that was busy last. So as
- * few connections are busy as the rate needs, and threads that sleep cost nothing. False: the time is over. */
+/* Waits until a request is due. A few threads sleep until their requests are due, and the others are idle. The last
+ * sleeper wakes the idle thread that was busy last. So about as many connections are busy as the rate needs, and a
+ * steady rate wakes no idle thread. False: the time is over. */
 static bool wait_for_turn(worker *w, uint64_t *ret_due_us) {
         run *r = w->r;
         (void) pthread_mutex_lock(&r->mutex);
-        if (r->waiting) {
+        if (r->sleepers < SLEEPERS_MAX) {
+                r->sleepers++;
+        } else {
                 w->next_idle = r->idle;
                 r->idle = w;
                 while (!w->has_turn)
                         (void) pthread_cond_wait(&w->turn, &r->mutex);
                 w->has_turn = false;
         }
-        r->waiting = true;
         const uint64_t due_us = r->begin_us + (uint64_t) ((double) r->next++ * 1e6 / r->o->rate);
         (void) pthread_mutex_unlock(&r->mutex);
 
         const uint64_t now = rq_clock_mono_us();
-        const bool over = due_us >= r->end_us || http_cancelled;
-        if (due_us > now && !over)
-                (void) usleep((useconds_t) (due_us - now));
+        for (uint64_t at = now; at < due_us && due_us < r->end_us && !http_cancelled; at = rq_clock_mono_us())
+                (void) usleep(due_us - at < LOOK_US ? (useconds_t) (due_us - at) : LOOK_US);
 
         (void) pthread_mutex_lock(&r->mutex);
         worker *next = r->idle;
-        if (next != NULL) { /* it waits for the next one, so `waiting` stays */
+        if (next != NULL && r->sleepers == 1) { /* it takes this thread's place */
                 r->idle = next->next_idle;
                 next->has_turn = true;
                 (void) pthread_cond_signal(&next->turn);
         } else {
-                r->waiting = false;
+                r->sleepers--;
         }
         (void) pthread_mutex_unlock(&r->mutex);
         *ret_due_us = due_us > now ? rq_clock_mono_us() : due_us;
-        return !over;
+        return due_us < r->end_us && !http_cancelled;
 }
 
 /* At a fixed rate a request's time begins when it is due if all connections are busy then: a slow answer counts for all
@@ -212,7 +215,7 @@ static void wait_for_queue(control *c) {
                   &answer);
 }
 
-/* Rows for those who read. */
+/* Rows for those who read. Their checkpoint would slow the first writes of a measurement down. */
 static bool prepare(control *c) {
         char text[256];
         (void) snprintf(text, sizeof text,
@@ -310,7 +313,8 @@ void control_bench(control *c, int count, char **words) {
         }
         if (!sql(c, "[\"CREATE TABLE rqctl_bench(id INTEGER PRIMARY KEY, v TEXT)\"]"))
                 return;
-        if (prepare(c)) {
+        const bool only_writes = count > 1 && (kind == INSERT || kind == QUEUE);
+        if (only_writes || prepare(c)) {
                 if (count > 1)
                         measure(c, (workload) kind, &rows);
                 else

@@ -8,6 +8,7 @@
 
 #include "base/cleanup.h"
 #include "http/http_handle.h"
+#include "io/http_quick.h"
 
 enum { PROGRESS_BYTES = 1 << 20, BUFFER_BYTES = 256 * 1024 };
 
@@ -127,7 +128,7 @@ static void set_connection(http_client *c, const http_request *request) {
         CURL *curl = c->curl;
         const long limit = request->endless ? 0 : c->timeout_ms;
         const rq_http_setup setup = {
-                .user_agent = "rqsql/" RQ_VERSION,
+                .user_agent = HTTP_USER_AGENT,
                 .connect_ms = limit > 0 && limit < HTTP_CONNECT_MS ? limit : (long) HTTP_CONNECT_MS,
                 .whole_ms = limit, .direct = c->socket != NULL || is_loopback(c->hosts[c->host]),
                 .ca_file = c->ca_file, .cert_file = c->cert_file, .key_file = c->key_file, .no_verify = c->insecure,
@@ -209,11 +210,81 @@ static const char *remedy(CURLcode code, const char *text) {
         return "";
 }
 
+/* libcurl writes the cause of a failure into text, until send_once() takes that away. */
+static CURLcode call(http_client *c, transfer *t, const char *url, char text[static CURL_ERROR_SIZE]) {
+        (void) curl_easy_setopt(c->curl, CURLOPT_URL, url);
+        (void) curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, text);
+        (void) curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
+        (void) curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+        (void) curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, t);
+        const CURLcode code = curl_easy_perform(c->curl);
+        (void) curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 1L);
+        return code;
+}
+
+static CURLcode perform(http_client *c, transfer *t, const char *url, char text[static CURL_ERROR_SIZE]) {
+        RQ_CLEANUP(rq_http_lines_freep) struct curl_slist *headers = NULL;
+        char line[128];
+        set_connection(c, t->request);
+        set_body(c->curl, t);
+        if (t->request->type != NULL) {
+                (void) snprintf(line, sizeof line, "Content-Type: %s", t->request->type);
+                headers = curl_slist_append(NULL, line);
+        }
+        (void) curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+        (void) curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_body);
+        (void) curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, t);
+        (void) curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
+        (void) curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, t);
+        const CURLcode code = call(c, t, url, text);
+        if (t->shown > 0)
+                (void) fputs("\r\033[K", stderr);
+        if (code == CURLE_OK)
+                (void) curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &t->answer->status);
+        return code;
+}
+
+/* Only libcurl knows how to speak to a proxy. The answer holds for all hosts, since a handle can't serve both ways. */
+static bool may_use_proxy(const http_client *c) {
+        static const char *const names[] = { "http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY" };
+        bool remote = false;
+        for (size_t i = 0; i < c->host_count && c->socket == NULL; i++)
+                remote |= !is_loopback(c->hosts[i]);
+        for (size_t i = 0; remote && i < sizeof names / sizeof names[0]; i++)
+                if (getenv(names[i]) != NULL)
+                        return true;
+        return false;
+}
+
+/* libcurl closes such a connection only with its handle. */
+static CURLcode connect_anew(http_client *c, transfer *t, const char *url, char text[static CURL_ERROR_SIZE]) {
+        CURL *fresh = curl_easy_init();
+        if (fresh == NULL)
+                return CURLE_OUT_OF_MEMORY;
+        curl_easy_cleanup(c->curl);
+        c->curl = fresh;
+        set_connection(c, t->request);
+        (void) curl_easy_setopt(c->curl, CURLOPT_CONNECT_ONLY, 1L);
+        (void) curl_easy_setopt(c->curl, CURLOPT_HTTP_VERSION, (long) CURL_HTTP_VERSION_1_1);
+        return call(c, t, url, text);
+}
+
+static CURLcode perform_quickly(http_client *c, transfer *t, const char *url, char text[static CURL_ERROR_SIZE]) {
+        const char *host = c->socket != NULL ? c->socket : c->hosts[c->host];
+        bool reusable = false;
+        (void) curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, text);
+        CURLcode code = c->quick_host == host && http_quick_is_open(c) ? CURLE_OK : connect_anew(c, t, url, text);
+        if (code == CURLE_OK)
+                code = http_quick_exchange(c, t->request, strchr(url + strlen(c->scheme) + strlen("://"), '/'),
+                                           t->answer, &reusable);
+        c->quick_host = reusable ? host : NULL;
+        return code;
+}
+
 static CURLcode send_once(http_client *c, transfer *t) {
         RQ_CLEANUP(rq_buf_done) rq_buf url = {0};
-        RQ_CLEANUP(rq_http_lines_freep) struct curl_slist *headers = NULL;
         http_answer *answer = t->answer;
-        char text[CURL_ERROR_SIZE] = "", line[128], place[256];
+        char text[CURL_ERROR_SIZE] = "", place[256];
         if (rq_buf_printf(&url, "%s://%s%s/%.*s", c->scheme, c->socket != NULL ? "localhost" : c->hosts[c->host],
                           c->prefix, (int) t->request->path.size, (const char *) t->request->path.data) < 0)
                 return CURLE_OUT_OF_MEMORY;
@@ -223,29 +294,12 @@ static CURLcode send_once(http_client *c, transfer *t) {
         if (c->view[0] != '\0' && is_of_data &&
             rq_buf_printf(&url, "%c%s", memchr(path.data, '?', path.size) != NULL ? '&' : '?', c->view) < 0)
                 return CURLE_OUT_OF_MEMORY;
-        set_connection(c, t->request);
-        set_body(c->curl, t);
-        if (t->request->type != NULL) {
-                (void) snprintf(line, sizeof line, "Content-Type: %s", t->request->type);
-                headers = curl_slist_append(NULL, line);
-        }
-        (void) curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
-        (void) curl_easy_setopt(c->curl, CURLOPT_URL, (const char *) url.data);
-        (void) curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, text);
-        (void) curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_body);
-        (void) curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, t);
-        (void) curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
-        (void) curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, t);
-        (void) curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
-        (void) curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
-        (void) curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, t);
-        const CURLcode code = curl_easy_perform(c->curl);
-        if (t->shown > 0)
-                (void) fputs("\r\033[K", stderr);
-        if (code == CURLE_OK) {
-                (void) curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &answer->status);
+        const CURLcode code = t->request->quick && !may_use_proxy(c)
+                                      ? perform_quickly(c, t, (const char *) url.data, text)
+                                      : perform(c, t, (const char *) url.data, text);
+        (void) curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, NULL);
+        if (code == CURLE_OK)
                 return code;
-        }
         answer->untrusted = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR;
         answer->cancelled = code == CURLE_ABORTED_BY_CALLBACK && http_cancelled;
         long error = 0;
@@ -256,7 +310,6 @@ static CURLcode send_once(http_client *c, transfer *t) {
                                                                         : curl_easy_strerror(code);
         (void) snprintf(answer->problem, sizeof answer->problem, "%s: %s%s", http_place(c, place, sizeof place), why,
                         remedy(code, why));
-        (void) curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, NULL);
         return code;
 }
 

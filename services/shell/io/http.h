@@ -9,11 +9,13 @@
 #include "base/bytes.h"
 
 enum { HTTP_HOSTS_MAX = 64, HTTP_CONNECT_MS = 10000, HTTP_PROBLEM_BYTES = 512 };
+#define HTTP_USER_AGENT "rqsql/" RQ_VERSION
 
 typedef struct http_client {
         void *curl;                        /* libcurl's handle, with the open connection */
         const char *hosts[HTTP_HOSTS_MAX]; /* "name:port" */
         size_t host_count, host;           /* host: the one in use */
+        const char *quick_host;            /* the host that quick requests have a connection to, or NULL */
         const char *scheme, *prefix;       /* prefix: "" or "/path", without a slash at its end */
         const char *socket;                /* of a unix socket, or NULL */
         const char *local_socket;          /* used if it exists and no host can be reached, or NULL */
@@ -38,6 +40,7 @@ typedef struct http_request {
         bool progress;          /* shown on the terminal */
         bool endless;           /* no time limit */
         bool one_host;          /* it belongs to a transaction, which is open at one node only */
+        bool quick;             /* a small POST with a type (http_quick.h); a client sends only such, or none */
 } http_request;
 
 typedef struct http_answer {
