@@ -25,7 +25,7 @@ from cluster_nodes import Cluster, execute, query
 from postgres import Postgres, programs
 from rqnode import exit_on_sigterm
 
-LOOK_S = 0.0005      # between two looks at the clock
+LOOK_S = 0.002       # between two looks at the clock: more looks would be a load of their own
 STILL_S = 0.0015     # a look that comes so much later: nothing ran meanwhile
 WARM_S = 1
 BACKUP_PAUSE_S = 0.5

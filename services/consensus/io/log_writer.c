@@ -7,7 +7,10 @@
 #include "base/clock.h"
 #include "io/log_batch.h"
 
-enum { WAIT_MS = 100 }; /* between two looks for space */
+enum {
+        WAIT_MS   = 100,  /* between two looks for space */
+        GATHER_US = 1000, /* so long after a batch began, the next one waits for no more entries */
+};
 
 struct log_writer {
         pthread_t thread;
@@ -19,8 +22,11 @@ struct log_writer {
         pthread_cond_t work;
         /* Under the mutex: */
         log_queue queue;
+        uint64_t entries;         /* in the queue */
+        uint64_t wake_at;         /* the thread sleeps until the queue has so many entries; 0: it isn't asleep */
         uint64_t done;
-        bool idle, stop;
+        bool urgent;              /* the queue has more than entries */
+        bool stop;
         rq_err err;
         rq_buf placements;
         log_writer_stats stats;
@@ -105,24 +111,43 @@ static rq_err perform(log_writer *w, const log_queued *items, size_t count) {
         return RQ_OK;
 }
 
+/* Under the mutex: waits for the expected entries until a time, and from then on for any write. */
+static void gather(log_writer *w, uint64_t expected, uint64_t until_us) {
+        while (!w->stop && !w->urgent) {
+                const uint64_t wanted = expected > 1 && rq_clock_mono_us() < until_us ? expected : 1;
+                if (w->entries >= wanted)
+                        break;
+                const struct timespec until = rq_clock_wait_time(until_us);
+                w->wake_at = wanted;
+                (void) (wanted > 1 ? pthread_cond_timedwait(&w->work, &w->mutex, &until)
+                                   : pthread_cond_wait(&w->work, &w->mutex));
+        }
+        w->wake_at = 0;
+}
+
 static void *run(void *arg) {
         log_writer *w = arg;
         RQ_CLEANUP(rq_buf_done) rq_buf batch = {0};
+        uint64_t expected = 0, begun_us = 0;
         rq_err r = RQ_OK;
         while (r >= 0) {
                 lock(w);
-                while (w->queue.items.size == 0 && !w->stop) {
-                        w->idle = true;
-                        (void) pthread_cond_wait(&w->work, &w->mutex);
-                }
-                w->idle = false;
+                gather(w, expected, begun_us + GATHER_US);
                 log_queue_take(&w->queue, &batch);
+                const uint64_t taken = RQ_TAKE(w->entries, 0);
+                w->urgent = false;
                 unlock(w);
                 if (batch.size == 0)
                         break;
 
                 const log_queued *items = (const log_queued *) (const void *) batch.data;
+                begun_us = rq_clock_mono_us();
                 r = perform(w, items, batch.size / sizeof *items);
+                /* Count before the report: from then on the clients of this batch may come again. A wait that has
+                 * brought no second entry has saved no sync, and isn't repeated. */
+                lock(w);
+                expected = expected > 1 && taken == 1 ? 1 : taken + w->entries;
+                unlock(w);
                 if (r != RQ_ECANCELED)
                         report(w, r, false);
         }
@@ -183,8 +208,13 @@ log_writer *log_writer_free(log_writer *w) {
 rq_err log_writer_submit(log_writer *w, const log_write *write, uint64_t *ret_sequence) {
         lock(w);
         rq_err r = log_queue_add(&w->queue, write, ret_sequence);
-        bool wake = w->idle;
-        w->idle = false;
+        if (r >= 0 && write->first_index != 0)
+                w->entries += write->last_index - write->first_index + 1;
+        if (r >= 0 && (write->first_index == 0 || write->hard))
+                w->urgent = true;
+        const bool wake = w->wake_at != 0 && (w->urgent || w->entries >= w->wake_at);
+        if (wake)
+                w->wake_at = 0;
         unlock(w);
         if (wake)
                 (void) pthread_cond_signal(&w->work);

@@ -2,6 +2,9 @@
  * one write and one fdatasync, and reports it. Meanwhile the next batch has gathered. Knows no
  * rules of Raft.
  *
+ * While several clients write, it waits for as many entries as were just under way, but only until
+ * a millisecond after the last batch began (decision 0105). A lone client doesn't wait.
+ *
  * A full disk stalls the writer until there is space again. Meanwhile it still gives back the
  * segments that it is told to drop. With log_writer_admits() the caller can refuse entries before
  * that happens. A write or fsync that failed is never repeated: the writer reports the failure, and

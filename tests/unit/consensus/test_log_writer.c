@@ -1,5 +1,5 @@
 /* The log writer on a full disk: what may be dropped makes room, whether it waits in the same batch
- * as the entries that lack it, or behind them. */
+ * as the entries that lack it, or behind them. And the writer when entries that it expects don't come. */
 #include "fault_io.h"
 #include "io/log_batch.h"
 #include "io/log_writer.h"
@@ -168,10 +168,33 @@ static void test_what_the_same_batch_drops_makes_room(void **state) {
         expect_entries(2, last);
 }
 
+/* After several entries the writer expects as many again. Fewer become durable, too, and so does a hard state alone. */
+static void test_fewer_entries_than_expected_become_durable(void **state) {
+        uint64_t index = 1;
+        (void) state;
+        for (int round = 0; round < 4; round++) {
+                put_records(&the.records[index], index, index + 3, 1, 10);
+                const log_write four = write_of(&the.records[index], index, index + 3, 1, index > 1);
+                submit(&four);
+                assert_true(wait_until_durable());
+                index += 4;
+                if (round % 2 == 0) {
+                        put_records(&the.records[index], index, index, 1, 10);
+                        const log_write one = write_of(&the.records[index], index, index, 1, 1);
+                        submit(&one);
+                        index++;
+                } else {
+                        submit(&(log_write) { .hard = true, .state = { .term = (uint64_t) round + 1 } });
+                }
+                assert_true(wait_until_durable());
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_what_is_dropped_later_makes_room, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_what_the_same_batch_drops_makes_room, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_fewer_entries_than_expected_become_durable, set_up, tear_down),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
