@@ -286,7 +286,7 @@ def compile_hastily() -> None:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./check", description="Installs what the tests need, builds, runs them, and ends with one line: N passed, M failed, K skipped. "
-                                                                       "All suites take 35 minutes on two cores, and 25 once all is built.",
+                                                                       "All suites take 26 minutes on two cores, and 20 once all is built.",
                                      epilog="Logs: build-check/logs. How long each suite takes, and how to run one by itself: tests/README.md.")
     parser.add_argument("names", metavar="NAME", nargs="*", help="only suites with this in their name, and what they need")
     length = parser.add_mutually_exclusive_group()
