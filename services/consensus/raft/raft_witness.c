@@ -50,12 +50,26 @@ static bool may_complete_one(raft *r, const raft_configuration *c) {
         return may;
 }
 
-/* A full voter that has all that is committed. If there are several, not the one that was asked last. */
+static bool a_voter_needs_a_snapshot(raft *r, const raft_configuration *c) {
+        for (uint32_t i = 0; i < c->count; i++) {
+                const raft_peer *p = raft_peer_of(r, c->members[i].id);
+                if (p != NULL && (c->members[i].voter || c->members[i].outgoing) && p->state == RAFT_SNAPSHOT)
+                        return true;
+        }
+        return false;
+}
+
+/* A full voter that has all that is committed. If there are several, not the one that was asked last.
+ * A commit may need a voter that waits for a snapshot, which no witness sends. Then the whole log stands in for it. */
 static raft_id successor(raft *r, const raft_configuration *c) {
+        const bool settled = raft_commit_is_current(r) && !c->joint;
+        if (!settled && !a_voter_needs_a_snapshot(r, c))
+                return 0;
+        const raft_index needed = settled ? r->commit : r->trail.last;
         raft_id found = 0;
         for (uint32_t i = 0; i < c->count; i++) {
                 const raft_peer *p = raft_peer_of(r, c->members[i].id);
-                if (p != NULL && is_full_voter(&c->members[i]) && p->match >= r->commit &&
+                if (p != NULL && is_full_voter(&c->members[i]) && p->match >= needed &&
                     r->now_us - p->contact_us < r->o.election_us && (found == 0 || found == r->offered_to))
                         found = p->id;
         }
@@ -67,7 +81,7 @@ static void pass_on(raft *r, const raft_configuration *c) {
                 raft_follow(r, r->term, 0);
                 return;
         }
-        const raft_id to = r->transfer_to == 0 && raft_commit_is_current(r) && !c->joint ? successor(r, c) : 0;
+        const raft_id to = r->transfer_to == 0 ? successor(r, c) : 0;
         if (to != 0 && raft_transfer(r, to) == RQ_OK)
                 r->offered_to = to;
 }

@@ -1,4 +1,5 @@
 /* A witness among the voters: when it stands, how long it leads, and when it is sent entries. Node 3 is the witness. */
+#include "raft/raft_state.h"
 #include "raft_network.h"
 
 static raft_configuration with_witness(const char *voters, const char *learners) {
@@ -76,6 +77,25 @@ static void it_does_not_stand_if_it_can_complete_nobody(void **state) {
         network_free(w);
 }
 
+/* The witness's removal isn't committed, so it is elected. A commit needs 2, whom only 1 can send a snapshot. */
+static void it_hands_over_without_a_commit_if_a_voter_needs_a_snapshot(void **state) {
+        network *w = led_by_1("");
+        (void) state;
+        assert_int_equal(compact(w, 3, write_without_2(w)), RQ_OK);
+        assert_int_equal(configure(w, 1, with_witness("12", "3")), RQ_OK);
+        settle(w);
+        isolate(w, 2, false);
+        for (raft_id id = 1; id <= 2; id++) {
+                crash(w, id);
+                start(w, id);
+                node_of(w, id)->raft->election_deadline_us += 5 * ELECTION; /* so that the witness stands first */
+        }
+        elapse(w, 20 * ELECTION);
+        assert_true(has_led(w, 3));
+        assert_int_equal(leader_of(w), 1);
+        network_free(w);
+}
+
 static void nobody_hands_it_leadership(void **state) {
         network *w = led_by_1("");
         (void) state;
@@ -126,6 +146,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(it_stands_last), cmocka_unit_test(it_completes_the_survivor_at_once_and_hands_over),
                 cmocka_unit_test(it_does_not_stand_if_it_can_complete_nobody),
+                cmocka_unit_test(it_hands_over_without_a_commit_if_a_voter_needs_a_snapshot),
                 cmocka_unit_test(nobody_hands_it_leadership), cmocka_unit_test(it_rests_while_the_full_voters_keep_up),
                 cmocka_unit_test(the_last_database_stays),
         };
