@@ -8,5 +8,9 @@ if [ $1 -eq 0 ]; then
         "rq-gateway$at.service" "rq-consensus$at.service" "rq-store$at.service" "rq-port-closed$at.target" >/dev/null 2>&1 || :
     done
     systemctl stop 'rq-mirror@*.service' >/dev/null 2>&1 || :
+    # A copy of keys that is under way would outlive the package. systemd counts one that is stopped as failed.
+    systemctl stop 'rq-credentials@*.path' 'rq-credentials-changed@*.service' >/dev/null 2>&1 || :
+    systemctl stop 'rq-credentials@*.service' >/dev/null 2>&1 || :
+    systemctl reset-failed 'rq-credentials*' >/dev/null 2>&1 || :
   fi
 fi

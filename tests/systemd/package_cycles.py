@@ -102,9 +102,11 @@ def purge(machine, tally, new):
     machine.sh("rm -r /var/lib/rq /var/lib/rq.moved")
     machine.sh("DEBIAN_FRONTEND=noninteractive dpkg -i /packages/%s" % new)
     machine.wait_ready()
-    machine.sh("RQ_PURGE_DATA=yes dpkg -P rq-server")
+    machine.sh("touch /etc/rq/credentials/gateway/users.json; RQ_PURGE_DATA=yes dpkg -P rq-server")    # while the keys are being copied
     tally.check(not machine.ok("test -e /var/lib/rq"), "purge: data is there although it was told to go")
-    tally.check(not machine.sh("systemctl --failed --no-legend"), "purge: a unit failed")
+    tally.check(machine.wait("! pgrep -f 'give-credential[s]'", 60), "purge: keys are still being copied")
+    failed = machine.sh("systemctl --failed --no-legend")
+    tally.check(not failed, "purge: a unit failed: %s" % failed)
     machine.sh("rm /etc/rq/credentials/gateway/users.json; rmdir -p /etc/rq/credentials/gateway", check=False)
     left = machine.sh("find /etc/systemd /var/lib/systemd/deb-systemd-helper-enabled \\( -name 'rq-[a-su-z]*' -o -name 'rq.*' \\) 2>/dev/null; ls -d /etc/rq /run/rq 2>/dev/null",
                       check=False)
