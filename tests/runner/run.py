@@ -137,8 +137,8 @@ def read_plan(args: argparse.Namespace) -> list[Job]:
 
 
 class Run:
-    def __init__(self, jobs: list[Job]) -> None:
-        self.jobs = jobs
+    def __init__(self, jobs: list[Job], quick: bool) -> None:
+        self.jobs, self.quick = jobs, quick
         self.waiting = list(jobs)
         self.running: list[Job] = []
         self.begun = time.monotonic()
@@ -164,6 +164,8 @@ class Run:
         """Seconds, by what the jobs took the last time."""
         now = time.monotonic()
         both = self.waiting + self.running
+        if self.quick:    # its jobs only compute, and the table's seconds are those beside many others
+            return sum(max(0.0, j.expected.cpu / CORES - (now - j.begun if j.process else 0.0)) for j in both)
         shared = sum(max(j.cores, CORES / MOST) * j.expected.seconds for j in both if not j.alone and not j.fills) / CORES
         longest = max((j.expected.seconds - (now - j.begun if j.process else 0.0) for j in both if not j.alone), default=0.0)
         return max(shared, longest) + max(sum(j.expected.seconds for j in both if j.alone), sum(j.expected.seconds for j in both if j.fills))
@@ -313,7 +315,7 @@ def main() -> int:
     os.environ.update(ASAN_OPTIONS="abort_on_error=1", UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1")
     if not args.long:
         compile_hastily()
-    run = Run(jobs)
+    run = Run(jobs, args.quick)
     print("%d suites, seed %d, about %d min" % (sum(j.is_suite for j in jobs), args.seed, round(run.left() / 60)), flush=True)
     run.all()
     if args.write_times:

@@ -37,6 +37,11 @@ class Answer:
         self.changes = self.last_id = 0
         self.open = False       # a transaction is
 
+    def shows_drawn_ids(self):
+        """By RETURNING, in a column that has the last id, too. Its row may be gone by the end of the request."""
+        columns = zip(*self.rows, strict=True) if self.columns is not None else ()
+        return any(ROWID_MAX in column and any(isinstance(v, int) and 10 ** 15 < v <= ROWID_MAX // 2 for v in column) for column in columns)
+
     def shown(self):
         return self.error or (self.rows if self.columns is not None else (self.changes, self.last_id))
 
@@ -159,7 +164,7 @@ class Run:
             if 10 ** 15 < mine.last_id <= ROWID_MAX // 2:
                 raise RandomIds
             what = difference(mine, theirs)
-            if what and self.draws_ids():
+            if what and (self.draws_ids() or mine.shows_drawn_ids()):
                 raise RandomIds
             if what:
                 return "%s of\n  %s\n  SQLite: %.600s\n  node:   %.600s" % (what, statements[i], mine.shown(), json.dumps(theirs, ensure_ascii=False))

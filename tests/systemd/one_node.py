@@ -476,7 +476,7 @@ def slow_start(machine, tally):
         response = client.request("POST", "/db/execute", blob)
         if response.status != 200:
             raise Failure("a large row: %d %s" % (response.status, response.body[:200]))
-    size = int(machine.sh("du -sm /var/lib/rq/consensus | cut -f1"))
+    size = int(machine.sh("du -sm /var/lib/rq/consensus 2>/dev/null | cut -f1"))
     machine.sh("mkdir -p /run/systemd/system/rq-consensus.service.d && printf '[Service]\\nTimeoutStartSec=%ds\\nRestart=no\\n' "
                ">/run/systemd/system/rq-consensus.service.d/slow.conf && systemctl daemon-reload && systemctl stop rq-consensus" % limit)
     # schedstat: ns on a CPU. On a busy machine the process gets its share late.
