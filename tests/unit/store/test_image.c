@@ -424,23 +424,25 @@ static void way_end(way *w) {
         (void) rq_loop_free(w->loop);
 }
 
-/* Chunks until phase or the end of time; loses one now and then. */
+/* Chunks until phase or the end of time; loses one now and then. Only after a loss the pump goes back, since that
+ * drops the chunks that it has made. */
 static install_phase way_run(way *w, bool lossy) {
-        uint64_t offset = 0;
+        uint64_t offset = 0, from = install_next(w->install);
         const char *problem;
         install_phase phase;
-        for (uint32_t round = 0;
+        for (uint32_t round = 0, chunks = 0;
              (phase = install_phase_of(w->install, &offset, &problem)) == INSTALL_STAGING && round < 200000; round++) {
-                image_pump_read(w->pump, install_next(w->install), offset + SNAPSHOT_WINDOW_BYTES, offset);
+                image_pump_read(w->pump, RQ_TAKE(from, UINT64_MAX), offset + SNAPSHOT_WINDOW_BYTES, offset);
                 snapshot_chunk *c = image_pump_take(w->pump);
                 if (c == NULL) {
                         (void) usleep(100);
                         continue;
                 }
-                if (lossy && round % 3 == 0)
+                const bool lost = lossy && chunks++ % 3 == 0;
+                if (lost)
                         free(c);
-                else
-                        (void) install_put(w->install, c);
+                if (lost || install_put(w->install, c) != RQ_OK)
+                        from = install_next(w->install);
         }
         return phase;
 }
