@@ -86,11 +86,13 @@ class Browser:
         chain.perform()
 
     def file(self, ending):
-        """The content of the file that was saved last under a name with this ending."""
+        """The content of the file that was saved last under a name with this ending.
+        Chromium first makes an empty file of that name, and then renames the whole download to it."""
         def saved():
             names = [n for n in os.listdir(self.downloads.name) if n.endswith(ending)]
-            return max((os.path.join(self.downloads.name, n) for n in names), key=os.path.getmtime, default=None)
-        with open(self.wait("a file %s" % ending, saved), "rb") as f:
+            last = max((os.path.join(self.downloads.name, n) for n in names), key=os.path.getmtime, default=None)
+            return last if last and os.path.getsize(last) > 0 else None
+        with open(self.wait("a file %s with content" % ending, saved), "rb") as f:
             return f.read()
 
     def complaints(self):
