@@ -1,5 +1,33 @@
 #include "base/base64.h"
 
+static const char base64_digits[65] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+static uint8_t base64_digit(uint32_t value) {
+        return (uint8_t) base64_digits[value & 63];
+}
+
+size_t base64_encode(rq_bytes in, uint8_t *out) {
+        const uint8_t *p = in.data;
+        size_t left = in.size;
+        uint8_t *o = out;
+        for (; left >= 3; left -= 3, p += 3, o += 4) {
+                uint32_t group = (uint32_t) p[0] << 16 | (uint32_t) p[1] << 8 | p[2];
+                o[0] = base64_digit(group >> 18);
+                o[1] = base64_digit(group >> 12);
+                o[2] = base64_digit(group >> 6);
+                o[3] = base64_digit(group);
+        }
+        if (left > 0) {
+                uint32_t group = (uint32_t) p[0] << 16 | (left > 1 ? (uint32_t) p[1] << 8 : 0);
+                o[0] = base64_digit(group >> 18);
+                o[1] = base64_digit(group >> 12);
+                o[2] = left > 1 ? base64_digit(group >> 6) : '=';
+                o[3] = '=';
+                o += 4;
+        }
+        return (size_t) (o - out);
+}
+
 static int digit_of(uint8_t c) {
         if (c >= 'A' && c <= 'Z')
                 return c - 'A';

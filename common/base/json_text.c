@@ -1,5 +1,7 @@
 #include "base/json_text.h"
 
+#include "base/base64.h"
+
 enum {
         ESCAPE_ROOM = 6, /* \u00XX */
         WORD = 8,
@@ -199,39 +201,14 @@ size_t json_text_room(rq_bytes text) {
         return room;
 }
 
-static const char base64_digits[65] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-static uint8_t base64_digit(uint32_t value) {
-        return (uint8_t) base64_digits[value & 63];
-}
-
 rq_err json_base64_append(rq_buf *buf, rq_bytes bytes) {
         if (bytes.size > SIZE_MAX / 4)
                 return RQ_ENOMEM;
-        rq_err r = rq_buf_reserve(buf, (bytes.size + 2) / 3 * 4 + 2);
+        const rq_err r = rq_buf_reserve(buf, BASE64_SIZE(bytes.size) + 2);
         if (r < 0)
                 return r;
-
-        const uint8_t *p = bytes.data;
-        size_t left = bytes.size;
-        uint8_t *o = buf->data + buf->size;
-        *o++ = '"';
-        for (; left >= 3; left -= 3, p += 3, o += 4) {
-                uint32_t group = (uint32_t) p[0] << 16 | (uint32_t) p[1] << 8 | p[2];
-                o[0] = base64_digit(group >> 18);
-                o[1] = base64_digit(group >> 12);
-                o[2] = base64_digit(group >> 6);
-                o[3] = base64_digit(group);
-        }
-        if (left > 0) {
-                uint32_t group = (uint32_t) p[0] << 16 | (left > 1 ? (uint32_t) p[1] << 8 : 0);
-                o[0] = base64_digit(group >> 18);
-                o[1] = base64_digit(group >> 12);
-                o[2] = left > 1 ? base64_digit(group >> 6) : '=';
-                o[3] = '=';
-                o += 4;
-        }
-        *o++ = '"';
-        buf->size = (size_t) (o - buf->data);
+        buf->data[buf->size++] = '"';
+        buf->size += base64_encode(bytes, buf->data + buf->size);
+        buf->data[buf->size++] = '"';
         return RQ_OK;
 }

@@ -2,6 +2,7 @@
 """rqctl: an administrator's tasks, from a new cluster of three with certificates on."""
 
 import argparse
+import contextlib
 import http.server
 import json
 import os
@@ -182,6 +183,8 @@ def new_cluster(t, c, rqd, started):
     t.check(wait_for(lambda: c.run("status")[0] == 0), "the cluster is well: %s" % (c.run("status"),))
     by_socket = c.run("--socket", local, "-c", "cluster/clients-ca.pem", "status", where=False)
     t.check(by_socket[0] == 0, "the same by the socket, behind which is no HTTPS: %s" % (by_socket,))
+    code, out, err = c.run("--socket", local, "bench", "insert", "--json", "--seconds", "1", "--connections", "2", where=False)
+    t.check(code == 0 and json.loads(out)[0]["requests/s"] > 0, "a bench by the socket: %d %r %r" % (code, out, err))
 
 
 def cluster(t, c, started):
@@ -388,6 +391,41 @@ def bench_of_another_server(t, c):
         server.shutdown()
 
 
+class BadServer(http.server.BaseHTTPRequestHandler):
+    """Answers the INSERTs of a bench with `server.head`, and then with `server.piece` until the client leaves."""
+
+    def do_POST(self):
+        if b"VALUES(?)" not in self.rfile.read(int(self.headers["Content-Length"])):
+            self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n{}")
+            return
+        self.server.asked.set()
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write(self.server.head)
+            while True:
+                self.wfile.write(self.server.piece)
+                time.sleep(0.005)
+
+
+def bench_of_a_bad_server(t, c):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), BadServer) as server:
+        server.asked = threading.Event()
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        words = ["-H", "127.0.0.1:%d" % server.server_port, "bench", "insert", "--json", "--connections", "1", "--rate", "1", "--seconds"]
+        endless = b"HTTP/1.0 200 OK\r\n\r\n"
+        for server.head, server.piece, why in ((b"220 no HTTP\r\n", b"x", "Weird server reply"), (endless, bytes(1 << 20), "size exceeded")):
+            code, out, err = c.run(*words, "1", where=False)
+            t.check(code == 1 and why in err, "%s: %d %r %r" % (why, code, out, err))
+        server.head, server.piece = endless, b"x"
+        server.asked.clear()
+        held = subprocess.Popen([c.program, *words, "600"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        server.asked.wait(60)
+        held.send_signal(signal.SIGINT)
+        t.check(wait_for(lambda: held.poll() is not None), "Ctrl-C ends an answer that trickles without end")
+        held.kill()
+        held.wait()
+        server.shutdown()
+
+
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser()
@@ -410,6 +448,7 @@ def main():
             requests(t, c)
             bench(t, c)
             bench_of_another_server(t, c)
+            bench_of_a_bad_server(t, c)
             consistency(t, c)
             drain(t, c)
             cluster(t, c, started)

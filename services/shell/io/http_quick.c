@@ -3,11 +3,15 @@
 #include <llhttp.h>
 #include <poll.h>
 
+#include "base/base64.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "base/json_text.h"
 
-enum { LOOK_MS = 100 /* between two looks at Ctrl-C and at the time limit */, PIECE_BYTES = 16 * 1024 };
+enum {
+        LOOK_MS = 100, /* between two looks at Ctrl-C and at the time limit, while the server is silent */
+        PIECE_BYTES = 16 * 1024,
+        ANSWER_BYTES_MAX = 64 * 1024 * 1024, /* with its head */
+};
 
 typedef struct reading {
         http_answer *answer;
@@ -26,30 +30,34 @@ bool http_quick_is_open(const http_client *client) {
 }
 
 /* until_us 0: no limit. */
+static CURLcode may_go_on(uint64_t until_us) {
+        if (http_cancelled)
+                return CURLE_ABORTED_BY_CALLBACK;
+        return until_us != 0 && rq_clock_mono_us() >= until_us ? CURLE_OPERATION_TIMEDOUT : CURLE_OK;
+}
+
 static CURLcode wait_for(const http_client *client, short events, uint64_t until_us) {
         struct pollfd one = socket_of(client, events);
-        while (poll(&one, 1, LOOK_MS) <= 0) {
-                if (http_cancelled)
-                        return CURLE_ABORTED_BY_CALLBACK;
-                if (until_us != 0 && rq_clock_mono_us() >= until_us)
-                        return CURLE_OPERATION_TIMEDOUT;
-        }
-        return CURLE_OK;
+        CURLcode code = CURLE_OK;
+        while (code == CURLE_OK && poll(&one, 1, LOOK_MS) <= 0)
+                code = may_go_on(until_us);
+        return code;
 }
 
 static rq_err put_authorization(const http_client *client, rq_buf *out) {
         RQ_CLEANUP(rq_buf_done) rq_buf plain = {0};
-        RQ_CLEANUP(rq_buf_done) rq_buf quoted = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf coded = {0};
         if (client->token != NULL)
                 return rq_buf_printf(out, "Authorization: Bearer %s\r\n", client->token);
         if (client->user == NULL)
                 return RQ_OK;
         rq_err r = rq_buf_printf(&plain, "%s:%s", client->user, client->password != NULL ? client->password : "");
         if (r >= 0)
-                r = json_base64_append(&quoted, rq_buf_bytes(&plain));
-        return r < 0 ? r
-                     : rq_buf_printf(out, "Authorization: Basic %.*s\r\n", (int) quoted.size - 2,
-                                     (const char *) quoted.data + 1);
+                r = rq_buf_reserve(&coded, BASE64_SIZE(plain.size));
+        if (r < 0)
+                return r;
+        coded.size = base64_encode(rq_buf_bytes(&plain), coded.data);
+        return rq_buf_printf(out, "Authorization: Basic %.*s\r\n", (int) coded.size, (const char *) coded.data);
 }
 
 static rq_err put_request(const http_client *client, const http_request *request, const char *target, rq_buf *out) {
@@ -94,6 +102,7 @@ static int on_message_complete(llhttp_t *parser) {
 static CURLcode receive(const http_client *client, reading *r, uint64_t until_us) {
         static const llhttp_settings_t settings = { .on_body = on_body, .on_message_complete = on_message_complete };
         char piece[PIECE_BYTES];
+        size_t received = 0;
         llhttp_t parser;
         llhttp_init(&parser, HTTP_RESPONSE, &settings);
         parser.data = r;
@@ -114,6 +123,10 @@ static CURLcode receive(const http_client *client, reading *r, uint64_t until_us
                         return parsed == HPE_OK ? CURLE_GOT_NOTHING : CURLE_PARTIAL_FILE;
                 if (parsed != HPE_OK)
                         return CURLE_WEIRD_SERVER_REPLY;
+                if ((received += size) > ANSWER_BYTES_MAX)
+                        return CURLE_FILESIZE_EXCEEDED;
+                if ((code = may_go_on(until_us)) != CURLE_OK)
+                        return code;
         }
 }
 

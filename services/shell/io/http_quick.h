@@ -11,7 +11,8 @@
 bool http_quick_is_open(const http_client *client);
 
 /* Sends the request to `target`, the part of its URL behind the host, and reads the answer. *ret_reusable: the
- * connection may take another request. Errors: as those of curl_easy_perform(). */
+ * connection may take another request. Errors: as those of curl_easy_perform(), with
+ * CURLE_FILESIZE_EXCEEDED for an answer of more than 64 MiB. */
 CURLcode http_quick_exchange(const http_client *client, const http_request *request, const char *target,
                              http_answer *answer, bool *ret_reusable);
 
