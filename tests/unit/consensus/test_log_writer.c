@@ -1,5 +1,8 @@
 /* The log writer on a full disk: what may be dropped makes room, whether it waits in the same batch
  * as the entries that lack it, or behind them. And the writer when entries that it expects don't come. */
+#include <sched.h>
+
+#include "base/clock.h"
 #include "fault_io.h"
 #include "io/log_batch.h"
 #include "io/log_writer.h"
@@ -190,11 +193,41 @@ static void test_fewer_entries_than_expected_become_durable(void **state) {
         }
 }
 
+/* Doesn't sleep, so the time that it takes is the writer's. */
+static void spin_until_durable(void) {
+        log_report report = {0};
+        const uint64_t until_us = rq_clock_mono_us() + 60 * 1000 * 1000;
+        while (report.done != the.submitted && rq_clock_mono_us() < until_us) {
+                (void) sched_yield();
+                log_writer_collect(the.writer, &report);
+        }
+        rq_buf_done(&report.placements);
+        assert_int_equal(report.done, the.submitted);
+}
+
+/* A slow machine only takes longer, so this can't fail by chance. */
+static void test_an_entry_waits_for_those_that_are_expected(void **state) {
+        (void) state;
+        for (uint64_t index = 1; index + 4 <= ENTRIES_MAX; index += 5) {
+                put_records(&the.records[index], index, index + 3, 1, 10);
+                put_records(&the.records[index + 4], index + 4, index + 4, 1, 10);
+                const log_write four = write_of(&the.records[index], index, index + 3, 1, index > 1);
+                const log_write one = write_of(&the.records[index + 4], index + 4, index + 4, 1, 1);
+                const uint64_t begun_us = rq_clock_mono_us();
+                submit(&four);
+                spin_until_durable();
+                submit(&one);
+                spin_until_durable();
+                assert_true(rq_clock_mono_us() - begun_us >= 1000);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_what_is_dropped_later_makes_room, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_what_the_same_batch_drops_makes_room, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_fewer_entries_than_expected_become_durable, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_an_entry_waits_for_those_that_are_expected, set_up, tear_down),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
