@@ -4,6 +4,7 @@ installed, turn by turn. Beside it stands for how long the machine itself stood 
 """
 
 import argparse
+import base64
 import concurrent.futures
 import contextlib
 import glob
@@ -110,6 +111,29 @@ class Http:
         self.cluster.stop()
 
 
+class Vegeta:
+    """The same INSERTs to the node of `server`, sent by another tool than `rqctl bench`."""
+
+    label = "rq by vegeta"
+
+    def __init__(self, program, server):
+        self.program, self.server = program, server
+        self.backup, self.analysis = server.backup, server.analysis
+        execute(server.node, "CREATE TABLE by_vegeta(id INTEGER PRIMARY KEY, v TEXT)")
+
+    def measure(self, rate, connections, seconds):
+        body = json.dumps([["INSERT INTO by_vegeta(v) VALUES(?)", "value 1234 of a row"]])
+        target = {"method": "POST", "url": "http://%s/db/execute" % self.server.node.address(), "body": base64.b64encode(body.encode()).decode()}
+        with tempfile.NamedTemporaryFile(dir="/dev/shm") as results:
+            subprocess.run([self.program, "attack", "-format=json", "-rate=%d" % rate, "-duration=%ds" % seconds, "-max-workers=%d" % connections,
+                            "-output=" + results.name], input=json.dumps(target) + "\n", text=True, check=True)
+            report = json.loads(subprocess.run([self.program, "report", "-type=json", results.name], capture_output=True, check=True).stdout)
+        return [report["latencies"]["%dth" % p] / 1e6 for p in PERCENTILES], report["throughput"]
+
+    def stop(self):
+        """The node isn't its own."""
+
+
 class Pgbench:
     label = "PostgreSQL"
 
@@ -161,6 +185,7 @@ def main():
     args = argparse.ArgumentParser(description=__doc__)
     args.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     args.add_argument("--peer", action="append", default=[], help="another server of this HTTP interface; may be given again")
+    args.add_argument("--vegeta", help="this program measures rq, too")
     args.add_argument("--rates", default="2000,4000,0", help="requests a second; 0: as fast as they can")
     args.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="PostgreSQL then has two standbys, and waits for one")
     args.add_argument("--beside", choices=BESIDE, default="nothing", help="one backup after the other, or four GROUP BY at a time")
@@ -175,6 +200,8 @@ def main():
     try:
         for i, binary in enumerate([options.rqd, *options.peer]):
             servers.append(Http("rq" if i == 0 else binary, binary, folder, rqctl, options.nodes))
+        if options.vegeta:
+            servers.append(Vegeta(options.vegeta, servers[0]))
         if programs():
             servers.append(Pgbench(folder, options.nodes))
         print("%-12s %8s %9s %9s %9s %9s   medians of %d rounds of %d s" %
