@@ -26,7 +26,8 @@ PRAGMAS = "foreign_keys", "recursive_triggers", "ignore_check_constraints"
 
 # Temporary objects, also some that hide others, and triggers from one database to the other.
 TEMPORARY = ("CREATE TEMP TABLE t(id INTEGER PRIMARY KEY, v UNIQUE)", "CREATE TEMP TABLE t AS SELECT id, v FROM p WHERE id < 5", "DROP TABLE t",
-             "INSERT INTO t(v) VALUES(7), (8)", "INSERT OR REPLACE INTO t(id, v) VALUES(3, 9)", "INSERT INTO t(v) SELECT v FROM p", "DELETE FROM t WHERE id % 2 = 1",
+             "INSERT INTO t(v) VALUES(7), (8)", "INSERT OR ROLLBACK INTO t(v) VALUES(6), (7)",
+             "INSERT OR REPLACE INTO t(id, v) VALUES(3, 9)", "INSERT INTO t(v) SELECT v FROM p", "DELETE FROM t WHERE id % 2 = 1",
              "UPDATE t SET v = v + changes()", "INSERT INTO p(v) SELECT v + 2000 FROM t ORDER BY id", "INSERT INTO t SELECT id, v FROM p RETURNING id",
              "DELETE FROM p WHERE v IN (SELECT v FROM t)", "SELECT count(*), sum(v) FROM t", "SELECT count(*), sum(v) FROM t", "SELECT t.id, p.v FROM t JOIN p USING(id) ORDER BY t.id",
              "CREATE TEMP VIEW both AS SELECT v FROM p UNION ALL SELECT v FROM t", "SELECT count(*), max(v) FROM both", "DROP VIEW both",

@@ -15,6 +15,7 @@ import cases
 from cluster_nodes import dump, led, processes, query, signal_all, wait_for
 from cluster_nodes import execute as write
 from hrana import Stream, execute, ready
+from session_walk import ByRequests
 
 JARS = ("CREATE TABLE jar(id INTEGER PRIMARY KEY, label TEXT)", "INSERT INTO jar VALUES(1, 'plum'), (2, 'fig')")
 REBUILD = ("CREATE TEMPORARY TABLE kept AS SELECT * FROM jar", "DROP TABLE jar", "CREATE TABLE jar(id INTEGER PRIMARY KEY, label TEXT NOT NULL, shelf INTEGER)",
@@ -82,6 +83,22 @@ def transactions(c):
     said = s.send(execute("COMMIT"), execute("ROLLBACK"))
     c.check(codes(said) == ["SQLITE_BUSY", None] and s.rows(many) == [["2"]], "a clash: %s, %s" % (said, s.rows(many)))
     c.check(codes(s.send(execute("BEGIN"), execute("DROP TABLE k"), execute("COMMIT"), execute(many))) == [None, None, None, "SQLITE_ERROR"], "it is dropped")
+
+
+def a_statement_that_rolls_back(c):
+    """Outside of a transaction it undoes only itself: the request's other statements run, and what they did stays."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v UNIQUE)")
+    for failing in ("INSERT OR ROLLBACK INTO k VALUES(5), (1)", "INSERT OR ROLLBACK INTO t VALUES(5), (5)", "INSERT INTO k VALUES(zeroblob(20000000))"):
+        for before, rows in (("INSERT INTO k VALUES(2)", [3]), ("INSERT INTO t VALUES(2)", [2, 3])):
+            for together, answers in (([before, failing], [[], None]), ([before + ";" + failing], [None])):
+                write(node, "DELETE FROM t")
+                session = ByRequests(node)
+                session.run("CREATE TEMP TABLE k(v UNIQUE)", "INSERT INTO k VALUES(1)",
+                            "CREATE TEMP TRIGGER copied AFTER INSERT ON t BEGIN INSERT INTO k VALUES(new.v); END")
+                said = session.run(*together, "INSERT INTO t VALUES(3)")
+                kept = session.run("SELECT v FROM k ORDER BY v", "SELECT v FROM t ORDER BY v")
+                c.check(said == [*answers, []] and kept == [[[1], [2], [3]], [[v] for v in rows]], "%s: %s, and then %s" % (together, said, kept))
 
 
 def gone(c):
@@ -163,4 +180,4 @@ def limits(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((scripts, three_nodes, transactions, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -103,6 +103,7 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
                 atomic_store(&c->schema_index, r->index);
         r->schema_changed |= st->changes_schema;
         r->writes |= !st->readonly;
+        r->prepared_count++;
         const bool writes = !st->readonly && st->control == CONTROL_NONE && st->setting == SETTING_NONE;
         const run_next next = r->reads_only && writes ? refuse_write(r) : perform_statement(r, st, cursor, rest);
         statements_release(c->statements, st);

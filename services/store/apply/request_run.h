@@ -31,6 +31,7 @@ typedef struct request_run {
         size_t group;        /* the number of the group at hand; */
         size_t first, count; /* its statements in the entry; */
         size_t number;       /* and the one of them that is at hand */
+        size_t prepared_count; /* statements that SQLite has taken; a text may hold several */
         bool transaction;    /* the group is done as a whole or not at all */
         bool writes;         /* a statement that isn't a read was prepared */
         bool reads_only;     /* its user may not write, and is told so */

@@ -367,12 +367,12 @@ static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Query 
         }
         json_end(t->context.json, NULL);
         put_session(t);
+        if (t->once)
+                return TRANSACTION_GOES_ON;
         if (!request_run_is_open(&t->run)) { /* OR ROLLBACK */
                 open_transaction_roll_back(t);
                 return TRANSACTION_OVER;
         }
-        if (t->once)
-                return TRANSACTION_GOES_ON;
         if (query->n_statements > 0 && note_step(t, query, seed) < 0)
                 return break_off(t, "out of memory: the transaction was rolled back");
         if (t->entry.size > TRANSACTION_STATEMENTS_BYTES_MAX)
@@ -439,14 +439,17 @@ transaction_outcome open_transaction_run(open_transaction *t, const Rq__Query *q
 transaction_outcome open_transaction_once(open_transaction *t, const Rq__Query *query, const atomic_bool *stop) {
         t->once = true;
         const transaction_outcome outcome = open_transaction_run(t, query, stop, NULL, NULL);
-        const bool needs_log = t->begun && (t->run.needs_log ||
-                                            sqlite3_txn_state(t->context.db, "main") == SQLITE_TXN_WRITE);
         t->answer_is_entry = false;
-        if (outcome == TRANSACTION_OVER)
-                return TRANSACTION_GOES_ON; /* a statement has undone all that was done before it */
         if (outcome != TRANSACTION_GOES_ON || (query->render != NULL && query->render->describe))
                 return outcome;
-        if (!needs_log) {
+        /* The view is one transaction. A statement that ends it (OR ROLLBACK) has undone the statements before it,
+         * and the later ones haven't run. Only in an entry does each stand for itself. */
+        const bool ended = !request_run_is_open(&t->run);
+        if (ended && (query->transaction || (query->n_statements == 1 && t->run.prepared_count == 1))) {
+                open_transaction_roll_back(t);
+                return outcome;
+        }
+        if (!ended && !t->run.needs_log && sqlite3_txn_state(t->context.db, "main") != SQLITE_TXN_WRITE) {
                 const bool undone = query->transaction && t->run.failed;
                 return undone || keep_temporary(t) >= 0 ? outcome : break_off(t, "out of memory: nothing was done");
         }
