@@ -79,12 +79,9 @@ class Table:
         self.separator = rng.choice(list(DIALECTS))
         self.quoting = rng.choice((csv.QUOTE_MINIMAL, csv.QUOTE_ALL, csv.QUOTE_NONNUMERIC))
         self.end = rng.choice(("\n", "\r\n"))
-        out = io.StringIO()
-        writer = csv.writer(out, delimiter=DIALECTS[self.separator], quoting=self.quoting, lineterminator=self.end)
-        if self.has_header:
-            writer.writerow(self.names)
-        writer.writerows(self.rows)
-        self.file = out.getvalue().encode(rng.choice(("utf-8", "utf-8-sig")))
+        if self.separator == "tab" and self.is_also_a_table_without_quotes():
+            self.separator = "comma"
+        self.file = self.text().encode(rng.choice(("utf-8", "utf-8-sig")))
         # What each parameter says of this file, once it is asked for.
         self.truth = {"separator": self.separator, "header": "yes" if self.has_header else "no", "escape": "none", "null": "", "decimal": "point"}
         self.told = {}
@@ -93,6 +90,20 @@ class Table:
         # A column of "a|b" is the same file as two columns with | between.
         if rng.random() < 0.2 or (count == 1 and not self.has_header):
             self.told["separator"] = self.separator
+
+    def text(self):
+        out = io.StringIO()
+        writer = csv.writer(out, delimiter=DIALECTS[self.separator], quoting=self.quoting, lineterminator=self.end)
+        if self.has_header:
+            writer.writerow(self.names)
+        writer.writerows(self.rows)
+        return out.getvalue()
+
+    def is_also_a_table_without_quotes(self):
+        """A value has a line end and tabs in such places that each line has as many tabs. A program that knows no
+        quotes writes the same file for another table, so no reader can tell which is meant."""
+        is_broken = any("\n" in v and "\t" in v for row in self.rows for v in map(str, row))
+        return is_broken and len({line.count("\t") for line in self.text().splitlines() if line.strip()}) == 1
 
     def wanted(self):
         names = [name or "c1" for name in self.names] if self.has_header else ["c%d" % (i + 1) for i in range(len(self.names))]

@@ -65,7 +65,8 @@ static rq_err is_header(sample *s, rq_bytes text, uint32_t used, bool *ret_heade
         return r;
 }
 
-/* Finds the sign that separates the names of columns below lines without it. 0: no sign does, or several do. */
+/* Finds the sign that separates the names of columns below lines without it. The first row must have it, too.
+ * 0: no sign does, or several do. */
 static rq_err find_sign_below_title(sample *s, rq_bytes text, char *ret_sign) {
         static const char signs[] = ",;\t|";
         rq_err r = RQ_OK;
@@ -76,8 +77,10 @@ static rq_err find_sign_below_title(sample *s, rq_bytes text, char *ret_sign) {
                 s->layout->syntax.separator = *sign;
                 for (int i = 0; (any = next_line(s, &next)) && s->line->count == 1 && i < CSV_TITLE_ROWS; i++)
                         at = next;
-                if (any && s->line->count > 1 && at.data != text.data)
-                        r = is_header(s, at, s->line->count, &names);
+                const uint32_t count = any && at.data != text.data ? s->line->count : 0;
+                const bool lacks_row = next_line(s, &next) && s->line->count == 1 && csv_line_filled(s->line) > 0;
+                if (count > 1 && !lacks_row)
+                        r = is_header(s, at, count, &names);
                 if (names && found != '\0')
                         return RQ_OK;
                 found = names ? *sign : found;
@@ -191,6 +194,15 @@ static rq_bytes skip_title(sample *s, rq_bytes text, csv_header told) {
         return text;
 }
 
+/* Whether the text has enough rows to show that the line above them is names. */
+static bool has_rows_to_tell(sample *s, rq_bytes rows) {
+        enum { ROWS_MIN = 3 };
+        int count = 0;
+        while (count < ROWS_MIN && next_line(s, &rows))
+                count++;
+        return count == ROWS_MIN;
+}
+
 /* Skips lines above the names of columns, if the next line is full and names the columns for certain. Such lines
  * fill at most half of the columns, or have fewer. *ret_groups: the lines directly above the names that may belong
  * to them, as ,2025,,2026, above Name,Sales,Cost,Sales,Cost. Only such a line may fill more than half. */
@@ -204,11 +216,16 @@ static rq_err skip_lines_above_names(sample *s, rq_bytes *at, rq_bytes *ret_grou
                 const bool is_full = filled * 2 > used && s->line->count >= used;
                 if (is_full && filled == used)
                         break;
+                const bool is_of_pandas = is_full && filled + 1 == used && s->line->fields[0].size == 0;
                 table = next;
                 groups = filled > 1 && s->line->count >= used ? groups : next;
                 any = next_line(s, &next);
                 const bool needs_groups = any && (csv_line_has_twins(s->line) || csv_line_filled(s->line) < used);
                 if (!any || (is_full && !needs_groups))
+                        break;
+                /* pandas names all columns but the first. Its first row may have gaps, and a text above a number. */
+                if (is_of_pandas && csv_line_filled(s->line) > 1 && !csv_line_has_twins(s->line) &&
+                    !has_rows_to_tell(s, next))
                         break;
                 if (is_full || csv_line_filled(s->line) * 2 > used)
                         r = is_header(s, table, used, &names);

@@ -180,6 +180,8 @@ static void test_names_over_two_lines(void **state) {
               "3('Bonn','5','6') 4('Kiel','1','2') Shop:t,Sales:i,Cost:i");
         gives(",Figures of shops,,\nShop,Sales,Cost,Staff\nBonn,5,6,7\n",
               "3('Bonn','5','6','7') Shop:t,Sales:i,Cost:i,Staff:i");
+        /* The first row of pandas is no second line of names. */
+        gives(",city,id\nann,,none\nbob,,2024-01-02\n", "2('ann',~,'none') 3('bob',~,'2024-01-02') c1:t,city:t,id:t");
         /* pandas writes two names for each column, and the one of the index below. */
         asks("Shop,Bonn,Bonn,Kiel,Kiel\nFigure,Sales,Cost,Sales,Cost\nDay,,,,\n1,5,6,7,8\n");
 }

@@ -74,6 +74,7 @@ static void test_one_column(void **state) {
                             decimal_comma = { .table = TEXT("t"), .decimal = TEXT("comma") };
         (void) state;
         gives("tags\na|b\nc|d\n", has_no_pipe);
+        gives("day\n-3\nnone\n, |new york,\n5%\n| o'neil\n", has_no_pipe); /* line 4 only looks like names */
         gives_with("tags\na|b\nc|d\n", &comma, "2('a|b') 3('c|d') unsure tags:t");
         gives("Temp\n21,5\n21,7\n22,0\n", has_no_comma);
         gives_with("Temp\n21,5\n21,7\n22,0\n", &decimal_comma,
