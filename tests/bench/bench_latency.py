@@ -128,6 +128,8 @@ class Vegeta:
             subprocess.run([self.program, "attack", "-format=json", "-rate=%d" % rate, "-duration=%ds" % seconds, "-max-workers=%d" % connections,
                             "-output=" + results.name], input=json.dumps(target) + "\n", text=True, check=True)
             report = json.loads(subprocess.run([self.program, "report", "-type=json", results.name], capture_output=True, check=True).stdout)
+        if report["errors"]:
+            sys.exit("requests of vegeta failed: %s" % report["errors"])
         return [report["latencies"]["%dth" % p] / 1e6 for p in PERCENTILES], report["throughput"]
 
     def stop(self):
