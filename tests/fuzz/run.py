@@ -42,7 +42,7 @@ def env():
             "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1"}
 
 
-def fuzz(folder, target, seconds, rss_mb):
+def fuzz(folder, target, seconds, rss_mb, seed):
     """True if nothing was found."""
     found, crashes = (os.path.join(folder, kind, target) for kind in ("found", "crashes"))
     os.makedirs(found, exist_ok=True)
@@ -51,7 +51,7 @@ def fuzz(folder, target, seconds, rss_mb):
     with open(log, "w") as f:
         code = subprocess.run(
             command(folder, target, "-max_total_time=%d" % seconds, "-rss_limit_mb=%d" % rss_mb, "-timeout=10", "-malloc_limit_mb=512",
-                    "-print_final_stats=1", "-artifact_prefix=%s/" % crashes, found, os.path.join(HERE, "corpus", target)),
+                    "-seed=%d" % seed, "-print_final_stats=1", "-artifact_prefix=%s/" % crashes, found, os.path.join(HERE, "corpus", target)),
             stdout=f, stderr=f, stdin=subprocess.DEVNULL, env=env(), timeout=seconds + 120, check=False).returncode
     with open(log, encoding="utf-8", errors="replace") as f:
         text = f.read()
@@ -76,6 +76,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("targets", nargs="*", metavar="TARGET", help="one or more of: " + " ".join(TARGETS))
     parser.add_argument("--seconds", type=int, default=10, help="for each target (default 10)")
+    parser.add_argument("--seed", type=int, default=0, help="what the mutations begin with (default: libFuzzer draws one)")
     parser.add_argument("--rss-mb", type=int, default=1024, help="memory that a target may use (default 1024)")
     parser.add_argument("--build", default=os.path.join(ROOT, "build-fuzz"), help="build folder (default build-fuzz)")
     parser.add_argument("--hasty", action="store_true", help="compile in half the time, without optimisation: for runs of a few seconds")
@@ -97,7 +98,7 @@ def main():
             merge(folder, target)
         return 0
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as one_for_each_core:
-        passed = sum(one_for_each_core.map(lambda target: fuzz(folder, target, args.seconds, args.rss_mb), targets))
+        passed = sum(one_for_each_core.map(lambda target: fuzz(folder, target, args.seconds, args.rss_mb, args.seed), targets))
     print("%d passed, %d failed" % (passed, len(targets) - passed))
     return 0 if passed == len(targets) else 1
 

@@ -21,6 +21,8 @@ LOGS = ROOT / "build-check" / "logs"
 UNSTEADY = ROOT / "tests" / "unsteady"
 CORES = os.cpu_count() or 1
 MOST = 3 * CORES        # jobs at once: those that mostly wait have bursts, too
+BUDGET_SECONDS = 120    # of a suite that names none
+BUDGET_MINUTES, QUICK_BUDGET_MINUTES = 30, 5    # of a whole run
 LIMIT_SECONDS = 1800    # a job that takes longer hangs
 SUMMARY = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?", re.M)
 CTEST = re.compile(r"^\d+% tests passed, (\d+) tests failed out of (\d+)$", re.M)
@@ -44,7 +46,7 @@ class Job:
         self.apart: bool = row.get("apart", False)
         self.again: bool = row.get("again", False)
         self.outside: bool = row.get("outside", not is_suite)
-        self.budget: int = row.get("budget", 120)
+        self.budget: int = row.get("budget", BUDGET_SECONDS)
         self.process: subprocess.Popen[bytes] | None = None
         self.begun = self.took = self.cpu = 0.0
         self.verdict: Verdict | None = None
@@ -56,9 +58,12 @@ class Job:
         return min(self.expected.cores, CORES) if self.is_suite else 0.8
 
     @property
+    def first_log(self) -> pathlib.Path:
+        return LOGS / (re.sub(r"[^\w]+", "-", self.name).strip("-") + ".log")
+
+    @property
     def log(self) -> pathlib.Path:
-        name = re.sub(r"[^\w]+", "-", self.name).strip("-")
-        return LOGS / (name + (".log" if self.tries < 2 else ".again.log"))
+        return self.first_log if self.tries < 2 else self.first_log.with_suffix(".again.log")
 
     def start(self, modestly: bool = False) -> None:
         self.tries += 1
@@ -104,10 +109,14 @@ class Job:
         return [line[:1000] for line in text.splitlines() if re.match(pattern, line)][:most]
 
 
+def read_suites() -> dict[str, Any]:
+    with open(ROOT / "tests/suites.toml", "rb") as f:
+        return tomllib.load(f)
+
+
 def read_plan(args: argparse.Namespace) -> list[Job]:
     """The suites that are wanted, and the builds that they need."""
-    with open(ROOT / "tests/suites.toml", "rb") as f:
-        plan = tomllib.load(f)
+    plan = read_suites()
     known = times.read()
     rqd = "build-check/bin/rqd" if args.quick else "build-package/bin/rqd"
     jobs = []
@@ -237,18 +246,18 @@ def judge_unsteady(run: Run) -> list[str]:
         first = job.verdict
         if not run.again(job):
             continue
+        logs = "%s and %s" % (job.first_log.relative_to(ROOT), job.log.relative_to(ROOT))
         if job.name in known:
             job.verdict = first
-            found.append("%s: unsteady again, and it stands in tests/unsteady: find out why" % job.name)
+            found.append("%s: unsteady again, and it stands in tests/unsteady: find out why. Logs: %s" % (job.name, logs))
             continue
         with open(UNSTEADY, "a", encoding="utf-8") as f:
             f.write(job.name + "\n")
-        found.append("%s: unsteady. It failed and then passed: logs in %s. tests/unsteady names it now: commit that, or find out why" %
-                     (job.name, LOGS.relative_to(ROOT)))
+        found.append("%s: unsteady. It failed and then passed. tests/unsteady names it now: commit that, or find out why. Logs: %s" % (job.name, logs))
     return found
 
 
-def report(run: Run, unsteady: list[str]) -> int:
+def report(run: Run, unsteady: list[str], long: bool) -> int:
     suites = [j for j in run.jobs if j.is_suite]
     print()
     for job in suites:
@@ -258,6 +267,9 @@ def report(run: Run, unsteady: list[str]) -> int:
     for job in suites:
         if job.took > job.budget:
             print("%s: took %.0f s, and its budget is %d s" % (job.name, job.took, job.budget))
+    minutes, budget = (time.monotonic() - run.begun) / 60, QUICK_BUDGET_MINUTES if run.quick else BUDGET_MINUTES
+    if minutes > budget and not long:
+        print("The run took %.1f minutes, and its budget is %d" % (minutes, budget))
     for text in unsteady:
         print(text)
     for job in run.jobs:
@@ -320,9 +332,9 @@ def main() -> int:
     run.all()
     if args.write_times:
         measured = {j.name: times.Time(j.took, j.cpu) for j in jobs if j.tries and j.verdict and not j.verdict.failed}
-        times.write({**times.read(), **measured})
+        times.write({**times.read(), **measured}, {row["name"]: row.get("budget", BUDGET_SECONDS) for row in read_suites()["suite"]})
     unsteady = judge_unsteady(run)
-    return report(run, unsteady)
+    return report(run, unsteady, args.long)
 
 
 if __name__ == "__main__":

@@ -5,8 +5,8 @@ import re
 from typing import NamedTuple
 
 README = pathlib.Path(__file__).resolve().parents[1] / "README.md"
-HEAD = "| suite or build | seconds | of processor |\n|---|---:|---:|\n"
-ROW = re.compile(r"^\| (.+?) \| (\d+) \| (\d+) \|$")
+HEAD = "| suite or build | seconds | of processor | budget |\n|---|---:|---:|---:|\n"
+ROW = re.compile(r"^\| (.+?) \| (\d+) \| (\d+) \| \d* \|$")
 
 
 class Time(NamedTuple):
@@ -26,11 +26,12 @@ def read() -> dict[str, Time]:
     return {row[1]: Time(int(row[2]), int(row[3])) for row in rows if row}
 
 
-def write(times: dict[str, Time]) -> None:
+def write(times: dict[str, Time], budgets: dict[str, int]) -> None:
+    """Builds have no budget."""
     text = README.read_text(encoding="utf-8")
     begin = text.index(HEAD) + len(HEAD)
     end = begin
     while text.startswith("| ", end):
         end = text.index("\n", end) + 1
-    rows = ["| %s | %.0f | %.0f |\n" % (name, *times[name]) for name in sorted(times, key=lambda n: -times[n].seconds)]
+    rows = ["| %s | %.0f | %.0f | %s |\n" % (name, *times[name], budgets.get(name, "")) for name in sorted(times, key=lambda n: -times[n].seconds)]
     README.write_text(text[:begin] + "".join(rows) + text[end:], encoding="utf-8")

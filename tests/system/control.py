@@ -413,12 +413,12 @@ def bench_of_a_bad_server(t, c):
         words = ["-H", "127.0.0.1:%d" % server.server_port, "bench", "insert", "--json", "--connections", "1", "--rate", "1", "--seconds"]
         endless = b"HTTP/1.0 200 OK\r\n\r\n"
         for server.head, server.piece, why in ((b"220 no HTTP\r\n", b"x", "Weird server reply"), (endless, bytes(1 << 20), "size exceeded")):
-            code, out, err = c.run(*words, "1", where=False)
+            code, out, err = c.run(*words, "2", where=False)
             t.check(code == 1 and why in err, "%s: %d %r %r" % (why, code, out, err))
         server.head, server.piece = endless, b"x"
         server.asked.clear()
         held = subprocess.Popen([c.program, *words, "600"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        server.asked.wait(60)
+        t.check(server.asked.wait(60) and held.poll() is None, "the bench waits for its answer")
         held.send_signal(signal.SIGINT)
         t.check(wait_for(lambda: held.poll() is not None), "Ctrl-C ends an answer that trickles without end")
         held.kill()

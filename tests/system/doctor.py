@@ -119,7 +119,11 @@ def check_running(t, d, parent):
         os.chown(store, 0, -1)
         os.chmod(parent, 0o755)
         os.chmod(node.work_dir, 0o755)
-        stranger = d.run("--quick", *flags, user=65534, group=65534, cwd="/")
+        with tempfile.TemporaryDirectory(prefix="rqtest-") as public:    # the build may lie where only root can look
+            os.chmod(public, 0o755)
+            for name in ("rqd", "rqd-doctor"):
+                shutil.copy(os.path.join(os.path.dirname(d.rqd), name), public)
+            stranger = Doctor(d.t, os.path.join(public, "rqd")).run("--quick", *flags, user=65534, group=65534, cwd="/")
         d.expect(stranger, "folders", "UNKNOWN", "")
     os.rename(store, store + ".away")
     d.expect(d.run("--quick", *flags), "folders", "CRITICAL", "has consensus/ but not store/")

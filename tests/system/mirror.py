@@ -186,10 +186,15 @@ def other_readers(c):
     node.wait_ready()
     file, rng = accounts(c, node), random.Random(10)
     c.follow(node, file)
-    old, why = find_program("sqlite3", "sqlite=3.34", "RQ_TEST_OLD_SQLITE", "sqlite-3.34")
-    c.check(old, why)
-    commands = {"SQLite 3.34": ["sh", "-c", SHELL_READER, old], "sqlite3": ["sh", "-c", SHELL_READER, "sqlite3"], "php": ["php", "-r", PHP_READER, "--"],
+    commands = {"sqlite3": ["sh", "-c", SHELL_READER, "sqlite3"], "php": ["php", "-r", PHP_READER, "--"],
                 "node": ["node", "--no-warnings", "--input-type=module", "-e", NODE_READER, "--"]}
+    old, why = find_program("sqlite3", "sqlite=3.34", "RQ_TEST_OLD_SQLITE", "sqlite-3.34")
+    if old:
+        commands["SQLite 3.34"] = ["sh", "-c", SHELL_READER, old]
+    elif shutil.which("micromamba"):
+        c.check(False, why)
+    else:
+        print("SKIP other readers, SQLite 3.34: %s" % why)
     until, readers = file + ".until", {}
     for name, command in commands.items():
         missing = shutil.which(command[-1] if command[0] == "sh" else command[0]) is None

@@ -205,7 +205,7 @@ static void spin_until_durable(void) {
         assert_int_equal(report.done, the.submitted);
 }
 
-/* A slow machine only takes longer, so this can't fail by chance. */
+/* A slow machine only takes longer, so this can't fail by chance. It tells only if two syncs take less than 1 ms. */
 static void test_an_entry_waits_for_those_that_are_expected(void **state) {
         (void) state;
         for (uint64_t index = 1; index + 4 <= ENTRIES_MAX; index += 5) {
