@@ -101,6 +101,18 @@ def a_statement_that_rolls_back(c):
                 c.check(said == [*answers, []] and kept == [[[1], [2], [3]], [[v] for v in rows]], "%s: %s, and then %s" % (together, said, kept))
 
 
+def as_without_a_view(c):
+    """A request that only writes temporary tables keeps the rules of any other: deferred keys, and all or nothing."""
+    session = ByRequests(ready(c))
+    session.run("PRAGMA foreign_keys=ON", "CREATE TEMP TABLE p(id INTEGER PRIMARY KEY)", "CREATE TEMP TABLE k(p REFERENCES p DEFERRABLE INITIALLY DEFERRED)")
+    said = session.run("INSERT INTO k VALUES(9)", "INSERT INTO p VALUES(9)", "SELECT count(*) FROM k")
+    c.check(said == [None, [], [[0]]], "a row without its parent: %s" % said)
+    answer = session.client.request("POST", "/db/request?transaction&session=" + session.session, json.dumps(["DROP TABLE k", "DROP TABLE p", "SELECT * FROM nowhere"]))
+    session.session = json.loads(answer.body)["session"]
+    said = session.run("SELECT id FROM p")
+    c.check(b"no such table: nowhere" in answer.body and said == [[[9]]], "a transaction that fails drops nothing: %s, %s" % (answer.body, said))
+
+
 def gone(c):
     """The tables were in memory. Each statement says so, until there is a new session."""
     node = ready(c)
@@ -180,4 +192,4 @@ def limits(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, as_without_a_view, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))

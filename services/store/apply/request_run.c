@@ -105,7 +105,12 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
         r->writes |= !st->readonly;
         r->prepared_count++;
         const bool writes = !st->readonly && st->control == CONTROL_NONE && st->setting == SETTING_NONE;
-        const run_next next = r->reads_only && writes ? refuse_write(r) : perform_statement(r, st, cursor, rest);
+        run_next next = r->reads_only && writes ? refuse_write(r) : perform_statement(r, st, cursor, rest);
+        /* A view checks deferred keys only at its end. In an entry, this statement's own end checks them. */
+        if (next == RUN_GOES_ON && writes && r->only_temporary && unit_misses_keys(c)) {
+                r->needs_log = true;
+                next = RUN_NEEDS_LOG;
+        }
         statements_release(c->statements, st);
         if (r->schema_changed)
                 statements_forget(c->statements);

@@ -39,7 +39,7 @@ typedef struct request_run {
         session_notes *notes; /* what its session remembers, and does so behind it; NULL: it has none */
         const Rq__Temporary *temporary; /* the session's temporary tables before it; NULL: they end with the request */
         bool only_temporary; /* a statement that writes to the database isn't run: */
-        bool needs_log;      /* there was one */
+        bool needs_log;      /* there was one, or one that violates a deferred foreign key */
         uint64_t hash;
         bool digests;        /* what the client is told is digested, into */
         uint64_t answers;    /* this digest (apply/answer_digest.h) */

@@ -303,12 +303,15 @@ static const char *begin_entry(open_transaction *t, const Rq__Session *session) 
         return r < 0 || t->run.error < 0 ? no_memory : NULL;
 }
 
+/* Whether the request is to be done as a whole or not at all, and has failed. */
+static bool is_undone(const open_transaction *t) { return t->run.transaction && t->run.failed; }
+
 static void put_session(open_transaction *t) {
         char text[SESSION_NOTES_BYTES];
         if (t->run.notes == NULL)
                 return;
         request_run_note_session(&t->run);
-        if (t->once && t->context.has_temporary && temporary_image_is_empty(t->context.db))
+        if (t->once && !is_undone(t) && t->context.has_temporary && temporary_image_is_empty(t->context.db))
                 t->notes.temporary = 0;
         else if (t->context.has_temporary)
                 number_temporary(t);
@@ -449,10 +452,11 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Query *
                 open_transaction_roll_back(t);
                 return outcome;
         }
-        if (!ended && !t->run.needs_log && sqlite3_txn_state(t->context.db, "main") != SQLITE_TXN_WRITE) {
-                const bool undone = query->transaction && t->run.failed;
-                return undone || keep_temporary(t) >= 0 ? outcome : break_off(t, "out of memory: nothing was done");
-        }
+        if (!ended && !t->run.needs_log && sqlite3_txn_state(t->context.db, "main") != SQLITE_TXN_WRITE)
+                return is_undone(t) || keep_temporary(t) >= 0 ? outcome
+                                                              : break_off(t, "out of memory: nothing was done");
+        if (query->reads_only) /* an entry would run its writes, too */
+                return break_off(t, "a statement has failed and ended the request: send the statements one by one");
         rq_buf field = {0};
         number_temporary(t);
         const rq_err r = put_temporary(t, &field);

@@ -51,9 +51,9 @@ bool open_transaction_ends_quickly(const open_transaction *t);
 /* Runs the query's statements. If their session has temporary tables, they are there. */
 transaction_outcome open_transaction_run(open_transaction *t, const Rq__Query *query, const atomic_bool *stop,
                                          transaction_send send, void *arg);
-/* Instead, behind open_transaction_begin(): runs statements that stand for themselves, with their session's temporary
- * tables, and keeps what becomes of those. TRANSACTION_OVER: they write to the database, or one of several rolls back,
- * and nothing was done. The answer is the field temporary of the entry that they are to be. */
+/* Instead, behind open_transaction_begin(): runs statements that stand for themselves, with their session's
+ * temporary tables, and keeps what becomes of those. TRANSACTION_OVER: they must run as an entry, mostly because they
+ * write to the database, and nothing was done. The answer is the field temporary of that entry. */
 transaction_outcome open_transaction_once(open_transaction *t, const Rq__Query *query, const atomic_bool *stop);
 /* The same, as the first step, in no time. false: it takes longer, and nothing is left of the transaction. */
 bool open_transaction_try(open_transaction *t, const Rq__Query *query, transaction_outcome *ret_outcome);
