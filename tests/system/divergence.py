@@ -199,7 +199,7 @@ def a_leader_that_is_wrong(c):
     wait_for("it leads", LONG, leads, 0.5)
     load = Load(others)
     try:
-        see_it(victim)
+        see_it(others[0])    # a new leader compares content at once, so it may refuse its own clients by now
         wait_for("it is set aside", LONG, lambda: set_aside(victim), 0.2)
         victim.wait_ready(LONG)
         wait_for("all are equal again", LONG, lambda: equal_everywhere(cluster), 0.3)
