@@ -54,7 +54,18 @@ void stuck_on_fetch(consensus *c) {
         c->stuck->told_until = 0;
 }
 
+/* Whether the store was told to leave the entry out. It may have said that it is stuck before it read that. */
+static bool was_told(const consensus *c, raft_index index) {
+        const left_outs *list = driver_left_out(c->driver);
+        for (size_t i = 0; i < list->count; i++)
+                if (list->v[i].index == index && list->v[i].by_index <= c->stuck->told_until)
+                        return true;
+        return false;
+}
+
 void stuck_on_store(consensus *c, raft_index index, Rq__Stuck__Why why) {
+        if (was_told(c, index))
+                return;
         if (why == RQ__STUCK__WHY__LACKS_ROOM) {
                 c->stuck->lacks = index > c->stuck->old ? index : 0;
         } else {

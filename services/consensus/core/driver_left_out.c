@@ -41,13 +41,16 @@ rq_err driver_leave_out(driver *d, raft_index index, bool for_room) {
 
 /* Returns the commit index that a member may be told. A member takes no more of a commit index than
  * it has of the log. So the index stays below an entry that is left out, until the member has the
- * record and the record is committed.
+ * record and the record is committed. This node has forgotten the records before its log's base, so a
+ * member that lacks some of that part is told nothing: it gets a snapshot.
  *
  * A leader whose own store is stuck, or hasn't come yet to say so, may follow a leader that has
  * proposed the record, without having the record itself. Before an entry of its own term is
  * committed, that record may still win (thesis, figure 3.7). Until then nobody is led to apply what
  * this leader's store hasn't. */
 raft_index driver_commit_for(const driver *d, raft_index commit, raft_index known) {
+        if (known < raft_trail_of(d->raft)->base_index)
+                return 0;
         for (size_t i = 0; i < d->left_out.count; i++) {
                 const left_out *one = &d->left_out.v[i];
                 if (commit >= one->index && (commit < one->by_index || known < one->by_index))

@@ -311,6 +311,11 @@ void snapshot_receipt_store_gone(snapshot_receipt *s) {
 
 /* --- the log follows -------------------------------------------------------- */
 
+/* Whether the log can't go on behind the base, and has nothing committed there that it would lose. */
+static bool log_lacks_base(const snapshot_receipt *s) {
+        return !log_has(s, s->base.index, s->base.term) && s->base.index > raft_commit_of(driver_raft(s->c->driver));
+}
+
 bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_term term) {
         const base_file *base = &s->base;
         if (s->rebase_wanted)
@@ -318,8 +323,7 @@ bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_ter
         if (s->phase == RECEIPT_STAGING)
                 send_begin(s); /* the store wasn't there, or has lost the snapshot */
         snapshot_sends_store_came(s->c->sends, log_has(s, applied, term) ? applied : 0);
-        if (base->configuration.size == 0 || base->index != applied || base->term != term ||
-            log_has(s, applied, term) || applied <= raft_commit_of(driver_raft(s->c->driver)))
+        if (base->configuration.size == 0 || base->index != applied || base->term != term || !log_lacks_base(s))
                 return false;
         s->rebase_wanted = true;
         rq_task_post(&s->rebase);
@@ -334,7 +338,10 @@ rq_err snapshot_receipt_finish_rebase(snapshot_receipt *s, const rq_uuid *disk_u
 
 const base_file *snapshot_receipt_base(const snapshot_receipt *s) { return &s->base; }
 
-/* Opens everything of the folder anew, as at a start. Whoever waits for an answer gets one first. */
+/* Opens everything of the folder anew, as at a start. Whoever waits for an answer gets one first.
+ *
+ * Appends may have come since this was planned, and the leader may count on them. Then the log stays as it is. The
+ * folder is opened anew all the same, so that the store asks again. */
 static void on_rebase(void *arg) {
         snapshot_receipt *s = arg;
         consensus *c = s->c;
@@ -344,13 +351,16 @@ static void on_rebase(void *arg) {
         forget(s);
         if (c->o.config.witness && !needs_position(s, &offer)) /* appends have come meanwhile */
                 return;
+        const bool anew = log_lacks_base(s);
+        rq_err r = RQ_OK;
         s->folder.leave(c, "this node was brought up to date by a snapshot; the write may or may not have happened");
-        rq_err r = rebase_now(c->o.io, c->o.dir_fd, c->o.dir_path, &c->identity.disk_uuid, &s->base,
-                              c->o.config.segment_bytes);
+        if (anew)
+                r = rebase_now(c->o.io, c->o.dir_fd, c->o.dir_path, &c->identity.disk_uuid, &s->base,
+                               c->o.config.segment_bytes);
         base_file_done(&s->base);
         s->folder.reopen(c); /* logs what is wrong if it fails */
         if (r >= 0 && told && c->driver != NULL)
-                reply(s, &offer, PEER_SNAPSHOT_DONE, 0, 0);
+                reply(s, &offer, anew ? PEER_SNAPSHOT_DONE : PEER_SNAPSHOT_FAILED, 0, 0);
 }
 
 /* --- the turn --------------------------------------------------------------- */

@@ -52,6 +52,37 @@ static void test_a_late_member_knows_before_it_applies(void **state) {
         cluster_free(c);
 }
 
+/* The member has the entry, and hasn't heard that it is committed. The leader's log has lost the record since. */
+static void test_a_record_before_the_base_still_counts(void **state) {
+        cluster *c = cluster_new(3, 3);
+        (void) state;
+        const int leader = elect(c), late = (leader + 1) % 3, other = 3 - leader - late;
+        driver *d = c->nodes[leader].d;
+        elapse(c, 3 * HEARTBEAT_US);
+        const raft_index entry = raft_trail_of(driver_raft(d))->last + 1;
+        assert_int_equal(propose(c, leader, 1, "crash"), RQ_OK);
+        while (raft_commit_of(driver_raft(d)) < entry) {
+                deliver_all(c);
+                isolate(c, other, true);
+                for (int i = 0; i < c->count; i++)
+                        (void) turn_node(c, i);
+        }
+        isolate(c, late, true);
+        isolate(c, other, false);
+        c->cut[late][other] = c->cut[other][late] = true;
+        assert_int_equal(driver_leave_out(d, entry, false), RQ_OK);
+        elapse(c, 3 * HEARTBEAT_US);
+        assert_true(c->nodes[leader].applied_index > entry);
+        driver_compacted(d, c->nodes[leader].applied_index);
+        settle(c);
+        assert_int_equal(driver_left_out(d)->count, 0);
+        assert_int_equal(raft_trail_of(driver_raft(c->nodes[late].d))->last, entry);
+        isolate(c, late, false);
+        elapse(c, 3 * HEARTBEAT_US);
+        assert_true(c->nodes[late].applied_index < entry);
+        cluster_free(c);
+}
+
 /* A leader whose store hasn't said yet that it is stuck. The one before it may have proposed the record, and come back
  * with it. */
 static void test_a_new_leader_waits_for_its_own_entry(void **state) {
@@ -160,6 +191,7 @@ static void test_what_was_never_sent(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_late_member_knows_before_it_applies),
+                cmocka_unit_test(test_a_record_before_the_base_still_counts),
                 cmocka_unit_test(test_a_new_leader_waits_for_its_own_entry),
                 cmocka_unit_test(test_who_leads_no_more_sends_no_heartbeats),
                 cmocka_unit_test(test_members_are_known_where_the_store_is),
