@@ -48,7 +48,9 @@ void check_rebased(world *w, const sim_node *n, const log_recovered *log) {
                            n->number, (unsigned long) base, (unsigned long) log->base_term);
                 return;
         }
-        if (log->last_index != base || log->clock_us != entry->clock_us)
+        /* A position has the clock of a segment's header. That may be of an entry that was replaced since. */
+        if (log->last_index != base || log->clock_us < entry->clock_us ||
+            (log->clock_us > entry->clock_us && !n->witness))
                 world_fail(w, "install",
                            "node %u: its log has begun anew behind index %lu and isn't empty, or its clock is another",
                            n->number, (unsigned long) base);

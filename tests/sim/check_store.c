@@ -3,22 +3,23 @@
 #include "world.h"
 
 /* One that ends a store is left out by all, or by none. */
-static bool a_member_is_beyond(const world *w, const sim_node *n, raft_index index) {
+static bool another_is_beyond(const world *w, const sim_node *n, raft_index index, bool of_members) {
         for (unsigned i = 0; i < w->node_count; i++)
-                if (w->nodes[i] != n && checks_is_member(w, w->nodes[i]->id) && w->nodes[i]->store.now.applied >= index)
+                if (w->nodes[i] != n && checks_is_member(w, w->nodes[i]->id) == of_members &&
+                    w->nodes[i]->store.now.applied >= index)
                         return true;
         return false;
 }
 
 static void check_fate(world *w, const sim_node *n, raft_index index, committed_entry *entry, bool omitted) {
         const uint8_t fate = omitted ? FATE_LEFT_OUT : FATE_APPLIED;
-        if (entry->fate == FATE_OPEN)
-                entry->fate = fate;
-        else if (entry->fate != fate && !a_member_is_beyond(w, n, index))
-                entry->fate = fate; /* whoever had applied it was removed from the cluster, with what it knew */
-        else if (entry->fate != fate)
+        const bool differs = entry->fate != FATE_OPEN && entry->fate != fate;
+        if (differs && another_is_beyond(w, n, index, true))
                 world_fail(w, "obstacles", "node %u %s entry %lu, which another one has %s", n->number,
                            omitted ? "leaves out" : "applies", (unsigned long) index, omitted ? "applied" : "left out");
+        /* Whoever had applied it was removed from the cluster, with what it knew. If it comes back, it differs. */
+        w->checks.spread |= differs && another_is_beyond(w, n, index, false);
+        entry->fate = fate;
 }
 
 void check_store_applied(world *w, const sim_node *n, const record_header *header, bool omitted) {

@@ -228,7 +228,8 @@ static void change_learner(world *w) {
                 target.members[target.count] = node_member(n);
                 target.members[target.count++].voter = false;
         }
-        (void) driver_configure(w->nodes[leader]->driver, &target);
+        if (faults_may_configure(w, w->nodes[leader], &target))
+                (void) driver_configure(w->nodes[leader]->driver, &target);
         node_wake(w, w->nodes[leader]);
 }
 

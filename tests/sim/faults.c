@@ -294,8 +294,9 @@ static void change_one(world *w, membership *m) {
                 m->members[at].voter = !voter;
 }
 
-/* The rule of steering.c: a leader removes others while its own store has a database, and never itself. */
-static bool keeps_a_database(const sim_node *leader, const membership *target) {
+bool faults_may_configure(const world *w, const sim_node *leader, const membership *target) {
+        if (!w->tuning.obstacles)
+                return true;
         for (uint32_t i = 0; i < target->count; i++)
                 if (rq_uuid_equal(&target->members[i].disk_uuid, &leader->disk_uuid) && target->members[i].voter)
                         return leader->store.stuck == 0 && driver_stream(leader->driver)->state != STREAM_MISFIT;
@@ -313,7 +314,7 @@ static void configure(world *w) {
                 membership target = *now;
                 for (uint64_t changes = world_chance(w, 400) ? 1 : 2 + world_random(w, 3); changes > 0; changes--)
                         change_one(w, &target);
-                if (w->tuning.obstacles && !keeps_a_database(n, &target))
+                if (!faults_may_configure(w, n, &target))
                         continue;
                 rq_err r = driver_configure(n->driver, &target);
                 world_trace(w, (trace_record) {

@@ -45,6 +45,9 @@ void faults_broke(world *w, sim_node *n);
 void faults_wipe(world *w, sim_node *n);
 /* No store has lost its database, or waits for another node's: one that is lost now may have been the only one. */
 bool faults_stores_are_whole(const world *w);
+/* Where stores get stuck, the rule of steering.c holds: a leader removes others while its own store has a database, and
+ * never itself. */
+bool faults_may_configure(const world *w, const sim_node *leader, const struct membership *target);
 /* A node has learned that its database differs. If it leads, another one needs a database just now. */
 void faults_on_refuted(world *w, const sim_node *n);
 

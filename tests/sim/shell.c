@@ -14,7 +14,7 @@
 #include "snapshot/position.h"
 #include "world.h"
 
-enum { LINK_US = 30, TASK_US = 40 };
+enum { LINK_US = 30, TASK_US = 40, LATE_TASK_US = 3000 };
 
 /* --- what production's functions call ------------------------------------------ */
 
@@ -60,8 +60,8 @@ void rq_task_post(rq_task *task) {
                         continue;
                 task->pending = true;
                 s->rebase = task;
-                world_plan(w, world_random(w, TASK_US), (event) { .type = EVENT_REBASE, .node = (uint8_t) i,
-                        .tag = w->nodes[i]->incarnation });
+                world_plan(w, world_random(w, world_chance(w, 250) ? LATE_TASK_US : TASK_US),
+                           (event) { .type = EVENT_REBASE, .node = (uint8_t) i, .tag = w->nodes[i]->incarnation });
         }
 }
 

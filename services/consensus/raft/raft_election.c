@@ -127,7 +127,7 @@ bool raft_is_elected(const raft *r) {
 
 void raft_count_votes(raft *r) {
         if (r->role == RAFT_PRE_CANDIDATE) {
-                if (raft_majority(r, RAFT_MEASURE_GRANTED, 1) == 1)
+                if (raft_majority(r, RAFT_MEASURE_GRANTED, 1) == 1 && raft_witness_may_stand(r))
                         raft_campaign_in_next_term(r, false);
                 return;
         }
@@ -232,7 +232,7 @@ void raft_on_vote_reply(raft *r, const raft_message *m) {
         if (!current || p == NULL)
                 return;
         p->answered = true;
-        p->granted |= m->vote_reply.granted && (!pre || raft_witness_counts(r, p));
+        p->granted |= m->vote_reply.granted;
         raft_count_votes(r);
 }
 

@@ -188,7 +188,7 @@ raft_id raft_best_successor(const raft *r); /* 0: none */
 
 /* raft_witness.c */
 void raft_witness_on_vote(raft *r, const raft_message *m, bool lacks_entries);
-bool raft_witness_counts(const raft *r, const raft_peer *p); /* whether its pre-vote is a reason to stand */
+bool raft_witness_may_stand(const raft *r); /* it is no witness, or has the pre-vote of a node that it can complete */
 void raft_witness_settle(raft *r);                           /* the end of a leader's step */
 bool raft_witness_is(const raft *r, const raft_peer *p);
 raft_index raft_witness_last(const raft *r, const raft_peer *p); /* the last entry that this member gets for now */

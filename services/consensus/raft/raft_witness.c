@@ -31,8 +31,11 @@ void raft_witness_on_vote(raft *r, const raft_message *m, bool lacks_entries) {
                 r->election_deadline_us = r->now_us;
 }
 
-bool raft_witness_counts(const raft *r, const raft_peer *p) {
-        return !r->o.witness || r->now_us >= p->hopeless_until_us;
+bool raft_witness_may_stand(const raft *r) {
+        bool may = !r->o.witness;
+        for (uint32_t i = 0; i < RAFT_MEMBERS_MAX && !may; i++)
+                may = r->peers[i].granted && r->now_us >= r->peers[i].hopeless_until_us;
+        return may;
 }
 
 /* Whether the log can still complete a voter that answers, or that hasn't had the time to. */

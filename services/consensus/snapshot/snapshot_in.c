@@ -14,6 +14,7 @@
 
 enum {
         ASK_US       = 1000 * 1000,      /* between two questions for a snapshot */
+        SILENCE_US   = 5 * 1000 * 1000,  /* without a chunk: its sender may have forgotten it, so it is asked for */
         PATIENCE_US  = 90 * 1000 * 1000, /* without a chunk: another sender may begin */
         BODY_BYTES   = 256,
 };
@@ -412,10 +413,13 @@ void snapshot_receipt_turn(snapshot_receipt *s) {
         /* Its sender leads no more, if this node does. */
         if (s->phase == RECEIPT_STAGING && (raft_role_of(r) == RAFT_LEADER || now_us - s->heard_us > PATIENCE_US))
                 forget(s);
-        if (c->unformed || c->stopping || !is_misfit(s) || driver_stream(c->driver)->foreign ||
-            s->phase != RECEIPT_NONE || s->rebase_wanted || now_us - s->asked_us < ASK_US)
+        if (c->unformed || !is_misfit(s) || now_us - s->asked_us < ASK_US)
                 return;
         s->asked_us = now_us;
+        const bool is_silent = s->phase == RECEIPT_STAGING && now_us - s->heard_us > SILENCE_US;
+        if (c->stopping || driver_stream(c->driver)->foreign || (s->phase != RECEIPT_NONE && !is_silent) ||
+            s->rebase_wanted)
+                return;
         if (raft_role_of(r) == RAFT_LEADER) {
                 if (raft_transfer_is_under_way(r))
                         return; /* the voter that comes next would else be passed over each time */

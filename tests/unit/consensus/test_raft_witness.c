@@ -96,6 +96,29 @@ static void it_hands_over_without_a_commit_if_a_voter_needs_a_snapshot(void **st
         network_free(w);
 }
 
+/* 2 takes the witness's place. Amid that change 1 needs the witness's vote, and the witness that of 2, which it can't
+ * complete. The witness has the longest log. */
+static void it_stands_if_it_can_complete_one_of_two(void **state) {
+        network *w = led_by_1("");
+        (void) state;
+        isolate(w, 2, true);
+        assert_int_equal(configure(w, 1, with_witness("13", "2")), RQ_OK);
+        assert_int_equal(compact(w, 3, write_without_2(w)), RQ_OK);
+        assert_int_equal(configure(w, 1, with_witness("12", "")), RQ_OK);
+        settle(w);
+        assert_int_equal(propose(w, 1, 1, 10), RQ_OK);
+        assert_true(fetch_appends(w, 1));
+        crash(w, 1);
+        settle(w);
+        isolate(w, 2, false);
+        elapse(w, 5 * ELECTION);
+        start(w, 1);
+        assert_true(node_of(w, 3)->last > node_of(w, 1)->last);
+        elapse(w, 20 * ELECTION);
+        assert_int_equal(leader_of(w), 1);
+        network_free(w);
+}
+
 static void nobody_hands_it_leadership(void **state) {
         network *w = led_by_1("");
         (void) state;
@@ -147,6 +170,7 @@ int main(void) {
                 cmocka_unit_test(it_stands_last), cmocka_unit_test(it_completes_the_survivor_at_once_and_hands_over),
                 cmocka_unit_test(it_does_not_stand_if_it_can_complete_nobody),
                 cmocka_unit_test(it_hands_over_without_a_commit_if_a_voter_needs_a_snapshot),
+                cmocka_unit_test(it_stands_if_it_can_complete_one_of_two),
                 cmocka_unit_test(nobody_hands_it_leadership), cmocka_unit_test(it_rests_while_the_full_voters_keep_up),
                 cmocka_unit_test(the_last_database_stays),
         };
