@@ -101,6 +101,32 @@ def a_statement_that_rolls_back(c):
                 c.check(said == [*answers, []] and kept == [[[1], [2], [3]], [[v] for v in rows]], "%s: %s, and then %s" % (together, said, kept))
 
 
+def a_query_never_becomes_a_write(c):
+    """/db/query writes nothing: not behind a statement that fails, and not behind one that begins or ends a transaction."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v)")
+    insert = "INSERT INTO t VALUES(1)"
+
+    def ask(session, *statements):
+        answer = session.client.request("POST", "/db/query?session=" + session.session, json.dumps(statements))
+        session.session = json.loads(answer.body).get("session", session.session)
+        return answer.body
+
+    for before in (["CREATE TEMP TABLE k(v)"], ["SELECT 1"], ["BEGIN", "SELECT 1"]):
+        for statements in (["SELECT zeroblob(2000000000)", insert], ["ROLLBACK", insert], ["BEGIN", insert, "COMMIT"], ["BEGIN", insert, "COMMIT", "BEGIN"],
+                           ["BEGIN;" + insert + ";COMMIT"], ["SAVEPOINT a;" + insert], ["COMMIT;" + insert]):
+            session = ByRequests(node)
+            session.run(*before)
+            said = ask(session, *statements)
+            ask(session, "COMMIT")
+            c.check(b"error" in said and query(node, "SELECT * FROM t") == [], "%s, then %s: %s" % (before, statements, said))
+            write(node, "DELETE FROM t")
+    session = ByRequests(node)
+    session.run("BEGIN", insert)
+    said = ask(session, "COMMIT")
+    c.check(query(node, "SELECT * FROM t") == [(1,)], "it commits what another request has written: %s" % said)
+
+
 def as_without_a_view(c):
     """A request that only writes temporary tables keeps the rules of any other: deferred keys, and all or nothing."""
     session = ByRequests(ready(c))
@@ -192,4 +218,4 @@ def limits(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, as_without_a_view, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, a_query_never_becomes_a_write, as_without_a_view, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))

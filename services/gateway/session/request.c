@@ -72,6 +72,17 @@ static bool holds_for_all(rq_bytes run, bool (*holds)(rq_bytes sql)) {
 
 static bool all_may_be_read(rq_bytes run) { return holds_for_all(run, sql_may_be_read); }
 
+/* Whether the text does nothing but begin or end transactions and savepoints. */
+static bool only_moves(rq_bytes sql) {
+        sql_walk walk = { .rest = sql };
+        rq_bytes place, name;
+        sql_move move = SQL_STAYS;
+        while (sql_next_statement(&walk, &place, &move, &name))
+                if (move == SQL_STAYS)
+                        return false;
+        return move != SQL_STAYS;
+}
+
 static rq_bytes at_hand(const session_request *r) { return rq_bytes_of(r->run.data + r->at, r->next - r->at); }
 
 static rq_err put(session_work *work) {
@@ -88,6 +99,7 @@ static void refuse_all(session_request *r, unsigned status, const char *text) {
 /* One call, outside of a transaction. */
 static void start_together(session_request *r, size_t end) {
         r->next = end;
+        r->work.client->may_write = r->may_write && !r->reads_only;
         session_run_together(&r->work, all_may_be_read(at_hand(r)), r->work.client->params.transaction);
 }
 
@@ -107,7 +119,8 @@ static void start_next(session_request *r) {
         const bool forgiven = r->work.session->forgives && sql_move_of(sql, &name) == SQL_ROLLBACK;
         /* With parameters something follows the text. */
         const bool is_text = sql.data + sql.size == r->run.data + r->next && !client->params.associative;
-        client->may_write = r->may_write && (!r->reads_only || sql_move_of(sql, &name) != SQL_STAYS);
+        /* A query may commit what other requests have written. */
+        client->may_write = r->may_write && (!r->reads_only || only_moves(sql));
         if (open && whole)
                 refuse_all(r, 400, "a transaction is open in this session: `transaction` can't begin another one");
         else if (r->work.key.size > 0 && (open || cut < r->run.size))
