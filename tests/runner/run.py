@@ -248,7 +248,7 @@ def judge_unsteady(run: Run) -> list[str]:
             continue
         logs = "%s and %s" % (job.first_log.relative_to(ROOT), job.log.relative_to(ROOT))
         if job.name in known:
-            job.verdict = first
+            job.verdict, job.tries = first, 1    # the report shows the try that failed
             found.append("%s: unsteady again, and it stands in tests/unsteady: find out why. Logs: %s" % (job.name, logs))
             continue
         with open(UNSTEADY, "a", encoding="utf-8") as f:
