@@ -219,12 +219,9 @@ static rq_err apply_some(apply_thread *t, batch *b) {
         rq_err r = applier_run(t->applier, records, wanted, t, out, &applied, &bytes);
         if (r >= 0)
                 rq_histogram_add(&t->took, rq_clock_mono_ns() - began_ns);
+        /* If the load is being applied again, its pieces have their place in the log already. */
         if (!t->young)
-                out->shortage = (load_shortage) {
-                        0
-                /* If the load is being applied again, its pieces have their place in the log
-                 * already. */
-                };
+                out->shortage = (load_shortage) {0};
         /* Records that were committed before a failure have their results, too. */
         if (r < 0 && applied == 0) {
                 output_free(out);
