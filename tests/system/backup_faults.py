@@ -142,7 +142,7 @@ def a_gap_is_told(c):
     c.proxy.faults = [Fault(c.key, times=ALL, **FAULTS["full"])]
     for i in range(16):
         c.insert(node, "x" * 500000)
-        if i < 15:
+        if i == 0:    # the newest entries are kept, and a copy may be as of one of them
             amid = time.time()
     c.check(node.log_says("were dropped before the continuous backup had them"), "the journal tells what is dropped")
     c.proxy.faults = []

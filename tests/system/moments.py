@@ -193,7 +193,7 @@ def a_gap_is_told(c):
         pass    # in the way
     for i in range(16):
         execute(node, ["INSERT INTO t(v) VALUES(?)", "x" * 500000])
-        if i < 8:    # the newest entries are kept, and a copy may be as of one of them
+        if i == 0:    # the newest entries are kept, and a copy may be as of one of them
             amid = time.time()
     c.check(node.log_says("were dropped before the continuous backup had them"), "the journal tells what is dropped")
     os.unlink(c.objects)
