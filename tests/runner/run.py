@@ -26,7 +26,7 @@ BUDGET_MINUTES, QUICK_BUDGET_MINUTES = 30, 5    # of a whole run
 LIMIT_SECONDS = 1800    # a job that takes longer hangs
 SUMMARY = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?", re.M)
 CTEST = re.compile(r"^\d+% tests passed, (\d+) tests failed out of (\d+)$", re.M)
-FAILURE = re.compile(r"^\s*(FAIL|\[  FAILED|\[\s+(ERROR|LINE)|.*(ERROR: AddressSanitizer|runtime error:)|.*\*\*\*Failed)")
+FAILURE = re.compile(r"^\s*(FAIL|\[  FAILED|\[\s+(ERROR|LINE)|.*(ERROR: \w+Sanitizer|runtime error:)|.*\*\*\*(Failed|Exception))")
 
 
 class Verdict(NamedTuple):

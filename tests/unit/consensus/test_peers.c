@@ -1,6 +1,8 @@
 /* Members over loopback: what they send each other, how they lose and find each other, and other clusters. */
 #include "peers_world.h"
 
+#include <sys/stat.h>
+
 #include "peer/peer_dial.h"
 
 /* --- between members -------------------------------------------------------- */
@@ -310,14 +312,25 @@ static void test_the_port_is_taken(void **state) {
 }
 
 /* A name that nobody knows costs nothing but a word; freeing doesn't wait for it. */
+/* The folder has two links, and one more for each thread. */
+static nlink_t links_of_threads(void) {
+        struct stat st;
+        assert_int_equal(stat("/proc/self/task", &st), 0);
+        return st.st_nlink;
+}
+
 static void test_names_are_asked_elsewhere(void **state) {
         world *w = *state;
+        const nlink_t before = links_of_threads();
         membership wrong = w->members;
         (void) snprintf(wrong.members[2].raft_addr, sizeof wrong.members[2].raft_addr, "no-such-host.invalid:4002");
         assert_int_equal(peers_set_members(w->n[0].peers, &wrong), RQ_OK);
         assert_int_equal(peers_set_members(w->n[1].peers, &w->members), RQ_OK);
         RUN_UNTIL(w, up_both_ways(w, 0, 1));
         w->n[0].peers = peers_free(w->n[0].peers); /* perhaps while it is asked */
+        /* The sanitizer takes the resolver's memory for a leak if the process ends just as that thread does. */
+        for (int ms = 0; ms < 60000 && links_of_threads() > before; ms++)
+                (void) usleep(1000);
 }
 
 int main(void) {
