@@ -14,7 +14,8 @@
 #include "snapshot/position.h"
 #include "world.h"
 
-enum { LINK_US = 30, TASK_US = 40, LATE_TASK_US = 3000 };
+/* A late task waits much longer than in a real loop, so that appends often come between its plan and its run. */
+enum { LINK_US = 30, TASK_US = 40, LATE_TASK_US = 600 * 1000 };
 
 /* --- what production's functions call ------------------------------------------ */
 
