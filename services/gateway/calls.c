@@ -181,6 +181,7 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         ex->describe = c->describe;
         ex->request_mode = true;
         ex->may_write = client->may_write;
+        ex->as_query = client->as_query;
         ex->interactive = (message_interactive) { .step = step_of(c->kind), .id = c->transaction,
                                                    .step_budget = ex->gw->config->write_step_budget };
         choose_way(ex, c);

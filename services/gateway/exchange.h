@@ -114,6 +114,7 @@ struct exchange {
         bool typed;             /* values are answered with their types: Render.typed */
         bool describe;          /* no statement runs: Render.describe */
         bool may_write;         /* its client has the permission execute; calls.h looks at it */
+        bool as_query;          /* it is /db/query of a session, or a call for that */
 
         bool is_file;           /* the result is the bytes of a file, not JSON, */
         const char *file_type;  /* with this content type, */

@@ -119,7 +119,8 @@ def a_query_never_becomes_a_write(c):
             session.run(*before)
             said = ask(session, *statements)
             ask(session, "COMMIT")
-            c.check(b"error" in said and query(node, "SELECT * FROM t") == [], "%s, then %s: %s" % (before, statements, said))
+            cause = b"via query operation" if insert in statements else b"error"
+            c.check(cause in said and b"permission" not in said and query(node, "SELECT * FROM t") == [], "%s, then %s: %s" % (before, statements, said))
             write(node, "DELETE FROM t")
     session = ByRequests(node)
     session.run("BEGIN", insert)

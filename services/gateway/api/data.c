@@ -199,7 +199,7 @@ static bool take_session(exchange *ex) {
 }
 
 /* Whether the request belongs to a session that is more than notes, which then answers it. */
-static bool goes_to_session(exchange *ex, bool reads_only) {
+static bool goes_to_session(exchange *ex, bool as_query) {
         if (ex->params.named.size == 0 && !ex->params.has_session)
                 return false;
         if (is_queued(ex))
@@ -211,7 +211,7 @@ static bool goes_to_session(exchange *ex, bool reads_only) {
         else if (ex->params.named.size == 0 && !session_request_is_needed(ex))
                 return false;
         else
-                session_request_start(ex, reads_only);
+                session_request_start(ex, as_query);
         return true;
 }
 

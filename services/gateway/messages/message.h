@@ -62,7 +62,7 @@ typedef struct message_query {     /* the Query of READ and QUERY */
         bool is_backup;            /* it has a backup instead of statements: */
         rq_bytes backup;           /* an encoded Backup; empty if all its fields have their default */
         message_interactive interactive;
-        bool reads_only;
+        bool reads_only, as_query;
         uint64_t as_of_index, as_of_us; /* both 0: it reads the database as it is */
         rq_bytes branch;           /* its id; empty: none. It has interactive's clock_start_us */
         unsigned branch_step;

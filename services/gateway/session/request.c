@@ -16,7 +16,7 @@
 typedef struct session_request {
         session_work work;       /* the first member */
         hrana_stream stream;     /* a session without a name: one request has it, and then it is kept or a text again */
-        bool reads_only, may_write, pretty;
+        bool may_write, pretty;
         rq_bytes run;            /* its statements, */
         size_t at, next;         /* and those at hand */
         rq_buf results;          /* "{...},{...}" */
@@ -99,7 +99,7 @@ static void refuse_all(session_request *r, unsigned status, const char *text) {
 /* One call, outside of a transaction. */
 static void start_together(session_request *r, size_t end) {
         r->next = end;
-        r->work.client->may_write = r->may_write && !r->reads_only;
+        r->work.client->may_write = r->may_write && !r->work.client->as_query;
         session_run_together(&r->work, all_may_be_read(at_hand(r)), r->work.client->params.transaction);
 }
 
@@ -120,7 +120,7 @@ static void start_next(session_request *r) {
         /* With parameters something follows the text. */
         const bool is_text = sql.data + sql.size == r->run.data + r->next && !client->params.associative;
         /* A query may commit what other requests have written. */
-        client->may_write = r->may_write && (!r->reads_only || only_moves(sql));
+        client->may_write = r->may_write && (!client->as_query || only_moves(sql));
         if (open && whole)
                 refuse_all(r, 400, "a transaction is open in this session: `transaction` can't begin another one");
         else if (r->work.key.size > 0 && (open || cut < r->run.size))
@@ -338,7 +338,7 @@ static void enter(exchange *ex, session_request *r) {
         }
 }
 
-void session_request_start(exchange *ex, bool reads_only) {
+void session_request_start(exchange *ex, bool as_query) {
         session_request *r = calloc(1, sizeof *r);
         if (r == NULL) {
                 api_answer_try_later(ex, "too many requests are under way, nothing was done, try again");
@@ -348,7 +348,7 @@ void session_request_start(exchange *ex, bool reads_only) {
         r->work = (session_work) {
                 .session = &r->stream.session, .client = ex, .put = put, .take = take, .go_on = go_on
         };
-        r->reads_only = reads_only;
+        ex->as_query = as_query;
         r->may_write = ex->may_write;
         r->pretty = ex->params.pretty;
         ex->params.pretty = false; /* the calls' documents are put together before that */

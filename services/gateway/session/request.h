@@ -10,7 +10,7 @@
  * something. */
 bool session_request_is_needed(const exchange *ex);
 
-/* Runs ex->statements, and answers. reads_only: as /db/query. */
-void session_request_start(exchange *ex, bool reads_only);
+/* Runs ex->statements, and answers. as_query: as /db/query. */
+void session_request_start(exchange *ex, bool as_query);
 
 #endif

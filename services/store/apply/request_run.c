@@ -52,8 +52,9 @@ static const char *end_left_open(request_run *r) {
 }
 
 static run_next refuse_write(request_run *r) {
-        request_run_count(r, SQLITE_AUTH, 0, 0);
-        request_run_answer_problem(r, SQLITE_AUTH, false, STATEMENTS_READS_ONLY, false);
+        const int code = r->as_query ? SQLITE_ERROR : SQLITE_AUTH;
+        request_run_count(r, code, 0, 0);
+        request_run_answer_problem(r, code, false, r->as_query ? STATEMENTS_IN_QUERY : STATEMENTS_READS_ONLY, false);
         r->failed = true;
         return RUN_TEXT_ENDS;
 }

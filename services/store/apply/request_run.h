@@ -35,6 +35,7 @@ typedef struct request_run {
         bool transaction;    /* the group is done as a whole or not at all */
         bool writes;         /* a statement that isn't a read was prepared */
         bool reads_only;     /* its user may not write, and is told so */
+        bool as_query;       /* with reads_only: /db/query is the cause */
         char *first_problem; /* of the group, in RUN_PROBLEM_BYTES; NULL: not asked for */
         session_notes *notes; /* what its session remembers, and does so behind it; NULL: it has none */
         const Rq__Temporary *temporary; /* the session's temporary tables before it; NULL: they end with the request */

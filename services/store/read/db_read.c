@@ -43,7 +43,6 @@ enum {
         TRY_SLOW_US        = 2 * DB_TRY_US,
 };
 
-static const char change_refused[] = "attempt to change database via query operation";
 static const char timed_out_text[] = "query timeout";
 
 struct db_reader {
@@ -380,8 +379,9 @@ static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor,
                 return true; /* it follows the rows, and nothing of it would be seen */
         *ret_slot = true;
         if (!st->readonly) {
-                note_code(r, r->query->reads_only ? SQLITE_AUTH : SQLITE_ERROR);
-                prepare_error(r, r->query->reads_only ? STATEMENTS_READS_ONLY : change_refused);
+                const bool may_not = r->query->reads_only && !r->query->as_query;
+                note_code(r, may_not ? SQLITE_AUTH : SQLITE_ERROR);
+                prepare_error(r, may_not ? STATEMENTS_READS_ONLY : STATEMENTS_IN_QUERY);
                 return false;
         }
         if (parameters_bind(st->stmt, cursor, RECORD_FEATURE_LEVEL, problem) < 0)
@@ -516,7 +516,7 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
                 return refuse(r, st.problem);
         const char *why = st.stmt == NULL || sqlite3_column_count(st.stmt) == 0 || !statements_blank(rest)
                                   ? "a file has the rows of one statement"
-                          : !st.readonly ? change_refused
+                          : !st.readonly ? STATEMENTS_IN_QUERY
                                          : NULL;
         if (why == NULL && parameters_bind(st.stmt, &cursor, RECORD_FEATURE_LEVEL, problem) < 0)
                 why = "out of memory";

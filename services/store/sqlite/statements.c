@@ -24,8 +24,6 @@ enum {
         PREPARE_BYTES_FACTOR = 64, /* and so much more for each byte of its text */
 };
 
-static const char change_refused[] = "attempt to change database via query operation";
-
 struct statements {
         sqlite3 *db;
         authorizer authorizer;
@@ -113,7 +111,7 @@ static bool refused_by_name(statements *s, rq_bytes sql, statement *ret) {
                 return false;
         fail(s, ret, SQLITE_AUTH, "%s",
              is_writer(s) ? "VACUUM INTO is not available: a client has no files, use /db/backup?vacuum"
-                          : change_refused);
+                          : STATEMENTS_IN_QUERY);
         return true;
 }
 

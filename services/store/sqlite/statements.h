@@ -16,6 +16,8 @@ typedef struct statements statements;
 
 /* What a user without the permission execute is told of a statement that writes. */
 #define STATEMENTS_READS_ONLY "not authorized: this user may read only, the permission execute is missing"
+/* What /db/query says of it, in rqlite's words. */
+#define STATEMENTS_IN_QUERY "attempt to change database via query operation"
 
 /* Which rules the authorizer applies (docs/sql.md). */
 typedef enum statements_rules {

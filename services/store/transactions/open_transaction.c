@@ -334,6 +334,7 @@ static void run_step(open_transaction *t, const Rq__Query *query, uint64_t seed)
         r->flush = flush;
         r->digests = true;
         r->reads_only = query->reads_only;
+        r->as_query = query->as_query;
         r->answers = 0;
         r->writes = r->needs_log = false;
         r->only_temporary = t->once;

@@ -223,11 +223,13 @@ static void steps_and_keys(void **state) {
                 .interactive = { .step = STEP_COMMIT, .id = { { 1, 2, 3 } }, .step_budget = UINT64_C(5000000000),
                                  .clock_start_us = UINT64_MAX },
                 .reads_only = true,
+                .as_query = true,
         };
         assert_int_equal(message_send_query(near_side.link, 10, &query), RQ_OK);
         turn();
         Rq__Query *q = rq__query__unpack(NULL, far_side.payload.size, far_side.payload.data);
         assert_true(q != NULL && q->interactive != NULL && q->interactive->step == RQ__INTERACTIVE__STEP__COMMIT);
+        assert_true(q->as_query);
         assert_true(q->reads_only && q->interactive->id.len == RQ_UUID_BYTES && q->interactive->id.data[2] == 3 &&
                     q->interactive->step_budget == UINT64_C(5000000000) &&
                     q->interactive->clock_start_us == UINT64_MAX);
