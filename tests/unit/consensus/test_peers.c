@@ -311,7 +311,6 @@ static void test_the_port_is_taken(void **state) {
         second = peers_free(second);
 }
 
-/* A name that nobody knows costs nothing but a word; freeing doesn't wait for it. */
 /* The folder has two links, and one more for each thread. */
 static nlink_t links_of_threads(void) {
         struct stat st;
@@ -319,6 +318,7 @@ static nlink_t links_of_threads(void) {
         return st.st_nlink;
 }
 
+/* A name that nobody knows costs nothing but a word; freeing doesn't wait for it. */
 static void test_names_are_asked_elsewhere(void **state) {
         world *w = *state;
         const nlink_t before = links_of_threads();
