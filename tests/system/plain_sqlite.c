@@ -4,11 +4,13 @@
  *   E message                          it failed, maybe behind some rows
  *   N name <tab> name ...              columns
  *   R value <tab> value ...            a row: n, i (decimal), r (hexadecimal), t and b (hexadecimal bytes)
+ *   D                                  a new row has an id that SQLite may have drawn at random
  *   C changes last-rowid in-transaction
  * Options: fk for foreign keys.
  * In one thing it is a node, not SQLite: "PRAGMA foreign_keys=" also works within a transaction (decision 0034). */
 #include <sqlite3.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,6 +53,18 @@ static void put_row(sqlite3_stmt *stmt, bool names) {
 }
 
 static void fail(sqlite3 *db) { (void) printf("E %s\n", sqlite3_errmsg(db)); }
+
+/* Behind a row with the largest id, SQLite draws ids from the lower half of the positive numbers. The same statement
+ * may delete either row, so only this hook sees it. */
+static void on_row(void *arg, int action, const char *schema, const char *table, sqlite3_int64 id) {
+        bool *had_largest = arg;
+        (void) schema;
+        (void) table;
+        if (id == INT64_MAX)
+                *had_largest = true;
+        else if (*had_largest && action == SQLITE_INSERT && id > UINT32_MAX && id <= INT64_MAX / 2 + 1)
+                (void) puts("D");
+}
 
 /* Within a transaction SQLite overlooks "PRAGMA foreign_keys=ON" and "=OFF". A node heeds them, or says why it
  * can't. */
@@ -104,10 +118,12 @@ int main(int argc, char **argv) {
         sqlite3 *db;
         char *text = NULL;
         size_t capacity = 0;
+        bool had_largest = false;
         if (sqlite3_open(":memory:", &db) != SQLITE_OK)
                 return EXIT_FAILURE;
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, argc > 1 && strcmp(argv[1], "fk") == 0, NULL);
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DDL, 0, NULL); /* docs/sql.md */
+        (void) sqlite3_update_hook(db, on_row, &had_largest);
         while (getdelim(&text, &capacity, '\0', stdin) > 0) {
                 run(db, text);
                 (void) printf("C %lld %lld %d\n.\n", (long long) sqlite3_changes64(db),

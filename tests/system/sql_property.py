@@ -36,11 +36,7 @@ class Answer:
         self.rows = []
         self.changes = self.last_id = 0
         self.open = False       # a transaction is
-
-    def shows_drawn_ids(self):
-        """By RETURNING, in a column that has the last id, too. Its row may be gone by the end of the request."""
-        columns = zip(*self.rows, strict=True) if self.columns is not None else ()
-        return any(ROWID_MAX in column and any(isinstance(v, int) and 10 ** 15 < v <= ROWID_MAX // 2 for v in column) for column in columns)
+        self.drew = False       # a new row got its id at random
 
     def shown(self):
         return self.error or (self.rows if self.columns is not None else (self.changes, self.last_id))
@@ -76,6 +72,8 @@ class Plain:
                 answer.columns = [bytes.fromhex(name).decode() for name in rest.split("\t")]
             elif kind == b"R":
                 answer.rows.append([value_of(value) for value in rest.split("\t")])
+            elif kind == b"D":
+                answer.drew = True
             elif kind == b"E":
                 answer.error = rest
             elif kind == b"C":
@@ -161,10 +159,10 @@ class Run:
         self.errors += sum(e.error is not None for e in expected)
         for i, mine in enumerate(expected):
             theirs = results[i] if i < len(results) else {"error": answer.get("error", "no result")}
-            if 10 ** 15 < mine.last_id <= ROWID_MAX // 2:
+            if mine.drew:
                 raise RandomIds
             what = difference(mine, theirs)
-            if what and (self.draws_ids() or mine.shows_drawn_ids()):
+            if what and self.draws_ids():       # a constraint may have refused the id that one of them drew
                 raise RandomIds
             if what:
                 return "%s of\n  %s\n  SQLite: %.600s\n  node:   %.600s" % (what, statements[i], mine.shown(), json.dumps(theirs, ensure_ascii=False))
