@@ -223,9 +223,8 @@ static rq_err skip_lines_above_names(sample *s, rq_bytes *at, rq_bytes *ret_grou
                 const bool needs_groups = any && (csv_line_has_twins(s->line) || csv_line_filled(s->line) < used);
                 if (!any || (is_full && !needs_groups))
                         break;
-                /* pandas names all columns but the first. Its first row may have gaps, and a text above a number. */
-                if (is_of_pandas && csv_line_filled(s->line) > 1 && !csv_line_has_twins(s->line) &&
-                    !has_rows_to_tell(s, next))
+                /* pandas names all columns but the first. Its first row may have gaps or a text twice. */
+                if (is_of_pandas && !has_rows_to_tell(s, next))
                         break;
                 if (is_full || csv_line_filled(s->line) * 2 > used)
                         r = is_header(s, table, used, &names);

@@ -182,6 +182,8 @@ static void test_names_over_two_lines(void **state) {
               "3('Bonn','5','6','7') Shop:t,Sales:i,Cost:i,Staff:i");
         /* The first row of pandas is no second line of names. */
         gives(",city,id\nann,,none\nbob,,2024-01-02\n", "2('ann',~,'none') 3('bob',~,'2024-01-02') c1:t,city:t,id:t");
+        gives(",mail,note\nann,,\n7,8,2015-06-11\n", "2('ann',~,~) 3('7','8','2015-06-11') c1:t,mail:i,note:t");
+        gives(",city,note\nann,no,no\n7,8,9\n", "2('ann','no','no') 3('7','8','9') c1:t,city:t,note:t");
         /* pandas writes two names for each column, and the one of the index below. */
         asks("Shop,Bonn,Bonn,Kiel,Kiel\nFigure,Sales,Cost,Sales,Cost\nDay,,,,\n1,5,6,7,8\n");
 }
