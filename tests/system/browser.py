@@ -59,6 +59,10 @@ class Browser:
     def all(self, selector):
         return self.driver.find_elements(By.CSS_SELECTOR, selector)
 
+    def nth(self, selector, n=0):
+        """An element by its place, shown or not; waits for it."""
+        return self.wait("%s number %d" % (selector, n), lambda: self.all(selector)[n:])[0]
+
     def one(self, selector, text=""):
         """The first element there is that shows this text; waits for it."""
         return self.wait("%s %s" % (selector, text), lambda: next((e for e in self.all(selector) if text in e.text and e.is_displayed()), None))

@@ -7,6 +7,7 @@ import sqlite3
 import subprocess
 import threading
 import time
+import traceback
 
 from cluster_nodes import Cluster, Refused
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
@@ -15,6 +16,12 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 # What ends a case, and no other; it counts as a failure.
 STOPS = (NodeError, HttpFailure, Refused, OSError, KeyError, ValueError, TypeError, IndexError,
          http.client.HTTPException, sqlite3.Error, subprocess.SubprocessError)
+
+
+def stop_text(e):
+    """What ended a case, and the lines of the tests that led there."""
+    places = ["%s:%d" % (os.path.basename(f.filename), f.lineno) for f in traceback.extract_tb(e.__traceback__)[1:] if os.path.dirname(os.path.abspath(f.filename)) == HERE]
+    return "stopped: %s: %s (%s)" % (type(e).__name__, e, ", ".join(places))
 
 
 class Unfit(Exception):
@@ -79,7 +86,7 @@ class Case:
             try:
                 function(*arguments)
             except STOPS as e:
-                self.check(False, "stopped: %s: %s" % (type(e).__name__, e))
+                self.check(False, stop_text(e))
         threads = [threading.Thread(target=call, args=c) for c in calls]
         for thread in threads:
             thread.start()
@@ -106,7 +113,7 @@ def run(test, make, args, tally):
     except Unfit:
         pass
     except STOPS as e:
-        case.check(False, "stopped: %s: %s" % (type(e).__name__, e))
+        case.check(False, stop_text(e))
     finally:
         case.end(tally.failed > failed)
     print("%-6s %5.1f s %s" % ("ok" if tally.failed == failed else "FAILED", time.monotonic() - begin, case.name), flush=True)

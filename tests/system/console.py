@@ -141,7 +141,7 @@ def data_in_and_out(c):
     path = os.path.join(node.work_dir, "towns.csv")
     with open(path, "w", encoding="utf-8") as f:
         f.write("name,people\nGalway,85000\nLisboa,545000\n")
-    b.all("#load-file")[0].send_keys(path)
+    b.nth("#load-file").send_keys(path)
     b.one(".first-rows", "545000")
     c.check(query(node, "SELECT count(*) FROM sqlite_schema") == [(0,)], "a look at the file stores nothing")
     b.press(".choice button", "Load")
@@ -150,7 +150,7 @@ def data_in_and_out(c):
     path = os.path.join(node.work_dir, "people.csv")
     with open(path, "w", encoding="utf-8") as f:
         f.write("guest,home\nAnn,Galway\n")
-    b.all("#load-file")[0].send_keys(path)
+    b.nth("#load-file").send_keys(path)
     b.one(".preview .message", "Does the first line have the names")
     b.one(".preview select[name=header]").send_keys("names")
     b.one(".first-rows", "guest")
@@ -160,7 +160,7 @@ def data_in_and_out(c):
     path = os.path.join(node.work_dir, "prices.csv")
     with open(path, "w", encoding="utf-8") as f:
         f.write("code;price\n7;3,50\n8;1,25\n")
-    b.all("#load-file")[0].send_keys(path)
+    b.nth("#load-file").send_keys(path)
     b.one(".first-rows", "price")
     Select(b.one(".preview select[name=decimal]")).select_by_value("comma")
     b.one(".first-rows td.float", "3.5")
@@ -176,7 +176,7 @@ def data_in_and_out(c):
         f.write(b.file("sqlite"))
     c.check(sqlite3.connect(copy).execute("SELECT name FROM towns ORDER BY people").fetchall() == [("Galway",), ("Lisboa",)], "the backup")
     execute(node, "DELETE FROM towns")
-    b.all("#load-file")[0].send_keys(copy)
+    b.nth("#load-file").send_keys(copy)
     b.press(".choice button", "Load")
     b.press("dialog button", "Replace it")
     b.wait("the backup is back", lambda: query(node, "SELECT count(*) FROM towns") == [(2,)])
@@ -319,7 +319,7 @@ def who_may_only_read(c):
     console.run("SELECT 6 * 7;")
     c.check(console.rows() == [["42"]], "a query: %s" % console.rows())
     console.run("CREATE TABLE t(a);")
-    c.check("error" in browser.all(".result .message")[0].get_attribute("class"), "a write is refused")
+    c.check("error" in browser.nth(".result .message").get_attribute("class"), "a write is refused")
     status = browser.driver.execute_async_script("fetch(location.origin + '/console/figures/0').then(r => arguments[0](r.status), arguments[0])")
     c.check(status == 403, "what the node did takes the permission status: %s" % status)
     for page, permission in (("Cluster", "status"), ("Activity", "status"), ("Load & backup", "load")):

@@ -17,7 +17,9 @@ class Console:
         browser.one("nav")
 
     def page(self, name):
+        """The click returns before the browser tells the console of the new address."""
         self.browser.press("nav a", name)
+        self.browser.one("nav a[aria-current]", name)
 
     def run(self, sql, keys=(Keys.CONTROL, Keys.SHIFT, Keys.ENTER)):
         """Types it in place of what is there, and runs all of it. Returns what the foot of the results says."""

@@ -8,7 +8,7 @@ from selenium.webdriver.common.keys import Keys
 
 def slide(b, which, key, said):
     b.one(".timeline[aria-busy=false]")
-    b.all(".timeline input[type=range]")[which].send_keys(key)
+    b.nth(".timeline input[type=range]", which).send_keys(key)
     b.one(".timeline[aria-busy=false] [role=status]", said)
 
 

@@ -149,14 +149,14 @@ def hostile_rows(c):
                                      ("=", MARKUP, "9007199254740993")):
         b.press(".tools button", "Filter")
         for choice, value in enumerate(("order", comparison)):
-            Select(b.all(".filter select")[choice]).select_by_value(value)
+            Select(b.nth(".filter select", choice)).select_by_value(value)
         b.one(".filter input").send_keys(text + "\n")
         b.wait("%s %s" % (comparison, text), lambda wanted=wanted: [r[0] for r in console.rows()] == [wanted])
         b.press(".filter button")
         b.wait("both rows again", lambda: len(console.rows()) == 2)
     b.press(".tools button", "Filter")
     for comparison, rows in (("is NULL", 0), ("=", 2)):
-        b.wait(comparison, lambda comparison=comparison: Select(b.all(".filter select")[1]).select_by_value(comparison) is None)
+        b.wait(comparison, lambda comparison=comparison: Select(b.nth(".filter select", 1)).select_by_value(comparison) is None)
         b.one(".pager", "1–2" if rows else "No rows")
     c.check(b.one(".filter input").is_enabled(), "a filter stays while it is filled in")
     c.check(b.js("document.querySelectorAll('main img, main script').length") == 0 and b.js("document.title").startswith("Data"), "markup became elements")

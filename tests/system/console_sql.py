@@ -99,7 +99,7 @@ def schema_forms(c):
     c.check("deleted" in b.text(".detail summary"), "the trigger")
 
     b.press(".detail button", "Add column")
-    name, kind = b.all("dialog input")[:2]
+    name, kind = b.nth("dialog input"), b.nth("dialog input", 1)
     name.send_keys("order")
     kind.send_keys(Keys.CONTROL, "a")
     kind.send_keys("REAL")
@@ -108,11 +108,11 @@ def schema_forms(c):
     b.one(".detail tbody th", "order")
     b.press(".detail button", "Add index")
     b.press("dialog .proposed button", "order")
-    b.all("dialog input")[2].send_keys("nonsense = 1")
+    b.nth("dialog input", 2).send_keys("nonsense = 1")
     b.press("dialog button", "Run it")
     b.one("dialog .error", "no such column")
-    b.all("dialog input")[2].send_keys(Keys.CONTROL, "a")
-    b.all("dialog input")[2].send_keys("id > 0")
+    b.nth("dialog input", 2).send_keys(Keys.CONTROL, "a")
+    b.nth("dialog input", 2).send_keys("id > 0")
     b.press("dialog button", "Run it")
     b.one(".detail tbody th", "child_order")
     c.check(query(node, "SELECT sql FROM sqlite_schema WHERE name = 'child_order'") == [('CREATE INDEX child_order ON child("order") WHERE id > 0',)], "the index")
