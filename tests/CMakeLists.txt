@@ -36,6 +36,7 @@ add_library(rq_test_certificates STATIC unit/certificates/certificates.c)
 target_include_directories(rq_test_certificates PUBLIC unit/certificates)
 target_link_libraries(rq_test_certificates PUBLIC rq_base PkgConfig::OPENSSL)
 rq_unit_tests(common/tls common rq_tls rq_test_certificates)
+rq_unit_tests(common/server common rq_server)
 rq_unit_tests(common/service common rq_service rq_log)
 # The same test for the build without libsystemd.
 add_executable(common_service_test_supervisor_builtin unit/common/service/test_supervisor.c

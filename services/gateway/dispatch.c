@@ -12,7 +12,7 @@
 #include "cluster/documents.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
-#include "core/origin.h"
+#include "server/origin.h"
 #include "request/answers.h"
 #include "request/audit.h"
 #include "request/warnings.h"
@@ -78,7 +78,7 @@ static bool make_room(gateway *gw, uint64_t now_ns) {
         if (now_ns - ex->started_ns < ARRIVING_MS * UINT64_C(1000000))
                 return false;
         http_conn *conn = ex->conn;
-        gw->metrics.gateway.slow_clients++;
+        gw->metrics.server.slow_clients++;
         exchange_free(ex);
         refuse_as_overloaded(gw, conn, true);
         return true;

@@ -91,7 +91,7 @@ static rq_err open_http(gateway *gw) {
                 return r;
         access_watch(gw->access, on_users_changed);
         r = http_server_new(gw->loop, &limits, &handlers, gw->config->http_allow_origin, gw->config->http_adv_addr,
-                                   &gw->metrics, &gw->http);
+                                   &gw->metrics.server, &gw->http);
         return r < 0 ? r : http_server_listen(gw->http, &gw->config->http_place);
 }
 

@@ -13,12 +13,12 @@
 #include "base/rng.h"
 #include "core/params.h"
 #include "core/route.h"
-#include "http/http_conn.h"
-#include "http/http_state.h"
+#include "server/http_conn.h"
+#include "server/http_state.h"
 
 static rq_loop *loop;
 static http_server *server;
-static metrics counters;
+static http_metrics counters;
 static rq_rng rng;
 static http_conn *waiting;   /* headers seen, not answered */
 static bool complete, streaming, held;

@@ -44,6 +44,10 @@ def includes(path):
         yield text.count("\n", 0, m.start()) + 1, m.group(1), m.group(2)
 
 
+# The client protocols use these headers of proto/, which define no message.
+COMMON_MAY_OF_PROTO = {"server": {"error_code.h"}, "hrana": {"arena.h", "error_code.h", "wire.h"}, "json": {"arena.h"}}
+
+
 def include_direction():
     """common <- proto <- services; a service never includes another. proto/asking sends messages, and so knows sockets."""
     services = {p.name for p in (ROOT / "services").iterdir() if p.is_dir()}
@@ -54,7 +58,8 @@ def include_direction():
             if kind == "<":
                 continue
             if top[0] == "common":
-                check(not name.endswith(".pb-c.h") and "services" not in name and not (ROOT / "proto" / name).exists(),
+                of_proto = (ROOT / "proto" / name).exists() and name not in COMMON_MAY_OF_PROTO.get(top[1], ())
+                check(not name.endswith(".pb-c.h") and "services" not in name and not of_proto,
                       f"{where}, but common knows neither messages nor services")
             elif top[:2] == ["proto", "asking"]:
                 check((ROOT / "common" / name).exists() or (ROOT / "proto" / name).exists() or name.endswith(".pb-c.h"),
@@ -82,7 +87,7 @@ def raft_is_pure():
 CORE_MAY = {"stdint.h", "stdbool.h", "stddef.h", "stdlib.h", "string.h", "strings.h", "stdio.h", "stdarg.h", "limits.h", "math.h", "errno.h",
             "float.h", "inttypes.h", "ctype.h"}
 CORE_MAY_OF_COMMON = {"base/hex.h", "base/address.h", "base/assert.h", "base/base64.h", "base/bytes.h", "base/cleanup.h", "base/checksum.h", "base/duration.h", "base/edit_distance.h", "base/err.h", "base/histogram.h", "base/json_text.h", "base/keyed_hash.h", "base/list.h", "base/rng.h", "base/sql_scan.h", "base/table.h", "base/time_text.h",
-                      "users/permissions.h", "config/config.h"} # RQ_NODE_ID_BYTES_MAX
+                      "server/fields.h", "server/http_method.h", "server/http_metrics.h", "users/permissions.h", "config/config.h"} # RQ_NODE_ID_BYTES_MAX
 
 
 def core_is_pure():
@@ -135,7 +140,7 @@ ROOMS = {
     "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
     "store": ["read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
-    "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "http", "load", "csv", "json",
+    "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",
                 "messages", "core"],
 }
 
@@ -182,6 +187,7 @@ def libraries_have_one_user():
 
 def gateway_has_layers():
     found = gateway_rules.problems(ROOT / "services/gateway", ROOMS["gateway"])
+    found += gateway_rules.refusals_without_code(ROOT / "common/server")
     check(not found, "\n".join(found))
 
 

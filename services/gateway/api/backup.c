@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "cluster/backend.h"
 #include "cluster/leader_wait.h"
-#include "core/fields.h"
+#include "server/fields.h"
 #include "gzip/gzip.h"
 #include "request/endpoint.h"
 #include "store.pb-c.h"

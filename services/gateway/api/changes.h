@@ -4,7 +4,7 @@
 #define RQ_GATEWAY_API_CHANGES_H
 
 #include "core/params.h"
-#include "http/http_conn.h"
+#include "server/http_conn.h"
 
 extern const struct endpoint_functions changes_endpoint;
 

@@ -118,9 +118,9 @@ size_t endpoint_index(const endpoint *e) { return (size_t) (e - endpoints); }
 _Static_assert((int) ENDPOINT_COUNT + 2 <= (int) METRICS_ENDPOINTS_MAX, "one more for no endpoint, one as the end");
 
 void endpoints_name_metrics(metrics *m) {
-        m->endpoints[0].path = "";
+        m->server.endpoints[0].path = "";
         for (size_t i = 0; i < ENDPOINT_COUNT; i++)
-                m->endpoints[i + 1].path = endpoints[i].route.path;
+                m->server.endpoints[i + 1].path = endpoints[i].route.path;
 }
 
 static bool same_place(const endpoint *a, const endpoint *b) {

@@ -23,7 +23,7 @@ unsigned endpoint_methods(const endpoint *e);
 const endpoint *endpoint_at(size_t index); /* walks over the table; NULL: its end */
 size_t endpoint_index(const endpoint *e);
 
-/* Gives each entry of m->endpoints its path. */
+/* Gives each entry of m->server.endpoints its path. */
 void endpoints_name_metrics(metrics *m);
 
 #endif

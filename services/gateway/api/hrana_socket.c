@@ -4,7 +4,7 @@
 
 #include "api/hrana_socket.h"
 #include "base/cleanup.h"
-#include "core/fields.h"
+#include "server/fields.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
 #include "request/endpoint.h"

@@ -2,7 +2,7 @@
 #ifndef RQ_GATEWAY_HRANA_SOCKET_H
 #define RQ_GATEWAY_HRANA_SOCKET_H
 
-#include "http/http_conn.h"
+#include "server/http_conn.h"
 #include "state/gateway.h"
 
 /* Clients open it at the root, as the protocol has no path of its own; here it has one. */

@@ -28,7 +28,7 @@ void sql_body_done(exchange *ex) {
 static void refuse_too_large(exchange *ex, const char *text) {
         const http_head head = { .status = 413, .error = ERROR_REQUEST_TOO_LARGE, .content_type = API_TEXT,
                                  .nosniff = true, .close = true };
-        ex->gw->metrics.gateway.body_limit++;
+        ex->gw->metrics.server.body_limit++;
         api_respond(ex, &head, rq_bytes_text(text), rq_bytes_text("\n"));
 }
 

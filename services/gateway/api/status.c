@@ -16,7 +16,7 @@
 #include "build_info.h"
 #include "cluster/documents.h"
 #include "cluster/queue.h"
-#include "core/fields.h"
+#include "server/fields.h"
 #include "json/run_file.h"
 #include "request/endpoint.h"
 
@@ -92,7 +92,7 @@ static void add_http(json_t *root, const gateway *gw) {
         queue_status(gw, add_object(add_object(http, "queue"), "_default"));
         add_tls(http, gw);
         (void) json_object_set_new(http, "draining", json_boolean(gw->drain.on));
-        set_number(http, "connections", gw->metrics.gateway.connections_open);
+        set_number(http, "connections", gw->metrics.server.connections_open);
         set_number(http, "connections_max", gw->config->max_connections);
         set_number(http, "requests_in_flight", gw->metrics.gateway.requests_in_flight);
         set_number(http, "requests_in_flight_max", gw->config->max_inflight);
@@ -317,7 +317,7 @@ static void complete_vars(exchange *ex) {
         metrics *m = &ex->gw->metrics;
         m->gateway.link_consensus_up = ipc_connector_link(ex->gw->consensus) != NULL;
         m->gateway.link_store_up = ipc_connector_link(ex->gw->store) != NULL;
-        m->http.auth_ok = m->gateway.requests_received; /* as rqlite counts without users */
+        m->http.auth_ok = m->server.requests_received; /* as rqlite counts without users */
 
         /* Not the command line itself: it may hold what is nobody's business. */
         (void) json_object_set_new(root, "cmdline", json_pack("[s]", "rq-gateway"));

@@ -9,7 +9,7 @@
 #include "base/keyed_hash.h"
 #include "core/metrics.h"
 #include "core/route.h"
-#include "http/http_conn.h"
+#include "server/http_conn.h"
 #include "loop/loop.h"
 
 typedef struct access_control access_control;

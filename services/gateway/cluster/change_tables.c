@@ -1,6 +1,6 @@
 #include "cluster/change_tables.h"
 
-#include "core/fields.h"
+#include "server/fields.h"
 
 bool change_tables_fit(rq_bytes text) {
         size_t count = 1;

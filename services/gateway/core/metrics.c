@@ -9,7 +9,9 @@ typedef struct counter { const char *name; size_t offset; } counter;
 static const counter http_counters[] = { HTTP_COUNTERS(X) };
 #undef X
 #define X(name) { #name, offsetof(metrics, gateway.name) },
-static const counter gateway_counters[] = { GATEWAY_COUNTERS(X) };
+#define Y(name) { #name, offsetof(metrics, server.name) },
+static const counter gateway_counters[] = { GATEWAY_COUNTERS(X) SERVER_COUNTERS(Y) };
+#undef Y
 #undef X
 #define X(name) { #name, offsetof(metrics, queue.name) },
 static const counter queue_counters[] = { QUEUE_COUNTERS(X) };
@@ -42,15 +44,3 @@ const char *metrics_gateway_at(const metrics *m, unsigned place, uint64_t *ret_v
 const char *metrics_queue_at(const metrics *m, unsigned place, uint64_t *ret_value) {
         return sorted_at(m, queue_counters, sizeof queue_counters / sizeof queue_counters[0], place, ret_value);
 }
-
-static const uint16_t statuses[METRICS_STATUS_COUNT] = { 200, 204, 301, 302, 400, 401, 403, 404, 405, 408, 409, 410,
-                                                         413, 415, 421, 429, 431, 500, 501, 503, 504, 101 };
-
-unsigned metrics_status_place(unsigned status) {
-        unsigned place = 0;
-        while (place + 1 < METRICS_STATUS_COUNT && statuses[place] != status)
-                place++;
-        return place;
-}
-
-unsigned metrics_status_at(unsigned place) { return statuses[place]; }

@@ -7,6 +7,7 @@
 
 #include "base/histogram.h"
 #include "core/failure.h"
+#include "server/http_metrics.h"
 
 #define HTTP_COUNTERS(X)                                                        \
         X(executions) X(execute_stmts_rx) X(queries) X(query_stmts_rx)          \
@@ -21,27 +22,15 @@
         X(auth_ok) X(auth_fail)
 
 #define GATEWAY_COUNTERS(X)                                                     \
-        X(connections_accepted) X(connections_open) X(connections_evicted)      \
-        X(tls_handshakes) X(tls_failed)                                         \
-        X(requests_received) X(requests_in_flight) X(requests_refused_inflight) \
-        X(bad_requests) X(header_limit) X(body_limit) X(slow_clients)           \
-        X(clients_gone) X(reads_sent) X(writes_sent) X(reads_cancelled) X(reads_sent_again)                  \
-        X(reads_moved_to_log) X(turns_timed_out) X(answers_4xx) X(answers_5xx) X(answers_unknown)  \
-        X(answers_cut) X(deadlines_passed) X(results_unclaimed)                 \
-        X(link_consensus_up) X(link_store_up) X(body_bytes_received)            \
-        X(result_bytes_sent)
+        X(requests_in_flight) X(requests_refused_inflight)                      \
+        X(reads_sent) X(writes_sent) X(reads_cancelled) X(reads_sent_again)     \
+        X(reads_moved_to_log) X(turns_timed_out) X(answers_unknown)             \
+        X(deadlines_passed) X(results_unclaimed)                                \
+        X(link_consensus_up) X(link_store_up)
 
 /* The queue of writes. num_timeout: batches that were sent because their time had passed.
  * num_flush: batches that were sent for a mark, a hand-over or the end. */
 #define QUEUE_COUNTERS(X) X(objects_rx) X(objects_tx) X(batches) X(num_timeout) X(num_flush) X(parked) X(refused)
-
-/* Answers by endpoint and status. Place 0 is for requests that belong to no endpoint. */
-enum { METRICS_ENDPOINTS_MAX = 72, METRICS_STATUS_COUNT = 23 };
-typedef struct endpoint_metrics {
-        const char *path;  /* several entries may have the same; NULL: this entry and all after it are unused */
-        uint64_t answers[METRICS_STATUS_COUNT]; /* metrics_status_at() */
-        rq_histogram took; /* from complete headers to the end of the answer */
-} endpoint_metrics;
 
 typedef struct metrics {
 #define X(name) uint64_t name;
@@ -50,13 +39,9 @@ typedef struct metrics {
         struct { QUEUE_COUNTERS(X) } queue;
 #undef X
         uint64_t failures[FAILURE_PLACES]; /* requests of clients that weren't carried out */
-        endpoint_metrics endpoints[METRICS_ENDPOINTS_MAX];
+        http_metrics server;
         rq_histogram parse; /* from a request's complete headers until its statements are sent to another service */
 } metrics;
-
-/* The place of a status in endpoint_metrics.answers, and the status of a place; 0: the place is for all others. */
-unsigned metrics_status_place(unsigned status);
-unsigned metrics_status_at(unsigned place);
 
 /* Walks the counters of a group in the order of their names; NULL at the end. */
 const char *metrics_http_at(const metrics *m, unsigned place, uint64_t *ret_value);

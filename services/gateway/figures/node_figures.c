@@ -34,23 +34,23 @@ typedef struct row {
 #define OWN_AT(member) .source = OWN, .at = offsetof(metrics, member)
 
 static const row rows[] = {
-        { "rq_http_requests_total", COUNTER, "Requests that came", OWN_AT(gateway.requests_received) },
+        { "rq_http_requests_total", COUNTER, "Requests that came", OWN_AT(server.requests_received) },
         { "rq_http_requests_in_flight", GAUGE, "Requests in work", OWN_AT(gateway.requests_in_flight) },
         { "rq_http_requests_refused_total", COUNTER, "Requests that were refused because too many were in work",
           OWN_AT(gateway.requests_refused_inflight) },
         { "rq_http_errors_total", COUNTER, "Answers that tell an error, by their status",
-          OWN_AT(gateway.answers_4xx), .label = "status", .labelled = "4xx" },
-        { "rq_http_errors_total", OWN_AT(gateway.answers_5xx), .label = "status", .labelled = "5xx" },
+          OWN_AT(server.answers_4xx), .label = "status", .labelled = "4xx" },
+        { "rq_http_errors_total", OWN_AT(server.answers_5xx), .label = "status", .labelled = "5xx" },
         { "rq_http_unknown_outcomes_total", COUNTER, "Writes whose client was told that their outcome is unknown",
           OWN_AT(gateway.answers_unknown) },
         { "rq_http_statements_total", COUNTER, "SQL statements that came",
           OWN_AT(http.execute_stmts_rx), .label = "endpoint", .labelled = "/db/execute" },
         { "rq_http_statements_total", OWN_AT(http.query_stmts_rx), .label = "endpoint", .labelled = "/db/query" },
         { "rq_http_statements_total", OWN_AT(http.request_stmts_rx), .label = "endpoint", .labelled = "/db/request" },
-        { "rq_http_connections", GAUGE, "Connections of clients", OWN_AT(gateway.connections_open) },
+        { "rq_http_connections", GAUGE, "Connections of clients", OWN_AT(server.connections_open) },
         { "rq_http_received_bytes_total", COUNTER, "Bytes of requests' bodies",
-          OWN_AT(gateway.body_bytes_received) },
-        { "rq_http_sent_bytes_total", COUNTER, "Bytes of results", OWN_AT(gateway.result_bytes_sent) },
+          OWN_AT(server.body_bytes_received) },
+        { "rq_http_sent_bytes_total", COUNTER, "Bytes of results", OWN_AT(server.result_bytes_sent) },
         { "rq_http_denied_total", COUNTER, "Requests with a wrong password, or without the permission",
           OWN_AT(http.auth_fail) },
         { "rq_raft_term", GAUGE, "Raft's term", .source = CONSENSUS, .path = "raft.term" },
@@ -302,7 +302,7 @@ static void put_peers(json_t *of_consensus, figure_writer *w) {
 /* Adds up all entries with the path of `first`. False: an earlier one has that path, and counts for both. */
 static bool sum_of(const metrics *m, const endpoint_metrics *first, endpoint_metrics *ret_sum) {
         *ret_sum = (endpoint_metrics) {0};
-        for (const endpoint_metrics *e = m->endpoints; e->path != NULL; e++) {
+        for (const endpoint_metrics *e = m->server.endpoints; e->path != NULL; e++) {
                 if (strcmp(e->path, first->path) != 0)
                         continue;
                 if (e < first)
@@ -320,7 +320,7 @@ static void put_answers(const metrics *m, figure_writer *w) {
         endpoint_metrics sum;
         char status[8];
         w->name(w, "rq_http_answers_total", FIGURE_COUNTER, "Answers by path and status; no path: it is none of rq's");
-        for (const endpoint_metrics *e = m->endpoints; e->path != NULL; e++) {
+        for (const endpoint_metrics *e = m->server.endpoints; e->path != NULL; e++) {
                 if (!sum_of(m, e, &sum))
                         continue;
                 for (unsigned k = 0; k < METRICS_STATUS_COUNT; k++) {
@@ -333,7 +333,7 @@ static void put_answers(const metrics *m, figure_writer *w) {
         }
         w->name(w, "rq_http_request_duration_seconds", FIGURE_HISTOGRAM,
                 "From a request's complete headers to the end of its answer");
-        for (const endpoint_metrics *e = m->endpoints + 1; e->path != NULL; e++)
+        for (const endpoint_metrics *e = m->server.endpoints + 1; e->path != NULL; e++)
                 if (sum_of(m, e, &sum) && sum.took.sum_ns > 0)
                         w->histogram(w, labelled("endpoint", e->path), &sum.took);
 }

@@ -49,7 +49,7 @@ static bool is_for_data(const char *path) {
 
 static rq_histogram took(const metrics *m) {
         rq_histogram sum = {0};
-        for (const endpoint_metrics *e = m->endpoints; e->path != NULL; e++)
+        for (const endpoint_metrics *e = m->server.endpoints; e->path != NULL; e++)
                 if (is_for_data(e->path))
                         for (unsigned k = 0; k <= RQ_HISTOGRAM_STEPS; k++)
                                 sum.counts[k] += e->took.counts[k];
@@ -67,8 +67,8 @@ static void look(void *arg) {
                 .at_us = rq_clock_mono_us(),
                 .reads = m->gateway.reads_sent,
                 .writes = m->gateway.writes_sent,
-                .requests = m->gateway.requests_received,
-                .errors = m->gateway.answers_4xx + m->gateway.answers_5xx,
+                .requests = m->server.requests_received,
+                .errors = m->server.answers_4xx + m->server.answers_5xx,
                 .took = took(m),
                 .behind = w->behind,
                 .others_behind = w->others_behind,

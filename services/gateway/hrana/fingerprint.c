@@ -1,6 +1,7 @@
 #include "hrana/fingerprint.h"
 
 #include "base/cleanup.h"
+#include "messages/statement.h"
 
 /* Stored SQL is covered by its store_sql request, if that is in the same body. */
 static rq_err add_statement(fingerprint *f, const hrana_statement *s, rq_buf *scratch) {

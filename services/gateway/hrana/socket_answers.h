@@ -5,7 +5,7 @@
 #include "hrana/socket.h"
 #include "hrana/socket_message.h"
 #include "hrana/stream.h"
-#include "http/websocket.h"
+#include "server/websocket.h"
 #include "session/named.h"
 
 enum { QUEUED_BYTES_MAX = 1024 * 1024 /* of answers that the client doesn't read; then no other request is begun */ };

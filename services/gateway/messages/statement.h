@@ -8,27 +8,16 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "base/sql_value.h"
 
 enum { STATEMENTS_OF_ENTRY = 16, STATEMENTS_OF_QUERY = 1 }; /* field numbers */
 
 /* The limit of one request's statements, encoded: more fits neither an entry of the log nor a
  * query. JSON of the same size may be above it, since an integer of two bytes takes six. */
-enum {
-        STATEMENTS_BYTES_MAX = 64 * 1024 * 1024,
-        ELEMENTS_MAX         = 1000000, /* statements and parameters of a request together */
-};
+enum { STATEMENTS_BYTES_MAX = 64 * 1024 * 1024 };
 #define STATEMENTS_TOO_LARGE                                                                                           \
         "statements larger than the limit (64 MiB encoded as they are sent, 1000000 statements and parameters); send " \
         "fewer at a time, or use /db/load for bulk data"
-
-typedef enum value_kind { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB } value_kind;
-
-typedef struct value {
-        value_kind kind;
-        int64_t integer;
-        double real;
-        rq_bytes bytes; /* TEXT, BLOB */
-} value;
 
 /* Call statement_begin(), then statement_put_sql(), then statement_put_parameter() for each
  * parameter in order, then statement_end() with what begin returned. Errors: RQ_ENOMEM. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "core/fields.h"
+#include "server/fields.h"
 #include "log/log_fields.h"
 
 enum {

@@ -14,7 +14,7 @@
 #include "base/list.h"
 #include "core/failure.h"
 #include "core/params.h"
-#include "http/http_conn.h"
+#include "server/http_conn.h"
 #include "state/gateway.h"
 #include "users/permissions.h"
 

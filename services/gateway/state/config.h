@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "config/config.h"
-#include "http/http_listen.h"
+#include "server/http_listen.h"
 #include "tls/tls.h"
 
 typedef struct gateway_config {

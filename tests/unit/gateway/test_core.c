@@ -10,7 +10,7 @@
 #include "core/failure.h"
 #include "core/metrics.h"
 #include "core/sql_hint.h"
-#include "core/wheel.h"
+#include "server/wheel.h"
 
 static read_level level(const char *text) { return read_level_of(rq_bytes_text(text)); }
 
@@ -184,7 +184,7 @@ static void deadlines_survive_a_long_pause_and_the_past(void **state) {
 
 static void counters_are_listed_in_order(void **state) {
         (void) state;
-        metrics m = { .http.executions = 5, .gateway.slow_clients = 2 };
+        metrics m = { .http.executions = 5, .server.slow_clients = 2 };
         const char *name, *before = "";
         uint64_t value;
         unsigned count = 0;

@@ -1,0 +1,31 @@
+/* Messages of Hrana over a WebSocket, in both encodings: ClientMsg and ServerMsg. */
+#ifndef RQ_HRANA_SOCKET_MESSAGE_H
+#define RQ_HRANA_SOCKET_MESSAGE_H
+
+#include "hrana/http_body.h"
+
+typedef enum hrana_message_kind { HRANA_UNKNOWN, HRANA_HELLO, HRANA_REQUEST } hrana_message_kind;
+
+typedef struct hrana_message {
+        hrana_message_kind kind;
+        rq_bytes token;          /* HRANA_HELLO; empty: none */
+        hrana_request request;   /* HRANA_REQUEST */
+        char problem[HRANA_PROBLEM_BYTES]; /* likewise: not empty: what is wrong with it */
+} hrana_message;
+
+/* All of it lies in the arena. *ret_readable: false: it isn't in this encoding. Errors: RQ_ENOMEM, RQ_ETOOBIG. */
+rq_err hrana_message_read(rq_arena *arena, hrana_encoding encoding, rq_bytes text, hrana_message *ret_message,
+                          bool *ret_readable);
+
+/* The server's messages. error: as JSON. Errors: RQ_ENOMEM; RQ_EPROTO: the store has answered in another form. */
+rq_err hrana_message_hello_ok(rq_buf *out, hrana_encoding encoding);
+rq_err hrana_message_hello_error(rq_buf *out, hrana_encoding encoding, rq_bytes error);
+rq_err hrana_message_response_error(rq_buf *out, hrana_encoding encoding, int32_t request_id, rq_bytes error);
+/* answer: as hrana_run has it. */
+rq_err hrana_message_response(rq_buf *out, hrana_encoding encoding, const hrana_request *request, rq_bytes answer);
+
+/* To HRANA_FETCH_CURSOR: so many of the lines at *at, which is advanced. */
+rq_err hrana_message_entries(rq_buf *out, hrana_encoding encoding, const hrana_request *request, rq_bytes lines,
+                             size_t *at);
+
+#endif

@@ -1,0 +1,26 @@
+#include "server/fields.h"
+
+#include <strings.h>
+
+rq_bytes field_take(rq_bytes *rest, char separator) {
+        const rq_bytes all = *rest;
+        const uint8_t *end = all.size > 0 ? memchr(all.data, separator, all.size) : NULL;
+        const size_t size = end != NULL ? (size_t) (end - all.data) : all.size;
+        *rest = end != NULL ? rq_bytes_of(end + 1, all.size - size - 1) : (rq_bytes) {0};
+        return rq_bytes_of(all.data, size);
+}
+
+static bool is_blank(uint8_t c) { return c == ' ' || c == '\t'; }
+
+rq_bytes field_trim(rq_bytes text) {
+        while (text.size > 0 && is_blank(text.data[0]))
+                text = rq_bytes_of(text.data + 1, text.size - 1);
+        while (text.size > 0 && is_blank(text.data[text.size - 1]))
+                text.size--;
+        return text;
+}
+
+bool field_equals_ignoring_case(rq_bytes a, rq_bytes b) {
+        return a.size == b.size &&
+               (a.size == 0 || strncasecmp((const char *) a.data, (const char *) b.data, a.size) == 0);
+}

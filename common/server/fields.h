@@ -1,0 +1,15 @@
+/* Lists with a separator, as in parameters and header values. Results are borrowed from the text. */
+#ifndef RQ_FIELDS_H
+#define RQ_FIELDS_H
+
+#include "base/bytes.h"
+
+/* Returns the text before the first separator, or all of it. *rest becomes the text after the separator. */
+rq_bytes field_take(rq_bytes *rest, char separator);
+
+/* Without spaces and tabs at either end. */
+rq_bytes field_trim(rq_bytes text);
+
+bool field_equals_ignoring_case(rq_bytes a, rq_bytes b);
+
+#endif

@@ -1,0 +1,87 @@
+/* The bytes of one client connection, in both directions. Knows nothing of what they mean. Only
+ * this file knows what carries them: a non-blocking stream socket, plain or with TLS
+ * (docs/decisions/0002). Output is gathered, and leaves with transport_flush(). */
+#ifndef RQ_TRANSPORT_H
+#define RQ_TRANSPORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/bytes.h"
+#include "loop/loop.h"
+#include "tls/tls.h"
+
+/* Shared by all TLS connections of a port. */
+typedef struct transport_tls {
+        rq_tls *tls;              /* borrowed */
+        unsigned steps;           /* how many steps of handshakes may still be made in this turn of the loop */
+        rq_task turn_end;
+        /* A handshake failed. problem: words about the other side. */
+        void (*on_failed)(void *arg, const char *peer, const char *problem);
+        void *arg;
+} transport_tls;
+
+rq_err transport_tls_init(transport_tls *shared, rq_loop *loop, rq_tls *tls);
+void transport_tls_done(transport_tls *shared);
+
+typedef enum transport_state {
+        TRANSPORT_OPEN,           /* plain, or the handshake is over */
+        TRANSPORT_DETECT,         /* the port has TLS, and the first byte hasn't come yet */
+        TRANSPORT_HANDSHAKE,
+} transport_state;
+
+typedef struct transport {
+        int fd;
+        transport_state state;
+        transport_tls *shared;    /* NULL: the connection is plain in any case */
+        struct ssl_st *ssl;       /* NULL: plain */
+        struct event *readable, *writable;
+        rq_buf out;
+        size_t out_sent;      /* how many bytes of out the kernel has */
+        bool reading, writing;
+        bool met_plain;           /* the client speaks plain to a port with TLS */
+        bool flush_wants_read;    /* TLS must read before it can write on */
+        bool broken;              /* the connection ends without a TLS goodbye */
+        uint32_t key_updates;     /* TLS key updates since data came last */
+        void (*on_readable)(void *arg);
+        void (*on_writable)(void *arg); /* there is room again: call transport_flush() */
+        void *arg;
+} transport;
+
+/* Takes the connected, non-blocking fd, also on failure. Begins to read. shared: NULL for plain.
+ * Errors: RQ_ENOMEM. */
+rq_err transport_init(transport *t, rq_loop *loop, int take_fd, transport_tls *shared, void (*on_readable)(void *arg),
+                      void (*on_writable)(void *arg), void *arg);
+void transport_done(transport *t);
+/* The peer is to see that something is missing: transport_done() resets the connection. */
+void transport_cut(transport *t);
+
+/* Reads, and makes the handshake, too. *ret_size 0: the client has ended its side. Errors:
+ * RQ_EAGAIN (nothing is there), RQ_EPIPE (the connection is lost). */
+rq_err transport_read(transport *t, void *data, size_t size, size_t *ret_size);
+void transport_want_read(transport *t, bool wanted);
+
+static inline bool transport_is_open(const transport *t) { return t->state == TRANSPORT_OPEN; }
+
+/* The other side's address. key: 9 bytes that all addresses of one client share. text:
+ * "address:port", of at most 63 bytes. */
+void transport_peer(const transport *t, uint8_t key[static 9], char text[static 64]);
+/* The same for a numeric host:port. */
+void transport_peer_of(const char *address, uint8_t key[static 9], char text[static 64]);
+
+/* The buffer into which the caller writes the next output. */
+rq_buf *transport_out(transport *t);
+size_t transport_queued(const transport *t);
+
+/* Sends the output and two parts behind it at once. Bytes that the kernel doesn't take become output, the rest isn't
+ * copied: for large parts. *ret_sent: as of transport_flush(), which tells of a lost connection. Errors: RQ_ENOMEM. */
+rq_err transport_send(transport *t, rq_bytes first, rq_bytes second, size_t *ret_sent);
+
+/* Sends what can be sent. If something is left, it waits for room by itself. *ret_sent: bytes that
+ * the kernel has taken now. Errors: RQ_EPIPE. */
+rq_err transport_flush(transport *t, size_t *ret_sent);
+
+/* There is no more output. The client sees the end when everything has left. */
+void transport_shutdown(transport *t);
+
+#endif
