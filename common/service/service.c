@@ -396,8 +396,8 @@ static bool holds(const char *folder, const char *name) {
 rq_err rq_folder_check(const char *data_dir) {
         if (holds(data_dir, RQ_HALF_RESTORED)) {
                 rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
-                             "%s holds half of a restored node, and nothing is lost: the restore was killed. Run it "
-                             "again: rqd restore --from CONFIG --replace %s", data_dir, data_dir);
+                             "A restore into %s was interrupted. No data is lost. Run it again: rqd restore --from "
+                             "CONFIG --replace %s", data_dir, data_dir);
                 return RQ_ECONFIG;
         }
         /* raft.db is rqlite's log. A node of rq that already has data in such a folder goes on. */
@@ -520,8 +520,8 @@ static void tell_doubtful_flags(const char *name, const rq_config *config) {
         if (rq_config_without_effect(config, name, &names) >= 0 && names.size > 0)
                 rq_log_notice("No effect yet: %.*s", (int) names.size, (const char *) names.data);
         if (rq_config_doubts(config)[0] != '\0')
-                rq_log_warning("Taken as it stands: %s. Only # begins a comment, and only \" and ' are quotation "
-                               "marks. If the value is right, put it between such marks", rq_config_doubts(config));
+                rq_log_warning("Value used literally: %s. Only # begins a comment, and only \" and ' are quotation "
+                               "marks. If the value is correct, quote it", rq_config_doubts(config));
 }
 
 static int tell_bad_config(const rq_buf *problem) {

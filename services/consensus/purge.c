@@ -150,7 +150,7 @@ void purge_turn(consensus *c) {
         shipping_on_dropped(c, dropped);
         if (is_over) {
                 if (is_news(p, &p->done))
-                        rq_log_notice("The log has nothing any more from before the past was forgotten");
+                        rq_log_notice("The log entries from before the history was erased are deleted");
                 p->runs = false;
                 p->done = p->running;
                 store(c, &p->done);

@@ -55,7 +55,7 @@ static void fail(consensus *c, rq_err err) {
                 return;
         const char *fields[] = { RQ_MSG_SYNC_FAILED, RQ_FIELD_ERROR "=log", NULL };
         (void) rq_log_error_(err, fields,
-                             "The log in %s failed: nothing more is acknowledged, and the service starts anew",
+                             "The log in %s failed: the service stops acknowledging writes and restarts",
                              c->o.dir_path);
         c->log_failed = true;
         /* A sync that failed can't be repeated: the log is read again instead. */

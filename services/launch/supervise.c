@@ -184,13 +184,13 @@ static void perform(service *v, child_action action) {
         case CHILD_TERMINATE: do_kill(v, SIGTERM); break;
         case CHILD_ABORT:
                 rq_log_write(LOG_ERR, fields,
-                             v->child.ready_us == 0 ? "%s (pid %ld) did not get ready in time, ending it"
-                                                    : "%s (pid %ld) is silent, ending it",
+                             v->child.ready_us == 0 ? "%s (pid %ld) did not become ready in time; aborting it"
+                                                    : "%s (pid %ld) is not responding; aborting it",
                              v->name, (long) v->pid);
                 do_kill(v, SIGABRT);
                 break;
         case CHILD_KILL:
-                rq_log_write(LOG_WARNING, fields, "%s (pid %ld) does not end, killing it", v->name, (long) v->pid);
+                rq_log_write(LOG_WARNING, fields, "%s (pid %ld) did not stop; killing it", v->name, (long) v->pid);
                 do_kill(v, SIGKILL);
                 if (v->child.state == CHILD_ENDING && !v->owner->forced)
                         v->owner->killed = true;

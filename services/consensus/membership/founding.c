@@ -214,9 +214,8 @@ static rq_err load_log(const log_io *io, int dir_fd, const char *dir_path, found
                                          rq_log_field_u64(offset, sizeof offset, RQ_FIELD_OFFSET, f->log.end_offset),
                                          NULL };
                 rq_log_write(LOG_NOTICE, fields,
-                             "The log's last write was not finished when the node stopped; nothing that was promised "
-                             "is lost. "
-                             "Continuing behind index %" PRIu64,
+                             "Discarded an incomplete write at the end of the log. No acknowledged write is lost. "
+                             "Continuing after index %" PRIu64,
                              f->log.last_index);
         }
         return RQ_OK;

@@ -30,10 +30,10 @@ static void raise_alarm(consensus *c, bool is_certain) {
         c->ahead_index = trail_of(c)->last;
         rq_log_event(LOG_ERR, RQ_MSG_NOT_VOTING,
                      "%s, up to index %" PRIu64
-                     ": it can't follow the leader. Save what you need of them, then run rqctl node rebuild here",
-                     is_certain ? "The recovered cluster went on without writes that this node has"
-                                : "The recovered cluster has compacted its log, and may have gone on without writes "
-                                  "that this node has",
+                     ". This node can't follow the leader. Save the rows that you need, then run rqctl node rebuild",
+                     is_certain ? "The recovered cluster lacks some of this node's writes"
+                                : "The recovered cluster has compacted its log, and may lack some of this node's "
+                                  "writes",
                      c->ahead_index);
 }
 

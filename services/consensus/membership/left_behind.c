@@ -60,7 +60,7 @@ void left_behind_load(consensus *c) {
         if (!c->left_behind)
                 return;
         c->removed = true;
-        rq_log_event(LOG_ERR, RQ_MSG_REMOVED, "Node \"%s\" takes no part and serves no writes: %s", c->identity.node_id,
+        rq_log_event(LOG_ERR, RQ_MSG_REMOVED, "Node \"%s\" is not a member and rejects writes: %s", c->identity.node_id,
                      c->behind->text);
 }
 

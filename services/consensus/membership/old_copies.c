@@ -272,8 +272,8 @@ static void say_refused(consensus *c, const peer_hello *from, bool elsewhere) {
         uint32_t more;
         if (elsewhere && rq_log_allowed(&c->copies->limit_elsewhere, &more))
                 rq_log_event(LOG_NOTICE, RQ_MSG_NODE_FOREIGN,
-                             "At %s somebody has started a copy of the data folder of node \"%s\": it isn't let in, "
-                             "and the cluster goes on without it (%u more)",
+                             "Rejected the node at %s, which runs on a copy of the data directory of node \"%s\" (%u "
+                             "more)",
                              from->raft_addr, from->node_id, more);
         else if (!elsewhere && rq_log_allowed(&c->copies->limit, &more))
                 rq_log_event(

@@ -419,8 +419,8 @@ static rq_err rebuild(int data_fd, int dir_fd, const char *data_dir, const char 
                 return r;
         roll_call(&f.membership, &f.cluster_id, roll, NULL);
         if (!roll_is_majority(&f.membership, 0, roll))
-                return rq_log_error(RQ_EAGAIN, "The other nodes are no majority without this one, so its data may be "
-                                               "needed: nothing was changed. Start the nodes that are down first");
+                return rq_log_error(RQ_EAGAIN, "The other nodes don't form a majority, so this node's data may be "
+                                               "needed. Nothing was changed. First start the nodes that are down");
         /* A witness that was full has dropped writes, and no greeting says whether the other full node has them. */
         const member *witness = membership_witness(&f.membership);
         if (!force && witness != NULL && !rq_uuid_equal(&witness->disk_uuid, &f.identity.disk_uuid))

@@ -84,9 +84,8 @@ static rq_err put_aside(int data_fd, int dir_fd, const char *data_dir, const suc
                 r = change_over(data_fd, kept_fd);
         if (r < 0)
                 return rq_log_error(r, "Cannot put the node in %s aside, to %s/%s", data_dir, data_dir, kept);
-        printf("Done. When the node starts, it joins %s at %s.\n"
-               "What it had is in %s/%s. Delete that when you miss nothing in the cluster; to go back, stop the node "
-               "and put both folders in their places again.\n",
+        printf("Done. When the node starts, it joins %s at %s.\nIts old data is in %s/%s. Delete that directory once "
+               "you have checked the cluster's data. To roll back, stop the node and move both subdirectories back.\n",
                whose, s->addresses, data_dir, kept);
         return RQ_OK;
 }

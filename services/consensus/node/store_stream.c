@@ -38,7 +38,7 @@ void store_stream_open(consensus *c, const stream_fetch *fetch) {
                 const char *fields[] = { RQ_MSG_STORE_MISMATCH,
                                          rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, fetch->from), NULL };
                 rq_log_write(LOG_ERR, fields,
-                             "The store doesn't fit the log: %s. Nothing is sent to it, and it serves nothing", reason);
+                             "The store doesn't match the log: %s. It receives no entries and serves no reads", reason);
         }
 }
 

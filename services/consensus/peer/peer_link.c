@@ -160,7 +160,7 @@ static rq_err check_header(peer_link *link, const peer_header *header) {
                 return RQ_EPROTO; /* HELLO comes first, and once */
         if (!link->trusted && (uint64_t) header->body_bytes + header->payload_bytes > PEER_GUEST_BYTES_MAX) {
                 link->problem =
-                        "it announces a frame larger than any that a node may send before it is known as a member";
+                        "it sent a frame that is too large for a non-member";
                 return RQ_ETOOBIG;
         }
         if (!peer_type_limits(header->type, &body_max, &payload_max))

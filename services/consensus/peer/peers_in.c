@@ -183,7 +183,7 @@ static bool is_believable(inbound *in, raft_term term) {
         const peers_changes *changes = &in->p->o.changes;
         if (changes->term_max == NULL || term <= changes->term_max(changes->arg))
                 return true;
-        in->problem = "it speaks of a term that no elections can have led to";
+        in->problem = "it sent an impossibly high term";
         return false;
 }
 
@@ -545,8 +545,7 @@ static void log_end(const inbound *in, rq_err reason) {
                                      peer_link_address(in->link));
                 else if (rq_log_allowed(&p->limit_garbage, &more))
                         rq_log_write(LOG_WARNING, fields,
-                                     "Closed a connection from %s that is no node's, or one of another version: %s (%u "
-                                     "more)",
+                                     "Closed a connection from %s, which is not a compatible rq node: %s (%u more)",
                                      peer_link_address(in->link), rq_err_text(reason), more);
                 return;
         }
@@ -613,8 +612,7 @@ static void evict(inbound *in) {
         p->stats.refused_count++;
         if (!peer_link_is_closing(in->link) && !peer_link_is_dismissed(in->link) &&
             rq_log_allowed(&p->limit_crowd, &more))
-                rq_log_warning("Too many connections that are no member's (yet): that from %s gives its place to "
-                               "another one (%u more)",
+                rq_log_warning("Too many connections from non-members: closing the one from %s (%u more)",
                                peer_link_address(in->link), more);
         peers_count_link(p, in->link);
         forget(in);
@@ -746,9 +744,8 @@ rq_err peers_in_listen(peers *p) {
                 r = listen_on_all(p, list, true);
                 if (r >= 0 && p->listener_count > 0)
                         rq_log_event(LOG_WARNING, RQ_MSG_CANNOT_LISTEN,
-                                     "The Raft address %s is none of this machine yet: no other node reaches this one "
-                                     "before it is "
-                                     "(see -raft-addr, and -raft-adv-addr for what others see)",
+                                     "The Raft address %s is not assigned to this machine yet, so other nodes cannot "
+                                     "reach this node. Check -raft-addr and -raft-adv-addr",
                                      p->listen_addr);
                 else if (r >= 0)
                         r = RQ_EAGAIN;

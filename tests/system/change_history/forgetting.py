@@ -230,7 +230,7 @@ def writes_go_on_meanwhile(c):
         try:
             code, out, err = rqctl(c, node, "--yes", "history", "forget")
             c.check(code == 0, "rqctl history forget: %s %s" % (out, err))
-            wait_for("the log's purge", LONG, lambda: "The log has nothing any more" in node.log(), 0.2)
+            wait_for("the log's purge", LONG, lambda: "The log entries from before the history was erased" in node.log(), 0.2)
         finally:
             stop.set()
 

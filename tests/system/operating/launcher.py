@@ -321,7 +321,7 @@ def check_stop_that_kills(bench, tally):
         code = None
     tally.check(code == 1, "a stop for which a service had to be killed is a failure (%s)" % code)
     log = bench.log()
-    tally.check("rq-store (pid" in log and "does not end, killing it" in log and "Stopped, but not cleanly" in log, "and the log says so")
+    tally.check("rq-store (pid" in log and "did not stop; killing it" in log and "Stopped, but not cleanly" in log, "and the log says so")
     tally.check(not bench.node.members(), "nothing survives")
 
 

@@ -153,7 +153,7 @@ def who_asks_without_end(c):
     for peer in peers:
         peer.socket.close()
     c.check(query(node, "SELECT count(*) FROM t") == [(200,)], "writes go on")
-    c.check("is silent" not in node.log(), "no service is too busy for its launcher")
+    c.check("is not responding" not in node.log(), "no service is too busy for its launcher")
 
 
 def who_never_reads(c):
@@ -197,7 +197,7 @@ def who_never_reads(c):
     for peer in deaf:
         peer.socket.close()
     execute(node, "INSERT INTO t VALUES(50)")
-    c.check("is silent" not in node.log(), "no service is too busy for its launcher")
+    c.check("is not responding" not in node.log(), "no service is too busy for its launcher")
 
 
 def services_of_two_versions(c):

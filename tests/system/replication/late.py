@@ -28,7 +28,7 @@ def addresses_come_after_the_start(c):
         node.command[-1:-1] = ["-http-adv-addr", node.address()]
         node.start()
     for node in cluster:
-        wait_for("the missing address is told", 20, lambda node=node: "is none of this machine yet" in node.log())
+        wait_for("the missing address is told", 20, lambda node=node: "is not assigned to this machine yet" in node.log())
     pids = [node.find("rq-consensus")[0].pid for node in cluster]
     time.sleep(1)
     for i in (2, 0, 1):

@@ -234,7 +234,7 @@ def store_of_another_cluster(c):
     os.rename(own, own + ".kept")
     shutil.copytree(foreign, own)
     a.start()
-    wait_for("it is told", LONG, lambda: "The store doesn't fit the log: it belongs to another cluster" in a.log())
+    wait_for("it is told", LONG, lambda: "The store doesn't match the log: it belongs to another cluster" in a.log())
     for level in ("none", "weak", "linearizable", "strong"):
         deadline = time.monotonic() + LONG
         while True:     # at first it may say that nobody leads

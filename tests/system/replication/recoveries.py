@@ -260,7 +260,7 @@ def says_it_is_ahead(c, node):
 def keeps_its_writes(c, nodes, said):
     late = nodes[0]
     wait_for("rqctl status says why, and what to do", LONG, lambda: says_it_is_ahead(c, late), 0.2)
-    c.check(late.log_says(said + " without writes that this node has"), "its journal")
+    c.check(late.log_says(said + " some of this node's writes"), "its journal")
     c.check(query(late, "SELECT count(*) FROM t WHERE v = 'only here'", "none") == [(1,)], "what it alone has can be read")
     late.stop()
     c.does(late, "--rebuild")
@@ -284,12 +284,12 @@ def longest_log_is_slow_to_stand(c):
 
 def longest_log_comes_last(c):
     """It says that it has writes which the others lack, and keeps them."""
-    keeps_its_writes(c, comes_late(c, lambda node: node.stop()), "went on")
+    keeps_its_writes(c, comes_late(c, lambda node: node.stop()), "lacks")
 
 
 def longest_log_was_killed(c):
     """The same, although it doesn't know that its last write was committed."""
-    keeps_its_writes(c, comes_late(c, lambda node: node.kill_tree()), "went on")
+    keeps_its_writes(c, comes_late(c, lambda node: node.kill_tree()), "lacks")
 
 
 def longest_log_comes_after_compaction(c):
@@ -299,7 +299,7 @@ def longest_log_comes_after_compaction(c):
             execute(early[0], ["DELETE FROM t WHERE v = ?", "x" * 200000])
             return all(int(state_of(node)["first_log_index"]) > index + 1 for node in early)
         wait_for("the log is compacted", LONG, dropped)
-    keeps_its_writes(c, comes_late(c, lambda node: node.stop(), compact), "may have gone on")
+    keeps_its_writes(c, comes_late(c, lambda node: node.stop(), compact), "may lack")
 
 
 def majority_comes_back(c):
@@ -428,7 +428,7 @@ def rebuilt(c):
     victim.stop()
     other.stop()
     refused = subprocess.run([c.args.rqd, "recover", "--rebuild", victim.data_dir], capture_output=True, text=True, timeout=60, check=False)
-    c.check(refused.returncode != 0 and "are no majority without this one" in refused.stderr and not any(n.startswith("before-") for n in os.listdir(victim.data_dir)),
+    c.check(refused.returncode != 0 and "don't form a majority" in refused.stderr and not any(n.startswith("before-") for n in os.listdir(victim.data_dir)),
             "one other node is no majority: %s" % refused)
     other.start()
     other.wait_ready(LONG)
