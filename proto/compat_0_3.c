@@ -26,6 +26,10 @@ error_code compat_0_3_error(rq_bytes message) {
         return ERROR_UNCLASSIFIED;
 }
 
+bool compat_0_3_is_backup_standby(const char *state) {
+        return state != NULL && strcmp(state, "another node's task") == 0;
+}
+
 static transaction_state state_after(int step, bool ended, rq_bytes payload) {
         if (step == RQ__INTERACTIVE__STEP__ONCE)
                 return ended ? TX_PREPARED : TX_NONE;

@@ -9,6 +9,9 @@
 /* The code of an error that has none, by its message. ERROR_UNCLASSIFIED unless a service depends on it. */
 error_code compat_0_3_error(rq_bytes message);
 
+/* Whether another node makes the backups, by auto_backups.state of a status that lacks "standby". Accepts NULL. */
+bool compat_0_3_is_backup_standby(const char *state);
+
 enum { COMPAT_NO_STEP = -1 };
 
 /* The status of a complete result that came without one. step: the request's Interactive.Step, or COMPAT_NO_STEP. */

@@ -66,7 +66,9 @@ json_t *uploader_status(const uploader *u) {
         put(o, "last_upload_duration", duration(u->last_took_us));
         put(o, "last_index", json_string(index));
         put(o, "newest_backup_time", moment(u->newest_wall_us));
-        put(o, "state", json_string(u->step == STEP_IDLE && !u->led ? "another node's task" : steps[u->step]));
+        const bool standby = u->step == STEP_IDLE && !u->led;
+        put(o, "standby", json_boolean(standby));
+        put(o, "state", json_string(standby ? "another node's task" : steps[u->step]));
         if (u->step == STEP_SENDING) { /* how far it is: of the database, and of the object, which may be packed */
                 put(o, "copied_bytes", number(u->copied_bytes));
                 put(o, "uploaded_bytes", number(transfer_sent(u->transfer)));

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/duration.h"
+#include "compat_0_3.h"
 #include "json/json_figures.h"
 
 enum { AWAY_US = 10 * 1000 * 1000, UNKNOWN = -1, YEARS_BEHIND_S = 1700000000 /* this was written later */ };
@@ -133,13 +134,19 @@ static int backups_late(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]
         return json_is_true(flag) ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
 }
 
-/* Another node's task is no trouble of this one: it may know old errors. */
+static bool is_backup_standby(const alarm_facts *f) {
+        const json_t *standby = json_find(f->backup, "auto_backups.standby");
+        return standby != NULL
+                       ? json_is_true(standby)
+                       : compat_0_3_is_backup_standby(json_string_value(json_find(f->backup, "auto_backups.state")));
+}
+
+/* A node on standby may still report errors from the time when it made the backups. */
 static int of_backups(const alarm_facts *f, const char *path, const char *what, rq_health level, char *text) {
-        const char *state = json_string_value(json_find(f->backup, "auto_backups.state")),
-                   *error = json_string_value(json_find(f->backup, path));
+        const char *error = json_string_value(json_find(f->backup, path));
         if (f->backup == NULL)
                 return UNKNOWN;
-        if (error == NULL || error[0] == '\0' || (state != NULL && strcmp(state, "another node's task") == 0))
+        if (error == NULL || error[0] == '\0' || is_backup_standby(f))
                 return RQ_HEALTH_OK;
         (void) snprintf(text, ALARM_TEXT_BYTES, "the last automatic backup %s: %.240s", what, error);
         return (int) level;

@@ -175,6 +175,7 @@ def leaders_change(case):
         rows += 1
         wait_for("its backup", 15, lambda: case.rows() == rows)
     case.check(status(next(n for n in cluster if n is not leader_of(cluster)))["state"] == "another node's task", "a follower says so")
+    case.check([status(n)["standby"] for n in cluster].count(False) == 1, "all nodes but one are on standby")
     old = leader_of(cluster)
     execute(old, "INSERT INTO t VALUES(1)")
     old.kill_tree()

@@ -195,6 +195,14 @@ static void backups(void **state) {
         expect(&j, 0, "backups_late", RQ_HEALTH_CRITICAL,
                "no automatic backup for 2h0m0s, but one is due every 1h0m0s; the node responsible is n2");
         assert_int_equal(j.raised, 1);
+        /* That was the status of version 0.3. Where the typed field is present, the text doesn't count. */
+        j = judge(NULL, NULL, "{\"auto_backups\":{\"standby\":true,\"state\":\"reworded\",\"last_error\":\"old\"}}",
+                  (alarm_facts) { .ready = true });
+        assert_int_equal(j.raised, 0);
+        j = judge(NULL, NULL,
+                  "{\"auto_backups\":{\"standby\":false,\"state\":\"another node's task\",\"last_error\":\"new\"}}",
+                  (alarm_facts) { .ready = true });
+        expect(&j, 0, "backup_failed", RQ_HEALTH_WARNING, "the last automatic backup failed: new");
         j = judge(NULL, NULL, "{\"auto_backups\":{\"last_proof_error\":\"it is cut off\"}}",
                   (alarm_facts) { .ready = true });
         expect(&j, 0, "backup_unproven", RQ_HEALTH_CRITICAL,
