@@ -55,12 +55,12 @@ target_link_libraries(rq_users PUBLIC rq_base PRIVATE rq_json ${CMAKE_DL_LIBS})
 # What the gateway and the proxy speak with clients.
 add_library(rq_server STATIC server/encoding.c server/fields.c server/http_answer.c server/http_conn.c server/http_encoding.c
   server/http_listen.c server/http_metrics.c server/http_requests.c server/http_server.c server/origin.c server/request_line.c
-  server/transport.c server/websocket.c server/wheel.c)
+  server/transport.c server/websocket.c server/websocket_conn.c server/wheel.c)
 target_link_libraries(rq_server PUBLIC rq_base rq_error_code rq_gzip rq_log rq_loop rq_tls rq_llhttp PRIVATE rq_service PkgConfig::OPENSSL)
 
 add_library(rq_json_reader STATIC json/json_quoted.c json/json_reader.c json/json_tree.c)
 target_link_libraries(rq_json_reader PUBLIC rq_base rq_proto m)
 
 add_library(rq_hrana STATIC hrana/before_hrana.c hrana/http_body.c hrana/json.c hrana/protobuf.c hrana/protobuf_answer.c
-  hrana/request.c hrana/results.c hrana/socket_message.c)
-target_link_libraries(rq_hrana PUBLIC rq_json_reader)
+  hrana/request.c hrana/results.c hrana/socket_message.c hrana/texts.c)
+target_link_libraries(rq_hrana PUBLIC rq_json_reader PRIVATE rq_server)

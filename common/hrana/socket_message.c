@@ -3,11 +3,26 @@
 #include "hrana/json.h"
 #include "hrana/protobuf.h"
 #include "hrana/protobuf_answer.h"
+#include "server/fields.h"
 #include "wire.h"
 
 /* Fields of ClientMsg and HelloMsg, of ServerMsg, of the responses, of FetchCursorResp. */
 enum { HELLO = 1, REQUEST = 2, TOKEN = 1, HELLO_OK = 1, HELLO_ERROR, RESPONSE_OK, RESPONSE_ERROR,
        REQUEST_ID = 1, ERROR = 2, ENTRIES = 1, DONE = 2 };
+
+static const char *const protocols[] = { "hrana3-protobuf", "hrana3", "hrana2", "hrana1" };
+
+const char *hrana_socket_protocol(rq_bytes offered) {
+        for (size_t i = 0; i < sizeof protocols / sizeof protocols[0]; i++)
+                for (rq_bytes rest = offered; rest.size > 0;)
+                        if (rq_bytes_equal(field_trim(field_take(&rest, ',')), rq_bytes_text(protocols[i])))
+                                return protocols[i];
+        return NULL;
+}
+
+hrana_encoding hrana_socket_encoding(const char *protocol) {
+        return strcmp(protocol, protocols[0]) == 0 ? HRANA_PROTOBUF : HRANA_JSON;
+}
 
 /* --- what clients send ---------------------------------------------------------------- */
 

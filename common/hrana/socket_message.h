@@ -4,6 +4,17 @@
 
 #include "hrana/http_body.h"
 
+enum {
+        HRANA_HELLO_BYTES_MAX         = 4096,        /* of a message, until the client is authenticated */
+        HRANA_SOCKET_STREAMS_MAX      = 1000,
+        HRANA_SOCKET_REQUESTS_MAX     = 100,         /* without a response; then nothing more is read */
+        HRANA_SOCKET_QUEUED_BYTES_MAX = 1024 * 1024, /* of unread responses; then no other request starts */
+};
+
+/* The best subprotocol in a Sec-WebSocket-Protocol header; NULL: none is Hrana. */
+const char *hrana_socket_protocol(rq_bytes offered);
+hrana_encoding hrana_socket_encoding(const char *protocol);
+
 typedef enum hrana_message_kind { HRANA_UNKNOWN, HRANA_HELLO, HRANA_REQUEST } hrana_message_kind;
 
 typedef struct hrana_message {

@@ -349,7 +349,7 @@ static void answer_failed(exchange *ex, const call_result *result) {
 static bool brings_its_texts(const hrana_request *request, void *stream) {
         const hrana_sql *sql = &request->statement.sql;
         if (request->kind == HRANA_STORE_SQL && sql->has_text && sql->has_id)
-                (void) hrana_stream_store(stream, sql->id, sql->text);
+                (void) hrana_texts_store(&((hrana_stream *) stream)->texts, sql->id, sql->text);
         return !hrana_request_lacks_text(stream, request);
 }
 
@@ -454,7 +454,7 @@ static void start_on_session(exchange *ex) {
         }
         if (!is_open)
                 p->run.work.session = &p->stream.session;
-        p->lost_texts = !is_open && p->stream.texts == NULL;
+        p->lost_texts = !is_open && p->stream.texts.count == 0;
         p->memory.inherited = p->run.work.session->transaction;
         p->memory.ends_inherited = !is_open;
         if (!is_open && has_key)

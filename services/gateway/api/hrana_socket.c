@@ -4,14 +4,12 @@
 
 #include "api/hrana_socket.h"
 #include "base/cleanup.h"
-#include "server/fields.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
 #include "request/endpoint.h"
+#include "server/websocket_conn.h"
 
 extern const endpoint_functions hrana_socket_endpoint;
-
-enum { HELLO_BYTES_MAX = 4096 /* of a message, until its client has said who it is */ };
 
 static const rq_permissions needs = RQ_MAY_QUERY;
 
@@ -107,10 +105,10 @@ static void take_messages(exchange *ex) {
         rq_bytes text;
         int r = 0;
         while (s->check == 0 && !hrana_socket_must_read(s) &&
-               (r = websocket_next(&s->frames, s->greeted ? gw->config->max_body_bytes : HELLO_BYTES_MAX, &kind,
-                                   &text)) > 0) {
+               (r = websocket_next(&s->frames, s->greeted ? gw->config->max_body_bytes : HRANA_HELLO_BYTES_MAX,
+                                   &kind, &text)) > 0) {
                 if (kind == WEBSOCKET_PING)
-                        hrana_socket_send(s, WEBSOCKET_PONG, text);
+                        websocket_send(ex->conn, WEBSOCKET_PONG, text);
                 else if (kind == WEBSOCKET_CLOSE)
                         hrana_socket_end(s, WEBSOCKET_NORMAL, "");
                 else if (kind == (s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY))
@@ -186,20 +184,8 @@ void hrana_socket_end_idle(gateway *gw, bool with_transactions) {
 
 /* --- the connection ------------------------------------------------------------------------------- */
 
-static const char protobuf_protocol[] = "hrana3-protobuf";
-
-/* The best one that the client offers. */
-static const char *protocol_of(const http_request *request) {
-        static const char *const known[] = { protobuf_protocol, "hrana3", "hrana2", "hrana1" };
-        for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-                for (rq_bytes rest = request->websocket_protocols; rest.size > 0;)
-                        if (rq_bytes_equal(field_trim(field_take(&rest, ',')), rq_bytes_text(known[i])))
-                                return known[i];
-        return NULL;
-}
-
 bool hrana_socket_is_offered(const http_request *request) {
-        return request->websocket_key.size > 0 && protocol_of(request) != NULL;
+        return request->websocket_key.size > 0 && hrana_socket_protocol(request->websocket_protocols) != NULL;
 }
 
 static void on_free(exchange *ex) {
@@ -210,7 +196,7 @@ static void on_free(exchange *ex) {
         if (s->named != NULL)
                 named_release(s->named);
         ex->gw->idle_exchanges--;
-        hrana_stream_end(&s->texts);
+        hrana_texts_done(&s->texts);
         websocket_done(&s->frames);
         free(s);
 }
@@ -248,10 +234,8 @@ static void on_drained(exchange *ex) {
 }
 
 static void complete(exchange *ex) {
-        static const char ping[] = "\x89\x01" "?";
         const http_request *request = http_conn_request(ex->conn);
-        char accept[WEBSOCKET_ACCEPT_BYTES], head[256];
-        const char *protocol = protocol_of(request);
+        const char *protocol = hrana_socket_protocol(request->websocket_protocols);
         hrana_socket *s = protocol != NULL && request->websocket_key.size > 0 ? calloc(1, sizeof *s) : NULL;
         if (s == NULL) {
                 api_refuse_invalid(ex,
@@ -263,17 +247,10 @@ static void complete(exchange *ex) {
         s->ex = ex;
         (void) snprintf(s->name, sizeof s->name, "%.*s", (int) ex->params.named.size,
                         ex->params.named.size > 0 ? (const char *) ex->params.named.data : "");
-        s->encoding = protocol == protobuf_protocol ? HRANA_PROTOBUF : HRANA_JSON;
+        s->encoding = hrana_socket_encoding(protocol);
         ex->gw->idle_exchanges++;
-        s->texts.session.gw = ex->gw;
         rq_list_init(&s->streams);
-        websocket_accept(request->websocket_key, accept);
-        const int size = snprintf(head, sizeof head,
-                                  "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: "
-                                  "Upgrade\r\nSec-WebSocket-Accept: %s\r\n"
-                                  "Sec-WebSocket-Protocol: %s\r\n\r\n",
-                                  accept, protocol);
-        http_conn_upgrade(ex->conn, rq_bytes_of(head, (size_t) size), ping);
+        websocket_upgrade(ex->conn, protocol);
 }
 
 static void gone(exchange *ex) { exchange_free(ex); }

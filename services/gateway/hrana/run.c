@@ -360,16 +360,9 @@ void hrana_run_refuse(hrana_run *run, const char *problem, const char *code, err
 }
 
 static void store_text(hrana_run *run) {
-        const hrana_sql *sql = &run->request->statement.sql;
-        const rq_err r = sql->has_text && sql->has_id ? hrana_stream_store(run->stream, sql->id, sql->text) : RQ_EINVAL;
-        if (r == RQ_EEXIST)
-                refuse(run, "a text is stored under this \"sql_id\" already", "SQLITE_ERROR", ERROR_INVALID_REQUEST);
-        else if (r == RQ_EFULL)
-                refuse(run, "too many texts are stored: close some of them", "SQLITE_TOOBIG", ERROR_REQUEST_TOO_LARGE);
-        else if (r == RQ_EINVAL)
-                refuse(run, "\"store_sql\" needs \"sql\" and \"sql_id\"", "SQLITE_ERROR", ERROR_INVALID_REQUEST);
-        else if (r < 0)
-                refuse(run, rq_err_text(r), "SQLITE_NOMEM", ERROR_OVERLOADED);
+        const hrana_texts_refusal *no = hrana_texts_store_request(&run->stream->texts, &run->request->statement.sql);
+        if (no != NULL)
+                refuse(run, no->text, no->code, no->error);
 }
 
 static bool begin_batch(hrana_run *run) {
@@ -419,7 +412,7 @@ void hrana_run_start(hrana_run *run, const hrana_request *request) {
                 store_text(run);
                 break;
         case HRANA_CLOSE_SQL:
-                hrana_stream_forget(run->stream, request->statement.sql.id);
+                hrana_texts_forget(&run->stream->texts, request->statement.sql.id);
                 break;
         case HRANA_GET_AUTOCOMMIT:
                 check(run, rq_buf_append_text(&run->answer,

@@ -2,13 +2,10 @@
 #ifndef RQ_GATEWAY_HRANA_SOCKET_ANSWERS_H
 #define RQ_GATEWAY_HRANA_SOCKET_ANSWERS_H
 
-#include "hrana/socket.h"
 #include "hrana/socket_message.h"
 #include "hrana/stream.h"
 #include "server/websocket.h"
 #include "session/named.h"
-
-enum { QUEUED_BYTES_MAX = 1024 * 1024 /* of answers that the client doesn't read; then no other request is begun */ };
 
 typedef struct hrana_socket {
         exchange *ex;
@@ -16,7 +13,7 @@ typedef struct hrana_socket {
         websocket frames;
         rq_list streams;
         uint32_t stream_count, waiting;
-        hrana_stream texts;      /* that the client stored, for all its streams */
+        hrana_texts texts;       /* that the client stored, for all its streams */
         uint64_t check;          /* of the password of its hello; 0: none */
         rq_hash128 shown;        /* the token of its hello */
         rq_hash128 owner;        /* whose that is: access_token_identity() */
@@ -35,8 +32,6 @@ void hrana_socket_pace(const hrana_socket *s);
 bool hrana_socket_must_read(hrana_socket *s);
 
 /* Behind each of the following the socket may be gone: exchange_find() tells. */
-
-void hrana_socket_send(const hrana_socket *s, websocket_kind kind, rq_bytes text);
 
 /* It is gone in any case. */
 void hrana_socket_end(hrana_socket *s, unsigned code, const char *why);

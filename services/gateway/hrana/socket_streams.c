@@ -267,7 +267,7 @@ static bool resolve(hrana_socket *s, rq_arena *arena, hrana_sql *sql) {
         rq_bytes text;
         if (!sql->has_id || sql->has_text)
                 return true;
-        uint8_t *copy = hrana_stream_sql(&s->texts, sql, &text) ? rq_arena_alloc(arena, text.size + 1) : NULL;
+        uint8_t *copy = hrana_texts_sql(&s->texts, sql, &text) ? rq_arena_alloc(arena, text.size + 1) : NULL;
         if (copy == NULL)
                 return false;
         if (text.size > 0)
@@ -286,8 +286,8 @@ static bool resolve_all(hrana_socket *s, rq_arena *arena, hrana_request *request
 static void store_text(hrana_socket *s, const hrana_request *request) {
         const hrana_sql *sql = &request->statement.sql;
         if (request->kind == HRANA_CLOSE_SQL)
-                hrana_stream_forget(&s->texts, sql->id);
-        else if (!sql->has_text || !sql->has_id || hrana_stream_store(&s->texts, sql->id, sql->text) < 0) {
+                hrana_texts_forget(&s->texts, sql->id);
+        else if (!sql->has_text || !sql->has_id || hrana_texts_store(&s->texts, sql->id, sql->text) < 0) {
                 hrana_socket_refuse(s, request, "this \"sql_id\" is in use, or too many texts are stored");
                 return;
         }

@@ -37,7 +37,7 @@ static uint64_t place_of(const rq_uuid *name) {
 static void remove_kept(hrana_streams *streams, kept_stream *k, hrana_stream *ret_stream) {
         (void) rq_table_remove(&streams->by_baton, place_of(&k->name));
         rq_list_remove(&k->kept);
-        streams->text_bytes -= k->stream.text_bytes;
+        streams->text_bytes -= k->stream.texts.bytes;
         *ret_stream = k->stream;
         free(k);
 }
@@ -195,7 +195,7 @@ rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton
                 return RQ_ENOMEM;
         }
         rq_list_append(&streams->kept, &k->kept);
-        streams->text_bytes += k->stream.text_bytes;
+        streams->text_bytes += k->stream.texts.bytes;
         *take_stream = (hrana_stream) { .session = { .gw = gw } };
         look_through(streams, k->since_us);
         return RQ_OK;
