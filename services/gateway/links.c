@@ -146,6 +146,13 @@ static rq_err on_reply(void *arg, ipc_link *link, const ipc_frame *frame) {
         return wanted ? ex->wait->on_reply(ex, link, frame) : RQ_OK;
 }
 
+static rq_err on_store_status(void *arg, ipc_link *link, const ipc_frame *frame) {
+        if (frame->request_id != TURN_STORE_PROBE_ID)
+                return on_reply(arg, link, frame);
+        turn_store_replied(arg);
+        return RQ_OK;
+}
+
 static void tell_link_down(gateway *gw, ipc_role role) {
         exchange *ex;
         for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
@@ -219,7 +226,7 @@ static const ipc_rule consensus_rules[] = {
 static const ipc_rule store_rules[] = {
         { IPC_RESULT, IPC_STORE, SMALL_BODY, IPC_PAYLOAD_BYTES_MAX, on_result },
         { IPC_REQUEST_FAILED, IPC_STORE, SMALL_BODY, 0, on_request_failed },
-        { IPC_STATUS, IPC_STORE, 0, STATUS_BYTES_MAX, on_reply },
+        { IPC_STATUS, IPC_STORE, 0, STATUS_BYTES_MAX, on_store_status },
         { IPC_CHANGES, IPC_STORE, SMALL_BODY, IPC_PAYLOAD_BYTES_MAX, on_reply },
 };
 

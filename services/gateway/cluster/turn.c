@@ -2,11 +2,13 @@
 
 #include "base/clock.h"
 #include "consensus.pb-c.h"
+#include "record.h"
 
 enum {
         ANSWER_MS = 1000,         /* so long the desk has for a word, while no turn is on */
         ALONE_MS  = 5000,         /* where it hasn't answered, or can't help, it isn't asked again sooner */
         SHARED_PART = 50,         /* of a turn's longest time: so long further transactions begin in it */
+        SILENT_TICKS_MIN = 5,
 };
 static const rq_uuid nobody;
 
@@ -17,6 +19,22 @@ static bool is_taken(const write_turn *t) { return !rq_uuid_is_zero(&t->holder);
 static bool is_asking(const write_turn *t) { return !rq_uuid_is_zero(&t->asked); }
 
 static ipc_link *link_of(const gateway *gw) { return ipc_connector_link(gw->consensus); }
+
+/* The ticks after which a process counts as silent: twice -raft-heartbeat-timeout, and at least a second. */
+static uint32_t silent_ticks(const gateway *gw) {
+        const uint64_t ticks = 2 * gw->config->heartbeat_timeout_us / (TURN_TICK_MS * 1000);
+        return ticks < SILENT_TICKS_MIN ? SILENT_TICKS_MIN : ticks < INT32_MAX ? (uint32_t) ticks : INT32_MAX;
+}
+
+static bool store_is_silent(const gateway *gw) {
+        return ipc_connector_link(gw->store) == NULL || gw->turn->store_ticks > silent_ticks(gw);
+}
+
+static void start_ticking(write_turn *t) {
+        if (!t->ticking)
+                rq_timer_set(&t->tick, TURN_TICK_MS * 1000);
+        t->ticking = true;
+}
 
 bool turn_writes_are_under_way(const gateway *gw) {
         const exchange *ex;
@@ -65,8 +83,8 @@ static void on_late(void *arg) {
         end(gw);
 }
 
-static void go_alone(gateway *gw) {
-        gw->turn->alone_until_us = rq_clock_mono_us() + ALONE_MS * 1000;
+static void go_alone(gateway *gw, uint64_t ms) {
+        gw->turn->alone_until_us = rq_clock_mono_us() + ms * 1000;
         stop_asking(gw->turn);
         go_on(gw);
 }
@@ -79,10 +97,11 @@ static void on_no_answer(void *arg) {
         if (is_taken(t) && turn_tell_leader(link_of(gw), TURN_ASKED, &t->asked))
                 rq_timer_set(&t->patience, ANSWER_MS * 1000);
         else
-                go_alone(gw);
+                go_alone(gw, ALONE_MS);
 }
 
 static void look(void *arg);
+static void on_tick(void *arg);
 
 rq_err turn_init(gateway *gw) {
         write_turn *t = gw->turn;
@@ -90,6 +109,8 @@ rq_err turn_init(gateway *gw) {
         rq_err r = rq_timer_init(&t->timer, gw->loop, on_late, gw);
         if (r >= 0)
                 r = rq_timer_init(&t->patience, gw->loop, on_no_answer, gw);
+        if (r >= 0)
+                r = rq_timer_init(&t->tick, gw->loop, on_tick, gw);
         if (r >= 0)
                 r = rq_task_init(&t->look, gw->loop, look, gw);
         return r < 0 ? r : turn_desk_init(&t->desk, gw);
@@ -101,6 +122,7 @@ void turn_done(gateway *gw) {
         rq_task_done(&gw->turn->look);
         rq_timer_done(&gw->turn->timer);
         rq_timer_done(&gw->turn->patience);
+        rq_timer_done(&gw->turn->tick);
         turn_desk_done(&gw->turn->desk);
 }
 
@@ -143,10 +165,12 @@ static bool pass_on(gateway *gw) {
 
 static bool ask(gateway *gw, const rq_uuid *transaction) {
         write_turn *t = gw->turn;
-        if (t->term == 0 || gw->node.members < 2 || rq_clock_mono_us() < t->alone_until_us ||
+        if (t->term == 0 || gw->node.members < 2 || rq_clock_mono_us() < t->alone_until_us || store_is_silent(gw) ||
             !turn_tell_leader(link_of(gw), TURN_ASKED, transaction))
                 return false;
         t->asked = *transaction;
+        t->desk_ticks = is_taken(t) ? t->desk_ticks : 0;
+        start_ticking(t);
         rq_timer_set(&t->patience, ANSWER_MS * 1000);
         return true;
 }
@@ -192,12 +216,24 @@ void turn_give_back(gateway *gw, const rq_uuid *transaction) {
                 go_on(gw);
 }
 
-void turn_store_gone(gateway *gw) {
-        const rq_uuid holder = gw->turn->holder;
-        gw->turn->shared_until_us = 0;
-        if (gw->turn->granted)
+/* Without its store this node can finish neither a transaction nor a write, so the others must not wait for it. */
+static void withdraw(gateway *gw) {
+        write_turn *t = gw->turn;
+        const rq_uuid holder = t->holder, asked = t->asked;
+        t->shared_until_us = 0;
+        if (t->granted)
                 turn_give_back(gw, &holder);
+        if (is_asking(t))
+                turn_give_back(gw, &asked);
+        turn_look_soon(gw);
 }
+
+void turn_store_gone(gateway *gw) {
+        gw->turn->store_ticks = 0;
+        withdraw(gw);
+}
+
+void turn_store_replied(gateway *gw) { gw->turn->store_ticks = 0; }
 
 void turn_stop(gateway *gw) {
         stop_asking(gw->turn);
@@ -210,7 +246,7 @@ void turn_stop(gateway *gw) {
 static void look(void *arg) {
         gateway *gw = arg;
         write_turn *t = gw->turn;
-        if (!t->owes_ready || turn_writes_are_under_way(gw))
+        if (!t->owes_ready || (turn_writes_are_under_way(gw) && !store_is_silent(gw)))
                 return;
         t->owes_ready = false;
         (void) turn_tell_leader(link_of(gw), TURN_READY, &t->first);
@@ -221,7 +257,7 @@ void turn_look_soon(gateway *gw) {
                 rq_task_post(&gw->turn->look);
 }
 
-static void begins(gateway *gw, uint64_t member, const rq_uuid *transaction) {
+static void begins(gateway *gw, const rq_uuid *transaction) {
         write_turn *t = gw->turn;
         if (is_taken(t) && !t->granted) /* the word that it has ended was lost: nobody waits for two turns */
                 end(gw);
@@ -230,7 +266,6 @@ static void begins(gateway *gw, uint64_t member, const rq_uuid *transaction) {
                 return;
         }
         t->holder = t->first = *transaction;
-        t->begun_by = member;
         t->owes_ready = true;
         rq_timer_set(&t->timer, gw->config->turn_us);
         look(gw);
@@ -257,9 +292,18 @@ static void granted(gateway *gw, const rq_uuid *transaction) {
 
 static void take_word(gateway *gw, uint64_t member, const turn_message *message) {
         write_turn *t = gw->turn;
+        start_ticking(t);
+        if (message->word >= TURN_BEGINS && message->word <= TURN_PROBE) {
+                t->desk_member = member;
+                t->desk_ticks = 0;
+        }
         switch (message->word) {
+        case TURN_PROBE:
+                t->alone_until_us = 0;
+                (void) turn_tell_member(link_of(gw), member, TURN_ALIVE, &message->transaction);
+                return;
         case TURN_BEGINS:
-                begins(gw, member, &message->transaction);
+                begins(gw, &message->transaction);
                 return;
         case TURN_ENDS:
                 if (is_taken(t) && rq_uuid_equal(&t->first, &message->transaction))
@@ -270,8 +314,9 @@ static void take_word(gateway *gw, uint64_t member, const turn_message *message)
                 return;
         case TURN_ALONE:
                 if (is_asking(t) && rq_uuid_equal(&t->asked, &message->transaction))
-                        go_alone(gw);
+                        go_alone(gw, ALONE_MS);
                 return;
+        case TURN_ALIVE:
         case TURN_ASKED:
         case TURN_READY:
         case TURN_BACK:
@@ -281,12 +326,54 @@ static void take_word(gateway *gw, uint64_t member, const turn_message *message)
         }
 }
 
-/* A gateway is gone. If it had the desk, nobody else ends the turn that it gave. */
-static void gone(gateway *gw, uint64_t member) {
-        const write_turn *t = gw->turn;
-        turn_desk_gone(&gw->turn->desk, member);
-        if (is_taken(t) && !t->granted && t->begun_by == member)
+static bool waits_for_desk(const write_turn *t) { return is_asking(t) || (is_taken(t) && !t->granted); }
+
+/* The desk will neither grant the lock nor release it. It is not asked again for ms. */
+static void stop_waiting_for_desk(gateway *gw, uint64_t ms) {
+        write_turn *t = gw->turn;
+        if (is_asking(t))
+                (void) turn_tell_leader(link_of(gw), TURN_BACK, &t->asked);
+        go_alone(gw, ms);
+        if (is_taken(t) && !t->granted)
                 end(gw);
+}
+
+/* A gateway is gone. It may have had the desk. */
+static void gone(gateway *gw, uint64_t member) {
+        write_turn *t = gw->turn;
+        turn_desk_gone(&t->desk, member);
+        if (waits_for_desk(t) && (t->desk_member == member || (t->desk_member == 0 && gw->node.role != ROLE_LEADER)))
+                stop_waiting_for_desk(gw, is_asking(t) ? TURN_TICK_MS : 0);
+}
+
+static void probe_store(gateway *gw) {
+        write_turn *t = gw->turn;
+        ipc_link *store = ipc_connector_link(gw->store);
+        if (gw->node.members < 2 || store_is_silent(gw))
+                return;
+        if (t->store_ticks > 0)
+                t->store_ticks++;
+        else if (t->granted || t->owes_ready || is_asking(t))
+                t->store_ticks = ipc_link_send(store, IPC_STATUS_GET, TURN_STORE_PROBE_ID, (rq_bytes) {0},
+                                               (rq_bytes) {0}) >= 0;
+        if (store_is_silent(gw))
+                withdraw(gw);
+}
+
+static void on_tick(void *arg) {
+        gateway *gw = arg;
+        write_turn *t = gw->turn;
+        t->ticking = false;
+        if (gw->stopping)
+                return;
+        if (gw->node.feature_level >= SQL_RULES_0_4) { /* older gateways neither send probes nor reply to them */
+                turn_desk_tick(&t->desk, silent_ticks(gw));
+                if (waits_for_desk(t) && ++t->desk_ticks > silent_ticks(gw))
+                        stop_waiting_for_desk(gw, ALONE_MS);
+        }
+        probe_store(gw);
+        if (is_taken(t) || is_asking(t) || t->desk.count > 0)
+                start_ticking(t);
 }
 
 rq_err turn_on_word(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -301,7 +388,7 @@ rq_err turn_on_word(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (said.member == 0 && frame->request_id != 0)
                 turn_desk_told(&gw->turn->desk, frame->request_id, said.told, said.older);
         else if (said.member == 0 && is_asking(gw->turn) && !is_taken(gw->turn))
-                go_alone(gw); /* the leader can't be told */
+                go_alone(gw, ALONE_MS); /* the leader can't be told */
         else if (said.member != 0 && frame->payload.size == 0)
                 gone(gw, said.member);
         else if (said.member != 0 && turn_message_read(frame->payload, &message) >= 0)
@@ -315,6 +402,7 @@ void turn_node_changed(gateway *gw) {
         if (term == t->term || gw->stopping)
                 return;
         t->term = term;
+        t->desk_member = t->alone_until_us = 0;
         turn_desk_clear(&t->desk);
         stop_asking(t);
         if (is_taken(t) && !t->granted)

@@ -9,7 +9,11 @@
  *
  * The leader's gateway hands out turns (turn_desk.h). Where nobody answers for it, or a member is of
  * a version that doesn't know of this, only the writes of this node wait. Nothing but waiting
- * depends on a turn: what is kept of a transaction is decided by the log alone. */
+ * depends on a turn: what is kept of a transaction is decided by the log alone.
+ *
+ * A silent process must not hold up writes. While the lock is in use, a timer ticks: the desk probes all gateways, each
+ * gateway expects those probes, and probes its own store. Silence is counted in ticks, not in time, so a gateway that
+ * was paused itself suspects nobody. */
 #ifndef RQ_GATEWAY_TURN_H
 #define RQ_GATEWAY_TURN_H
 
@@ -24,7 +28,7 @@ typedef struct write_turn {
         bool lets_go;      /* writes that came before the next transaction go on, though it has the turn */
         bool granted;      /* it is one of ours, and may go on */
         bool owes_ready;   /* the desk waits to hear that no write is on its way from here */
-        uint64_t begun_by; /* the member whose desk said so, while the holder isn't one of ours */
+        uint64_t desk_member; /* the member that has the desk; 0: it has sent nothing in this term */
         rq_timer timer;
         rq_task look;      /* whether no write is on its way any more */
         rq_list waiting;   /* exchanges that wait: writes, and transactions that want a turn */
@@ -33,6 +37,10 @@ typedef struct write_turn {
         uint64_t alone_until_us; /* the desk isn't asked before */
         uint64_t term;     /* whose leader has the desk; 0: there is none */
         turn_desk desk;    /* if this node leads */
+        rq_timer tick;
+        bool ticking;
+        uint32_t desk_ticks;  /* ticks spent waiting for the desk since its last message */
+        uint32_t store_ticks; /* ticks since the store was probed; 0: it has replied */
 } write_turn;
 
 rq_err turn_init(gateway *gw);
@@ -49,6 +57,9 @@ bool turn_wait(exchange *ex, void (*again)(exchange *ex));
 void turn_give_back(gateway *gw, const rq_uuid *transaction);
 /* The store is gone, and with it all transactions of this node. */
 void turn_store_gone(gateway *gw);
+/* The store has replied to a STATUS_GET with this request id, which no exchange has. */
+enum { TURN_STORE_PROBE_ID = 0 };
+void turn_store_replied(gateway *gw);
 void turn_stop(gateway *gw); /* the gateway stops: nobody waits any more */
 
 void turn_node_changed(gateway *gw);

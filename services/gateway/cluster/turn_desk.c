@@ -4,6 +4,8 @@
 
 /* Other nodes have this part of a turn's longest time to end the writes that are on their way. */
 enum { READY_PART = 10 };
+/* The request id of probes. No turn has this number, so consensus' reply is ignored. */
+#define PROBE_NUMBER UINT64_MAX
 
 static ipc_link *link_of(const turn_desk *desk) { return ipc_connector_link(desk->gw->consensus); }
 
@@ -39,8 +41,23 @@ static void grant(turn_desk *desk) {
         rq_timer_set(&desk->timer, desk->gw->config->turn_us);
 }
 
+static bool is_ready(const turn_desk *desk, uint64_t member) {
+        for (uint32_t i = 0; i < desk->ready_count; i++)
+                if (desk->ready[i] == member)
+                        return true;
+        return false;
+}
+
+static bool only_silent_are_missing(const turn_desk *desk) {
+        for (uint32_t i = 0; i < desk->heard_count; i++)
+                if (!is_ready(desk, desk->heard[i].member))
+                        return false;
+        return desk->knows_silent;
+}
+
 static void grant_if_ready(turn_desk *desk) {
-        if (desk->count > 0 && !desk->granted && desk->told && desk->ready_count >= desk->told_count)
+        if (desk->count > 0 && !desk->granted && desk->told &&
+            (desk->ready_count >= desk->told_count || only_silent_are_missing(desk)))
                 grant(desk);
 }
 
@@ -60,7 +77,9 @@ rq_err turn_desk_init(turn_desk *desk, gateway *gw) {
 void turn_desk_done(turn_desk *desk) { rq_timer_done(&desk->timer); }
 
 void turn_desk_clear(turn_desk *desk) {
-        desk->count = 0;
+        desk->count = desk->heard_count = 0;
+        desk->probe_count = 0;
+        desk->knows_silent = false;
         rq_timer_cancel(&desk->timer);
 }
 
@@ -90,15 +109,23 @@ static void take_back(turn_desk *desk, uint64_t member, const rq_uuid *transacti
 }
 
 static void count_ready(turn_desk *desk, uint64_t member) {
-        for (uint32_t i = 0; i < desk->ready_count; i++)
-                if (desk->ready[i] == member)
-                        return;
-        if (desk->ready_count < TURN_DESK_MAX)
+        if (!is_ready(desk, member) && desk->ready_count < TURN_DESK_MAX)
                 desk->ready[desk->ready_count++] = member;
         grant_if_ready(desk);
 }
 
+static void note_heard(turn_desk *desk, uint64_t member) {
+        uint32_t i = 0;
+        while (i < desk->heard_count && desk->heard[i].member != member)
+                i++;
+        if (i == TURN_DESK_MAX)
+                return;
+        desk->heard_count += i == desk->heard_count;
+        desk->heard[i] = (turn_heard) { member, desk->probe_count };
+}
+
 void turn_desk_take(turn_desk *desk, uint64_t member, const turn_message *message) {
+        note_heard(desk, member);
         if (message->word == TURN_ASKED)
                 take_question(desk, member, &message->transaction);
         else if (message->word == TURN_BACK)
@@ -122,6 +149,9 @@ void turn_desk_told(turn_desk *desk, uint64_t number, uint32_t count, uint32_t o
 }
 
 void turn_desk_gone(turn_desk *desk, uint64_t member) {
+        for (uint32_t i = desk->heard_count; i-- > 0;)
+                if (desk->heard[i].member == member)
+                        desk->heard[i] = desk->heard[--desk->heard_count];
         for (uint32_t i = desk->count; i-- > 1;)
                 if (desk->asked[i].member == member)
                         take_out(desk, i);
@@ -129,4 +159,16 @@ void turn_desk_gone(turn_desk *desk, uint64_t member) {
                 end(desk);
         else
                 count_ready(desk, member); /* it isn't waited for */
+}
+
+void turn_desk_tick(turn_desk *desk, uint32_t limit) {
+        if (desk->count == 0)
+                return;
+        (void) turn_tell_all(link_of(desk), PROBE_NUMBER, TURN_PROBE, &desk->asked[0].transaction);
+        desk->probe_count++;
+        desk->knows_silent = desk->probe_count > limit;
+        for (uint32_t i = desk->heard_count; i-- > 0;)
+                if (desk->probe_count - desk->heard[i].probe_count > limit)
+                        turn_desk_gone(desk, desk->heard[i].member);
+        grant_if_ready(desk);
 }

@@ -20,6 +20,9 @@ typedef enum turn_word {
         /* From the leader's gateway to that of the transaction. */
         TURN_GRANTED = 6,
         TURN_ALONE   = 7, /* not all members know of this: it has a turn among the writes of its own node only */
+        /* Since version 0.4. Older gateways ignore them. */
+        TURN_PROBE   = 8, /* from the leader's gateway to all, every TURN_TICK_MS while the lock is in use */
+        TURN_ALIVE   = 9, /* the reply */
 } turn_word;
 
 typedef struct turn_message { turn_word word; rq_uuid transaction; } turn_message;
@@ -27,6 +30,7 @@ typedef struct turn_message { turn_word word; rq_uuid transaction; } turn_messag
 enum {
         TURN_MESSAGE_BYTES  = 1 + RQ_UUID_BYTES,
         TURN_WORD_BYTES_MAX = 64, /* of a later version; consensus passes on no more */
+        TURN_TICK_MS        = 200,
 };
 
 /* Errors: RQ_EPROTO. A word that this build doesn't know is none. */

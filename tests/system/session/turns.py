@@ -9,7 +9,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from cluster_nodes import Cluster, Refused, execute, led, query
+from cluster_nodes import PATIENT, Cluster, Refused, execute, led, query
 from rqnode import HttpFailure, NodeError, Tally, exit_on_sigterm
 from session.transactions import Transaction
 
@@ -108,7 +108,7 @@ def main():
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")
     args = parser.parse_args()
     tally = Tally()
-    cluster = Cluster(args.rqd, 3, args.dir, ["-transaction-turn-timeout", "%ds" % TURN_SECONDS, *args.flag])
+    cluster = Cluster(args.rqd, 3, args.dir, ["-transaction-turn-timeout", "%ds" % TURN_SECONDS, *PATIENT, *args.flag])
     try:
         cluster.start()
         cluster.wait_ready(60)

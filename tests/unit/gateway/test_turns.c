@@ -260,6 +260,38 @@ static void who_hangs_up_wants_no_turn(void **state) {
         say((word) { .member = OTHER, .word = TURN_ENDS, .transaction = other });
 }
 
+/* The request for the lock was lost with the leader's gateway. */
+static void the_desk_is_killed(void **state) {
+        char name[64];
+        (void) state;
+        client *one = send_one("POST", "/db/tx", begins);
+        const rq_uuid transaction = hear(TURN_ASKED, RQ__TURN__TO__LEADER).message.transaction;
+        say((word) { .member = OTHER });
+        assert_true(is_about(hear(TURN_BACK, RQ__TURN__TO__LEADER), transaction));
+        expect_reply(one, 200, name);
+        roll_back(name);
+        (void) hear(TURN_BACK, RQ__TURN__TO__LEADER);
+        /* A probe shows that the desk is back. */
+        say((word) { .member = OTHER, .word = TURN_PROBE, .transaction = transaction });
+        assert_int_equal(hear(TURN_ALIVE, RQ__TURN__TO__MEMBER).member, OTHER);
+}
+
+/* Its members are of version 0.3, which sends no probes. */
+static void an_old_desk_is_not_silent(void **state) {
+        char name[64];
+        const rq_uuid transaction = rq_uuid_random();
+        (void) state;
+        say((word) { .member = OTHER, .word = TURN_BEGINS, .transaction = transaction });
+        (void) hear(TURN_READY, RQ__TURN__TO__LEADER);
+        client *write = send_one("POST", "/db/execute", "[\"INSERT\"]");
+        wait_for_waiting(1);
+        const uint64_t before = proposes();
+        (void) usleep(8 * TURN_TICK_MS * 1000);
+        assert_true(proposes() == before);
+        say((word) { .member = OTHER, .word = TURN_ENDS, .transaction = transaction });
+        expect_reply(write, 200, name);
+}
+
 static void a_member_is_older(void **state) {
         char name[64];
         (void) state;
@@ -330,6 +362,8 @@ int main(void) {
                 cmocka_unit_test(the_desk_is_another_one),
                 cmocka_unit_test(others_of_the_node_follow),
                 cmocka_unit_test(who_hangs_up_wants_no_turn),
+                cmocka_unit_test(the_desk_is_killed),
+                cmocka_unit_test(an_old_desk_is_not_silent),
                 cmocka_unit_test(a_member_is_older),
                 cmocka_unit_test(turns_are_handed_out),
         };
