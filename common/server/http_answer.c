@@ -112,7 +112,7 @@ static char *put_head(http_conn *conn, const http_head *head, size_t body_size) 
                 p = put(p, "X-Content-Type-Options: nosniff\r\n");
         if (head->served_by)
                 p = put_bytes(p, rq_buf_bytes(&server->served_by));
-        if (head->status >= 400 || head->error != ERROR_NONE)
+        if ((head->status >= 400 || head->error != ERROR_NONE) && !head->is_relayed)
                 p = put_error(p, head->error);
         if (head->retry_after_s != 0)
                 p = put(put_decimal(put(p, "Retry-After: "), head->retry_after_s), "\r\n");
@@ -123,7 +123,7 @@ static char *put_head(http_conn *conn, const http_head *head, size_t body_size) 
         if (head->fields != NULL)
                 p = put(p, head->fields);
         p = put_bytes(p, rq_buf_bytes(&conn->warnings));
-        if (conn->request.request_id.size > 0)
+        if (conn->request.request_id.size > 0 && !head->is_relayed)
                 p = put(put_bytes(put(p, "X-Request-Id: "), conn->request.request_id), "\r\n");
         if (encoding_is_on(conn))
                 p = put(p, "Content-Encoding: gzip\r\nVary: Accept-Encoding\r\n");

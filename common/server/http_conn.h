@@ -48,11 +48,16 @@ typedef struct http_head {
         uint64_t index;            /* X-Rq-Index: the index of the state that the body shows; 0: none */
         bool authenticate;         /* ask for user and password */
         const char *fields;        /* more fields, each with its end of line; NULL: none */
+        bool is_relayed;           /* fields has another server's X-Rq-Error and X-Request-Id: none is added */
         bool close;                /* end the connection after this answer */
 } http_head;
 
 /* The request in work. Valid until its answer is complete. */
 const http_request *http_conn_request(const http_conn *conn);
+
+/* With http_limits.relays: its method as sent, and all its header fields as "Name: value\r\n". */
+const char *http_conn_method(const http_conn *conn);
+rq_bytes http_conn_header_lines(const http_conn *conn);
 
 /* on_answer is to be called for the request in work. what: for http_conn_watched(), copied; called again, it is
  * appended. */

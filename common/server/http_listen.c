@@ -25,6 +25,7 @@ typedef struct listening {
         const http_place *place;
         http_socket *sockets;
         size_t count;
+        const char *address_flag, *unix_flags;
 } listening;
 
 static rq_err add(listening *l, http_socket *take) {
@@ -46,6 +47,17 @@ void http_socket_close(http_socket *s) {
                 (void) unlink(s->path);
         s->path[0] = '\0';
         rq_closep(&s->fd);
+}
+
+bool http_socket_is_local(const http_socket *s) {
+        union { struct sockaddr any; struct sockaddr_in v4; struct sockaddr_in6 v6; } a = {0};
+        socklen_t size = sizeof a;
+        if (s->is_unix)
+                return true;
+        if (getsockname(s->fd, &a.any, &size) != 0)
+                return false;
+        return a.any.sa_family == AF_INET ? ntohl(a.v4.sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET
+                                          : a.any.sa_family == AF_INET6 && IN6_IS_ADDR_LOOPBACK(&a.v6.sin6_addr);
 }
 
 void http_socket_text(const http_socket *s, char text[static HTTP_ADDRESS_BYTES]) {
@@ -109,7 +121,7 @@ static rq_err take_all_inherited(listening *l) {
 
 /* --- unix sockets ----------------------------------------------------------- */
 
-static rq_err group_of(const char *name, gid_t *ret_gid) {
+static rq_err group_of(const listening *l, const char *name, gid_t *ret_gid) {
         char *end;
         int error = ERANGE; /* the names of all its members need room */
         for (size_t size = GROUP_BYTES_MIN; error == ERANGE && size <= GROUP_BYTES_MAX; size *= 4) {
@@ -125,7 +137,7 @@ static rq_err group_of(const char *name, gid_t *ret_gid) {
         }
         unsigned long number = strtoul(name, &end, 10);
         if (name[0] < '0' || name[0] > '9' || *end != '\0' || number > UINT32_MAX - 1) {
-                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "-http-unix-group: there is no group \"%s\"", name);
+                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "%s-group: there is no group \"%s\"", l->unix_flags, name);
                 return RQ_ECONFIG;
         }
         *ret_gid = (gid_t) number;
@@ -133,13 +145,13 @@ static rq_err group_of(const char *name, gid_t *ret_gid) {
 }
 
 /* Removes a socket file that nobody listens on any more, left by a process that was killed. */
-static rq_err remove_stale(const struct sockaddr_un *address) {
+static rq_err remove_stale(const listening *l, const struct sockaddr_un *address) {
         struct stat st;
         if (lstat(address->sun_path, &st) != 0)
                 return errno == ENOENT ? RQ_OK
                                        : rq_log_error(rq_err_from_errno(errno), "Cannot look at %s", address->sun_path);
         if (!S_ISSOCK(st.st_mode)) {
-                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "-http-addr: %s is there already, and no socket",
+                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "%s: %s is there already, and no socket", l->address_flag,
                              address->sun_path);
                 return RQ_ECONFIG;
         }
@@ -163,9 +175,9 @@ static rq_err bind_unix(listening *l, const char *path) {
         gid_t gid = (gid_t) -1;
         (void) strncpy(address.sun_path, path, sizeof address.sun_path - 1); /* its length was checked with the flags */
 
-        rq_err r = remove_stale(&address);
+        rq_err r = remove_stale(l, &address);
         if (r >= 0 && l->place->unix_group[0] != '\0')
-                r = group_of(l->place->unix_group, &gid);
+                r = group_of(l, l->place->unix_group, &gid);
         if (r < 0)
                 return r;
         s.fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -183,7 +195,8 @@ static rq_err bind_unix(listening *l, const char *path) {
             chmod(path, (mode_t) l->place->unix_mode) != 0 || listen(s.fd, BACKLOG) != 0) {
                 r = rq_err_from_errno(errno);
                 http_socket_close(&s);
-                return rq_log_error(r, "Cannot give %s its mode and group (-http-unix-mode, -http-unix-group)", path);
+                return rq_log_error(r, "Cannot give %s its mode and group (%s-mode, %s-group)", path, l->unix_flags,
+                                    l->unix_flags);
         }
         return add(l, &s);
 }
@@ -236,10 +249,11 @@ static rq_err bind_tcp(listening *l, const char *address) {
         struct addrinfo *list = NULL;
 
         if (rq_address_split(address, host, port) < 0)
-                return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG, "-http-addr \"%s\" is not host:port", address);
+                return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG, "%s \"%s\" is not host:port", l->address_flag,
+                                          address);
         int error = getaddrinfo(host[0] != '\0' ? host : NULL, port, &hints, &list);
         if (error != 0) {
-                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "Cannot resolve -http-addr \"%s\": %s", address,
+                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "Cannot resolve %s \"%s\": %s", l->address_flag, address,
                              gai_strerror(error));
                 return RQ_ECONFIG;
         }
@@ -250,7 +264,9 @@ static rq_err bind_tcp(listening *l, const char *address) {
 }
 
 rq_err http_listen(const http_place *place, http_socket sockets[static HTTP_LISTENERS_MAX], size_t *ret_count) {
-        listening l = { .place = place, .sockets = sockets };
+        listening l = { .place = place, .sockets = sockets,
+                        .address_flag = place->address_flag != NULL ? place->address_flag : "-http-addr",
+                        .unix_flags = place->unix_flags != NULL ? place->unix_flags : "-http-unix" };
         char address[RQ_ADDRESS_BYTES_MAX];
         const char *path;
         rq_err r = take_all_inherited(&l);

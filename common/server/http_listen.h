@@ -16,6 +16,7 @@ typedef struct http_place {
         const char *addresses;   /* "host:port,unix:/path": host:port, [v6]:port, :port, unix:PATH */
         uint32_t unix_mode;      /* permissions of unix sockets */
         const char *unix_group;  /* name or number; "": the process's own group */
+        const char *address_flag, *unix_flags; /* for messages; NULL: "-http-addr" and "-http-unix" */
 } http_place;
 
 typedef struct http_socket {
@@ -35,6 +36,9 @@ rq_err http_listen(const http_place *place, http_socket sockets[static HTTP_LIST
 
 /* Closes the socket, and removes its file if it is a unix socket that we made. */
 void http_socket_close(http_socket *s);
+
+/* Whether it is a Unix socket, or bound to a loopback address. */
+bool http_socket_is_local(const http_socket *s);
 
 /* "host:port" or "unix:/path" as it was bound. */
 void http_socket_text(const http_socket *s, char text[static HTTP_ADDRESS_BYTES]);

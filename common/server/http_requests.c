@@ -348,6 +348,54 @@ static const llhttp_settings_t settings = {
         .on_message_complete = on_message_complete,
 };
 
+/* --- header lines for a proxy ------------------------------------------------ */
+
+static int keep_line(llhttp_t *parser, const char *at, size_t size) {
+        http_conn *conn = conn_of(parser);
+        return conn->state == CONN_HEADERS && rq_buf_append(&conn->in.lines, at, size) < 0 ? refuse(conn, 503) : 0;
+}
+
+static int on_relayed_begin(llhttp_t *parser) {
+        rq_buf *lines = &conn_of(parser)->in.lines;
+        lines->size = 0;
+        if (lines->capacity > HTTP_KEEP_BYTES_MAX)
+                rq_buf_done(lines);
+        return on_message_begin(parser);
+}
+
+static int on_relayed_field(llhttp_t *parser, const char *at, size_t size) {
+        const int r = on_header_field(parser, at, size);
+        return r != 0 ? r : keep_line(parser, at, size);
+}
+
+static int on_relayed_field_complete(llhttp_t *parser) { return keep_line(parser, ": ", 2); }
+
+static int on_relayed_value(llhttp_t *parser, const char *at, size_t size) {
+        const int r = on_header_value(parser, at, size);
+        return r != 0 ? r : keep_line(parser, at, size);
+}
+
+static int on_relayed_value_complete(llhttp_t *parser) {
+        (void) on_header_value_complete(parser);
+        return keep_line(parser, "\r\n", 2);
+}
+
+static const llhttp_settings_t relay_settings = {
+        .on_message_begin = on_relayed_begin,
+        .on_url = on_url,
+        .on_url_complete = on_url_complete,
+        .on_header_field = on_relayed_field,
+        .on_header_field_complete = on_relayed_field_complete,
+        .on_header_value = on_relayed_value,
+        .on_header_value_complete = on_relayed_value_complete,
+        .on_headers_complete = on_headers_complete,
+        .on_body = on_body,
+        .on_message_complete = on_message_complete,
+};
+
+const char *http_conn_method(const http_conn *conn) { return llhttp_method_name(conn->in.parser.method); }
+rq_bytes http_conn_header_lines(const http_conn *conn) { return rq_buf_bytes(&conn->in.lines); }
+
 /* --- what is no request ----------------------------------------------------- */
 
 static void answer_refused(http_conn *conn, unsigned status) {
@@ -475,7 +523,7 @@ void requests_go_on(void *arg) {
 /* --- life ------------------------------------------------------------------- */
 
 void requests_init(http_conn *conn) {
-        llhttp_init(&conn->in.parser, HTTP_REQUEST, &settings);
+        llhttp_init(&conn->in.parser, HTTP_REQUEST, conn->server->limits.relays ? &relay_settings : &settings);
         llhttp_set_lenient_spaces_after_chunk_size(&conn->in.parser,
                                                    1); /* rqlite takes them, and every reader sees the same size */
         conn->in.parser.data = conn;
@@ -495,6 +543,7 @@ void requests_forget(http_conn *conn) {
 void requests_done(http_conn *conn) {
         rq_buf_done(&conn->in.target);
         rq_buf_done(&conn->in.host);
+        rq_buf_done(&conn->in.lines);
         if (conn->in.authorization.data != NULL)
                 explicit_bzero(conn->in.authorization.data, conn->in.authorization.capacity);
         rq_buf_done(&conn->in.authorization);

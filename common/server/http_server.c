@@ -174,6 +174,13 @@ rq_err http_server_listen(http_server *server, const http_place *place) {
 
 const char *http_server_address(const http_server *server) { return server->address; }
 
+bool http_server_is_local(const http_server *server) {
+        for (size_t i = 0; i < server->listener_count; i++)
+                if (!http_socket_is_local(&server->listeners[i].socket))
+                        return false;
+        return true;
+}
+
 /* --- life ------------------------------------------------------------------- */
 
 static rq_err build_lines(http_server *server, const char *allow_origin, const char *served_by) {
@@ -219,7 +226,7 @@ rq_err http_server_new(rq_loop *loop, const http_limits *limits, const http_hand
         rq_list_init(&server->idle);
         wheel_init(&server->deadlines, HTTP_TICK_MS * 1000, server->now_ns / 1000);
 
-        rq_err r = build_lines(server, allow_origin, served_by);
+        rq_err r = limits->relays ? RQ_OK : build_lines(server, allow_origin, served_by);
         if (r >= 0)
                 r = rq_task_init(&server->turn_end, loop, on_turn_end, server);
         if (r >= 0)

@@ -35,6 +35,7 @@ typedef struct http_limits {
         size_t connection_count_max;
         rq_tls *tls;               /* for TCP sockets; borrowed; NULL: they are plain */
         bool credentials;          /* Authorization is looked at, and CORS allows it */
+        bool relays;               /* for a proxy: requests keep their header lines, and no CORS fields are added */
 } http_limits;
 
 /* allow_origin: "" for none. served_by: host:port. Both copied. */
@@ -48,6 +49,9 @@ rq_err http_server_listen(http_server *server, const http_place *place);
 
 /* "host:port" or "unix:/path" of the first socket. */
 const char *http_server_address(const http_server *server);
+
+/* Whether all sockets are Unix sockets or bound to loopback addresses. */
+bool http_server_is_local(const http_server *server);
 
 /* Whether each connection ends with its next answer: a client that connects anew may come to another node. */
 void http_server_close_connections(http_server *server, bool close);

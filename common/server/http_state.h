@@ -51,6 +51,7 @@ typedef struct http_parsing {
         llhttp_t parser;
         rq_buf target, host, authorization;
         char content_type[128], accept[96], content_encoding[32], accept_encoding[64], transfer_encoding[32];
+        rq_buf lines;            /* see http_conn_header_lines() */
         rq_buf *rare;            /* values of the fields that hardly any connection has; NULL: none came yet */
         char field[24];          /* the name of the header at hand in lower case, if we may look at that header */
         uint8_t field_size, content_type_size, accept_size, content_encoding_size, accept_encoding_size,

@@ -38,7 +38,9 @@ static void tell_failure(transport *t) {
         char peer[64], problem[256];
         (void) rq_tls_failure(t->ssl, problem, sizeof problem);
         t->broken = true;
-        if (t->state != TRANSPORT_HANDSHAKE || t->shared->on_failed == NULL)
+        if (t->on_tls_failed != NULL)
+                t->on_tls_failed(t->arg, problem);
+        if (t->state != TRANSPORT_HANDSHAKE || t->shared == NULL || t->shared->on_failed == NULL)
                 return;
         transport_peer(t, key, peer);
         t->shared->on_failed(t->shared->arg, peer, problem);
@@ -82,9 +84,6 @@ static void on_tls_message(int is_written, int version, int type, const void *da
 }
 
 static rq_err begin_tls(transport *t) {
-        rq_err r = rq_tls_accept(t->shared->tls, &t->ssl);
-        if (r < 0)
-                return RQ_EPIPE;
         /* An idle connection keeps no buffers, and output may move between two tries. */
         (void) SSL_set_mode(t->ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                             SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
@@ -104,17 +103,19 @@ static rq_err detect(transport *t) {
         if (n < 0)
                 return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR ? RQ_EAGAIN : RQ_EPIPE;
         if (n == 1 && first == TLS_HANDSHAKE_BYTE)
-                return begin_tls(t);
+                return rq_tls_accept(t->shared->tls, &t->ssl) < 0 ? RQ_EPIPE : begin_tls(t);
         t->met_plain = n == 1;
         t->state = TRANSPORT_OPEN;
         return RQ_OK;
 }
 
 static rq_err shake_hands(transport *t) {
-        if (t->shared->steps == 0)
-                return RQ_EAGAIN; /* the socket is still readable in the next turn */
-        t->shared->steps--;
-        rq_task_post(&t->shared->turn_end);
+        if (t->shared != NULL) {
+                if (t->shared->steps == 0)
+                        return RQ_EAGAIN; /* the socket is still readable in the next turn */
+                t->shared->steps--;
+                rq_task_post(&t->shared->turn_end);
+        }
         forget_errors();
         int n = SSL_do_handshake(t->ssl);
         if (n != 1) {
@@ -204,6 +205,14 @@ rq_err transport_init(transport *t, rq_loop *loop, int take_fd, transport_tls *s
         }
         t->reading = true;
         return RQ_OK;
+}
+
+rq_err transport_connect_tls(transport *t, SSL *take_ssl, void (*on_failed)(void *arg, const char *problem)) {
+        t->ssl = take_ssl;
+        t->on_tls_failed = on_failed;
+        t->broken = begin_tls(t) < 0;
+        want_write(t, true); /* the client speaks first, once it is connected */
+        return t->broken ? RQ_ENOMEM : RQ_OK;
 }
 
 void transport_cut(transport *t) {

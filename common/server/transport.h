@@ -45,6 +45,7 @@ typedef struct transport {
         uint32_t key_updates;     /* TLS key updates since data came last */
         void (*on_readable)(void *arg);
         void (*on_writable)(void *arg); /* there is room again: call transport_flush() */
+        void (*on_tls_failed)(void *arg, const char *problem); /* NULL unless this side is the client */
         void *arg;
 } transport;
 
@@ -52,6 +53,10 @@ typedef struct transport {
  * Errors: RQ_ENOMEM. */
 rq_err transport_init(transport *t, rq_loop *loop, int take_fd, transport_tls *shared, void (*on_readable)(void *arg),
                       void (*on_writable)(void *arg), void *arg);
+/* For a plain transport whose socket connects to a server: begins TLS as the client. Takes ssl, also on failure. The
+ * handshake continues in transport_read(); flush nothing before transport_is_open(). on_failed gets the reason just
+ * before a call returns RQ_EPIPE. Errors: RQ_ENOMEM. */
+rq_err transport_connect_tls(transport *t, struct ssl_st *take_ssl, void (*on_failed)(void *arg, const char *problem));
 void transport_done(transport *t);
 /* The peer is to see that something is missing: transport_done() resets the connection. */
 void transport_cut(transport *t);

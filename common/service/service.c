@@ -218,7 +218,7 @@ static void reload(rq_service *s) {
         const struct timespec now = rq_clock_wait_time(0); /* the clock that sd_notify(3) asks for */
         rq_supervisor_tell("RELOADING=1\nMONOTONIC_USEC=%llu",
                            (unsigned long long) now.tv_sec * 1000000u + (unsigned long long) now.tv_nsec / 1000u);
-        const bool right = reload_config(s);
+        const bool right = s->config == NULL || reload_config(s);
         if (s->def->reload != NULL)
                 s->def->reload(s->state);
         if (s->def->begins_anew && right) {
@@ -474,7 +474,7 @@ static rq_err open_loop(rq_service *s) {
 
 static rq_err run(rq_service *s) {
         rq_err r = open_loop(s);
-        if (r == RQ_OK)
+        if (r == RQ_OK && s->config != NULL)
                 r = open_folders(s);
         if (r < 0)
                 return r;
@@ -600,7 +600,8 @@ int rq_service_main(int argc, char **argv, const rq_service_def *def) {
         int exit_code;
         if (!rq_program_standard_files())
                 return RQ_EXIT_FAILURE;
-        if (!rq_program_configure(def->name, argc, argv, def->check, &s.config, &exit_code))
+        if (def->configure != NULL ? !def->configure(argc, argv, &exit_code)
+                                   : !rq_program_configure(def->name, argc, argv, def->check, &s.config, &exit_code))
                 return exit_code;
         prepare_process(def->name);
         rq_err r = run(&s);

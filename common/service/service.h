@@ -21,6 +21,9 @@ typedef rq_err (*rq_program_check)(const rq_config *config, char *const *argv, r
 typedef struct rq_service_def {
         const char *name;       /* "rq-store": process name, log name */
         const char *folder;     /* its own folder below the data directory ("store"); NULL: none */
+        /* For a program that is no part of a node, and has flags of its own: reads them and opens the log. False: the
+         * program ends with *ret_exit_code. Such a program has no rq_config and no directories. NULL: the node's. */
+        bool (*configure)(int argc, char **argv, int *ret_exit_code);
         /* Builds the service. On error the process ends: RQ_ECONFIG with exit
          * code 78, anything else with 1. The error was logged. */
         rq_err (*start)(rq_service *service, void **ret_state);

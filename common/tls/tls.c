@@ -20,6 +20,7 @@ enum {
         PEER_CHAIN_BYTES_MAX = 32 * 1024, /* of certificates that the other side shows; before it is known */
         NAME_BYTES_MAX      = 256,
         HOST_BYTES_MAX      = 256,
+        FLAG_BYTES_MAX      = 32,
 };
 
 #define HOST_FLAGS (X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT)
@@ -40,7 +41,8 @@ static const char *const flag_ends[FILES] = { "cert", "key", "ca-cert" };
 typedef struct file_marks { file_mark of[FILES]; } file_marks;
 
 struct rq_tls {
-        char *flags, *files[FILES], *client_common_name, *server_name;
+        char flag_names[FILES][FLAG_BYTES_MAX];
+        char *files[FILES], *client_common_name, *server_name;
         bool verify_client, no_verify, resumption;
         SSL_CTX *context;
         int64_t valid_from_s, expires_s;
@@ -64,7 +66,7 @@ static rq_err refuse(const rq_tls *tls, tls_file file, rq_buf *problem, const ch
         (void) vsnprintf(reason, sizeof reason, format, args);
         va_end(args);
         ERR_clear_error();
-        return complain(problem, "-%s-%s: %s: %s", tls->flags, flag_ends[file], tls->files[file], reason);
+        return complain(problem, "-%s: %s: %s", tls->flag_names[file], tls->files[file], reason);
 }
 
 static file_mark mark_of(const char *path) {
@@ -152,7 +154,7 @@ static rq_err note_authority(const rq_tls *tls, tls_file file, SSL_CTX *context,
         rq_tls_authority a = { .file = tls->files[file],
                                .valid_from_s = time_of(X509_get0_notBefore(cert)),
                                .expires_s = time_of(X509_get0_notAfter(cert)) };
-        if (X509_cmp(cert, SSL_CTX_get0_certificate(context)) == 0)
+        if (tls->files[CERT] != NULL && X509_cmp(cert, SSL_CTX_get0_certificate(context)) == 0)
                 return RQ_OK; /* ours vouches for itself */
         (void) X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, a.name, sizeof a.name);
         for (char *p = a.name; *p != '\0'; p++)
@@ -216,7 +218,7 @@ static rq_err load_key(const rq_tls *tls, SSL_CTX *context, rq_buf *problem) {
         const bool used = fits && SSL_CTX_use_PrivateKey(context, key) == 1;
         EVP_PKEY_free(key);
         if (!fits)
-                return refuse(tls, KEY, problem, "doesn't belong to the certificate of -%s-cert %s", tls->flags,
+                return refuse(tls, KEY, problem, "doesn't belong to the certificate of -%s %s", tls->flag_names[CERT],
                               tls->files[CERT]);
         return used ? RQ_OK : refuse(tls, KEY, problem, "can't be used");
 }
@@ -283,9 +285,9 @@ static rq_err load(rq_tls *tls, rq_buf *problem) {
         if (context == NULL)
                 return RQ_ENOMEM;
         rq_err r = configure(tls, context);
-        if (r >= 0)
+        if (r >= 0 && tls->files[CERT] != NULL)
                 r = load_cert(tls, context, &valid_from_s, &expires_s, &authorities, problem);
-        if (r >= 0)
+        if (r >= 0 && tls->files[KEY] != NULL)
                 r = load_key(tls, context, problem);
         if (r >= 0)
                 r = load_ca(tls, context, &authorities, problem);
@@ -320,13 +322,21 @@ rq_err rq_tls_new(const rq_tls_options *options, rq_tls **ret_tls, rq_buf *probl
         tls->verify_client = options->verify_client;
         tls->no_verify = options->no_verify;
         tls->resumption = options->resumption;
-        rq_err r = copy(options->flags, &tls->flags) && copy(options->cert_file, &tls->files[CERT]) &&
+        for (size_t i = 0; i < FILES; i++) {
+                if (options->flag_names[i] != NULL)
+                        (void) snprintf(tls->flag_names[i], FLAG_BYTES_MAX, "%s", options->flag_names[i]);
+                else
+                        (void) snprintf(tls->flag_names[i], FLAG_BYTES_MAX, "%s-%s",
+                                        options->flags != NULL ? options->flags : "", flag_ends[i]);
+        }
+        rq_err r = copy(options->cert_file, &tls->files[CERT]) &&
                    copy(options->key_file, &tls->files[KEY]) &&
                    copy(options->ca_file, &tls->files[CA]) && copy(options->client_common_name,
                                                                    &tls->client_common_name) &&
                    copy(options->server_name, &tls->server_name) ? RQ_OK : RQ_ENOMEM;
-        if (r >= 0 && (tls->files[CERT] == NULL || tls->files[KEY] == NULL))
-                r = complain(problem, "-%s-cert and -%s-key are both needed", tls->flags, tls->flags);
+        const bool is_anonymous = options->only_connects && tls->files[CERT] == NULL && tls->files[KEY] == NULL;
+        if (r >= 0 && !is_anonymous && (tls->files[CERT] == NULL || tls->files[KEY] == NULL))
+                r = complain(problem, "-%s and -%s are both needed", tls->flag_names[CERT], tls->flag_names[KEY]);
         if (r >= 0) {
                 tls->loaded = marks_of(tls); /* before reading: what changes meanwhile is seen at the next look */
                 r = load(tls, problem);
@@ -346,7 +356,6 @@ rq_tls *rq_tls_free(rq_tls *tls) {
         for (size_t i = 0; i < FILES; i++)
                 free(tls->files[i]);
         rq_buf_done(&tls->authorities);
-        free(tls->flags);
         free(tls->client_common_name);
         free(tls->server_name);
         free(tls);

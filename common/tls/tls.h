@@ -22,6 +22,8 @@ typedef struct rq_tls rq_tls;
 /* A text that is NULL or "" is not given. Everything is copied. */
 typedef struct rq_tls_options {
         const char *flags;         /* "node" or "http": messages then name -node-cert, -node-key, … */
+        const char *flag_names[3]; /* or the names of the flags for certificate, key and CA, where they differ */
+        bool only_connects;        /* certificate and key may then be left out together */
         const char *cert_file;     /* our certificate, then its intermediates; required */
         const char *key_file;      /* required, without a passphrase */
         const char *ca_file;       /* vouches for the other side; not given: the system's roots */
