@@ -88,6 +88,8 @@ typedef enum error_effect {
                                                                                                                        \
         X(CANCELED, REFUSED)                                                                                           \
         X(CONFLICT, REFUSED)                                                                                           \
+        X(DATABASE_EXISTS, REFUSED)                                                                                    \
+        X(DATABASE_FULL, REFUSED)                                                                                      \
         X(FORBIDDEN, REFUSED)                                                                                          \
         X(GONE, REFUSED)                                                                                               \
         X(INVALID_REQUEST, REFUSED)                                                                                    \
@@ -95,10 +97,12 @@ typedef enum error_effect {
         X(METHOD_NOT_ALLOWED, REFUSED)                                                                                 \
         X(NOT_COMMITTED, REFUSED)                                                                                      \
         X(NOT_FOUND, REFUSED)                                                                                          \
+        X(NO_DATABASE, REFUSED)                                                                                        \
         X(NO_OTHER_VOTER, REFUSED)                                                                                     \
         X(NO_TRANSACTION, REFUSED)                                                                                     \
         X(REQUEST_TOO_LARGE, REFUSED)                                                                                  \
         X(SESSION_EXPIRED, REFUSED)                                                                                    \
+        X(TOO_MANY_DATABASES, REFUSED)                                                                                 \
         X(UNAUTHORIZED, REFUSED)                                                                                       \
         X(UNSUPPORTED, REFUSED)                                                                                        \
         X(WRITE_SKIPPED, REFUSED)                                                                                      \

@@ -20,6 +20,9 @@ uint32_t record_kind_level(record_kind kind) {
                 return 3;
         case RECORD_SEALED:
                 return 4;
+        case RECORD_CATALOG:
+        case RECORD_DATABASE:
+                return DATABASES_LEVEL;
         }
         return UINT32_MAX;
 }

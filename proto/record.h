@@ -42,6 +42,7 @@ enum {
         SQL_RULES_0_3        = 4, /* the same for version 0.3 */
         SQL_RULES_0_4        = 5, /* the same for version 0.4 */
         SESSIONS_LEVEL       = 4, /* entries may have notes of a session (session_notes.h) */
+        DATABASES_LEVEL      = 5, /* there may be other databases than the default one (catalog.h) */
 };
 
 /* Numbers are never reused. */
@@ -57,6 +58,8 @@ typedef enum record_kind {
         RECORD_CONFIGURATION = 9,
         RECORD_CHANGES       = 10,
         RECORD_SEALED        = 11, /* only in a witness's log: another record, encrypted (docs/internals/wire.md) */
+        RECORD_CATALOG       = 12, /* body: CatalogChange */
+        RECORD_DATABASE      = 13, /* body: database_record.h */
 } record_kind;
 
 typedef struct record_header {

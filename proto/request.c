@@ -17,7 +17,8 @@ static bool is_known_export(const Rq__Export *e) {
 }
 
 bool request_is_valid(const Rq__Request *r) {
-        const int members = (r->interactive != NULL) + (r->branch_operation != NULL) + (r->exported != NULL);
+        const int members = (r->interactive != NULL) + (r->branch_operation != NULL) + (r->exported != NULL) +
+                            (r->catalog != NULL);
         switch (r->kind) {
         case RQ__REQUEST__KIND__READ:
                 return members == 0;
@@ -30,6 +31,8 @@ bool request_is_valid(const Rq__Request *r) {
                        r->branch_operation->step <= RQ__BRANCH_OPERATION__STEP__END;
         case RQ__REQUEST__KIND__EXPORT:
                 return members == 1 && r->exported != NULL && is_known_export(r->exported);
+        case RQ__REQUEST__KIND__CATALOG:
+                return members == 1 && r->catalog != NULL && r->n_statements == 0 && r->database == DEFAULT_DATABASE;
         default:
                 return false;
         }

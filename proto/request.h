@@ -6,9 +6,8 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "database_record.h"
 #include "store.pb-c.h"
-
-enum { DEFAULT_DATABASE = 0 };
 
 /* Decodes a request of this version or an earlier one. The result lives as long as the allocator's memory, and is
  * never freed by itself. NULL: the bytes are malformed, or memory is out. */

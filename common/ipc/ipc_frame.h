@@ -18,7 +18,7 @@
 
 enum {
         IPC_VERSION           = 1,
-        IPC_PROTOCOL_MINOR    = 16, /* what is new can be ignored by who doesn't know it */
+        IPC_PROTOCOL_MINOR    = 17, /* what is new can be ignored by who doesn't know it */
         IPC_FEATURE_LEVEL     = 1, /* what all of a cluster must know before it is used */
         IPC_BODY_BYTES_MAX    = 1024 * 1024,
         IPC_PAYLOAD_BYTES_MAX = 80 * 1024 * 1024, /* one log entry of 64 MiB fits, with its frame */
@@ -82,6 +82,7 @@ typedef enum ipc_type {
         IPC_LEAVE_OUT      = 42, /* consensus -> store: entries that nobody applies (minor 8) */
         IPC_HORIZON        = 43, /* store <-> consensus: what any node has made visible (minor 16, with the next) */
         IPC_VISIBLE        = 44, /* consensus <-> store: what this store has made visible */
+        IPC_DATABASES_FULL = 45, /* store -> consensus: the databases that are above their size limit (minor 17) */
 
         IPC_QUERY          = 48, /* gateway -> store: a read that needs no index */
         IPC_CREDIT         = 49, /* gateway -> store: more bytes of a result may be sent */

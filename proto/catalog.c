@@ -1,0 +1,306 @@
+/* The rules of the catalog. catalog_format.c has its bytes. */
+#include "catalog.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/checksum.h"
+
+void catalog_done(database_catalog *c) {
+        free(c->entries);
+        *c = (database_catalog) {0};
+}
+
+rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy) {
+        catalog_entry *entries = calloc(c->count + 1, sizeof *entries);
+        if (entries == NULL)
+                return RQ_ENOMEM;
+        if (c->count > 0)
+                memcpy(entries, c->entries, c->count * sizeof *entries);
+        *ret_copy = *c;
+        ret_copy->entries = entries;
+        ret_copy->capacity = c->count + 1;
+        return RQ_OK;
+}
+
+bool database_name_is_valid(const char *name) {
+        const size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_");
+        return size > 0 && size <= DATABASE_NAME_BYTES_MAX && name[size] == '\0' && name[0] != '-' && name[0] != '_';
+}
+
+/* --- lookups ---------------------------------------------------------------------------------- */
+
+catalog_entry *catalog_find(const database_catalog *c, uint64_t number) {
+        size_t low = 0, high = c->count;
+        while (low < high) {
+                const size_t middle = low + (high - low) / 2;
+                if (c->entries[middle].number < number)
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return low < c->count && c->entries[low].number == number ? &c->entries[low] : NULL;
+}
+
+static bool is_named(const catalog_entry *e, const char *name, uint64_t number) {
+        return (number == 0 || e->number == number) && strcmp(e->name, name) == 0;
+}
+
+/* number 0: any. Of several dropped ones, the one that was dropped last. */
+static catalog_entry *find(const database_catalog *c, database_state state, const char *name, uint64_t number) {
+        catalog_entry *found = NULL;
+        for (size_t i = 0; i < c->count; i++) {
+                catalog_entry *e = &c->entries[i];
+                if (e->state == state && is_named(e, name, number) &&
+                    (found == NULL || e->dropped_us >= found->dropped_us))
+                        found = e;
+        }
+        return found;
+}
+
+catalog_entry *catalog_find_live(const database_catalog *c, const char *name) {
+        return find(c, DATABASE_LIVE, name, 0);
+}
+
+bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind) {
+        return entry != NULL &&
+               (entry->state == DATABASE_LIVE || (entry->state == DATABASE_STAGED && kind != RECORD_SQL));
+}
+
+/* --- expiry ----------------------------------------------------------------------------------- */
+
+static void note_expiry(database_catalog *c) {
+        c->expires_us = 0;
+        for (size_t i = 0; i < c->count; i++) {
+                const uint64_t at_us = c->entries[i].expires_us;
+                if (at_us != 0 && (c->expires_us == 0 || at_us < c->expires_us))
+                        c->expires_us = at_us;
+        }
+}
+
+bool catalog_expire(database_catalog *c, uint64_t clock_us) {
+        size_t kept = 0;
+        if (!catalog_is_due(c, clock_us))
+                return false;
+        for (size_t i = 0; i < c->count; i++)
+                if (c->entries[i].expires_us == 0 || c->entries[i].expires_us > clock_us)
+                        c->entries[kept++] = c->entries[i];
+        c->count = kept;
+        note_expiry(c);
+        return true;
+}
+
+/* --- changes ---------------------------------------------------------------------------------- */
+
+typedef struct change {
+        database_catalog *catalog;
+        const record_header *header;
+        const Rq__CatalogChange *asked;
+        catalog_outcome *outcome;
+} change;
+
+#define refuse(ch, code, ...) \
+        ((ch)->outcome->error = (code), (void) snprintf((ch)->outcome->text, CATALOG_ERROR_BYTES, __VA_ARGS__))
+
+static void refuse_missing(const change *ch, const char *adjective, const char *name) {
+        refuse(ch, ERROR_NO_DATABASE, "there is no %sdatabase \"%.64s\"", adjective, name);
+}
+
+static uint64_t expiry_of(const change *ch) {
+        const uint64_t keep_s = ch->asked->keep_s != 0 ? ch->asked->keep_s : CATALOG_KEEP_S;
+        return ch->header->clock_us + keep_s * 1000000;
+}
+
+/* Whether an earlier entry with this key has created, or dropped, a database of this name. */
+static bool is_repeated(const change *ch, bool drops) {
+        const database_catalog *c = ch->catalog;
+        for (size_t i = 0; i < c->count && ch->asked->key != 0; i++) {
+                const catalog_entry *e = &c->entries[i];
+                if ((drops ? e->drop_key : e->create_key) == ch->asked->key && is_named(e, ch->asked->name, 0)) {
+                        ch->outcome->number = e->number;
+                        ch->outcome->repeated = true;
+                        return true;
+                }
+        }
+        return false;
+}
+
+/* Whether one more database may be live under the name. */
+static bool admit(const change *ch) {
+        const database_catalog *c = ch->catalog;
+        const char *name = ch->asked->name;
+        size_t in_use = 0;
+        for (size_t i = 0; i < c->count; i++)
+                in_use += c->entries[i].state != DATABASE_DROPPED;
+        if (find(c, DATABASE_LIVE, name, 0) != NULL)
+                refuse(ch, ERROR_DATABASE_EXISTS, "the database \"%.64s\" already exists", name);
+        else if (find(c, DATABASE_STAGED, name, 0) != NULL)
+                refuse(ch, ERROR_DATABASE_EXISTS, "the database \"%.64s\" is being loaded: wait, or purge it", name);
+        else if (in_use >= DATABASES_MAX)
+                refuse(ch, ERROR_TOO_MANY_DATABASES, "the cluster has its limit of %d databases: drop one first",
+                       DATABASES_MAX);
+        return ch->outcome->error == ERROR_NONE;
+}
+
+static void create(const change *ch, bool forks) {
+        database_catalog *c = ch->catalog;
+        const Rq__CatalogChange *asked = ch->asked;
+        const catalog_entry *source = forks ? catalog_find_live(c, asked->source) : NULL;
+        if (is_repeated(ch, false) || !admit(ch))
+                return;
+        if (forks && source == NULL && strcmp(asked->source, DEFAULT_DATABASE_NAME) != 0) {
+                refuse_missing(ch, "", database_name_is_valid(asked->source) ? asked->source : "");
+                return;
+        }
+        if (c->count >= CATALOG_ENTRIES_MAX) {
+                refuse(ch, ERROR_TOO_MANY_DATABASES,
+                       "the cluster has its limit of %d databases, including dropped ones: purge those first",
+                       CATALOG_ENTRIES_MAX);
+                return;
+        }
+        const bool staged = !forks && asked->staged;
+        catalog_entry *e = &c->entries[c->count++];
+        *e = (catalog_entry) {
+                .number = ch->header->index, .state = staged ? DATABASE_STAGED : DATABASE_LIVE,
+                .foreign_keys = !forks && asked->foreign_keys, .is_fork = forks,
+                .source = source != NULL ? source->number : DEFAULT_DATABASE,
+                .created_us = ch->header->clock_us, .expires_us = staged ? expiry_of(ch) : 0,
+                .size_limit = asked->size_limit, .create_key = asked->key,
+        };
+        (void) snprintf(e->name, sizeof e->name, "%s", asked->name);
+        ch->outcome->number = e->number;
+}
+
+/* The database that the change names. NULL: it is refused. */
+static catalog_entry *target(const change *ch, database_state state) {
+        static const char *const adjectives[] = {
+                [DATABASE_LIVE] = "", [DATABASE_DROPPED] = "dropped ", [DATABASE_STAGED] = "staged ",
+        };
+        catalog_entry *e = find(ch->catalog, state, ch->asked->name, ch->asked->number);
+        if (e == NULL)
+                refuse_missing(ch, adjectives[state], ch->asked->name);
+        else
+                ch->outcome->number = e->number;
+        return e;
+}
+
+static void drop(const change *ch) {
+        catalog_entry *e = is_repeated(ch, true) ? NULL : target(ch, DATABASE_LIVE);
+        if (e == NULL)
+                return;
+        e->state = DATABASE_DROPPED;
+        e->dropped_us = ch->header->clock_us;
+        e->expires_us = expiry_of(ch);
+        e->drop_key = ch->asked->key;
+}
+
+static void make_live(const change *ch, database_state from) {
+        catalog_entry *e = target(ch, from);
+        if (e == NULL || (from == DATABASE_DROPPED && !admit(ch)))
+                return;
+        e->state = DATABASE_LIVE;
+        e->dropped_us = e->expires_us = 0;
+}
+
+static void set_limit(const change *ch) {
+        catalog_entry *e = target(ch, DATABASE_LIVE);
+        if (e != NULL)
+                e->size_limit = ch->asked->size_limit;
+}
+
+static void purge(const change *ch) {
+        database_catalog *c = ch->catalog;
+        const char *name = ch->asked->name;
+        size_t kept = 0;
+        for (size_t i = 0; i < c->count; i++) {
+                const catalog_entry *e = &c->entries[i];
+                const bool goes = name[0] == '\0' ? e->state == DATABASE_DROPPED
+                                                  : e->state != DATABASE_LIVE && is_named(e, name, ch->asked->number);
+                if (!goes)
+                        c->entries[kept++] = *e;
+        }
+        if (kept == c->count && name[0] != '\0')
+                refuse_missing(ch, "dropped ", name);
+        c->count = kept;
+}
+
+static bool check_name(const change *ch) {
+        const char *name = ch->asked->name;
+        const Rq__CatalogChange__Operation operation = ch->asked->operation;
+        const bool creates =
+                operation == RQ__CATALOG_CHANGE__OPERATION__CREATE || operation == RQ__CATALOG_CHANGE__OPERATION__FORK;
+        if (name[0] == '\0' && operation == RQ__CATALOG_CHANGE__OPERATION__PURGE)
+                return true;
+        if (!database_name_is_valid(name))
+                refuse(ch, ERROR_INVALID_REQUEST,
+                       "a database name has 1 to %d of the characters a-z, 0-9, - and _, and begins with a letter or "
+                       "digit", DATABASE_NAME_BYTES_MAX);
+        else if (strcmp(name, DEFAULT_DATABASE_NAME) == 0 && creates)
+                refuse(ch, ERROR_DATABASE_EXISTS, "the database \"" DEFAULT_DATABASE_NAME "\" already exists");
+        else if (strcmp(name, DEFAULT_DATABASE_NAME) == 0)
+                refuse(ch, ERROR_INVALID_REQUEST, "the default database cannot be dropped, and has no size limit");
+        return ch->outcome->error == ERROR_NONE;
+}
+
+static void perform(const change *ch) {
+        if (!check_name(ch))
+                return;
+        switch (ch->asked->operation) {
+        case RQ__CATALOG_CHANGE__OPERATION__CREATE: create(ch, false); break;
+        case RQ__CATALOG_CHANGE__OPERATION__FORK: create(ch, true); break;
+        case RQ__CATALOG_CHANGE__OPERATION__DROP: drop(ch); break;
+        case RQ__CATALOG_CHANGE__OPERATION__UNDROP: make_live(ch, DATABASE_DROPPED); break;
+        case RQ__CATALOG_CHANGE__OPERATION__PUBLISH: make_live(ch, DATABASE_STAGED); break;
+        case RQ__CATALOG_CHANGE__OPERATION__PURGE: purge(ch); break;
+        case RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT: set_limit(ch); break;
+        default: refuse(ch, ERROR_INVALID_REQUEST, "unknown operation on a database"); break;
+        }
+}
+
+static rq_err reserve_one(database_catalog *c) {
+        if (c->count < c->capacity)
+                return RQ_OK;
+        const size_t capacity = c->capacity * 2 + 8;
+        catalog_entry *entries = reallocarray(c->entries, capacity, sizeof *entries);
+        if (entries == NULL)
+                return RQ_ENOMEM;
+        c->entries = entries;
+        c->capacity = capacity;
+        return RQ_OK;
+}
+
+/* Protobuf reports a failed allocation like a malformed message, and only the latter is an outcome. */
+static void *allocate(void *arg, size_t size) {
+        void *memory = malloc(size > 0 ? size : 1);
+        *(bool *) arg |= memory == NULL;
+        return memory;
+}
+
+static void deallocate(void *arg, void *memory) {
+        (void) arg;
+        free(memory);
+}
+
+rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes body, catalog_outcome *ret_outcome) {
+        catalog_outcome outcome = {0};
+        bool lacks_memory = false;
+        ProtobufCAllocator allocator = { .alloc = allocate, .free = deallocate, .allocator_data = &lacks_memory };
+        if (reserve_one(c) < 0)
+                return RQ_ENOMEM;
+        Rq__CatalogChange *asked = rq__catalog_change__unpack(&allocator, body.size, body.data);
+        const change ch = { .catalog = c, .header = header, .asked = asked, .outcome = &outcome };
+        if (asked == NULL && lacks_memory)
+                return RQ_ENOMEM;
+        if (asked == NULL)
+                refuse(&ch, ERROR_INVALID_REQUEST, "malformed change of the catalog");
+        else
+                perform(&ch);
+        rq__catalog_change__free_unpacked(asked, &allocator);
+        note_expiry(c);
+        if (outcome.error != ERROR_NONE)
+                outcome.number = 0;
+        outcome.hash = rq_hash_mix(rq_hash_mix(outcome.number, c->count), outcome.error == ERROR_NONE);
+        *ret_outcome = outcome;
+        return RQ_OK;
+}

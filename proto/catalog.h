@@ -1,0 +1,84 @@
+/* The catalog of databases: what the RECORD_CATALOG entries of a log come to (docs/internals/databases.md). The store
+ * and the restore of a backup use the same rules. No I/O; one thread at a time for each catalog. */
+#ifndef RQ_PROTO_CATALOG_H
+#define RQ_PROTO_CATALOG_H
+
+#include "catalog.pb-c.h"
+#include "database_record.h"
+#include "error_code.h"
+
+#define DEFAULT_DATABASE_NAME "default"
+
+/* Outcomes of log entries depend on these, so a change needs a new feature level. */
+enum {
+        DATABASE_NAME_BYTES_MAX = 63,
+        DATABASES_MAX           = 1000, /* live and staged, without the default one */
+        CATALOG_ENTRIES_MAX     = 4000, /* with the dropped ones */
+        CATALOG_KEEP_S          = 24 * 3600,
+};
+enum { CATALOG_BYTES_MAX = 1024 * 1024, CATALOG_ERROR_BYTES = 256 };
+
+typedef enum database_state { DATABASE_LIVE, DATABASE_DROPPED, DATABASE_STAGED } database_state;
+
+/* As CatalogEntry in catalog.proto. */
+typedef struct catalog_entry {
+        uint64_t number;
+        char name[DATABASE_NAME_BYTES_MAX + 1];
+        database_state state;
+        bool foreign_keys, is_fork;
+        uint64_t source, created_us, dropped_us, expires_us, size_limit, create_key, drop_key;
+        uint64_t durable_index, bytes; /* the owner's: catalog_apply() neither reads nor changes them */
+} catalog_entry;
+
+/* {0} is empty. Pointers to entries are valid until the next change. */
+typedef struct database_catalog {
+        uint64_t index, term;   /* the owner's */
+        catalog_entry *entries; /* by rising number */
+        size_t count, capacity;
+        uint64_t expires_us;    /* the earliest of the entries; 0: none expires */
+} database_catalog;
+
+void catalog_done(database_catalog *c);
+rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy); /* Errors: RQ_ENOMEM */
+
+/* 1 to 63 of a-z, 0-9, '-' and '_', beginning with a letter or digit. */
+bool database_name_is_valid(const char *name);
+
+/* NULL: there is none. */
+catalog_entry *catalog_find(const database_catalog *c, uint64_t number);
+catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
+
+/* Whether a RECORD_DATABASE with this inner kind is applied. entry may be NULL. */
+bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind);
+
+/* Removes what has expired by this entry clock. To be called for every record of the log, whatever its kind, before
+ * anything else is done with it. True: something was removed. */
+static inline bool catalog_is_due(const database_catalog *c, uint64_t clock_us) {
+        return c->expires_us != 0 && clock_us >= c->expires_us;
+}
+bool catalog_expire(database_catalog *c, uint64_t clock_us);
+
+typedef struct catalog_outcome {
+        error_code error;              /* ERROR_NONE: it is done */
+        char text[CATALOG_ERROR_BYTES];
+        uint64_t number;               /* the database that it was done to; 0: none, or several */
+        bool repeated;
+        uint64_t hash;                 /* of the above without the text, for the comparison of nodes */
+} catalog_outcome;
+
+/* Applies a RECORD_CATALOG. The outcome depends on the record and the catalog alone; a malformed body is refused.
+ * A database was created if the outcome's number is the record's index. Errors: RQ_ENOMEM; nothing has changed. */
+rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes body, catalog_outcome *ret_outcome);
+
+/* Each appends a message: CatalogResult; Catalog, of all entries or, with a name, of the live one with that name.
+ * Errors: RQ_ENOMEM. */
+rq_err catalog_pack_result(const database_catalog *c, const catalog_outcome *outcome, rq_buf *out);
+rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out);
+/* Reads a Catalog. Errors: RQ_ECORRUPT, RQ_EVERSION, RQ_ENOMEM. */
+rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog);
+
+/* The file: 0 magic "RQCATLG\0", 8 u32 version 1, 12 u32 CRC-32C of the rest, 16 a Catalog. Errors: as above. */
+rq_err catalog_encode(const database_catalog *c, rq_buf *out);
+rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog);
+
+#endif

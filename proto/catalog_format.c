@@ -1,0 +1,136 @@
+/* The catalog as messages and as a file. */
+#include "catalog.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/checksum.h"
+#include "base/cleanup.h"
+
+enum { FILE_VERSION = 1, VERSION_AT = 8, CRC_AT = 12, HEAD_BYTES = 16 };
+static const uint8_t magic[8] = "RQCATLG";
+
+_Static_assert((int) DATABASE_DROPPED == (int) RQ__CATALOG_ENTRY__STATE__DROPPED &&
+               (int) DATABASE_STAGED == (int) RQ__CATALOG_ENTRY__STATE__STAGED, "states are those of the message");
+
+static Rq__CatalogEntry message_of(catalog_entry *e) {
+        Rq__CatalogEntry m = RQ__CATALOG_ENTRY__INIT;
+        m.number = e->number;
+        m.name = e->name;
+        m.state = (Rq__CatalogEntry__State) e->state;
+        m.foreign_keys = e->foreign_keys;
+        m.is_fork = e->is_fork;
+        m.source = e->source;
+        m.created_us = e->created_us;
+        m.dropped_us = e->dropped_us;
+        m.expires_us = e->expires_us;
+        m.size_limit = e->size_limit;
+        m.create_key = e->create_key;
+        m.drop_key = e->drop_key;
+        m.durable_index = e->durable_index;
+        m.bytes = e->bytes;
+        return m;
+}
+
+static rq_err append_message(const ProtobufCMessage *m, rq_buf *out) {
+        const rq_err r = rq_buf_reserve(out, protobuf_c_message_get_packed_size(m) + 1);
+        if (r >= 0)
+                out->size += protobuf_c_message_pack(m, out->data + out->size);
+        return r;
+}
+
+rq_err catalog_pack_result(const database_catalog *c, const catalog_outcome *outcome, rq_buf *out) {
+        catalog_outcome copy = *outcome;
+        Rq__CatalogResult m = RQ__CATALOG_RESULT__INIT;
+        Rq__CatalogEntry database;
+        catalog_entry *e = catalog_find(c, outcome->number);
+        if (e != NULL) {
+                database = message_of(e);
+                m.database = &database;
+        }
+        m.error = copy.text;
+        m.repeated = outcome->repeated;
+        return append_message(&m.base, out);
+}
+
+/* A repeated field may come in several parts, so each entry is packed as a Catalog of its own. */
+static rq_err append_entry(catalog_entry *e, rq_buf *out) {
+        Rq__CatalogEntry entry = message_of(e), *list = &entry;
+        Rq__Catalog part = RQ__CATALOG__INIT;
+        part.databases = &list;
+        part.n_databases = 1;
+        return append_message(&part.base, out);
+}
+
+rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out) {
+        Rq__Catalog head = RQ__CATALOG__INIT;
+        head.index = c->index;
+        head.term = c->term;
+        rq_err r = append_message(&head.base, out);
+        if (name != NULL) {
+                catalog_entry *e = catalog_find_live(c, name);
+                return r < 0 || e == NULL ? r : append_entry(e, out);
+        }
+        for (size_t i = 0; i < c->count && r >= 0; i++)
+                r = append_entry(&c->entries[i], out);
+        return r;
+}
+
+static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
+        const uint64_t previous = c->count > 0 ? c->entries[c->count - 1].number : DEFAULT_DATABASE;
+        if (m->number <= previous || m->number > c->index || !database_name_is_valid(m->name))
+                return RQ_ECORRUPT;
+        if ((unsigned) m->state > DATABASE_STAGED)
+                return RQ_EVERSION;
+        catalog_entry *e = &c->entries[c->count++];
+        *e = (catalog_entry) {
+                .number = m->number, .state = (database_state) m->state, .foreign_keys = m->foreign_keys,
+                .is_fork = m->is_fork, .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
+                .expires_us = m->expires_us, .size_limit = m->size_limit, .create_key = m->create_key,
+                .drop_key = m->drop_key, .durable_index = m->durable_index, .bytes = m->bytes,
+        };
+        memcpy(e->name, m->name, strlen(m->name) + 1);
+        if (e->expires_us != 0 && (c->expires_us == 0 || e->expires_us < c->expires_us))
+                c->expires_us = e->expires_us;
+        return RQ_OK;
+}
+
+rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) {
+        Rq__Catalog *m = rq__catalog__unpack(NULL, bytes.size, bytes.data);
+        if (m == NULL)
+                return RQ_ECORRUPT;
+        RQ_CLEANUP(catalog_done) database_catalog c = {
+                .index = m->index, .term = m->term,
+                .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
+        };
+        rq_err r = c.entries != NULL ? RQ_OK : RQ_ENOMEM;
+        for (size_t i = 0; i < m->n_databases && r >= 0; i++)
+                r = take_entry(&c, m->databases[i]);
+        rq__catalog__free_unpacked(m, NULL);
+        if (r >= 0)
+                *ret_catalog = RQ_TAKE(c, (database_catalog) {0});
+        return r;
+}
+
+rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
+        uint8_t head[HEAD_BYTES] = {0};
+        const size_t start = out->size;
+        memcpy(head, magic, sizeof magic);
+        rq_put_u32(head + VERSION_AT, FILE_VERSION);
+        rq_err r = rq_buf_append(out, head, sizeof head);
+        if (r >= 0)
+                r = catalog_pack(c, NULL, out);
+        if (r >= 0)
+                rq_put_u32(out->data + start + CRC_AT,
+                           rq_crc32c(0, out->data + start + HEAD_BYTES, out->size - start - HEAD_BYTES));
+        return r;
+}
+
+rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog) {
+        if (bytes.size < HEAD_BYTES || memcmp(bytes.data, magic, sizeof magic) != 0)
+                return RQ_ECORRUPT;
+        const rq_bytes rest = rq_bytes_of(bytes.data + HEAD_BYTES, bytes.size - HEAD_BYTES);
+        if (rq_get_u32(bytes.data + CRC_AT) != rq_crc32c(0, rest.data, rest.size))
+                return RQ_ECORRUPT;
+        return rq_get_u32(bytes.data + VERSION_AT) == FILE_VERSION ? catalog_unpack(rest, ret_catalog) : RQ_EVERSION;
+}
