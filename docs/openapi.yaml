@@ -333,7 +333,7 @@ paths:
         '409': {description: 'Nothing was done: the text says what stands against it'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '421': {description: The transaction is open at another node}
+        '421': {description: 'The transaction is open at another node, and the user may not write'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -1937,7 +1937,7 @@ components:
     Idempotency-Key:
       name: Idempotency-Key
       in: header
-      description: A write with this key is done once, however often it is sent. A different request with the same key gets the first result and a warning; another user gets an error
+      description: A write with this key is done once, however often it is sent. A different request with the same key gets the first result and a warning; another user gets an error. The headers X-Rq-Deadline and X-Rq-Attempt keep a late copy of the request from writing
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[!-~]+$'}
     key_timeout:
       name: key_timeout
@@ -2060,7 +2060,7 @@ components:
         RATE_LIMITED, STALE_READ, STOPPING, TIMEOUT, TRANSACTION_CONFLICT, UNAVAILABLE, UPGRADE_PENDING, CANCELED, CONFLICT, FORBIDDEN,
         GONE, INVALID_REQUEST, KEY_OF_OTHER_USER, METHOD_NOT_ALLOWED, NOT_COMMITTED, NOT_FOUND, NO_TRANSACTION,
         REQUEST_TOO_LARGE, SESSION_EXPIRED, UNAUTHORIZED, UNSUPPORTED, WRITE_SKIPPED, WRONG_EPOCH, WRONG_NODE, INTERNAL,
-        OUTCOME_UNKNOWN, ALREADY_APPLIED, RESULT_LOST]
+        OUTCOME_UNKNOWN, ALREADY_APPLIED, RESULT_LOST, DEADLINE_PASSED, SUPERSEDED]
     Duration:
       type: string
       description: As in Go

@@ -99,12 +99,14 @@ typedef enum error_effect {
         X(NO_TRANSACTION, REFUSED)                                                                                     \
         X(REQUEST_TOO_LARGE, REFUSED)                                                                                  \
         X(SESSION_EXPIRED, REFUSED)                                                                                    \
+        X(SUPERSEDED, REFUSED)                                                                                         \
         X(UNAUTHORIZED, REFUSED)                                                                                       \
         X(UNSUPPORTED, REFUSED)                                                                                        \
         X(WRITE_SKIPPED, REFUSED)                                                                                      \
         X(WRONG_EPOCH, REFUSED)                                                                                        \
         X(WRONG_NODE, REFUSED)                                                                                         \
                                                                                                                        \
+        X(DEADLINE_PASSED, UNKNOWN)                                                                                    \
         X(INTERNAL, UNKNOWN)                                                                                           \
         X(OUTCOME_UNKNOWN, UNKNOWN)                                                                                    \
                                                                                                                        \

@@ -1,10 +1,23 @@
 #include "kept_answer.h"
 
+#include <string.h>
+
 enum { HAS_BEFORE = 1, HAS_USE = 2, HEAD_BYTES = 5, USE_BYTES = 1 + KEY_USE_BYTES };
 
 static bool has_use(rq_bytes kept) { return kept.size >= USE_BYTES && kept.data[0] == HAS_USE; }
 
 key_use kept_answer_use(rq_bytes kept) { return has_use(kept) ? key_use_decode(kept.data + 1) : (key_use) {0}; }
+
+rq_bytes kept_fence_key(uint8_t room[static KEPT_KEY_BYTES_MAX], rq_bytes key, uint64_t deadline_us, uint64_t user) {
+        const size_t most = KEPT_KEY_BYTES_MAX - KEPT_FENCE_SUFFIX_BYTES,
+                     size = strnlen((const char *) key.data, key.size < most ? key.size : most);
+        memcpy(room, key.data, size);
+        room[size] = '\0';
+        room[size + 1] = 'f';
+        rq_put_u64(room + size + 2, deadline_us);
+        rq_put_u64(room + size + 10, user);
+        return rq_bytes_of(room, size + KEPT_FENCE_SUFFIX_BYTES);
+}
 
 rq_err kept_answer_join(rq_buf *out, key_use use, rq_bytes before, rq_bytes answer) {
         uint8_t head[HEAD_BYTES] = { HAS_BEFORE }, used[USE_BYTES] = { HAS_USE };

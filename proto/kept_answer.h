@@ -5,7 +5,9 @@
  *
  * Either JSON is empty if it was too large. From SQL_RULES_0_4 on, this may precede both forms:
  *
- *   0  u8 2, u64 key_use.user, u64 key_use.request */
+ *   0  u8 2, u64 key_use.user, u64 key_use.request
+ *
+ * The value of a fence is the u32 number of the latest attempt. */
 #ifndef RQ_PROTO_KEPT_ANSWER_H
 #define RQ_PROTO_KEPT_ANSWER_H
 
@@ -19,6 +21,18 @@ enum { KEPT_ANSWER_BYTES_MAX = 64 * 1024 /* of a larger one only its existence i
 #define KEPT_TOO_LARGE_TEXT "done before under this key; the answer was too large to be kept"
 
 #define KEPT_OF_OTHER_USER_TEXT "this Idempotency-Key was used by another user, and nothing was done: choose a new key"
+
+#define KEPT_LATE_TEXT                                                                                                 \
+        "the deadline of this Idempotency-Key has passed, and nothing more is written. An earlier attempt may have "   \
+        "been applied: check that before you repeat the write"
+
+#define KEPT_SUPERSEDED_TEXT "a later attempt with this Idempotency-Key has begun: use the response to that attempt"
+
+enum { KEPT_KEY_BYTES_MAX = 255, KEPT_FENCE_SUFFIX_BYTES = 18, KEPT_FENCE_BYTES = 4 };
+
+/* Writes the key of the fence that covers `key`: its part before any NUL, then NUL, 'f', the u64 deadline and the u64
+ * user. So a fence affects neither another user nor a later request with the same key. Returns bytes of `room`. */
+rq_bytes kept_fence_key(uint8_t room[static KEPT_KEY_BYTES_MAX], rq_bytes key, uint64_t deadline_us, uint64_t user);
 
 /* Appends the use, and both texts as far as they fit. Errors: RQ_ENOMEM. */
 rq_err kept_answer_join(rq_buf *out, key_use use, rq_bytes before, rq_bytes answer);

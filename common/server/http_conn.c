@@ -79,6 +79,8 @@ void http_conn_peer(const http_conn *conn, http_peer *ret_peer) {
         transport_peer(&conn->transport, ret_peer->key, ret_peer->text);
 }
 
+uint64_t http_conn_silence_us(const http_conn *conn) { return transport_silence_us(&conn->transport); }
+
 void http_peer_of(const char *address, http_peer *ret_peer) {
         *ret_peer = (http_peer) {0};
         transport_peer_of(address, ret_peer->key, ret_peer->text);

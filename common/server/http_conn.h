@@ -23,6 +23,7 @@ typedef struct http_request {
         rq_bytes content_type;     /* empty: none */
         rq_bytes accept;           /* empty: none; only the beginning, if it is long */
         rq_bytes idempotency_key;  /* empty: none; HTTP_KEY_BYTES_MAX + 1 bytes, if it is longer than allowed */
+        rq_bytes attempt, deadline; /* X-Rq-Attempt and X-Rq-Deadline, unchecked; empty: none */
         rq_bytes last_event_id;    /* of an event stream that goes on; empty: none */
         rq_bytes request_id;       /* X-Request-Id, which the answer has, too; empty: none, or not fit to be shown */
         rq_bytes authorization;    /* only with http_limits.credentials; empty: none, or too long to be valid */
@@ -89,6 +90,10 @@ typedef struct http_peer { uint8_t key[HTTP_PEER_KEY_BYTES]; char text[HTTP_PEER
 void http_conn_peer(const http_conn *conn, http_peer *ret_peer);
 /* The same for a numeric host:port. Anything else counts as a unix socket. */
 void http_peer_of(const char *address, http_peer *ret_peer);
+
+/* The time since the kernel last received data on this connection, even if this process was not running then. Makes a
+ * system call. 0 if it is not known, as on a Unix socket. */
+uint64_t http_conn_silence_us(const http_conn *conn);
 
 /* Reads nothing more of the request until it is released. The client doesn't count as slow
  * meanwhile. To be called from on_headers only. An answer releases it, too. */

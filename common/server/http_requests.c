@@ -14,20 +14,24 @@ static http_conn *conn_of(llhttp_t *parser) { return parser->data; }
 
 /* Fields that take no memory where they don't come. Of a longer value only the beginning counts. */
 enum { RARE_KEY, RARE_EVENT_ID, RARE_REQUEST_ID, RARE_WEBSOCKET_KEY, RARE_WEBSOCKET_PROTOCOLS, RARE_FETCH_SITE,
-       RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_COUNT };
+       RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_COUNT };
 
 enum { HOST_BYTES_MAX = 300 }; /* more than a scheme, the longest DNS name and a port */
 
-static const struct { const char *name; uint16_t room; bool is_needed; } rare_fields[RARE_COUNT] = {
-        [RARE_KEY] = { "idempotency-key", HTTP_KEY_BYTES_MAX + 1, true }, /* the write might be done twice */
-        [RARE_EVENT_ID] = { "last-event-id", 64, false },
-        [RARE_REQUEST_ID] = { "x-request-id", HTTP_REQUEST_ID_BYTES_MAX + 1, false },
-        [RARE_WEBSOCKET_KEY] = { "sec-websocket-key", 32, false },
-        [RARE_WEBSOCKET_PROTOCOLS] = { "sec-websocket-protocol", 96, false },
-        [RARE_FETCH_SITE] = { "sec-fetch-site", 16, true }, /* the request would be let in */
-        [RARE_ORIGIN] = { "origin", HOST_BYTES_MAX, true }, /* likewise */
-        [RARE_FORWARDED_HOST] = { "x-forwarded-host", HOST_BYTES_MAX, false },
+#define NAME(text) text, sizeof text - 1
+static const struct { const char *name; uint8_t name_size; uint16_t room; bool is_needed; } rare_fields[RARE_COUNT] = {
+        [RARE_KEY] = { NAME("idempotency-key"), HTTP_KEY_BYTES_MAX + 1, true }, /* the write might be done twice */
+        [RARE_EVENT_ID] = { NAME("last-event-id"), 64, false },
+        [RARE_REQUEST_ID] = { NAME("x-request-id"), HTTP_REQUEST_ID_BYTES_MAX + 1, false },
+        [RARE_WEBSOCKET_KEY] = { NAME("sec-websocket-key"), 32, false },
+        [RARE_WEBSOCKET_PROTOCOLS] = { NAME("sec-websocket-protocol"), 96, false },
+        [RARE_FETCH_SITE] = { NAME("sec-fetch-site"), 16, true }, /* the request would be let in */
+        [RARE_ORIGIN] = { NAME("origin"), HOST_BYTES_MAX, true }, /* likewise */
+        [RARE_FORWARDED_HOST] = { NAME("x-forwarded-host"), HOST_BYTES_MAX, false },
+        [RARE_ATTEMPT] = { NAME("x-rq-attempt"), 24, true },
+        [RARE_DEADLINE] = { NAME("x-rq-deadline"), 24, true },
 };
+#undef NAME
 
 static rq_bytes rare_of(const http_conn *conn, int field) {
         return conn->in.rare != NULL ? rq_buf_bytes(&conn->in.rare[field]) : (rq_bytes) {0};
@@ -125,7 +129,8 @@ static void keep_value(char *value, size_t room, uint8_t *value_size, const char
 /* Does the same for a rare field. False: there is no memory for one that is needed. */
 static bool keep_rare(http_conn *conn, const char *at, size_t size, bool begins) {
         int i = 0;
-        while (i < RARE_COUNT && !field_is(conn, rare_fields[i].name))
+        while (i < RARE_COUNT && (conn->in.field_size != rare_fields[i].name_size ||
+                                  memcmp(conn->in.field, rare_fields[i].name, conn->in.field_size) != 0))
                 i++;
         if (i == RARE_COUNT)
                 return true;
@@ -253,6 +258,8 @@ static int on_headers_complete(llhttp_t *parser) {
                 .content_type = rq_bytes_of(conn->in.content_type, conn->in.content_type_size),
                 .accept = rq_bytes_of(conn->in.accept, conn->in.accept_size),
                 .idempotency_key = rare_of(conn, RARE_KEY),
+                .attempt = rare_of(conn, RARE_ATTEMPT),
+                .deadline = rare_of(conn, RARE_DEADLINE),
                 .last_event_id = rare_of(conn, RARE_EVENT_ID),
                 .request_id = request_id_of(conn),
                 .authorization = rq_buf_bytes(&conn->in.authorization),

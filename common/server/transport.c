@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <limits.h>
@@ -302,6 +303,14 @@ void transport_peer(const transport *t, uint8_t key[static 9], char text[static 
         if (getpeername(t->fd, &a.any, &size) != 0)
                 a = (socket_address) {0};
         tell_peer(&a, key, text);
+}
+
+uint64_t transport_silence_us(const transport *t) {
+        struct tcp_info info = {0};
+        socklen_t size = sizeof info;
+        if (getsockopt(t->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+                return 0;
+        return info.tcpi_last_data_recv * UINT64_C(1000);
 }
 
 void transport_peer_of(const char *address, uint8_t key[static 9], char text[static 64]) {

@@ -68,6 +68,9 @@ void transport_want_read(transport *t, bool wanted);
 
 static inline bool transport_is_open(const transport *t) { return t->state == TRANSPORT_OPEN; }
 
+/* The time since the kernel last received data; 0: not known. */
+uint64_t transport_silence_us(const transport *t);
+
 /* The other side's address. key: 9 bytes that all addresses of one client share. text:
  * "address:port", of at most 63 bytes. */
 void transport_peer(const transport *t, uint8_t key[static 9], char text[static 64]);

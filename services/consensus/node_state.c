@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "consensus.pb-c.h"
 #include "feed.h"
 #include "membership/left_behind.h"
@@ -13,7 +14,11 @@
 struct told {
         rq_uuid weak_store; /* gateways, */
         bool makes_backups; /* and rq-backup */
+        uint64_t log_clock_us;      /* the clock of the last entry when it was sampled */
+        int64_t log_clock_start_us; /* as in NodeState */
 };
+
+enum { LOG_CLOCK_SAMPLE_US = 1000 * 1000, LOG_CLOCK_ERROR_US = 100 * 1000 };
 
 struct told *told_new(void) { return calloc(1, sizeof(struct told)); }
 
@@ -48,9 +53,26 @@ static rq_uuid weak_store(const consensus *c) {
         return may ? *ipc_link_incarnation(store) : (rq_uuid) {0};
 }
 
-bool node_state_has_changed(const consensus *c) {
+/* Gateways compute deadlines by the clock of the log, which may be ahead of this machine's. A sample is taken after
+ * each second of that clock, and when a recovery has set it back. Returns whether gateways must be told. */
+static bool sample_log_clock(consensus *c) {
+        struct told *told = c->told;
+        const uint64_t clock_us = driver_clock_us(c->driver);
+        if (clock_us - told->log_clock_us < LOG_CLOCK_SAMPLE_US)
+                return false;
+        const int64_t start_us = (int64_t) (clock_us - rq_clock_mono_us());
+        told->log_clock_us = clock_us;
+        if (llabs(start_us - told->log_clock_start_us) < LOG_CLOCK_ERROR_US)
+                return false;
+        told->log_clock_start_us = start_us;
+        c->state_dirty = true;
+        return true;
+}
+
+bool node_state_has_changed(consensus *c) {
         const rq_uuid now = weak_store(c);
-        return !rq_uuid_equal(&now, &c->told->weak_store) || backups_stands_in(c) != c->told->makes_backups;
+        return sample_log_clock(c) ||
+               !rq_uuid_equal(&now, &c->told->weak_store) || backups_stands_in(c) != c->told->makes_backups;
 }
 
 void node_state_send(consensus *c, ipc_link *link) {
@@ -75,6 +97,11 @@ void node_state_send(consensus *c, ipc_link *link) {
         body.commit_index = raft_commit_of(r);
         body.feature_level = driver_feature_level(c->driver);
         body.clock_start_us = c->clocks->right_start_us;
+        (void) sample_log_clock(c);
+        body.log_clock_start_us = c->told->log_clock_start_us;
+        if (!rq_uuid_is_zero(&c->identity.database_id))
+                body.database_id = (ProtobufCBinaryData) { .data = c->identity.database_id.bytes,
+                                                           .len = RQ_UUID_BYTES };
         body.makes_backups = backups_stands_in(c);
         body.left_behind = (char *) (uintptr_t) left_behind_text(c);
         rq_uuid store = weak_store(c);

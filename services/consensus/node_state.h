@@ -8,8 +8,8 @@ struct told *told_new(void); /* NULL: no memory. free() ends it */
 
 void node_state_send(consensus *c, ipc_link *link); /* NULL: to all */
 
-/* Whether they are to be told anew which store answers weak reads by itself, or who makes backups. What
- * else changes sets c->state_dirty. */
-bool node_state_has_changed(const consensus *c);
+/* Whether they are to be told anew which store answers weak reads by itself, who makes backups, or the
+ * clock of the log. What else changes sets c->state_dirty. */
+bool node_state_has_changed(consensus *c);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "cluster/backend.h"
 #include "cluster/documents.h"
+#include "cluster/idempotency.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
 #include "server/origin.h"
@@ -140,9 +141,11 @@ static void on_param_warning(void *arg, const char *text) {
 
 static void begin(exchange *ex) {
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
-        if (http_conn_request(ex->conn)->idempotency_key.size > 0)
-                ex->op->key_use.user = access_key_user(ex->gw->access, ex->conn);
-        if (ex->endpoint->functions->begin != NULL)
+        const http_request *request = http_conn_request(ex->conn);
+        const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
+        if (problem != NULL)
+                api_refuse_invalid(ex, problem);
+        else if (ex->endpoint->functions->begin != NULL)
                 ex->endpoint->functions->begin(ex);
 }
 

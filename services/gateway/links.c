@@ -114,7 +114,10 @@ static rq_err on_node_state(void *arg, ipc_link *link, const ipc_frame *frame) {
                                      .members = message->members,
                                      .feature_level = message->feature_level,
                                      .clock_start_us = message->clock_start_us,
+                                     .log_clock_start_us = message->log_clock_start_us,
                                      .catching_up = message->catching_up };
+                if (message->database_id.len == RQ_UUID_BYTES)
+                        memcpy(view->database_id.bytes, message->database_id.data, RQ_UUID_BYTES);
                 view->disk_uuid_size = message->disk_uuid.len;
                 if (message->weak_store.len == RQ_UUID_BYTES)
                         memcpy(view->weak_store.bytes, message->weak_store.data, RQ_UUID_BYTES);

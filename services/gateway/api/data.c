@@ -11,6 +11,7 @@
 #include "cluster/idempotency.h"
 #include "cluster/leader_wait.h"
 #include "cluster/queue.h"
+#include "core/sql_hint.h"
 #include "json/json_seconds.h"
 #include "json/json_writer.h"
 #include "messages/statement.h"
@@ -154,11 +155,13 @@ static rq_err choose_file(exchange *ex) {
  * request was answered. */
 static bool take_key(exchange *ex) {
         rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
-        const message_key field = { .key = key, .keep_s = params_key_seconds(&ex->params), .use = ex->op->key_use };
         if (key.size == 0)
                 return true;
+        const message_key field = idempotency_key_fields(ex, key);
         if (key.size > HTTP_KEY_BYTES_MAX)
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
+        else if (is_queued(ex) && idempotency_clock_us(ex->gw) > field.deadline_us) /* once accepted, it must run */
+                api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
         else if ((is_queued(ex) ? rq_buf_append_bytes(&ex->op->more, key) : message_put_key(&ex->op->more, &field)) < 0)
                 api_refuse_busy(ex);
         else
@@ -197,11 +200,23 @@ static bool goes_to_session(exchange *ex, bool as_query) {
         return true;
 }
 
+/* Whether a request that looks like a read must go through the log, because its key may have a record. */
+static bool may_have_record(const exchange *ex) {
+        const rq_bytes run = rq_buf_bytes(&ex->op->statements);
+        rq_bytes sql;
+        if (ex->op->more.size == 0 || ex->op->attempt == 1)
+                return false;
+        bool may = ex->op->attempt == 0;
+        for (size_t at = 0; !may && statements_next(run, &at, &sql);)
+                may = !sql_only_reads(sql);
+        return may;
+}
+
 /* A request whose first words are all reads counts as a read until the store says otherwise. */
 static void serve(exchange *ex) {
         const data_request *request = exchange_own(ex);
         const bool writes = is_of(ex, &execute_endpoint) ||
-                            (ex->op->request_mode && (!request->all_may_be_read || ex->op->more.size > 0));
+                            (ex->op->request_mode && (!request->all_may_be_read || may_have_record(ex)));
         operation_route(ex, writes && !ex->params.has_branch, ex->params.has_branch);
         redirect_or_start(ex);
 }

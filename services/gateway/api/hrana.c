@@ -24,6 +24,7 @@ typedef struct pipeline {
         hrana_stream stream;
         hrana_memory memory;     /* with an Idempotency-Key */
         bool lost_texts;         /* sent again, and the stream's stored SQL is gone */
+        bool is_open;            /* the baton's stream was found */
         bool expired;            /* sent again, with a baton whose transaction wasn't committed */
         body_form form;
         rq_arena *arena;         /* of requests */
@@ -72,6 +73,15 @@ static void answer_invalid(exchange *ex, const char *text) {
         answer_error(ex, 400, text, PROTOCOL_ERROR, ERROR_INVALID_REQUEST);
 }
 
+static void answer_stopped(exchange *ex) {
+        const hrana_stop *stop = &pipeline_of(ex)->run.stop;
+        answer_error(ex, stop->status, stop->text.size > 0 ? (const char *) stop->text.data : "out of memory",
+                     stop->status == 503                                ? "SQLITE_BUSY"
+                     : error_code_effect(stop->error) == EFFECT_UNKNOWN ? "OUTCOME_UNKNOWN"
+                                                                        : "SQLITE_ERROR",
+                     stop->error);
+}
+
 typedef struct stream_name {
         char room[HRANA_BATON_BYTES];
         const char *baton;       /* NULL: the stream is closed */
@@ -93,9 +103,11 @@ static rq_err keep_stream(exchange *ex, pipeline *p, stream_name *ret_name) {
 /* first, second: the answer, which is then taken from them. */
 static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_second) {
         const pipeline *p = pipeline_of(ex);
+        char token[OPERATION_TOKEN_BYTES];
         const http_head head = { .status = 200,
                                  .content_type = hrana_content_type(p->body.encoding),
-                                 .served_by = true };
+                                 .served_by = true,
+                                 .fields = operation_token(ex, ex->op->done_index, token) };
         if (r < 0 || p->run.work.no_memory) {
                 answer_error(ex, 500,
                              r == RQ_EPROTO ? "rq-store is of another version: what the requests did is not known"
@@ -205,6 +217,10 @@ static void go_on(exchange *ex) {
         char problem[HRANA_PROBLEM_BYTES];
         bool any;
         do {
+                if (p->run.stop.status != 0) {
+                        answer_stopped(ex);
+                        return;
+                }
                 if (hrana_body_next(&p->body, p->arena, &any, &p->request, problem) < 0) {
                         answer_overloaded(ex);
                         return;
@@ -302,6 +318,18 @@ static bool never(const hrana_run *run) {
         return false;
 }
 
+static void on_sole_done(hrana_run *run) {
+        const body_form form = pipeline_of(run->work.client)->form;
+        if (run->stop.status != 0)
+                answer_stopped(run->work.client);
+        else if (form == FORM_CURSOR)
+                answer_entries(run);
+        else if (form == FORM_SINGLE)
+                answer_single(run);
+        else
+                answer_statements(run);
+}
+
 static void run_sole_request(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         char problem[HRANA_PROBLEM_BYTES];
@@ -312,9 +340,7 @@ static void run_sole_request(exchange *ex) {
         } else {
                 p->run.as_entries = p->form != FORM_SINGLE;
                 p->run.goes_on = p->form == FORM_CURSOR || p->run.lock.named != NULL ? NULL : never;
-                p->run.done = p->form == FORM_CURSOR   ? answer_entries
-                              : p->form == FORM_SINGLE ? answer_single
-                                                       : answer_statements;
+                p->run.done = on_sole_done;
                 hrana_run_start(&p->run, &p->request);
         }
 }
@@ -343,7 +369,10 @@ static void answer_expired(exchange *ex) {
 static void answer_failed(exchange *ex, const call_result *result) {
         char text[FAILURE_TEXT_BYTES];
         answer_error(ex, result->status, call_failure_text(result, text, sizeof text),
-                     result->status == 503 ? "SQLITE_BUSY" : "SQLITE_ERROR", result->fields.error);
+                     result->status == 503                           ? "SQLITE_BUSY"
+                     : result->fields.error == ERROR_DEADLINE_PASSED ? "OUTCOME_UNKNOWN"
+                                                                     : "SQLITE_ERROR",
+                     result->fields.error);
 }
 
 static bool brings_its_texts(const hrana_request *request, void *stream) {
@@ -375,6 +404,8 @@ static void on_known(void *arg, const call_result *result) {
                 answer_error(ex, 409, KEPT_OF_OTHER_USER_TEXT, "SQLITE_AUTH", ERROR_KEY_OF_OTHER_USER);
         else if (r == RQ_ETOOBIG)
                 answer_error(ex, 409, KEPT_TOO_LARGE_TEXT, "SQLITE_TOOBIG", ERROR_RESULT_LOST);
+        else if (r == RQ_ETIMEOUT)
+                answer_error(ex, 504, KEPT_LATE_TEXT, "OUTCOME_UNKNOWN", ERROR_DEADLINE_PASSED);
         else if (r < 0)
                 answer_overloaded(ex);
         else if (p->expired && hrana_memory_is_empty(&p->memory))
@@ -425,6 +456,42 @@ static void ask_for_commit(exchange *ex) {
                 call_start(ex, &c, on_asked, ex);
 }
 
+static void find_earlier_writes(exchange *ex) {
+        if (pipeline_of(ex)->is_open)
+                look_back(ex);
+        else
+                ask_for_commit(ex);
+}
+
+static void on_fenced(void *arg, const call_result *result) {
+        exchange *ex = arg;
+        if (result->status != 200)
+                answer_failed(ex, result);
+        else if (result->fields.error != ERROR_NONE)
+                answer_error(ex, 503, "earlier attempts could not be fenced, and nothing was done: try again",
+                             "SQLITE_BUSY", ERROR_UNAVAILABLE);
+        else
+                find_earlier_writes(ex);
+}
+
+/* After this entry no earlier attempt can write, so the records that are found then are complete. */
+static void fence(exchange *ex) {
+        call c = { .kind = CALL_REQUEST, .typed = true };
+        if (hrana_memory_fence(&pipeline_of(ex)->memory, &c) < 0)
+                answer_overloaded(ex);
+        else
+                call_start(ex, &c, on_fenced, ex);
+}
+
+static bool only_reads(const hrana_request *request, void *stream) { return hrana_request_only_reads(stream, request); }
+
+/* Whether no other attempt can have written anything. */
+static bool has_nothing_to_find(pipeline *p, unsigned attempt) {
+        if (!p->is_open || attempt == 0)
+                return false;
+        return attempt == 1 || visit_requests(p, only_reads, &p->stream);
+}
+
 static bool add_to_fingerprint(const hrana_request *request, void *f) { return hrana_fingerprint_add(f, request) >= 0; }
 
 static void start_on_session(exchange *ex) {
@@ -440,10 +507,13 @@ static void start_on_session(exchange *ex) {
                 return;
         }
         fingerprint requests = {0};
-        if (has_key && visit_requests(p, add_to_fingerprint, &requests))
+        const unsigned attempt = key.size > 0 && p->run.lock.named == NULL ? ex->op->attempt : 0;
+        if (has_key && attempt != 1 && visit_requests(p, add_to_fingerprint, &requests))
                 ex->op->key_use.request = fingerprint_value(&requests);
         p->memory.use = ex->op->key_use;
         p->memory.for_0_3 = ex->gw->node.feature_level < SQL_RULES_0_4;
+        p->memory.deadline_us = ex->op->has_deadline && !p->memory.for_0_3 ? ex->op->key_deadline_us : 0;
+        p->memory.keeps_order = p->run.is_retried = attempt != 0 && !p->memory.for_0_3;
         p->run.memory = has_key ? &p->memory : NULL;
         bool is_open = hrana_streams_take(ex->gw, p->body.baton, &p->stream);
         if (p->run.lock.named != NULL)
@@ -457,14 +527,15 @@ static void start_on_session(exchange *ex) {
         p->lost_texts = !is_open && p->stream.texts.count == 0;
         p->memory.inherited = p->run.work.session->transaction;
         p->memory.ends_inherited = !is_open;
-        if (!is_open && has_key)
-                ask_for_commit(ex);
-        else if (!is_open)
+        p->is_open = is_open;
+        if (!is_open && !has_key)
                 answer_expired(ex);
-        else if (has_key)
-                look_back(ex);
-        else
+        else if (!has_key || has_nothing_to_find(p, attempt))
                 run_body(ex);
+        else if (p->memory.deadline_us != 0)
+                fence(ex);
+        else
+                find_earlier_writes(ex);
 }
 
 static void on_granted(session_work *work, const named_refusal *refusal) {
@@ -478,8 +549,6 @@ static void on_granted(session_work *work, const named_refusal *refusal) {
         else
                 start_on_session(ex);
 }
-
-static bool only_reads(const hrana_request *request, void *stream) { return hrana_request_only_reads(stream, request); }
 
 static named_need need_of(pipeline *p) {
         if (hrana_baton_has_transaction(p->body.baton))

@@ -1,7 +1,12 @@
 /* /readyz: one line for each check, in order, up to the first that fails. */
+#include <ctype.h>
+#include <stdio.h>
+
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/hex.h"
 #include "cluster/backend.h"
+#include "cluster/idempotency.h"
 #include "json/run_file.h"
 #include "request/endpoint.h"
 
@@ -11,9 +16,41 @@
 
 enum { READY_WAIT_MS = 5000, LOOK_AGAIN_US = 10 * 1000 };
 
+enum { FIELDS_BYTES = 256 + 2 * 3 * NODE_TEXT_BYTES }; /* with two percent-encoded ids */
+
+static char *put_id(char *p, const char *name, const char *id) {
+        if (id[0] == '\0')
+                return p;
+        p = stpcpy(p, name);
+        for (const unsigned char *c = (const unsigned char *) id; *c != '\0'; c++) {
+                if (isalnum(*c) || strchr("-._~", *c) != NULL)
+                        *p++ = (char) *c;
+                else
+                        p += snprintf(p, 4, "%%%02X", *c);
+        }
+        return stpcpy(p, "\r\n");
+}
+
+/* The header fields by which a proxy identifies the cluster, chooses a node and computes deadlines. */
+static const char *describe_node(const gateway *gw, char fields[static FIELDS_BYTES]) {
+        const node_view *node = &gw->node;
+        char id[2 * RQ_UUID_BYTES + 1];
+        if (!node->known || rq_uuid_is_zero(&node->database_id))
+                return NULL;
+        rq_hex_write(node->database_id.bytes, RQ_UUID_BYTES, id);
+        const int size = snprintf(fields, FIELDS_BYTES,
+                                  "X-Rq-Cluster: %s\r\nX-Rq-Epoch: %016llx\r\nX-Rq-Clock: %llu\r\n%s", id,
+                                  (unsigned long long) node->epoch, (unsigned long long) idempotency_clock_us(gw),
+                                  idempotency_has_deadlines(gw) ? "X-Rq-Features: deadlines\r\n" : "");
+        (void) put_id(put_id(fields + size, "X-Rq-Node: ", node->node_id), "X-Rq-Leader: ", node->leader_id);
+        return fields;
+}
+
 /* ERROR_NONE: the node is ready. */
 static void answer(exchange *ex, error_code error, const char *lines, rq_bytes more) {
-        const http_head head = { .status = error == ERROR_NONE ? 200 : 503, .error = error, .content_type = API_TEXT };
+        char fields[FIELDS_BYTES];
+        const http_head head = { .status = error == ERROR_NONE ? 200 : 503, .error = error, .content_type = API_TEXT,
+                                 .fields = describe_node(ex->gw, fields) };
         api_respond(ex, &head, rq_bytes_text(lines), more);
 }
 

@@ -133,7 +133,7 @@ static void start_next(session_request *r) {
                 refuse_all(r, 400, ERROR_INVALID_REQUEST,
                            "a transaction is open in this session: `transaction` can't begin another one");
         else if (r->work.key.size > 0 && (open || cut < r->run.size))
-                refuse_all(r, 400, ERROR_INVALID_REQUEST,
+                refuse_all(r, 400, client->op->attempt != 0 ? ERROR_UNSUPPORTED : ERROR_INVALID_REQUEST,
                            "an Idempotency-Key is for a whole write: send BEGIN, the statements and COMMIT in one "
                            "request");
         else if (r->results.size > SESSION_RESULTS_BYTES_MAX && sql_move_of(sql, &name) != SQL_ROLLBACK)
@@ -261,7 +261,9 @@ static rq_err put_document(exchange *ex, session_request *r, rq_buf *document) {
 static void respond(session_request *r) {
         exchange *ex = r->work.client;
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0}, pretty = {0};
-        const http_head head = { .status = 200, .error = r->code, .content_type = API_JSON, .served_by = true };
+        char token[OPERATION_TOKEN_BYTES];
+        const http_head head = { .status = 200, .error = r->code, .content_type = API_JSON, .served_by = true,
+                                 .fields = operation_token(ex, ex->op->done_index, token) };
         rq_err e = r->work.no_memory ? RQ_ENOMEM : RQ_OK;
         if (r->status != 0 && e >= 0 && rq_buf_append(&r->refusal, "", 1) >= 0) {
                 RQ_CLEANUP(rq_buf_done) rq_buf refusal = RQ_TAKE(r->refusal, (rq_buf) {0});

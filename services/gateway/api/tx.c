@@ -3,7 +3,7 @@
  *   POST   /db/tx              begins one; its first statements may be in the body. The answer has its name. With
  *                              `session` it belongs to that, whose new text is in all of its answers.
  *   POST   /db/tx/NAME         its next statements
- *   POST   /db/tx/NAME/commit
+ *   POST   /db/tx/NAME/commit  at another node, asks the log for the outcome, and prevents a later commit
  *   DELETE /db/tx/NAME         rolls it back
  *
  * Only the store remembers such a transaction. Each request restores a session from the name, issues one command, and
@@ -118,7 +118,9 @@ static void respond(session_work *work) {
                 return;
         }
         RQ_CLEANUP(rq_buf_done) rq_buf response = RQ_TAKE(step->response, (rq_buf) {0});
-        const http_head head = step->head;
+        char token[OPERATION_TOKEN_BYTES];
+        http_head head = step->head;
+        head.fields = operation_token(work->client, work->client->op->done_index, token);
         api_respond(work->client, &head, rq_buf_bytes(&response), (rq_bytes) {0});
 }
 
@@ -162,9 +164,10 @@ static void complete(exchange *ex) {
         if (has_statements(request) && !(begins && request->body.bytes == 0) && !sql_body_end(ex, &body))
                 return;
         const bool writes = ex->params.write || (body.statement_count > 0 && !body.all_may_be_read);
+        const bool is_foreign = session_id_is_foreign(ex->gw, &request->id);
         if (body.problem[0] != '\0' && !(begins && body.is_empty))
                 api_refuse_invalid(ex, body.problem);
-        else if (session_id_is_foreign(ex->gw, &request->id))
+        else if (is_foreign && (request->command != ON_COMMIT || !ex->may_write))
                 api_refuse(ex, 421, ERROR_WRONG_NODE,
                            "this transaction is open at another node: send its requests to the one where it began");
         else if (begins && ex->params.has_session && node_view_lacks_sessions(&ex->gw->node))

@@ -462,9 +462,9 @@ static void pass_on(exchange *ex, size_t result_bytes, rq_bytes piece) {
 
 /* Passes on a piece of a file, whatever is in it. */
 static void on_file_result(exchange *ex, const result_header *result, rq_bytes piece) {
-        const http_head head = {
-                .status = 200, .content_type = ex->op->file_type, .served_by = true, .index = result->index
-        };
+        char token[OPERATION_TOKEN_BYTES];
+        const http_head head = { .status = 200, .content_type = ex->op->file_type, .served_by = true,
+                                 .index = result->index, .fields = operation_token(ex, result->index, token) };
         RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
         size_t size = piece.size;
         bool packed_all = ex->op->gzip == NULL;
@@ -488,6 +488,12 @@ static void on_file_result(exchange *ex, const result_header *result, rq_bytes p
 }
 
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece) {
+        if (idempotency_is_refusal(result->status.request_error)) {
+                ex->op->failed_for = FAILED_TIMEOUT;
+                ex->op->failed_how = FAILED_REFUSED;
+                finish_failed(ex, idempotency_refusal(result->status.request_error));
+                return;
+        }
         if (ex->op->kind != EXCHANGE_ANSWERS) {
                 collect(ex, result, piece);
                 return;
@@ -497,12 +503,14 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                 return;
         }
         http_conn *conn = ex->conn;
+        char token[OPERATION_TOKEN_BYTES];
+        http_head head = result_head;
+        head.fields = operation_token(ex, result->index, token);
         idempotency_check_replay(ex, result->status.first_request);
         if (result->last) {
                 char tail[TAIL_BYTES_MAX];
                 size_t tail_size = write_tail(ex, result, tail);
                 bool streaming = ex->state == EX_STREAMING;
-                http_head head = result_head;
                 head.error = result->status.request_error;
                 exchange_free(ex);
                 if (streaming)
@@ -511,7 +519,7 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                         http_answer(conn, &head, piece, rq_bytes_of(tail, tail_size));
                 return;
         }
-        begin_streaming(ex, &result_head);
+        begin_streaming(ex, &head);
         pass_on(ex, piece.size, piece);
 }
 

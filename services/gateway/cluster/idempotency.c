@@ -1,7 +1,77 @@
 #include "cluster/idempotency.h"
 
+#include "auth/access.h"
 #include "base/checksum.h"
+#include "base/clock.h"
+#include "kept_answer.h"
+#include "record.h"
 #include "request/warnings.h"
+
+enum { CLOCK_SKEW_US = 60 * 1000 * 1000 }; /* allowed between the node that told the time and this one */
+
+uint64_t idempotency_clock_us(const gateway *gw) {
+        const node_view *node = &gw->node;
+        const uint64_t mono_us = rq_clock_mono_us(), log_us = mono_us + (uint64_t) node->log_clock_start_us,
+                       own_us = node->clock_start_us != 0 ? node->clock_start_us + mono_us : rq_clock_wall_us();
+        return log_us > own_us ? log_us : own_us;
+}
+
+bool idempotency_has_deadlines(const gateway *gw) { return gw->node.feature_level >= SQL_RULES_0_4; }
+
+/* 0 unless the text is a decimal number of at most 18 digits, which trailing blanks may follow. */
+static uint64_t number_of(rq_bytes text) {
+        uint64_t number = 0;
+        while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t'))
+                text.size--;
+        for (size_t i = 0; i < text.size; i++) {
+                if (i == 18 || text.data[i] < '0' || text.data[i] > '9')
+                        return 0;
+                number = number * 10 + (text.data[i] - '0');
+        }
+        return number;
+}
+
+/* Half the key's lifetime after the request arrived. An attempt that arrives in the first half of a record's life then
+ * runs before the record expires, or never. The kernel knows how long the request has waited for a paused gateway. */
+static uint64_t derive_deadline_us(const exchange *ex) {
+        const uint32_t keep_s = params_key_seconds(&ex->params);
+        const uint64_t lifetime_us = keep_s != 0 ? keep_s * UINT64_C(1000000) : KEPT_ANSWER_US,
+                       clock_us = idempotency_clock_us(ex->gw), /* first: a pause after it only shortens the time */
+                       silence_us = http_conn_silence_us(ex->conn),
+                       known_us = rq_clock_mono_us() - ex->started_ns / 1000;
+        return clock_us - (silence_us > known_us ? silence_us : known_us) + lifetime_us / 2;
+}
+
+const char *idempotency_begin(exchange *ex) {
+        const http_request *request = http_conn_request(ex->conn);
+        const uint64_t attempt = number_of(request->attempt), deadline_us = number_of(request->deadline);
+        operation *op = ex->op;
+        if (request->attempt.size > 0 && (attempt == 0 || attempt > UINT16_MAX))
+                return "X-Rq-Attempt must be a number from 1 to 65535";
+        op->attempt = (uint16_t) attempt;
+        if (request->idempotency_key.size == 0)
+                return NULL;
+        op->has_deadline = request->deadline.size > 0;
+        if (op->has_deadline &&
+            (deadline_us == 0 || deadline_us > idempotency_clock_us(ex->gw) + KEPT_ANSWER_US + CLOCK_SKEW_US))
+                return "X-Rq-Deadline must be a time in microseconds, at most 24 hours after X-Rq-Clock of /readyz";
+        op->key_deadline_us = op->has_deadline ? deadline_us : derive_deadline_us(ex);
+        op->key_use.user = access_key_user(ex->gw->access, ex->conn);
+        return NULL;
+}
+
+message_key idempotency_key_fields(const exchange *client, rq_bytes key) {
+        const operation *op = client->op;
+        const uint32_t keep_s = params_key_seconds(&client->params);
+        return (message_key) { .key = key, .keep_s = keep_s, .use = op->key_use, .deadline_us = op->key_deadline_us,
+                               .ends_at_deadline = op->has_deadline && keep_s == 0 };
+}
+
+const failure_answer *idempotency_refusal(error_code code) {
+        static const failure_answer late = { .status = 504, .error = ERROR_DEADLINE_PASSED, .text = KEPT_LATE_TEXT },
+                                    fenced = { .status = 409, .error = ERROR_SUPERSEDED, .text = KEPT_SUPERSEDED_TEXT };
+        return code == ERROR_DEADLINE_PASSED ? &late : &fenced;
+}
 
 void fingerprint_add(fingerprint *f, rq_bytes bytes) {
         if (bytes.size > 0)

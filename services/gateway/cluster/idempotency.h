@@ -1,9 +1,27 @@
-/* Detects an Idempotency-Key that is sent again with a different request. The request's fingerprint goes into the log
- * with its key, and comes back with the stored response (proto/key_use.h). */
+/* What goes into the log with an Idempotency-Key. Its deadline and attempt keep a late copy of the request from writing
+ * (docs/decisions/0151). Its fingerprint comes back with the stored response, and reveals a key that is sent again with
+ * a different request (proto/key_use.h). */
 #ifndef RQ_GATEWAY_IDEMPOTENCY_H
 #define RQ_GATEWAY_IDEMPOTENCY_H
 
 #include "cluster/operation.h"
+
+/* Cluster time: an estimate of the clock that the next log entry gets. */
+uint64_t idempotency_clock_us(const gateway *gw);
+/* Whether all members enforce deadlines and fences. */
+bool idempotency_has_deadlines(const gateway *gw);
+
+/* Reads the headers of a request that has a key or an attempt into ex->op. Returns the text of a 400, or NULL. */
+const char *idempotency_begin(exchange *ex);
+
+/* The fields of a log entry that writes under `key` for this client, without the attempt. */
+message_key idempotency_key_fields(const exchange *client, rq_bytes key);
+
+/* The response to a write that the log has refused with DEADLINE_PASSED or SUPERSEDED. */
+const failure_answer *idempotency_refusal(error_code code);
+static inline bool idempotency_is_refusal(error_code code) {
+        return code == ERROR_DEADLINE_PASSED || code == ERROR_SUPERSEDED;
+}
 
 /* The value depends on the bytes only, not on how they were split. It is not cryptographic: a collision merely omits a
  * warning. Zero-initialize. */

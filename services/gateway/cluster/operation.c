@@ -38,6 +38,20 @@ void operation_read_committed(operation *op, read_level level) {
         op->needs_committed = true;
 }
 
+/* Without snprintf(), which would add several percent to the cost of a small read. */
+const char *operation_write_token(const exchange *ex, uint64_t index, char room[static OPERATION_TOKEN_BYTES]) {
+        static const char name[] = "X-Rq-Token: ", end[] = "\r\n";
+        if (index == 0)
+                return NULL;
+        char *p = memcpy(room + OPERATION_TOKEN_BYTES - sizeof end, end, sizeof end);
+        for (; index > 0; index /= 10)
+                *--p = (char) ('0' + index % 10);
+        *--p = '.';
+        for (unsigned shift = 0; shift < 64; shift += 4)
+                *--p = "0123456789abcdef"[ex->gw->node.epoch >> shift & 15];
+        return memcpy(p - (sizeof name - 1), name, sizeof name - 1);
+}
+
 bool operation_enter_session(exchange *ex, rq_bytes notes) {
         session_notes given = {0};
         if (notes.size > 0 && !session_notes_read(notes, &given))

@@ -60,6 +60,9 @@ struct operation {
         bool needs_committed;   /* its read must also see committed writes that no node has finished yet */
         bool checks_readiness;  /* its read is the check of /readyz */
         key_use key_use;        /* of its Idempotency-Key (idempotency.h) */
+        uint64_t key_deadline_us; /* cluster time after which it writes nothing under that key; 0: it has no key */
+        uint16_t attempt;       /* X-Rq-Attempt; 0: none */
+        bool has_deadline;      /* key_deadline_us is the client's X-Rq-Deadline, not derived from the arrival */
         message_interactive interactive;   /* a step of a transaction that the store keeps open */
         char session[SESSION_NOTES_BYTES]; /* the session state that its statements begin with; empty: no session */
         /* Sends a write that isn't statements. NULL: it is statements. */
@@ -77,7 +80,7 @@ struct operation {
         error_code error;           /* with a status other than 200, and for a stale read */
         failure_reason failed_for;  /* with a status other than 200 */
         failure_outcome failed_how; /* likewise */
-        uint64_t done_index;    /* index of the entry, as far as it is known */
+        uint64_t done_index;    /* index of the entry, as far as it is known; for a client, the highest of its calls */
         result_status done_status; /* for done: of a whole result; else zeros */
         bool result_cut;        /* `result` is only the beginning */
 
@@ -103,6 +106,15 @@ void operation_drop_documents(operation *op);
 void operation_route(exchange *ex, bool writes, bool is_local);
 /* Makes it a read at this level that sees every committed write, whatever the parameters say. */
 void operation_read_committed(operation *op, read_level level);
+
+enum { OPERATION_TOKEN_BYTES = 64 };
+
+/* Writes the header field X-Rq-Token with this position, for http_head.fields. NULL if the index is 0. */
+const char *operation_write_token(const exchange *ex, uint64_t index, char room[static OPERATION_TOKEN_BYTES]);
+/* The same, but NULL unless the client has asked for it. */
+static inline const char *operation_token(const exchange *ex, uint64_t index, char room[static OPERATION_TOKEN_BYTES]) {
+        return ex->op->attempt != 0 || ex->params.token ? operation_write_token(ex, index, room) : NULL;
+}
 
 /* Makes the exchange part of a session with these notes; empty: a new session. False: the text isn't notes. */
 bool operation_enter_session(exchange *ex, rq_bytes notes);

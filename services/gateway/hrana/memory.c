@@ -1,5 +1,7 @@
 #include "hrana/memory.h"
 
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -36,19 +38,46 @@ void hrana_memory_done(hrana_memory *m) {
 
 /* --- what an earlier attempt has left ------------------------------------------------ */
 
+static rq_bytes fence_key(const hrana_memory *m, uint8_t room[static KEPT_KEY_BYTES_MAX]) {
+        return kept_fence_key(room, rq_buf_bytes(&m->key), m->deadline_us, m->use.user);
+}
+
+rq_err hrana_memory_fence(hrana_memory *m, call *c) {
+        uint8_t room[KEPT_KEY_BYTES_MAX];
+        m->write_key.size = 0;
+        const rq_err r = rq_buf_append_bytes(&m->write_key, fence_key(m, room));
+        c->key = rq_buf_bytes(&m->write_key);
+        c->fences = true;
+        return r;
+}
+
+/* The store removes a fence before the records of its request. While the fence exists, none of them is missing. */
+static rq_err ask_for_fence(const hrana_memory *m, rq_buf *statements) {
+        uint8_t room[KEPT_KEY_BYTES_MAX];
+        char digits[2 * KEPT_KEY_BYTES_MAX + 1], sql[sizeof digits + 64];
+        const rq_bytes key = fence_key(m, room);
+        rq_hex_write(key.data, key.size, digits);
+        (void) snprintf(sql, sizeof sql, "SELECT 1 FROM sqlite_rq_answers WHERE key = x'%s'", digits);
+        return statement_put(statements, rq_bytes_text(sql));
+}
+
 rq_err hrana_memory_question(const hrana_memory *m, rq_buf *statements) {
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
         char key[2 * HTTP_KEY_BYTES_MAX + 1];
+        const uint64_t now_us = rq_clock_wall_us(),
+                       as_of_us = m->deadline_us != 0 && m->deadline_us < now_us ? m->deadline_us : now_us;
         rq_assert(m->key.size <= HTTP_KEY_BYTES_MAX);
         rq_hex_write(m->key.data, m->key.size, key);
         rq_err r = rq_buf_printf(&sql,
                                  "SELECT hex(substr(key, %zu)), hex(answer) FROM sqlite_rq_answers "
                                  "WHERE key > x'%s0068' AND key < x'%s0069' AND at > %llu ORDER BY key",
-                                 m->key.size + 3, key, key, (unsigned long long) (rq_clock_wall_us() - KEPT_ANSWER_US));
+                                 m->key.size + 3, key, key, (unsigned long long) (as_of_us - KEPT_ANSWER_US));
         if (r >= 0) /* the first write with a key creates the table */
                 r = statement_put(statements,
                                   rq_bytes_text("SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_rq_answers'"));
-        return r < 0 ? r : statement_put(statements, rq_buf_bytes(&sql));
+        if (r >= 0)
+                r = statement_put(statements, rq_buf_bytes(&sql));
+        return r < 0 || m->deadline_us == 0 ? r : ask_for_fence(m, statements);
 }
 
 /* The next text of a row, in hex digits. false: there is none. */
@@ -141,7 +170,7 @@ static rq_err learn_row(hrana_memory *m, rq_bytes row) {
 }
 
 rq_err hrana_memory_learn(hrana_memory *m, rq_bytes document) {
-        hrana_result table, result;
+        hrana_result table, result, fence;
         size_t at = 0;
         if (!hrana_results_next(document, &at, &table))
                 return RQ_EPROTO;
@@ -149,6 +178,10 @@ rq_err hrana_memory_learn(hrana_memory *m, rq_bytes document) {
                 return RQ_OK;
         if (!hrana_results_next(document, &at, &result) || result.failed)
                 return RQ_EIO;
+        if (m->deadline_us != 0 && (!hrana_results_next(document, &at, &fence) || fence.failed))
+                return RQ_EIO;
+        if (m->deadline_us != 0 && fence.rows.size == 0)
+                return RQ_ETIMEOUT;
         rq_err r = RQ_OK;
         for (size_t row = 0; row < result.rows.size && r >= 0;) {
                 const uint8_t *start = result.rows.data + row,
@@ -245,8 +278,12 @@ rq_err hrana_memory_name(hrana_memory *m, call *c) {
 rq_err hrana_memory_note(hrana_memory *m, const call_result *result) {
         RQ_CLEANUP(rq_buf_done) rq_buf old = {0};
         rq_bytes document = result->document;
-        m->told.size = result->via_log ? 0 : m->told_before; /* without the word on the write that it wasn't */
-        if (result->via_log)
+        /* These leave no record of their own, so the next write records them. */
+        const bool did_nothing = result->fields.error == ERROR_TRANSACTION_CONFLICT ||
+                                 result->fields.request_error == ERROR_DISK_FULL,
+                   has_record = result->via_log && !(m->keeps_order && did_nothing);
+        m->told.size = has_record ? 0 : m->told_before; /* without the word on the write that it wasn't */
+        if (has_record)
                 return RQ_OK;
         if (m->for_0_3 && result->status == 200 && result->fields.error != ERROR_NONE) {
                 const rq_err r = compat_0_3_append_typed(&old, document);

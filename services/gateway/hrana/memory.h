@@ -14,6 +14,8 @@ typedef struct hrana_memory {
         rq_buf key;              /* the client's; empty: there is none, and nothing is remembered */
         key_use use;             /* of that key by this request */
         bool for_0_3;            /* a node of that version may replay what is recorded */
+        uint64_t deadline_us;    /* the client's, if its attempts are fenced; else 0 */
+        bool keeps_order;        /* a failed write is replayed as failed, once a later write has been done */
         uint64_t other_request;  /* not 0: an earlier attempt had this different fingerprint */
         rq_buf write_key;        /* room for that of a write */
         uint32_t request;        /* the one at hand, from 1 on */
@@ -29,10 +31,14 @@ typedef struct hrana_memory {
 
 void hrana_memory_done(hrana_memory *m);
 
+/* Makes the call the fence of this attempt, which must precede the question if there is a deadline. Errors:
+ * RQ_ENOMEM. */
+rq_err hrana_memory_fence(hrana_memory *m, call *c);
 /* Appends statements that read what an earlier attempt has left. Errors: RQ_ENOMEM. */
 rq_err hrana_memory_question(const hrana_memory *m, rq_buf *statements);
 /* Takes its answer, typed. Errors: RQ_ENOMEM; RQ_ETOOBIG: so much was told between two writes that it isn't known;
- * RQ_EEXIST: the key is another user's; RQ_EIO, RQ_EPROTO: that couldn't be read now. */
+ * RQ_EEXIST: the key is another user's; RQ_EIO, RQ_EPROTO: that couldn't be read now;
+ * RQ_ETIMEOUT: the deadline has passed, and records may be missing. */
 rq_err hrana_memory_learn(hrana_memory *m, rq_bytes document);
 static inline bool hrana_memory_is_empty(const hrana_memory *m) { return m->known.size == 0; }
 

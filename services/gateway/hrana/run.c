@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/idempotency.h"
 #include "hrana/look_ahead.h"
 #include "hrana/results.h"
 #include "messages/statement.h"
@@ -263,8 +264,37 @@ static int before_call(session_work *work, call *c, call_result *ret_result) {
         return hrana_memory_replay(run->memory, run->step, session_in_transaction(work->session), c, ret_result);
 }
 
+/* Whether another attempt may get a different result for this call. */
+static bool is_transient(const call_result *result) {
+        const error_code error = result->fields.error;
+        const error_effect effect = error_code_effect(error);
+        return result->unknown || (result->status != 200 && (effect == EFFECT_RETRY || effect == EFFECT_UNKNOWN ||
+                                                             error == ERROR_RESULT_LOST || error == ERROR_WRONG_EPOCH));
+}
+
+/* The call's own code stands for the whole request only if that has written nothing. */
+static void stop(hrana_run *run, const call_result *result) {
+        const error_code error = result->fields.error;
+        const bool did_nothing = !run->has_written && !result->unknown &&
+                                 (error_code_effect(error) == EFFECT_RETRY || error == ERROR_WRONG_EPOCH),
+                   is_exact = did_nothing || idempotency_is_refusal(error);
+        char cause[FAILURE_TEXT_BYTES] = "the result of a commit was lost";
+        if (result->status != 200)
+                (void) call_failure_text(result, cause, sizeof cause);
+        run->stop.status = is_exact ? result->status : 504;
+        run->stop.error = is_exact ? error : ERROR_OUTCOME_UNKNOWN;
+        const rq_err r = is_exact ? rq_buf_append_text(&run->stop.text, cause)
+                                  : rq_buf_printf(&run->stop.text, "a part of the request may have been applied: send "
+                                                  "it again with the same key. It stopped at this error: %s", cause);
+        if (r < 0 || rq_buf_append(&run->stop.text, "", 1) < 0)
+                run->stop.text.size = 0;
+}
+
 static rq_err after_call(session_work *work, const call_result *result) {
-        const hrana_run *run = (const hrana_run *) work;
+        hrana_run *run = (hrana_run *) work;
+        if (run->is_retried ? is_transient(result) || result->fields.error == ERROR_SUPERSEDED
+                            : idempotency_is_refusal(result->fields.error))
+                stop(run, result);
         return run->memory == NULL || work->kind == CALL_RESOLVE ? RQ_OK : hrana_memory_note(run->memory, result);
 }
 
@@ -331,7 +361,7 @@ static void finish(hrana_run *run) {
 static void go_on(hrana_run *run) {
         const hrana_request *request = run->request;
         const uint32_t count = is_batch(run) ? request->step_count : 1;
-        while (run->step < count) {
+        while (run->step < count && run->stop.status == 0) {
                 const hrana_condition *c = is_batch(run) ? request->steps[run->step].condition : NULL;
                 if (c != NULL && !holds(run, c))
                         skip_step(run);
@@ -435,6 +465,7 @@ void hrana_run_done(hrana_run *run) {
         named_unlock(&run->lock);
         rq_buf_done(&run->answer);
         rq_buf_done(&run->errors);
+        rq_buf_done(&run->stop.text);
         free(run->outcomes);
         run->outcomes = NULL;
         run->outcome_room = 0;

@@ -9,6 +9,13 @@
 
 typedef struct hrana_run hrana_run;
 
+/* Why the HTTP request fails as a whole. A later statement would overtake the one that a retry runs again. */
+typedef struct hrana_stop {
+        unsigned status;         /* 0: it doesn't */
+        error_code error;
+        rq_buf text;             /* with a NUL; empty if memory was short */
+} hrana_stop;
+
 struct hrana_run {
         session_work work;       /* the first member */
         named_lock lock;
@@ -19,12 +26,14 @@ struct hrana_run {
         /* Whether a statement may follow on the session, behind the request at hand. NULL: it may. */
         bool (*goes_on)(const hrana_run *run);
 
+        bool is_retried;         /* the client retries transient failures, so the first one stops the run */
         bool is_continued;       /* the stream has had a request before */
         bool as_entries;         /* the answer to a batch is what a cursor gives, a line each */
         bool failed;             /* the answer is an Error, else the response's "result", or nothing */
         unsigned refusal;        /* status of a call that wasn't made, or whose outcome is unknown; 0: none */
         error_code error;        /* of the last statement */
         bool has_written;        /* a call has become a log entry */
+        hrana_stop stop;         /* if it has a status, the answer is incomplete, and no request may follow */
         rq_buf answer;           /* JSON */
         size_t gathered;         /* bytes of answers before it that wait to be sent with it */
 

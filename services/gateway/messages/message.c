@@ -98,9 +98,10 @@ rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction
         return r < 0 ? r : put_bytes(out, 3, key);
 }
 
-/* IdempotencyKey: session 1, before 3, transaction 4, keep_s 5, user 6, request 7. */
+/* IdempotencyKey: session 1, before 3, transaction 4, keep_s 5, user 6, request 7, deadline_us 8,
+ * ends_at_deadline 9, attempt 10, fences 11. */
 rq_err message_put_key(rq_buf *out, const message_key *k) {
-        uint8_t tag[2 * WIRE_VARINT_BYTES_MAX], numbers[3 * (1 + WIRE_VARINT_BYTES_MAX)], *p = numbers;
+        uint8_t tag[2 * WIRE_VARINT_BYTES_MAX], numbers[7 * (1 + WIRE_VARINT_BYTES_MAX)], *p = numbers;
         size_t start;
         rq_err r = rq_buf_append(out, tag, (size_t) (wire_put_varint(tag, wire_tag(2, WIRE_BYTES)) - tag));
         if (r >= 0)
@@ -110,6 +111,10 @@ rq_err message_put_key(rq_buf *out, const message_key *k) {
         p = wire_put_number(p, 5, k->keep_s);
         p = wire_put_number(p, 6, k->use.user);
         p = wire_put_number(p, 7, k->use.request);
+        p = wire_put_number(p, 8, k->deadline_us);
+        p = wire_put_number(p, 9, k->ends_at_deadline);
+        p = wire_put_number(p, 10, k->attempt);
+        p = wire_put_number(p, 11, k->fences);
         r = put_bytes(out, 1, k->key);
         if (r >= 0)
                 r = put_bytes(out, 3, k->before);

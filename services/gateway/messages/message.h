@@ -43,7 +43,10 @@ typedef struct message_key {
         rq_bytes key;              /* empty: none */
         uint32_t keep_s;           /* 0: as long as others */
         key_use use;
-        rq_bytes before, transaction; /* not of a group */
+        rq_bytes before, transaction; /* these and the following are not of a group */
+        uint64_t deadline_us;
+        uint32_t attempt;
+        bool ends_at_deadline, fences;
 } message_key;
 
 /* Appends a SqlGroup of an entry: so many of its statements are one client's request. key: empty: none. Errors:

@@ -38,6 +38,8 @@ static void finish(exchange *ex, const call_result *result) {
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
         if (client != NULL && exchange_waits_for(client, &for_call)) {
                 exchange_end_wait(client);
+                if (result->index > client->op->done_index)
+                        client->op->done_index = result->index;
                 idempotency_check_replay(client, result->fields.first_request);
                 own.done(own.arg, result);
         } else if (own.client_id != 0 && own.kind == CALL_BEGIN && !result->ended) {
@@ -197,10 +199,11 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         if (r < 0 || c->key.size == 0)
                 return r;
         const transaction_key id = key_of(&c->transaction);
-        const message_key field = {
-                .key = c->key, .keep_s = params_key_seconds(&client->params), .use = client->op->key_use,
-                .before = c->before, .transaction = rq_bytes_of(id.bytes, c->kind == CALL_COMMIT ? sizeof id.bytes : 0),
-        };
+        message_key field = idempotency_key_fields(client, c->key);
+        field.before = c->before;
+        field.transaction = rq_bytes_of(id.bytes, c->kind == CALL_COMMIT ? sizeof id.bytes : 0);
+        field.attempt = client->op->has_deadline ? client->op->attempt : 0;
+        field.fences = c->fences;
         return message_put_key(&op->more, &field);
 }
 

@@ -33,6 +33,7 @@ typedef struct call {
         bool all_or_nothing;   /* CALL_REQUEST: the statements are one transaction */
         bool typed;            /* Render.typed, whatever the client's parameters say */
         bool reads_records;    /* the gateway's own linearizable read of idempotency records */
+        bool fences;           /* CALL_REQUEST without statements: its entry is the fence of the client's attempt */
         rq_bytes key, before;  /* for its log entry: IdempotencyKey.key and .before; empty: none */
         bool in_session;       /* its result has the new session state, and so have those of its transaction */
         rq_bytes session;      /* the state that it begins with; empty: the initial one */

@@ -57,6 +57,8 @@ typedef struct node_view {
         uint32_t members;             /* the number of the cluster's members; 0: not known */
         uint32_t feature_level;       /* what all members understand in the log */
         uint64_t clock_start_us;      /* for steps of transactions */
+        int64_t log_clock_start_us;   /* the clock of the log, minus the monotonic clock */
+        rq_uuid database_id;          /* zero: not known */
         rq_uuid weak_store;           /* the store that answers weak reads by itself; zero: none does */
         uint8_t disk_uuid[RQ_UUID_BYTES];
         size_t disk_uuid_size;

@@ -180,10 +180,15 @@ rq_err entry_find_kept(entry_context *c, rq_bytes key, key_use use, uint64_t clo
 rq_err entry_keep(entry_context *c, bool alone, const kept_record *kept) {
         RQ_CLEANUP(rq_buf_done) rq_buf value = {0};
         const bool by_end = c->level >= SQL_RULES_0_3;
-        const kept_time time = { .clock_us = kept->clock_us, .keep_s = by_end ? kept->keep_s : 0, .by_end = by_end };
+        kept_time time = { .clock_us = kept->clock_us, .keep_s = by_end ? kept->keep_s : 0, .by_end = by_end };
         int code = SQLITE_OK;
         if (c->level < SQL_RULES_0_2)
                 return RQ_OK;
+        if (c->level >= SQL_RULES_0_4) {
+                time.index = kept->index;
+                time.until_us = kept->until_us;
+                time.only_until = kept->only_until;
+        }
         const key_use use = c->level >= SQL_RULES_0_4 ? kept->use : (key_use) {0};
         const rq_err r = kept_answer_join(&value, use, kept->before, kept->answer);
         if (r < 0)
@@ -199,13 +204,94 @@ rq_err entry_keep(entry_context *c, bool alone, const kept_record *kept) {
         return trouble_of(c, code);
 }
 
-/* Keeps the answer for the write's key. */
-static rq_err keep_for_key(entry_context *c, const request_run *r, rq_bytes key, key_use use, uint64_t clock_us) {
-        const rq_bytes answer = r->spill_fd < 0 && !r->lost ? json_bytes(c->json) : (rq_bytes) {0};
-        return entry_keep(c, r->alone,
-                          &(kept_record) { .key = key, .use = use, .clock_us = clock_us,
-                                           .keep_s = r->entry->idempotency->keep_s, .before = told_before(r->entry),
-                                           .answer = answer });
+/* The last clock at which the entry may run; 0: any. */
+static uint64_t deadline_of(const entry_context *c, const Rq__IdempotencyKey *key) {
+        const uint64_t most_us = INT64_MAX / 2;
+        return c->level < SQL_RULES_0_4 ? 0 : key->deadline_us < most_us ? key->deadline_us : most_us;
+}
+
+static rq_bytes answer_to_keep(const request_run *r) {
+        return r->spill_fd < 0 && !r->lost ? json_bytes(r->c->json) : (rq_bytes) {0};
+}
+
+/* Keeps the answer for the write's key, and for longer than the fence of its request. */
+static rq_err keep_for_key(entry_context *c, const request_run *r, rq_bytes key, uint64_t clock_us) {
+        const Rq__IdempotencyKey *fields = r->entry->idempotency;
+        const uint64_t deadline_us = deadline_of(c, fields);
+        const kept_record record = {
+                .key = key, .use = use_of(r->entry), .clock_us = clock_us, .keep_s = fields->keep_s, .index = r->index,
+                .until_us = deadline_us == 0 ? 0 : deadline_us + 1 + KEPT_ORDER_US,
+                .only_until = deadline_us != 0 && fields->ends_at_deadline,
+                .before = told_before(r->entry), .answer = answer_to_keep(r),
+        };
+        return entry_keep(c, r->alone, &record);
+}
+
+/* A client may ask for a transaction's outcome by its id after the client's own key has expired. */
+static rq_err keep_for_transaction(entry_context *c, const request_run *r, rq_bytes key, uint64_t clock_us) {
+        kept_record record = { .key = key, .clock_us = clock_us, .index = r->index, .answer = answer_to_keep(r) };
+        if (c->level < SQL_RULES_0_4) {
+                record.keep_s = r->entry->idempotency->keep_s;
+                record.before = told_before(r->entry);
+        }
+        return entry_keep(c, r->alone, &record);
+}
+
+/* --- deadlines and fences: docs/decisions/0151 ------------------------------------------ */
+
+static bool is_fence(const entry_context *c, const Rq__SqlEntry *entry) {
+        return key_of(c, entry).size > 0 && entry->idempotency->fences && deadline_of(c, entry->idempotency) != 0;
+}
+
+/* Sets *ret_refusal if the entry, whose key has no record, comes after its deadline or after a later attempt. */
+static rq_err check_attempt(entry_context *c, const Rq__SqlEntry *entry, uint64_t clock_us, error_code *ret_refusal) {
+        const Rq__IdempotencyKey *fields = entry->idempotency;
+        const uint64_t deadline_us = deadline_of(c, fields);
+        if (deadline_us != 0 && clock_us > deadline_us) {
+                *ret_refusal = ERROR_DEADLINE_PASSED;
+                return RQ_OK;
+        }
+        if (deadline_us == 0 || (fields->attempt == 0 && !fields->fences))
+                return RQ_OK;
+        RQ_CLEANUP(rq_buf_done) rq_buf fence = {0};
+        uint8_t room[KEPT_KEY_BYTES_MAX];
+        bool found;
+        const rq_bytes key = kept_fence_key(room, key_of(c, entry), deadline_us, fields->user);
+        const rq_err r = trouble_of(c, kept_answers_find(&c->kept, c->db, key, clock_us, &fence, &found));
+        if (r >= 0 && fence.size == KEPT_FENCE_BYTES && rq_get_u32(fence.data) > fields->attempt)
+                *ret_refusal = ERROR_SUPERSEDED;
+        return r;
+}
+
+static rq_err keep_fence(entry_context *c, const request_run *r, rq_bytes key, uint64_t clock_us) {
+        uint8_t attempt[KEPT_FENCE_BYTES];
+        rq_put_u32(attempt, r->entry->idempotency->attempt);
+        const kept_record record = { .key = key, .clock_us = clock_us, .index = r->index, .only_until = true,
+                                     .until_us = deadline_of(c, r->entry->idempotency) + 1,
+                                     .answer = rq_bytes_of(attempt, sizeof attempt) };
+        return entry_keep(c, r->alone, &record);
+}
+
+static rq_err answer_refused(const Rq__SqlEntry *entry, error_code code, rq_buf *results, apply_result *result) {
+        result->status = (result_status) { .error = code, .request_error = code };
+        result->offset = results->size;
+        result->spill_fd = -1;
+        const rq_err r = put_request_error(results, stmt_rows_options(entry->render, entry->error_codes), code,
+                                           code == ERROR_SUPERSEDED ? KEPT_SUPERSEDED_TEXT : KEPT_LATE_TEXT);
+        result->size = results->size - result->offset;
+        return r;
+}
+
+/* Decides whether an entry with a key runs. It doesn't if *ret_again, with the record in `kept`, or if *ret_refusal. */
+static rq_err admit(entry_context *c, const Rq__SqlEntry *entry, uint64_t clock_us, rq_buf *kept, bool *ret_again,
+                    error_code *ret_refusal) {
+        const rq_bytes key = key_of(c, entry), second_key = second_key_of(c, entry);
+        rq_err r = RQ_OK;
+        if (!is_fence(c, entry))
+                r = trouble_of(c, kept_answers_find(&c->kept, c->db, key, clock_us, kept, ret_again));
+        if (r >= 0 && !*ret_again && second_key.size > 0)
+                r = trouble_of(c, kept_answers_find(&c->kept, c->db, second_key, clock_us, kept, ret_again));
+        return r < 0 || *ret_again ? r : check_attempt(c, entry, clock_us, ret_refusal);
 }
 
 /* --- several requests in an entry ------------------------------------------------------ */
@@ -528,6 +614,8 @@ static const char *run_entry(request_run *r, const record_header *header, json_w
                         json_empty_result(json, false);
                 return NULL;
         }
+        if (entry->n_statements == 0 && is_fence(r->c, entry))
+                return NULL;
         if (entry->n_statements == 0 && key_of(r->c, entry).size > 0)
                 /* The entry only asks what was done under its key. From now on this is the answer. */
                 return request_run_fail(r, ERROR_NOT_COMMITTED, NOTHING_DONE_TEXT);
@@ -560,15 +648,12 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
                 .reused = &reused,
         };
-        rq_err e = RQ_OK;
-        if (key.size > 0)
-                e = trouble_of(c, kept_answers_find(&c->kept, c->db, key, header->clock_us, &kept, &again));
-        if (e >= 0 && !again && second_key.size > 0)
-                e = trouble_of(c, kept_answers_find(&c->kept, c->db, second_key, header->clock_us, &kept, &again));
+        error_code refusal = ERROR_NONE;
+        rq_err e = key.size > 0 ? admit(c, entry, header->clock_us, &kept, &again, &refusal) : RQ_OK;
         if (e < 0)
                 return e;
 
-        if (!again) {
+        if (!again && refusal == ERROR_NONE) {
                 c->home.set_clock(c->home.arg, header->clock_us);
                 c->clock_us = header->clock_us;
                 if (answered)
@@ -590,9 +675,9 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                         e = json_failed(c->json) ? RQ_ENOMEM : RQ_OK;
                 }
                 if (e >= 0 && key.size > 0 && !may_come_again)
-                        e = keep_for_key(c, &r, key, use_of(entry), header->clock_us);
+                        e = (is_fence(c, entry) ? keep_fence : keep_for_key)(c, &r, key, header->clock_us);
                 if (e >= 0 && second_key.size > 0)
-                        e = keep_for_key(c, &r, second_key, (key_use) {0}, header->clock_us);
+                        e = keep_for_transaction(c, &r, second_key, header->clock_us);
                 if (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && c->level >= SQL_RULES_0_3 &&
                     entry_skipped(c, header->index) == NULL)
                         outcome.history = entry->history;
@@ -602,7 +687,9 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 if (e >= 0 && !alone && !write_held_back(c))
                         e = RQ_ECANCELED;
         }
-        if (e >= 0 && asked)
+        if (asked && refusal != ERROR_NONE)
+                e = answer_refused(entry, refusal, results, &outcome.result);
+        else if (e >= 0 && asked)
                 e = again ? answer_again(entry, rq_buf_bytes(&kept), results, &outcome.result)
                           : keep_answer(&r, c->json, results, &outcome.result);
         rq_closep(&r.spill_fd);

@@ -43,6 +43,8 @@ typedef struct kept_record {
         key_use use;         /* ignored below SQL_RULES_0_4 */
         uint64_t clock_us;
         uint32_t keep_s;     /* 0: as long as others */
+        uint64_t index, until_us; /* these and the next as in kept_time; ignored below SQL_RULES_0_4 */
+        bool only_until;
 } kept_record;
 
 /* Keeps one. alone: as entry_run(). Errors: likewise. */

@@ -19,7 +19,6 @@
 #define KEPT_ANSWERS_TABLE                                                                                             \
         "sqlite_rq_answers"
 
-enum { KEPT_KEY_BYTES_MAX = 255 };
 /* As the time of an answer: it is never forgotten. */
 #define KEPT_FOREVER ((uint64_t) INT64_MAX)
 /* Up to where rq-cdc has delivered the changes of rows. */
@@ -27,7 +26,7 @@ enum { KEPT_KEY_BYTES_MAX = 255 };
 
 /* The prepared statements of one connection, and what they know of its schema. All zeros at first. */
 typedef struct kept_answers {
-        sqlite3_stmt *schema, *find, *forget, *taken, *keep, *keep_at;
+        sqlite3_stmt *schema, *find, *forget, *taken, *keep, *keep_at, *first, *add;
         bool known;        /* the next two are those of the schema that `schema` was prepared for */
         bool there, named; /* the table exists; another object of the schema has its name in its text */
 } kept_answers;
@@ -43,7 +42,14 @@ typedef struct kept_time {
         uint64_t clock_us; /* of its entry, or KEPT_FOREVER */
         uint32_t keep_s;   /* 0: KEPT_ANSWER_US */
         bool by_end;       /* by the rules of version 0.3: the answers that end first are first in the table */
+        /* By the rules of version 0.4; else zeros. */
+        uint64_t index;    /* of its entry */
+        uint64_t until_us; /* it is kept at least until then */
+        bool only_until;   /* and no longer */
 } kept_time;
+
+/* An answer whose until_us is at least so much later than another's is never removed before that one. */
+enum { KEPT_ORDER_US = 2048 };
 
 /* An empty answer stands for one that was too large. Also forgets some answers that are old.
  * Returns SQLite's code. */
