@@ -14,6 +14,7 @@
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
 #include "request/endpoint.h"
+#include "routing_hint.h"
 
 enum {
         CHANGES_MINOR     = 13,
@@ -180,7 +181,7 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         if (m == NULL)
                 return RQ_EPROTO;
         if (m->outcome == RQ__CHANGES__OUTCOME__OFF && ex->params.has_branch)
-                refuse(ex, no_branch, "no such branch at this node", 0);
+                refuse(ex, no_branch, "no such branch at this node. " ROUTING_HINT, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && ex->params.has_branch)
                 refuse(ex, dropped, "the branch has more changes than it keeps", m->oldest_index);
         else if (m->outcome == RQ__CHANGES__OUTCOME__OFF && !r->begun && !r->caught_up)

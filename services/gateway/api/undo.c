@@ -19,6 +19,7 @@
 #include "load_changes.h"
 #include "record.h"
 #include "request/endpoint.h"
+#include "routing_hint.h"
 #include "state/gateway.h"
 
 enum {
@@ -72,7 +73,7 @@ static unsigned explain_for_branch(const Rq__Changes *m, char words[static WORDS
         const char *why;
         switch (m->outcome) {
         case RQ__CHANGES__OUTCOME__OFF:
-                (void) snprintf(words, WORDS_BYTES, "no such branch at this node");
+                (void) snprintf(words, WORDS_BYTES, "no such branch at this node. " ROUTING_HINT);
                 return 404;
         case RQ__CHANGES__OUTCOME__GONE:
                 why = "the branch has more changes than it keeps";

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/table.h"
+#include "routing_hint.h"
 #include "state/gateway.h"
 
 struct named_session {
@@ -177,7 +178,8 @@ named_session *named_find(gateway *gw, rq_bytes text, rq_hash128 owner, named_re
         *ret_refusal = (named_refusal) {
                 .status = is_elsewhere ? 421 : 404,
                 .error = is_elsewhere ? ERROR_WRONG_NODE : ERROR_SESSION_EXPIRED,
-                .text = is_elsewhere ? "this session is at another node: send its requests to the one that named it"
+                .text = is_elsewhere ? "this session is at another node: send its requests to the one that named it. "
+                                       ROUTING_HINT_WITH_URL
                                      : "no such session: it was ended, nothing came for 10 minutes, or its node was "
                                        "restarted. Nothing was done. POST /session begins a new one",
         };

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "routing_hint.h"
 
 enum {
         BRANCHES_MAX = 16,
@@ -115,7 +116,8 @@ rq_err branches_take(branches *all, rq_bytes id, const atomic_bool *stop, branch
                          : atomic_load(stop)            ? RQ_EAGAIN
                          : s->taken                     ? RQ_EFULL
                                                         : RQ_OK;
-        *ret_problem = s == NULL        ? "it is at another node, or rq-store was restarted, or the database replaced"
+        *ret_problem = s == NULL        ? "it is at another node, or rq-store was restarted, or the database replaced. "
+                                          ROUTING_HINT
                        : r == RQ_ENOENT ? s->why_ended
                                         : "too many requests wait for this branch";
         if (r >= 0) {

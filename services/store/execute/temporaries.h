@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "routing_hint.h"
 
 enum {
         TEMPORARIES_MAX       = 4096, /* sessions with temporary tables; then the longest unused loses them */
@@ -21,7 +22,7 @@ enum {
 #define TEMPORARIES_BYTES_MAX (UINT64_C(256) * 1024 * 1024) /* of all, packed; likewise */
 #define TEMPORARIES_GONE_TEXT                                                                                          \
         "the temporary tables of this session are gone: one node has them, until its rq-store ends or nobody has "     \
-        "used them for 10 minutes. Begin a new session"
+        "used them for 10 minutes. Begin a new session. " ROUTING_HINT
 
 typedef struct temporaries temporaries;
 
