@@ -24,6 +24,8 @@ install(FILES ${CMAKE_SOURCE_DIR}/packaging/doc/copyright ${CMAKE_BINARY_DIR}/pa
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/rq-server)
 install(FILES ${CMAKE_SOURCE_DIR}/packaging/monitoring/rq-alerts.yml ${CMAKE_SOURCE_DIR}/packaging/monitoring/rq-dashboard.json
         DESTINATION ${CMAKE_INSTALL_DATADIR}/rq-server/monitoring)
+install(FILES ${CMAKE_SOURCE_DIR}/packaging/load-balancers/haproxy.cfg ${CMAKE_SOURCE_DIR}/packaging/load-balancers/nginx.conf
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/rq-server/load-balancers)
 install(FILES ${CMAKE_SOURCE_DIR}/packaging/deb/lintian-overrides
         DESTINATION ${CMAKE_INSTALL_DATADIR}/lintian/overrides RENAME rq-server)
 

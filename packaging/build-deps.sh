@@ -22,8 +22,8 @@ TEST_PACKAGES+=(libhttp-parser-dev libyajl-dev)
 TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 # For the web console.
 TEST_PACKAGES+=(chromium chromium-driver)
-# The load balancer of the endurance test.
-TEST_PACKAGES+=(haproxy)
+# For the shipped configurations of load balancers.
+TEST_PACKAGES+=(haproxy nginx-light)
 # For the linters of new code.
 TEST_PACKAGES+=(clang-tidy-14)
 

@@ -65,7 +65,8 @@ class Client:
     left, and it refuses the malformed requests that the contract tests need.
     """
 
-    def __init__(self, port, timeout=10.0, host=HOST):
+    def __init__(self, port, timeout=10.0, host=HOST, source=None):
+        self.source = source and (source, 0)
         self.port = port
         self.host = host
         self.timeout = timeout
@@ -119,7 +120,7 @@ class Client:
             return
         try:
             self._sock = socket.create_connection(
-                (self.host, self.port), max(0.001, deadline - time.monotonic()))
+                (self.host, self.port), max(0.001, deadline - time.monotonic()), self.source)
             self._sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         except TimeoutError:
             raise HttpTimeout("no connection in time", sent=False) from None

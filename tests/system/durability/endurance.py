@@ -17,7 +17,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from durability import haproxy
+from operating.balancers import HAProxy
 from cluster_nodes import PATIENT, Refused, document, execute, query, state_of, wait_for, wait_links
 from rqnode import HOST
 from session.wal_bound import MIB, unnamed_bytes, wal_bytes
@@ -54,31 +54,30 @@ class Conflict(Exception):
 
 
 class Connection:
-    """One connection to HAProxy, which stays with one node while a transaction is open."""
+    """One connection to HAProxy. Each number is a client address of its own, which stays with one node."""
 
-    def __init__(self, proxy):
-        self.client, self.path, self.cookie = proxy.client(PATIENCE), None, {}
+    def __init__(self, proxy, number):
+        self.client, self.path = proxy.client(PATIENCE, number), None
 
-    def post(self, target, statements=None, headers=None):
+    def post(self, target, statements=None):
         body = json.dumps(statements) if statements else ""
-        response = self.client.request("POST", target, body, {"Content-Type": "application/json", **(headers or {})})
+        response = self.client.request("POST", target, body, {"Content-Type": "application/json"})
         if response.status == 409 and b"database is locked" in response.body:
             raise Conflict
         return response
 
     def begin(self, *statements):
-        response = self.post("/db/tx", statements)
-        result = document(response)
-        self.path, self.cookie = "/db/tx/" + result["transaction"], {"Cookie": response.get("Set-Cookie").split(";")[0]}
+        result = document(self.post("/db/tx", statements))
+        self.path = "/db/tx/" + result["transaction"]
         return [r["values"] for r in result["results"]]
 
     def run(self, *statements):
-        return [r.get("values") for r in document(self.post(self.path, statements, self.cookie))["results"]]
+        return [r.get("values") for r in document(self.post(self.path, statements))["results"]]
 
     def commit(self):
         """A commit that times out behind a long write is sent again, as docs/http-api.md prescribes."""
         deadline = time.monotonic() + PATIENCE
-        while (response := self.post(self.path + "/commit", None, self.cookie)).status == 504 and time.monotonic() < deadline:
+        while (response := self.post(self.path + "/commit")).status == 504 and time.monotonic() < deadline:
             pass
         document(response)
 
@@ -122,7 +121,7 @@ class Run:
 
     def repeat(self, step, number, pause):
         """Runs one client until the end. It continues after a failure, so that one run shows every kind of failure."""
-        connection, chance, kind = Connection(self.proxy), random.Random("%d %s %d" % (self.c.args.seed, step.__name__, number)), step.__name__
+        connection, chance, kind = Connection(self.proxy, number), random.Random("%d %s %d" % (self.c.args.seed, step.__name__, number)), step.__name__
         while not self.done.wait(chance.uniform(0, 2 * pause)):
             try:
                 step(connection, chance, number)
@@ -295,7 +294,7 @@ def a_pooled_application_behind_haproxy(c):
             "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c LIMIT %d) INSERT INTO account SELECT i, %d, printf('%%0200d', i) FROM c" % (ACCOUNTS, OPENING_BALANCE),
             "INSERT INTO teller SELECT id, 0 FROM account WHERE id < %d" % POOL, params="transaction")
     pids, term = service_pids(nodes), int(state_of(nodes[0])["term"])
-    with haproxy.HAProxy(nodes, c.args.dir) as proxy:
+    with HAProxy(nodes, c.args.dir) as proxy:
         run = Run(c, nodes, proxy)
         clients = [(run.transfer, POOL, 0.01), (run.read, 4, 0.4), (run.report, 2, 1), (run.export, 2, 1)]
         try:
@@ -318,4 +317,4 @@ if __name__ == "__main__":
     parser.add_argument("--minutes", type=float, default=60)
     parser.add_argument("--rows", type=int, default=1000000, help="of the table that is loaded and migrated")
     parser.add_argument("--seed", type=int, default=1)
-    sys.exit(cases.main([a_pooled_application_behind_haproxy], cases.Case, parser.parse_args(), lambda _: None if haproxy.program() else "HAProxy is not installed"))
+    sys.exit(cases.main([a_pooled_application_behind_haproxy], cases.Case, parser.parse_args(), lambda _: None if HAProxy.program() else "HAProxy is not installed"))
