@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "compare/digester.h"
+#include "core/marker.h"
 #include "disk/files_io.h"
 #include "disk/free_room.h"
 #include "disk/wal_index.h"
@@ -38,6 +39,7 @@ enum {
 void apply_output_done(apply_output *out) {
         for (size_t i = 0; i < out->count; i++)
                 rq_closep(&out->results[i].spill_fd);
+        (void) sqlite3_close(out->fork_reader);
         free(out->results);
         rq_buf_done(&out->json);
         *out = (apply_output) {0};
@@ -51,7 +53,7 @@ static void drop_answers(batch *b) {
         b->out->json.size = b->json_size;
 }
 
-static rq_err output_add(apply_output *out, const apply_result *result) {
+rq_err apply_output_add(apply_output *out, const apply_result *result) {
         if (out->count == out->capacity) {
                 size_t capacity = out->capacity == 0 ? 64 : out->capacity * 2;
                 apply_result *results = realloc(out->results, capacity * sizeof *results);
@@ -153,6 +155,16 @@ static void show_state(applier *a, const store_state *state) {
         atomic_store(&a->lo, state->index);
 }
 
+/* An estimate that is too large only refuses writes sooner, so a failure leaves the free pages in. */
+static void measure(applier *a) {
+        files_stats sizes;
+        files_stats_get(a->files, &sizes);
+        const int free_pages = connection_get_number(a->entry.db, "PRAGMA freelist_count");
+        const int page_size = free_pages > 0 ? connection_get_number(a->entry.db, "PRAGMA page_size") : 0;
+        const uint64_t unused = page_size > 0 ? (uint64_t) free_pages * (uint64_t) page_size : 0;
+        atomic_store(&a->used_bytes, unused < sizes.database_bytes ? sizes.database_bytes - unused : 0);
+}
+
 rq_err applier_new(files *f, const store_state *state, const applier_options *options, applier **ret) {
         applier *a = calloc(1, sizeof *a);
         const files_io *io = options->io != NULL ? options->io : &files_io_kernel;
@@ -182,10 +194,27 @@ rq_err applier_new(files *f, const store_state *state, const applier_options *op
                 (void) applier_free(a);
                 return r;
         }
+        a->obstacle.after_crash |= options->after_crash;
         applier_finish_forgetting(a);
+        if (options->named)
+                measure(a);
         *ret = a;
         return RQ_OK;
 }
+
+void applier_resume(applier *a) {
+        if (a->options.named)
+                files_adopt_thread(a->files);
+        if (a->holds_for_forks && atomic_load(&a->forks) == 0) {
+                a->holds_for_forks = false;
+                files_hold(a->files, a->load.open);
+        }
+}
+
+void applier_fork_ended(applier *a) { (void) atomic_fetch_sub(&a->forks, 1); }
+bool applier_after_crash(const applier *a) { return a->obstacle.after_crash; }
+bool applier_is_loading(const applier *a) { return atomic_load(&a->loading); }
+uint64_t applier_used_bytes(const applier *a) { return atomic_load(&a->used_bytes); }
 
 uint64_t applier_running_index(const applier *a) {
         return atomic_load_explicit(&a->entry.running_index, memory_order_relaxed);
@@ -230,7 +259,7 @@ db_verify_rules applier_rules_of_files(applier *a) {
 }
 
 /* Commits the batch, and tells readers. An open load holds checkpoints back, since a start would find its chunks in
- * no file. */
+ * no file. So does a fork, whose copy a start may have to make again. */
 static rq_err commit(applier *a, const batch *b) {
         const store_state *next = &b->next;
         const load_progress *load = &b->load;
@@ -270,7 +299,12 @@ static rq_err commit(applier *a, const batch *b) {
                 load_staging_check(a->staging, load, a->obstacle.after_crash ? NULL : &rules);
         }
         a->load = *load;
-        files_hold(a->files, load->open);
+        atomic_store_explicit(&a->loading, load->open, memory_order_relaxed);
+        if (b->forks) {
+                (void) atomic_fetch_add(&a->forks, 1);
+                a->holds_for_forks = true;
+        }
+        files_hold(a->files, load->open || a->holds_for_forks);
         if (load_ended) /* so that the log can drop the load's pieces */
                 files_checkpoint_soon(a->files);
         entry_committed(&a->entry);
@@ -282,12 +316,12 @@ static rq_err commit(applier *a, const batch *b) {
 /* --- records -------------------------------------------------------------------- */
 
 /* Reads the next record, which must follow `state`, and be of the same database. */
-static rq_err read_record(rq_bytes bytes, const store_state *state, record *ret) {
+static rq_err read_record(const applier *a, rq_bytes bytes, const store_state *state, record *ret) {
         record rec;
         rq_err r = record_decode(bytes, &rec.header, &rec.body);
         if (r < 0)
                 return r == RQ_EAGAIN ? RQ_EPROTO : r;
-        if (rec.header.index != state->index + 1)
+        if (rec.header.index != state->index + 1 && (!a->options.named || rec.header.index <= state->index))
                 return RQ_EPROTO;
         if (!rq_uuid_is_zero(&state->database_id) && !rq_uuid_equal(&state->database_id, &rec.header.database_id))
                 return RQ_EDIVERGED;
@@ -303,20 +337,22 @@ static rq_err read_record(rq_bytes bytes, const store_state *state, record *ret)
         return RQ_OK;
 }
 
-static void advance(batch *b, const record *rec, const entry_outcome *outcome) {
+static void advance(const applier *a, batch *b, const record *rec, const entry_outcome *outcome) {
         store_state *state = &b->next;
+        const uint64_t idle_entries = state->idle_entries + (rec->header.index - state->index);
         const bool marked = outcome_mark_is_due(rec->header.index, rec->header.clock_us, state->clock_us);
         if ((rec->header.kind == RECORD_SQL && outcome->changes != CHANGES_DELIVERED) ||
             rec->header.kind == RECORD_LOAD_CHUNK)
                 state->idle_entries = 0;
-        else if (state->idle_entries < UINT32_MAX)
-                state->idle_entries++;
+        else
+                state->idle_entries = idle_entries < UINT32_MAX ? (uint32_t) idle_entries : UINT32_MAX;
         state->index = rec->header.index;
         state->term = rec->header.term;
         state->clock_us = rec->header.clock_us;
         if (rec->header.feature_level > state->feature_level)
                 state->feature_level = rec->header.feature_level;
-        state->outcome_hash = rq_hash_mix(rq_hash_mix(state->outcome_hash, rec->header.index), outcome->hash);
+        if (!a->options.named || !record_is_marker(&rec->header)) /* nodes differ in the markers of a named one */
+                state->outcome_hash = rq_hash_mix(rq_hash_mix(state->outcome_hash, rec->header.index), outcome->hash);
         if (outcome->changes == CHANGES_OFF)
                 state->changes_from = 0;
         else if (outcome->changes == CHANGES_ON && state->changes_from == 0)
@@ -393,8 +429,12 @@ static uint32_t level_of(const record *rec, const store_state *state) {
 static rq_err apply_record(applier *a, const record *rec, batch *b) {
         entry_outcome outcome = {0};
         rq_err r = entry_set_level(&a->entry, level_of(rec, &b->next));
-        if (obstacle_is_left_out(&a->obstacle, rec->header.index))
+        if (record_is_marker(&rec->header)) {
+                outcome.hash = marker_outcome(&rec->header);
+                b->forks = marker_forks(&rec->header);
+        } else if (obstacle_is_left_out(&a->obstacle, rec->header.index)) {
                 say(a, rec, "is left out, on all nodes, since none can apply it");
+        }
         obstacle_try(&a->obstacle, rec->header.index);
         if (a->changes.capture != NULL)
                 capture_entry(a->changes.capture, rec->header.index, rec->header.clock_us);
@@ -418,13 +458,13 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 return r;
         entry_ended(&a->entry);
         if (outcome.has_result) {
-                r = output_add(b->out, &outcome.result);
+                r = apply_output_add(b->out, &outcome.result);
                 if (r < 0) {
                         rq_closep(&outcome.result.spill_fd);
                         return r;
                 }
         }
-        advance(b, rec, &outcome);
+        advance(a, b, rec, &outcome);
         return RQ_OK;
 }
 
@@ -437,7 +477,9 @@ static rq_err swap_or_copy(applier *a, const batch *b) {
         if (told < 0)
                 return files_io_may_pass(told);
         a->staged = false;
-        if (load_swap_commit(a->files, &b->next, load_staging_path(a->staging))) {
+        if (a->holds_for_forks) { /* a swap is durable at once */
+                load_swap_undo(a->files, load_staging_path(a->staging));
+        } else if (load_swap_commit(a->files, &b->next, load_staging_path(a->staging))) {
                 a->state = b->next;
                 a->load = b->load;
                 load_staging_end(a->staging);
@@ -459,6 +501,7 @@ static void begin_batch(applier *a, batch *b) {
         b->next = a->state;
         b->load = a->load;
         b->forgets = false;
+        b->forks = false;
         b->marks.count = 0;
         b->results = b->out->count;
         b->json_size = b->out->json.size;
@@ -482,7 +525,7 @@ static rq_err raise_connection(applier *a, const batch *b) {
         record first;
         if (a->entry.old_sqlite == NULL && !writer_functions_have_table(&a->entry.functions))
                 return RQ_OK;
-        rq_err r = read_record(b->records, &a->state, &first);
+        rq_err r = read_record(a, b->records, &a->state, &first);
         if (r >= 0 && needs_new_sqlite(a, b, &first))
                 r = renew_connection(a);
         return r >= 0 && ends_table(a, b, &first) ? entry_end_table(&a->entry) : r;
@@ -499,7 +542,7 @@ static rq_err apply_alone(applier *a, batch *b) {
         record rec;
         begin_batch(a, b);
         b->alone = true;
-        rq_err r = read_record(b->records, &a->state, &rec);
+        rq_err r = read_record(a, b->records, &a->state, &rec);
         if (r >= 0 && steps_are_uncertain(a, b, &rec)) /* it can't be run again after its first commit */
                 r = renew_connection(a);
         if (r >= 0)
@@ -558,7 +601,7 @@ static rq_err run_records(applier *a, batch *b, size_t limit, bool may_stop_earl
         while (b->applied < limit && b->bytes < b->records.size && b->bytes < BATCH_RECORD_BYTES) {
                 record rec;
                 const rq_bytes rest = rq_bytes_of(b->records.data + b->bytes, b->records.size - b->bytes);
-                rq_err r = read_record(rest, &b->next, &rec);
+                rq_err r = read_record(a, rest, &b->next, &rec);
                 if (r < 0) /* the records before it are good; the next call meets this one first */
                         return b->applied > 0 ? RQ_OK : r;
                 if (is_stuck_at(a, &rec))
@@ -574,6 +617,8 @@ static rq_err run_records(applier *a, batch *b, size_t limit, bool may_stop_earl
                         return RQ_ECANCELED;
                 b->applied++;
                 b->bytes += rec.size;
+                if (b->forks)
+                        return RQ_OK;
                 /* The entry asks for a digest of the content right behind it, so it ends the transaction. */
                 if (rec.header.kind == RECORD_DIGEST) {
                         a->digest = rec.body;
@@ -685,12 +730,17 @@ rq_err applier_empty_wal(applier *a, bool *ret_made) {
         return RQ_OK;
 }
 
+static uint64_t next_index(const applier *a, rq_bytes records) {
+        const bool has_gap = a->options.named && records.size >= RECORD_HEADER_BYTES;
+        return has_gap ? record_peek_index(records.data) : a->state.index + 1;
+}
+
 /* To be called after each try. Finds out whether the entry needs more disk than there is, where others would find
  * room. That is so only if it has failed by itself, without an answer that took room from it, and after a checkpoint
  * (`emptied`), when the WAL holds no room. before: what was free when the try began. Log and WAL may have taken that
  * meanwhile, and given it back. */
 static void look_at_room(applier *a, rq_bytes records, rq_err r, bool alone, bool emptied, uint64_t before) {
-        const uint64_t next = a->state.index + 1;
+        const uint64_t next = next_index(a, records);
         char text[200];
         record rec;
         if (r != RQ_ENOSPC || files_broken(a->files)) {
@@ -702,7 +752,7 @@ static void look_at_room(applier *a, rq_bytes records, rq_err r, bool alone, boo
         a->large.again_us = rq_clock_mono_us() + ROOM_AGAIN_US;
         const bool by_itself = alone && emptied && a->full_index == next && a->entry.disk_full,
                    large = by_itself && a->large.room >= OTHERS_ROOM_BYTES && before >= OTHERS_ROOM_BYTES;
-        if (large && a->large.index != next && read_record(records, &a->state, &rec) >= 0) {
+        if (large && a->large.index != next && read_record(a, records, &a->state, &rec) >= 0) {
                 (void) snprintf(text, sizeof text,
                                 "needs more disk than the %" PRIu64 " MiB that are free here. All writes of this node "
                                 "wait until there is more; if no node has it, all leave this one out",
@@ -716,12 +766,22 @@ static void look_at_room(applier *a, rq_bytes records, rq_err r, bool alone, boo
 }
 
 /* Whether another try would only fill the disk. */
-static bool still_lacks_room(const applier *a) {
-        const uint64_t next = a->state.index + 1;
+static bool still_lacks_room(const applier *a, uint64_t next) {
         return a->large.index == next && !obstacle_is_at(&a->obstacle, next) &&
                !obstacle_is_left_out(&a->obstacle, next) &&
                free_room(a->options.spill_dir_fd) < a->large.room + OTHERS_ROOM_BYTES &&
                rq_clock_mono_us() < a->large.again_us;
+}
+
+/* A transaction begins with the first page that it reads. */
+static sqlite3 *open_snapshot(applier *a) {
+        sqlite3 *db;
+        if (files_open_reader(a->files, &db) < 0)
+                return NULL;
+        if (sqlite3_exec(db, "BEGIN; PRAGMA schema_version", NULL, NULL, NULL) == SQLITE_OK)
+                return db;
+        (void) sqlite3_close(db);
+        return NULL;
 }
 
 rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wanted_arg,
@@ -729,12 +789,13 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         rq_err r;
         bool again;
         batch b;
-        if (still_lacks_room(a))
+        const uint64_t next = next_index(a, records);
+        if (still_lacks_room(a, next))
                 return RQ_ENOSPC;
         /* An entry may fail as only a broken machine makes it fail. Then it is tried again by itself, before the
          * other nodes are asked what they made of it. */
         do {
-                const bool alone = obstacle_wants_alone(&a->obstacle, a->state.index + 1);
+                const bool alone = obstacle_wants_alone(&a->obstacle, next);
                 bool stuck = false, emptied = false;
                 const uint64_t room = a->full_index != 0 ? free_room(a->options.spill_dir_fd) : 0;
                 a->unexplained_index = 0;
@@ -760,6 +821,11 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
                 return r;
         if (a->digest.size > 0 && a->options.digester != NULL)
                 digester_begin(a->options.digester, a->state.index, a->digest);
+        out->forks = b.forks;
+        if (b.forks)
+                out->fork_reader = open_snapshot(a);
+        if (a->options.named && !files_swapped(a->files))
+                measure(a);
         a->counters.batches++;
         a->counters.entries += b.applied;
         out->state = a->state;

@@ -36,6 +36,8 @@ typedef struct applier_options {
          * applier_run(). */
         const rq_uuid *disk_uuid;
         struct temporaries *temporaries; /* of this node's sessions (execute/temporaries.h); NULL: there are none */
+        bool named;       /* it isn't the default database: it gets only its own records, so their indexes have gaps */
+        bool after_crash; /* another database's notes say that the last run crashed */
 } applier_options;
 
 /* The results of a batch. {0} is an empty one, and one can be used again. */
@@ -49,15 +51,20 @@ typedef struct apply_output {
         outcome_marks marks;       /* the outcome marks of its entries */
         bool replaced;             /* the database is another file now, which nobody has opened yet */
         load_shortage shortage;    /* whether this disk lacks room for the load that is under way */
+        /* The last record was the marker of a fork that is to be copied from this database (core/marker.h). Checkpoints
+         * are held until applier_fork_ended(). */
+        bool forks;
+        sqlite3 *fork_reader;      /* its open transaction sees `state`; the output's. NULL: it could not be opened */
 } apply_output;
 void apply_output_done(apply_output *out);
+rq_err apply_output_add(apply_output *out, const apply_result *result); /* Errors: RQ_ENOMEM */
 
 /* Opens the writer connection of f (files_open_writer) and works on it. */
 rq_err applier_new(files *f, const store_state *state, const applier_options *options, applier **ret);
 applier *applier_free(applier *a);
 
 /* Applies records (record.h) and commits them. The records are consecutive, from state.index + 1
- * on. On success *ret_applied records are committed, files_committed() was told, and out has their
+ * on, unless the database is a named one. On success *ret_applied records are committed, files_committed() was told, and out has their
  * results. These may be fewer records than were given, since a transaction has limits of time and
  * size, but at least one.
  *
@@ -70,6 +77,12 @@ applier *applier_free(applier *a);
  * - RQ_EBUSY: the next entry is applier_stuck_index(). */
 rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wanted_arg,
                    apply_output *out, size_t *ret_applied, size_t *ret_bytes);
+
+/* To be called first whenever another thread may have made the calls before. Also takes note of forks that have
+ * ended. */
+void applier_resume(applier *a);
+/* The copy that an output has begun is durable. Any thread; it must then wake the writer. */
+void applier_fork_ended(applier *a);
 
 /* To be called while there is nothing to apply. Gives the disk back what a large WAL takes. */
 void applier_rest(applier *a);
@@ -107,6 +120,10 @@ bool applier_is_held(const applier *a); /* the store is stuck for that reason */
 struct change_log *applier_changes(const applier *a);
 /* Another database is about to take the place of this one: its changes are worth nothing. */
 void applier_drop_changes(applier *a);
+
+bool applier_after_crash(const applier *a);    /* the last run crashed. Any thread */
+bool applier_is_loading(const applier *a);     /* a load is open. Any thread */
+uint64_t applier_used_bytes(const applier *a); /* of a named database, without free pages. Any thread */
 
 const store_state *applier_state(const applier *a);
 uint64_t applier_running_index(const applier *a); /* the write that runs now; 0: none. Any thread */

@@ -46,6 +46,10 @@ struct applier {
                 uint64_t prompt_until_us;      /* so long after forgetting, each look asks for a checkpoint */
                 uint64_t free_pages_left;      /* so many may still be wiped before that */
         } tending;
+        atomic_uint forks;   /* copies of this database that aren't durable yet */
+        bool holds_for_forks; /* as the files were told last */
+        atomic_bool loading;
+        _Atomic uint64_t used_bytes;
         _Atomic uint64_t forgotten_us;
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */
@@ -72,6 +76,7 @@ typedef struct batch {
         size_t alone_after;     /* nothing is applied: the record behind so many must run alone; SIZE_MAX: none must */
         store_state next;       /* what the applier becomes once it is committed; */
         load_progress load;     /* so for the load */
+        bool forks;             /* its last record begins a fork's copy */
         bool forgets;           /* the past before its last entry */
         outcome_marks marks;
         size_t results, json_size; /* of `out` before it */

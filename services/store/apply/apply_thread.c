@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/assert.h"
 #include "base/cleanup.h"
@@ -11,6 +10,7 @@
 #include "execute/obstacle.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "record.h"
 
 /* For views of views, and for triggers; memory is used only for what is touched. */
 enum { STACK_BYTES = 256 * 1024 * 1024 };
@@ -41,12 +41,11 @@ struct apply_thread {
         rq_histogram took;        /* transactions of the writer */
         files *files;
         rq_wake *wake;
-        store_state start_state;
         applier_options options;
 
-        pthread_t thread;
+        pool_task task;
+        thread_pool *own_pool; /* NULL: it uses a shared one */
         pthread_mutex_t mutex;
-        pthread_cond_t changed;
 
         /* Under the mutex. */
         batch *first, *last, *spare_batch;
@@ -55,8 +54,7 @@ struct apply_thread {
         rq_uuid gateways[GATEWAYS_MAX]; /* that are connected */
         size_t gateway_count;
         apply_status status;
-        bool started, finish, quit;
-        rq_err start_error;
+        bool finish;
         uint64_t finish_by_us;
         bool swap_wanted, swap_over, swap_forward_only;
         store_state swap_position;
@@ -67,7 +65,9 @@ struct apply_thread {
         uint64_t hold_index;       /* applier_hold() is to get it; 0: nothing */
 
         /* The thread's own. */
-        applier *applier;          /* the pointer is set before started */
+        applier *applier;
+        bool ended;
+        uint64_t next_index;       /* of the first record that isn't applied, if one is queued */
         uint64_t told_checkpoint_index;
         rq_err logged_error;
         bool young;                /* the entries of the batch at hand are */
@@ -81,6 +81,10 @@ static void batch_free(batch *b) {
                 return;
         rq_buf_done(&b->records);
         free(b);
+}
+
+static rq_bytes rest_of(const batch *b) {
+        return rq_bytes_of(b->records.data + b->done_bytes, b->records.size - b->done_bytes);
 }
 
 static void output_free(apply_output *out) {
@@ -110,11 +114,16 @@ static bool may_retry(const apply_thread *t, rq_err r) {
         return (r == RQ_ENOSPC || r == RQ_EIO || r == RQ_ENOMEM || r == RQ_EMFILE) && !files_broken(t->files);
 }
 
+static uint64_t next_index(const apply_thread *t) {
+        const uint64_t applied = applier_state(t->applier)->index;
+        return t->next_index > applied ? t->next_index : applied + 1;
+}
+
 static void set_condition(apply_thread *t, apply_condition condition, rq_err error) {
         (void) pthread_mutex_lock(&t->mutex);
         t->status.condition = condition;
         t->status.error = error;
-        t->status.failed_index = applier_state(t->applier)->index + 1;
+        t->status.failed_index = next_index(t);
         t->status.stuck_index = applier_stuck_index(t->applier);
         t->status.held = applier_is_held(t->applier);
         t->status.large_index = applier_large_index(t->applier);
@@ -124,7 +133,7 @@ static void set_condition(apply_thread *t, apply_condition condition, rq_err err
 
 static void on_failure(apply_thread *t, rq_err r) {
         char index[48];
-        uint64_t next = applier_state(t->applier)->index + 1;
+        uint64_t next = next_index(t);
         if (r == RQ_EBUSY) { /* the applier has logged it, with the statement */
                 t->logged_error = r;
                 if (t->status.condition != APPLY_STUCK) /* only this thread changes the condition */
@@ -155,12 +164,6 @@ static void on_success(apply_thread *t) {
                      (unsigned long long) applier_state(t->applier)->index);
         t->logged_error = RQ_OK;
         set_condition(t, APPLY_WORKING, RQ_OK);
-}
-
-/* Waits for work, or until the time is over. Called with the mutex held. */
-static void wait_us(apply_thread *t, uint64_t us) {
-        const struct timespec until = rq_clock_wait_time(rq_clock_mono_us() + us);
-        (void) pthread_cond_timedwait(&t->changed, &t->mutex, &until);
 }
 
 static apply_output *take_spare_output(apply_thread *t) {
@@ -214,7 +217,8 @@ static rq_err apply_some(apply_thread *t, batch *b) {
         size_t applied = 0, bytes = 0;
         t->young = rq_clock_wall_us() < b->newest_clock_us + YOUNG_US;
         t->disk_uuid = b->disk_uuid;
-        rq_bytes records = rq_bytes_of(b->records.data + b->done_bytes, b->records.size - b->done_bytes);
+        const rq_bytes records = rest_of(b);
+        t->next_index = record_peek_index(records.data);
         const uint64_t began_ns = rq_clock_mono_ns();
         rq_err r = applier_run(t->applier, records, wanted, t, out, &applied, &bytes);
         if (r >= 0)
@@ -256,127 +260,108 @@ static void ease_disk(apply_thread *t) {
                 t->ease_us = rq_clock_mono_us() + RETRY_US;
 }
 
-/* Drops the whole queue, including b, at which the thread is stuck. All of it will be asked for
- * anew. Called with the mutex held. */
-static void drop_queue(apply_thread *t, batch *b) {
+/* Drops the whole queue. Called with the mutex held. */
+static void drop_queue(apply_thread *t) {
         for (batch *next; t->first != NULL; t->first = next) {
                 next = t->first->next;
                 batch_free(t->first);
         }
         t->last = NULL;
-        b->done_bytes = b->records.size;
-        t->status.queued_bytes = 0;
+        t->status.queued_bytes = t->status.queued_batches = 0;
         t->status.queued_records = 0;
-        t->status.queued_batches = 1; /* b itself, which is given back as usual */
-        rq_wake_signal(t->wake);
 }
 
-static void give_back_batch(apply_thread *t, batch *b) {
+/* Puts the batch back at the head of the queue, unless all of it is applied. True: records are queued. */
+static bool give_back_batch(apply_thread *t, batch *b) {
+        batch *spent = NULL;
         (void) pthread_mutex_lock(&t->mutex);
-        t->status.queued_batches--;
-        if (t->spare_batch == NULL && b->records.capacity <= MERGED_BYTES_MAX) {
+        if (b->done_bytes < b->records.size) {
+                b->next = t->first;
+                t->first = b;
+                if (t->last == NULL)
+                        t->last = b;
+        } else if (t->spare_batch == NULL && b->records.capacity <= MERGED_BYTES_MAX) {
+                t->status.queued_batches--;
                 b->records.size = 0;
                 t->spare_batch = b;
-                b = NULL;
+        } else {
+                t->status.queued_batches--;
+                spent = b;
         }
+        const bool more = t->first != NULL;
         (void) pthread_mutex_unlock(&t->mutex);
-        batch_free(b);
+        batch_free(spent);
+        return more;
 }
 
-/* Applies the whole batch. False: it can't be applied, or the thread is to end. */
-static bool apply_batch(apply_thread *t, batch *b) {
-        while (b->done_bytes < b->records.size) {
-                rq_err r = t->checkpoint_failed ? checkpoint(t, false) : RQ_OK;
-                if (r >= 0)
-                        r = apply_some(t, b);
-                if (r >= 0)
-                        r = checkpoint(t, false);
-                if (r < 0) {
-                        on_failure(t, r);
-                        if (!may_retry(t, r) && r != RQ_EBUSY)
-                                return false;
-                } else {
-                        on_success(t);
-                        ease_disk(t);
-                        applier_tend(t->applier);
-                }
-
-                (void) pthread_mutex_lock(&t->mutex);
-                if (r < 0 && !t->quit && !t->finish)
-                        wait_us(t, RETRY_US);
-                if (r == RQ_EBUSY && t->drop_wanted)
-                        drop_queue(t, b);
-                t->drop_wanted = false;
-                bool go_on = !t->quit && !t->swap_wanted && !files_swapped(t->files) &&
-                             !(t->finish && (r < 0 || rq_clock_mono_us() >= t->finish_by_us));
-                (void) pthread_mutex_unlock(&t->mutex);
-                if (!go_on)
-                        return false;
+/* Applies one transaction of the batch, and does what is due between two. */
+static rq_err apply_step(apply_thread *t, batch *b) {
+        rq_err r = t->checkpoint_failed ? checkpoint(t, false) : RQ_OK;
+        if (r >= 0)
+                r = apply_some(t, b);
+        if (r >= 0)
+                r = checkpoint(t, false);
+        if (r < 0) {
+                on_failure(t, r);
+                return r;
         }
-        return true;
+        on_success(t);
+        ease_disk(t);
+        applier_tend(t->applier);
+        return RQ_OK;
 }
 
-/* Swaps the database if the loop has asked for it. True: this thread's files are the old ones now. */
-static bool swap_if_wanted(apply_thread *t) {
+static void swap(apply_thread *t) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
         (void) pthread_mutex_lock(&t->mutex);
-        bool wanted = t->swap_wanted;
         const store_state position = t->swap_position;
         const uint64_t above = t->swap_forward_only ? applier_state(t->applier)->index : FILES_SWAP_ANY;
         (void) pthread_mutex_unlock(&t->mutex);
-        if (wanted) {
-                if (above == FILES_SWAP_ANY)
-                        applier_drop_changes(t->applier);
-                rq_err r = files_swap(t->files, &position, above, &text);
-                (void) pthread_mutex_lock(&t->mutex);
-                t->swap_wanted = false;
-                t->swap_over = true;
-                t->swap_result = r;
-                rq_buf_done(&t->swap_problem);
-                t->swap_problem = RQ_TAKE(text, (rq_buf) {0});
-                (void) pthread_mutex_unlock(&t->mutex);
-                rq_wake_signal(t->wake);
-        }
-        return files_swapped(t->files);
+        if (above == FILES_SWAP_ANY)
+                applier_drop_changes(t->applier);
+        rq_err r = files_swap(t->files, &position, above, &text);
+        (void) pthread_mutex_lock(&t->mutex);
+        t->swap_wanted = false;
+        t->swap_over = true;
+        t->swap_result = r;
+        rq_buf_done(&t->swap_problem);
+        t->swap_problem = RQ_TAKE(text, (rq_buf) {0});
+        (void) pthread_mutex_unlock(&t->mutex);
+        rq_wake_signal(t->wake);
 }
 
-/* Waits for the next batch. NULL: nothing is queued and a checkpoint may be due, or the thread is
- * to end. */
-static batch *next_batch(apply_thread *t, bool *ret_end) {
+/* What the loop has asked for. */
+typedef struct orders {
+        batch *batch; /* taken out of the queue; NULL: there is nothing to apply */
+        bool swap, finish;
+} orders;
+
+static orders take_orders(apply_thread *t) {
+        (void) pthread_mutex_lock(&t->mutex);
+        orders o = { .swap = t->swap_wanted, .finish = t->finish };
+        if (RQ_TAKE(t->drop_wanted, false) && t->status.condition == APPLY_STUCK) {
+                drop_queue(t); /* all of it will be asked for again */
+                rq_wake_signal(t->wake);
+        }
+        const bool is_late = t->finish && rq_clock_mono_us() >= t->finish_by_us;
+        if (t->first != NULL && t->status.condition != APPLY_STOPPED && !o.swap && !is_late) {
+                o.batch = t->first;
+                t->first = RQ_TAKE(o.batch->next, NULL);
+                if (t->first == NULL)
+                        t->last = NULL;
+        }
+        (void) pthread_mutex_unlock(&t->mutex);
+        return o;
+}
+
+/* How long the writer may sleep while nothing is queued. */
+static uint32_t idle_ms(apply_thread *t) {
         uint32_t wait_ms = RETRY_US / 1000;
         if (!t->checkpoint_failed)
                 wait_ms = files_checkpoint_wait_ms(t->files, applier_state(t->applier));
         const uint32_t tend_ms = applier_tend_wait_ms(t->applier);
         wait_ms = tend_ms < wait_ms ? tend_ms : wait_ms;
-        if (wait_ms > LARGE_WAL_MS && files_wal_is_large(t->files))
-                wait_ms = LARGE_WAL_MS;
-        (void) pthread_mutex_lock(&t->mutex);
-        bool may_take = t->status.condition != APPLY_STOPPED;
-        if (!t->quit && !t->finish && !t->swap_wanted && (t->first == NULL || !may_take)) {
-                if (wait_ms == UINT32_MAX)
-                        (void) pthread_cond_wait(&t->changed, &t->mutex);
-                else
-                        wait_us(t, (uint64_t) wait_ms * 1000);
-        }
-        batch *b = may_take && !t->quit && !t->swap_wanted ? t->first : NULL;
-        if (b != NULL) {
-                t->first = b->next;
-                if (t->first == NULL)
-                        t->last = NULL;
-                b->next = NULL;
-        }
-        *ret_end = t->quit || (t->finish && b == NULL);
-        (void) pthread_mutex_unlock(&t->mutex);
-        return b;
-}
-
-static void put_back(apply_thread *t, batch *b) {
-        (void) pthread_mutex_lock(&t->mutex);
-        b->next = t->first;
-        t->first = b;
-        if (t->last == NULL)
-                t->last = b;
-        (void) pthread_mutex_unlock(&t->mutex);
+        return wait_ms > LARGE_WAL_MS && files_wal_is_large(t->files) ? LARGE_WAL_MS : wait_ms;
 }
 
 static void idle(apply_thread *t) {
@@ -394,102 +379,85 @@ static void idle(apply_thread *t) {
         applier_tend(t->applier);
 }
 
-static void work(apply_thread *t) {
-        bool end = false;
-        while (!end) {
-                if (swap_if_wanted(t))
-                        break;
-                batch *b = next_batch(t, &end);
-                if (b == NULL) {
-                        idle(t);
-                } else if (apply_batch(t, b)) {
-                        give_back_batch(t, b);
-                } else {
-                        put_back(t, b);
-                        (void) pthread_mutex_lock(&t->mutex);
-                        end = (t->quit || t->finish) && !t->swap_wanted;
-                        (void) pthread_mutex_unlock(&t->mutex);
-                }
-        }
+static uint32_t end(apply_thread *t) {
+        const bool swapped = files_swapped(t->files);
+        const rq_err r = swapped ? RQ_OK : checkpoint(t, true);
+        if (r < 0 && r != RQ_EAGAIN) /* RQ_EAGAIN: readers hold it up; files_free tries again without them */
+                rq_log_warning("No checkpoint at the end: %s; the log has what is missing", rq_err_text(r));
+        t->ended = true;
+        set_condition(t, swapped ? APPLY_SWAPPED : APPLY_ENDED, RQ_OK);
+        return POOL_TASK_SLEEP;
 }
 
-static void *run(void *arg) {
-        apply_thread *t = arg;
-        (void) pthread_setname_np(pthread_self(), "rq-writer");
-        crash_thread_begin(OBSTACLE_WRITER);
-        applier *a = NULL;
-        rq_err r = applier_new(t->files, &t->start_state, &t->options, &a);
-        (void) pthread_mutex_lock(&t->mutex);
-        t->applier = a;
-        t->start_error = r;
-        t->status.stuck_index = a != NULL ? applier_stuck_index(a) : 0;
-        t->started = true;
-        (void) pthread_cond_broadcast(&t->changed);
-        (void) pthread_mutex_unlock(&t->mutex);
+/* Does one thing, so that databases that share threads take turns. */
+static uint32_t step(apply_thread *t) {
+        applier_resume(t->applier);
+        const orders o = take_orders(t);
+        if (o.swap) {
+                swap(t);
+                return files_swapped(t->files) ? end(t) : 0;
+        }
+        if (o.batch == NULL) {
+                idle(t);
+                return o.finish ? end(t) : idle_ms(t);
+        }
+        const rq_err r = apply_step(t, o.batch);
+        const bool more = give_back_batch(t, o.batch);
+        if (files_swapped(t->files) || (o.finish && r < 0))
+                return end(t);
         if (r < 0)
-                return NULL;
+                return RETRY_US / 1000;
+        return more || o.finish ? 0 : idle_ms(t);
+}
 
-        work(t);
-        if (files_swapped(t->files)) {
-                set_condition(t, APPLY_SWAPPED, RQ_OK);
-                return NULL;
-        }
-        (void) pthread_mutex_lock(&t->mutex);
-        bool closing = t->finish && !t->quit;
-        (void) pthread_mutex_unlock(&t->mutex);
-        if (closing) {
-                r = checkpoint(t, true);
-                if (r < 0 && r != RQ_EAGAIN) /* RQ_EAGAIN: readers hold it up; files_free tries again without them */
-                        rq_log_warning("No checkpoint at the end: %s; the log has what is missing", rq_err_text(r));
-        }
-        set_condition(t, APPLY_ENDED, RQ_OK);
-        return NULL;
+static uint32_t run(void *arg) {
+        apply_thread *t = arg;
+        if (t->ended)
+                return POOL_TASK_SLEEP;
+        if (!t->options.named)
+                return step(t);
+        crash_writing(files_notes(t->files));
+        const uint32_t wait_ms = step(t);
+        crash_writing(NULL);
+        return wait_ms;
 }
 
 /* --- the loop's side ----------------------------------------------------------- */
 
-rq_err apply_thread_new(files *f, const store_state *state, const applier_options *options, rq_wake *wake,
-                        apply_thread **ret_thread) {
+static void on_thread_start(void) { crash_thread_begin(OBSTACLE_WRITER); }
+
+rq_err apply_pool_new(uint32_t threads_max, thread_pool **ret_pool) {
+        const thread_pool_options options = {
+                .name = "rq-writer", .threads_max = threads_max, .stack_bytes = STACK_BYTES,
+                .on_start = on_thread_start,
+        };
+        return thread_pool_new(&options, ret_pool);
+}
+
+rq_err apply_thread_new(files *f, const store_state *state, const applier_options *options, thread_pool *pool,
+                        rq_wake *wake, apply_thread **ret_thread) {
         apply_thread *t = calloc(1, sizeof *t);
         if (t == NULL)
                 return RQ_ENOMEM;
         *t = (apply_thread) {
-                .files = f, .wake = wake, .start_state = *state, .options = *options,
-                .told_checkpoint_index = files_checkpoint_index(f),
+                .files = f, .wake = wake, .options = *options, .told_checkpoint_index = files_checkpoint_index(f),
         };
-        t->options.disk_uuid = &t->disk_uuid;
-        if (digester_new(f, wake, &t->options.digester) < 0) {
-                free(t);
-                return RQ_ENOMEM;
-        }
-        pthread_condattr_t attributes;
-        (void) pthread_condattr_init(&attributes);
-        (void) pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-        (void) pthread_cond_init(&t->changed, &attributes);
-        (void) pthread_condattr_destroy(&attributes);
         (void) pthread_mutex_init(&t->mutex, NULL);
-
-        pthread_attr_t thread;
-        (void) pthread_attr_init(&thread);
-        (void) pthread_attr_setstacksize(&thread, STACK_BYTES);
-        int e = pthread_create(&t->thread, &thread, run, t);
-        (void) pthread_attr_destroy(&thread);
-        if (e == 0) {
-                (void) pthread_mutex_lock(&t->mutex);
-                while (!t->started)
-                        (void) pthread_cond_wait(&t->changed, &t->mutex);
-                (void) pthread_mutex_unlock(&t->mutex);
-                if (t->start_error < 0)
-                        (void) pthread_join(t->thread, NULL);
-        }
-        rq_err r = e != 0 ? rq_err_from_errno(e) : t->start_error;
+        t->options.disk_uuid = &t->disk_uuid;
+        rq_err r = digester_new(f, wake, &t->options.digester);
+        if (r >= 0)
+                r = applier_new(f, state, &t->options, &t->applier);
+        if (r >= 0 && pool == NULL)
+                r = apply_pool_new(1, &t->own_pool);
         if (r < 0) {
-                (void) pthread_cond_destroy(&t->changed);
-                (void) pthread_mutex_destroy(&t->mutex);
-                t->options.digester = digester_free(t->options.digester);
-                free(t);
+                (void) apply_thread_free(t);
                 return r;
         }
+        t->status.stuck_index = applier_stuck_index(t->applier);
+        t->task = (pool_task) { .pool = pool != NULL ? pool : t->own_pool, .run = run, .arg = t };
+        const uint32_t wait_ms = idle_ms(t);
+        if (wait_ms != POOL_TASK_SLEEP)
+                pool_task_wake_in(&t->task, wait_ms);
         *ret_thread = t;
         return RQ_OK;
 }
@@ -534,7 +502,7 @@ rq_err apply_thread_submit(apply_thread *t, rq_bytes records, uint32_t count, ui
         }
         (void) pthread_mutex_unlock(&t->mutex);
         if (r >= 0)
-                (void) pthread_cond_signal(&t->changed);
+                pool_task_wake(&t->task);
         return r;
 }
 
@@ -542,7 +510,7 @@ void apply_thread_hold(apply_thread *t, uint64_t index) {
         (void) pthread_mutex_lock(&t->mutex);
         t->hold_index = index;
         (void) pthread_mutex_unlock(&t->mutex);
-        (void) pthread_cond_signal(&t->changed);
+        pool_task_wake(&t->task);
 }
 
 rq_err apply_thread_leave_out(apply_thread *t, uint64_t index, bool for_room) {
@@ -550,7 +518,7 @@ rq_err apply_thread_leave_out(apply_thread *t, uint64_t index, bool for_room) {
         (void) pthread_mutex_lock(&t->mutex);
         rq_err r = rq_buf_append(&t->leave_out, &one, sizeof one);
         (void) pthread_mutex_unlock(&t->mutex);
-        (void) pthread_cond_signal(&t->changed);
+        pool_task_wake(&t->task);
         return r;
 }
 
@@ -558,7 +526,7 @@ void apply_thread_drop(apply_thread *t) {
         (void) pthread_mutex_lock(&t->mutex);
         t->drop_wanted = true;
         (void) pthread_mutex_unlock(&t->mutex);
-        (void) pthread_cond_signal(&t->changed);
+        pool_task_wake(&t->task);
 }
 
 void apply_thread_forgive(apply_thread *t) { obstacle_forgive(files_notes(t->files)); }
@@ -576,6 +544,7 @@ void apply_thread_recycle(apply_thread *t, apply_output *out) {
                 rq_assert(out->results[i].spill_fd < 0);
         out->json.size = 0;
         out->count = 0;
+        rq_assert(out->fork_reader == NULL);
         out->marks.count = 0;
         if (out->json.capacity <= SPARE_JSON_BYTES_MAX) {
                 (void) pthread_mutex_lock(&t->mutex);
@@ -604,12 +573,20 @@ void apply_thread_gateway(apply_thread *t, const rq_uuid *incarnation, bool conn
 
 const rq_histogram *apply_thread_took(const apply_thread *t) { return &t->took; }
 
-uint64_t apply_thread_cpu_ns(const apply_thread *t) {
-        clockid_t clock;
-        struct timespec used;
-        if (pthread_getcpuclockid(t->thread, &clock) != 0 || clock_gettime(clock, &used) != 0)
-                return 0;
-        return (uint64_t) used.tv_sec * 1000000000 + (uint64_t) used.tv_nsec;
+uint64_t apply_thread_cpu_ns(const apply_thread *t) { return thread_pool_cpu_ns(t->task.pool); }
+
+void apply_thread_fork_ended(apply_thread *t) {
+        applier_fork_ended(t->applier);
+        pool_task_wake(&t->task);
+}
+
+rq_err apply_thread_take_queue(apply_thread *t, rq_buf *records) {
+        rq_err r = RQ_OK;
+        pool_task_stop(&t->task);
+        for (const batch *b = t->first; b != NULL && r >= 0; b = b->next)
+                r = rq_buf_append_bytes(records, rest_of(b));
+        drop_queue(t);
+        return r;
 }
 
 void apply_thread_status(apply_thread *t, apply_status *ret_status) {
@@ -620,7 +597,7 @@ void apply_thread_status(apply_thread *t, apply_status *ret_status) {
 
 void apply_thread_checkpoint(apply_thread *t) {
         files_checkpoint_soon(t->files);
-        (void) pthread_cond_signal(&t->changed);
+        pool_task_wake(&t->task);
 }
 
 void apply_thread_swap(apply_thread *t, const store_state *position, bool forward_only) {
@@ -629,7 +606,7 @@ void apply_thread_swap(apply_thread *t, const store_state *position, bool forwar
         t->swap_position = *position;
         t->swap_forward_only = forward_only;
         (void) pthread_mutex_unlock(&t->mutex);
-        (void) pthread_cond_signal(&t->changed);
+        pool_task_wake(&t->task);
 }
 
 bool apply_thread_swap_result(apply_thread *t, rq_err *ret_result, rq_buf *ret_problem) {
@@ -656,24 +633,18 @@ void apply_thread_finish(apply_thread *t, uint64_t limit_us) {
         t->finish = true;
         t->finish_by_us = rq_clock_mono_us() + limit_us;
         (void) pthread_mutex_unlock(&t->mutex);
-        (void) pthread_cond_signal(&t->changed);
+        pool_task_wake(&t->task);
 }
 
 apply_thread *apply_thread_free(apply_thread *t) {
         if (t == NULL)
                 return NULL;
-        (void) pthread_mutex_lock(&t->mutex);
-        t->quit = true;
-        (void) pthread_mutex_unlock(&t->mutex);
-        (void) pthread_cond_signal(&t->changed);
-        (void) pthread_join(t->thread, NULL);
+        pool_task_stop(&t->task);
+        (void) thread_pool_free(t->own_pool);
         (void) applier_free(t->applier);
         t->options.digester = digester_free(t->options.digester);
 
-        for (batch *b = t->first, *next; b != NULL; b = next) {
-                next = b->next;
-                batch_free(b);
-        }
+        drop_queue(t);
         batch_free(t->spare_batch);
         rq_buf_done(&t->swap_problem);
         rq_buf_done(&t->leave_out);
@@ -683,7 +654,6 @@ apply_thread *apply_thread_free(apply_thread *t) {
                         next = out->next;
                         output_free(out);
                 }
-        (void) pthread_cond_destroy(&t->changed);
         (void) pthread_mutex_destroy(&t->mutex);
         free(t);
         return NULL;

@@ -1,4 +1,5 @@
-/* The writer's thread. It owns the applier, applies in order what the loop submits, and makes
+/* The writer of one database. It runs on a thread of its own, or takes turns on those of a pool; "the thread" is the
+ * one that runs it. It owns the applier, applies in order what the loop submits, and makes
  * checkpoints between batches. It knows neither sockets nor messages: records come in as bytes,
  * outputs go out through a queue and an eventfd.
  *
@@ -14,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/rng.h"
 #include "compare/digester.h"
+#include "disk/thread_pool.h"
 #include "storage/files.h"
 #include "loop/loop.h"
 
@@ -43,10 +45,13 @@ typedef struct apply_status {
         uint64_t queued_records;
 } apply_status;
 
-/* Starts the thread, and returns once the writer is open. wake is signalled when there are outputs,
- * or when the checkpoint's index or the condition has changed. Errors: those of applier_new. */
-rq_err apply_thread_new(files *f, const store_state *state, const applier_options *options, rq_wake *wake,
-                        apply_thread **ret_thread);
+/* Threads for the writers of several databases. Errors: RQ_ENOMEM. */
+rq_err apply_pool_new(uint32_t threads_max, thread_pool **ret_pool);
+
+/* Opens the writer. pool: NULL gives it a thread of its own. wake is signalled when there are outputs, or when the
+ * checkpoint's index or the condition has changed. Any thread. Errors: those of applier_new. */
+rq_err apply_thread_new(files *f, const store_state *state, const applier_options *options, thread_pool *pool,
+                        rq_wake *wake, apply_thread **ret_thread);
 
 /* Queues a copy of the records: count of them, from the index after the last one submitted.
  * newest_clock_us: the highest entry clock among them. disk_uuid: as in applier_options. Errors: RQ_ENOMEM. */
@@ -67,7 +72,7 @@ void apply_thread_drop(apply_thread *t);
 void apply_thread_forgive(apply_thread *t);
 
 /* All outputs so far, oldest first, linked by next; NULL: none. The caller takes their spill files
- * (spill_fd is -1 then) and gives each output back with apply_thread_recycle(). */
+ * (spill_fd is -1 then) and fork readers, and gives each output back with apply_thread_recycle(). */
 apply_output *apply_thread_take(apply_thread *t);
 void apply_thread_recycle(apply_thread *t, apply_output *out);
 
@@ -76,7 +81,8 @@ void apply_thread_recycle(apply_thread *t, apply_output *out);
 void apply_thread_gateway(apply_thread *t, const rq_uuid *incarnation, bool connected);
 
 void apply_thread_status(apply_thread *t, apply_status *ret_status);
-uint64_t apply_thread_cpu_ns(const apply_thread *t); /* CPU time that the thread has used; 0: it has ended */
+uint64_t apply_thread_cpu_ns(const apply_thread *t); /* CPU time that its threads have used */
+void apply_thread_fork_ended(apply_thread *t);       /* applier_fork_ended() */
 
 /* How long transactions of committed entries take, from their first entry to their COMMIT. Any thread. */
 const rq_histogram *apply_thread_took(const apply_thread *t);
@@ -104,6 +110,10 @@ const applier *apply_thread_applier(const apply_thread *t);
 /* Tells the thread to apply what is queued, make a checkpoint and end; the condition is APPLY_ENDED
  * then. When limit_us has passed, the thread stops applying at the end of a batch. Doesn't wait. */
 void apply_thread_finish(apply_thread *t, uint64_t limit_us);
+
+/* Ends the writer after the transaction at hand, and moves the records that it hasn't applied to the end of `records`.
+ * Errors: RQ_ENOMEM. */
+rq_err apply_thread_take_queue(apply_thread *t, rq_buf *records);
 
 /* Ends the thread after the batch at hand, and waits for it. Only apply_thread_finish() makes a
  * checkpoint. */

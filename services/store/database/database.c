@@ -7,6 +7,7 @@
 #include "disk/wanted.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "record.h"
 #include "sqlite/schema_needs.h"
 
 /* --- quarantine ------------------------------------------------------------------------------- */
@@ -69,7 +70,8 @@ rq_err database_open(database *d) {
         const char *path = d->options.folder_path;
         d->marks.count = d->marks_made.count = d->digests.count = 0;
         rq_err r = open_files(d, &problem);
-        if ((r == RQ_EDIVERGED || r == RQ_ECORRUPT) && quarantine(path, d->options.folder_fd, &problem))
+        if ((r == RQ_EDIVERGED || r == RQ_ECORRUPT) && !d->options.applier.named &&
+            quarantine(path, d->options.folder_fd, &problem))
                 r = open_files(d, &problem);
         if (r >= 0) {
                 d->opened_index = d->state.index;
@@ -128,12 +130,44 @@ void database_close(database *d) { d->files = files_free(d->files); }
 rq_err database_start(database *d) {
         rq_err r = files_open_reader(d->files, &d->status_db);
         if (r >= 0)
-                r = apply_thread_new(d->files, &d->state, &d->options.applier, d->options.applied, &d->writer);
+                r = apply_thread_new(d->files, &d->state, &d->options.applier, d->options.writer_pool,
+                                     d->options.applied, &d->writer);
         if (r < 0)
                 return r;
         d->applier = apply_thread_applier(d->writer);
         r = transactions_new(d->files, d->applier, &d->options.transactions, &d->transactions);
         return r < 0 ? r : branches_new(&d->branches);
+}
+
+/* Whether the database can have got to where it is by way of this record. */
+static bool may_have_applied(const store_state *state, const uint8_t *record) {
+        if (record_peek_index(record) < state->index)
+                return record_peek_term(record) <= state->term;
+        return record_peek_term(record) == state->term && record_peek_clock_us(record) == state->clock_us;
+}
+
+rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, uint64_t *ret_skipped) {
+        uint64_t newest_clock_us = 0;
+        uint32_t count = 0;
+        size_t start = 0;
+        for (size_t at = 0; at < records.size; at += record_peek_bytes(records.data + at)) {
+                const uint8_t *record = records.data + at;
+                if (record_peek_index(record) > d->opened_index) {
+                        count++;
+                        if (newest_clock_us < record_peek_clock_us(record))
+                                newest_clock_us = record_peek_clock_us(record);
+                        continue;
+                }
+                if (!may_have_applied(&d->state, record))
+                        return RQ_EDIVERGED;
+                if (*ret_skipped < record_peek_index(record))
+                        *ret_skipped = record_peek_index(record);
+                start = at + record_peek_bytes(record);
+        }
+        if (count == 0)
+                return RQ_OK;
+        return apply_thread_submit(d->writer, rq_bytes_of(records.data + start, records.size - start), count,
+                                   newest_clock_us, disk_uuid);
 }
 
 void database_tend(database *d) {

@@ -5,7 +5,8 @@
  *     closed <- database_close() -- open <-- database_stop() --- running
  *
  * The object keeps its address and options while it is closed, so it can be opened again after its file was replaced.
- * All calls are the loop's. Reader threads use the members marked as shared; no read may run in database_stop(). */
+ * One thread at a time calls: the loop, or one that opens or closes a named database.
+ * Reader threads use the members marked as shared; no read may run in database_stop(). */
 #ifndef RQ_STORE_DATABASE_H
 #define RQ_STORE_DATABASE_H
 
@@ -13,6 +14,7 @@
 
 #include "apply/apply_thread.h"
 #include "outcome_marks.h"
+#include "sqlite/pulse.h"
 #include "storage/files.h"
 #include "transactions/transactions.h"
 
@@ -24,6 +26,7 @@ typedef struct database_options {
         files_options files;
         applier_options applier;
         transaction_limits transactions;
+        thread_pool *writer_pool; /* NULL: its writer has a thread of its own */
         rq_wake *applied; /* signalled when the writer has outputs, or its condition has changed */
 } database_options;
 
@@ -46,6 +49,11 @@ typedef struct database {
         transactions *transactions; /* shared */
         struct branches *branches;  /* shared */
         atomic_uint past_reads;     /* shared; the number of past states that are being read */
+        struct {                    /* of the service's watchdog */
+                uint64_t index, since_us; /* the write that ran at the last tick, and since when; 0: none ran */
+                uint64_t tell_us;         /* the journal tells of that write when it has run so long */
+                pulse_watch progress;
+        } running;
         sqlite3 *status_db;         /* the loop's own connection, for /status */
 } database;
 
@@ -53,8 +61,8 @@ typedef struct database {
  * Errors are logged. */
 rq_err database_quarantine_if_marked(const database *d);
 
-/* Recovers and opens the files. Damaged ones are moved to aside/, and an empty database takes their place.
- * Errors, which are logged: those of files_open(). */
+/* Recovers and opens the files. Damaged ones of the default database are moved to aside/, and an empty database takes
+ * their place. Errors, which are logged: those of files_open(). */
 rq_err database_open(database *d);
 
 /* Logs a warning if the schema needs an extension that this node lacks. To be called before database_start().
@@ -65,6 +73,10 @@ rq_err database_check_extensions(const database *d, bool declared_none);
 /* Starts the writer. After an error, database_stop() frees what was made.
  * Errors: those of files_open_reader() and apply_thread_new(). */
 rq_err database_start(database *d);
+
+/* Queues whole records for the writer, except those that it had when it was opened. *ret_skipped is raised to the last
+ * of those. Errors: RQ_ENOMEM, RQ_EDIVERGED (it had other entries than these). */
+rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, uint64_t *ret_skipped);
 
 /* Ends transactions and branches that have expired. To be called about each second. */
 void database_tend(database *d);

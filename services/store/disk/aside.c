@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "disk/catalog_file.h"
 #include "disk/database_file.h"
 #include "disk/intent.h"
 #include "disk/state_file.h"
@@ -18,8 +19,8 @@
  * files that it is about are never opened again. */
 static const char *const names[] = {
         DATABASE_WAL_NAME,  DATABASE_FILE_NAME "-wal", DATABASE_FILE_NAME "-journal",
-        DATABASE_FILE_NAME, INTENT_FILE_NAME,          STATE_FILE_NAME,
-        ASIDE_MARK_NAME,
+        DATABASE_FILE_NAME, DATABASES_DIRECTORY,       CATALOG_FILE_NAME,
+        INTENT_FILE_NAME,   STATE_FILE_NAME,           ASIDE_MARK_NAME,
 };
 
 rq_err aside_mark(int folder_fd, rq_bytes reason) {

@@ -1,31 +1,28 @@
 #include "disk/compressor.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "base/clock.h"
 #include "log/log.h"
 
 enum {
         COLD_US  = 5 * 1000 * 1000,  /* those who follow changes have read a segment by then */
-        LOOK_US  = 10 * 1000 * 1000, /* between two searches for cold segments */
+        LOOK_MS  = 10 * 1000,        /* between two searches for cold segments */
         BURST_US = 5 * 1000,         /* of processor time, between two pauses of the same length */
 };
 
 struct compressor {
-        pthread_t thread;
+        pool_task task;
+        thread_pool *own_pool; /* NULL: it uses a shared one */
         uint64_t rested_us; /* the thread's processor time at its last pause */
         rq_log_limit failure_log;
 
-        pthread_mutex_t mutex; /* the thread holds it except while it waits */
-        pthread_cond_t changed;
+        pthread_mutex_t mutex; /* the task holds it while it runs */
         atomic_uint waiting; /* threads that want the mutex */
-        bool quit;
         struct { compressor_step step; void *arg; } sources[COMPRESSOR_SOURCES];
 };
 
@@ -62,17 +59,12 @@ static bool step_all(compressor *c) {
         return any && atomic_load(&c->waiting) == 0;
 }
 
-static void *thread_main(void *arg) {
+static uint32_t run(void *arg) {
         compressor *c = arg;
         (void) pthread_mutex_lock(&c->mutex);
-        while (!c->quit) {
-                const struct timespec until = rq_clock_wait_time(rq_clock_mono_us() + LOOK_US);
-                (void) pthread_cond_timedwait(&c->changed, &c->mutex, &until);
-                for (bool more = !c->quit; more;)
-                        more = step_all(c);
-        }
+        const bool more = step_all(c);
         (void) pthread_mutex_unlock(&c->mutex);
-        return NULL;
+        return more ? 0 : LOOK_MS;
 }
 
 static void interrupt_and_lock(compressor *c) {
@@ -88,31 +80,20 @@ void compressor_set(compressor *c, compressor_source source, compressor_step ste
         (void) pthread_mutex_unlock(&c->mutex);
 }
 
-static void destroy(compressor *c) {
-        (void) pthread_cond_destroy(&c->changed);
-        (void) pthread_mutex_destroy(&c->mutex);
-        free(c);
+rq_err compressor_pool_new(thread_pool **ret_pool) {
+        return thread_pool_new(&(thread_pool_options) { .name = "rq-compress", .threads_max = 1 }, ret_pool);
 }
 
-rq_err compressor_new(compressor **ret_compressor) {
+rq_err compressor_new(thread_pool *pool, compressor **ret_compressor) {
         compressor *c = calloc(1, sizeof *c);
-        pthread_condattr_t attributes;
-        sigset_t all, before;
-        if (c == NULL)
-                return RQ_ENOMEM;
-        c->failure_log = (rq_log_limit) { .interval_ms = 600000, .burst = 1 };
-        rq_assert(pthread_mutex_init(&c->mutex, NULL) == 0 && pthread_condattr_init(&attributes) == 0 &&
-                  pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0 &&
-                  pthread_cond_init(&c->changed, &attributes) == 0);
-        (void) pthread_condattr_destroy(&attributes);
-        (void) sigfillset(&all); /* the loop handles signals */
-        (void) pthread_sigmask(SIG_SETMASK, &all, &before);
-        const bool runs = pthread_create(&c->thread, NULL, thread_main, c) == 0;
-        (void) pthread_sigmask(SIG_SETMASK, &before, NULL);
-        if (!runs) {
-                destroy(c);
+        if (c == NULL || (pool == NULL && compressor_pool_new(&c->own_pool) < 0)) {
+                free(c);
                 return RQ_ENOMEM;
         }
+        c->failure_log = (rq_log_limit) { .interval_ms = 600000, .burst = 1 };
+        (void) pthread_mutex_init(&c->mutex, NULL);
+        c->task = (pool_task) { .pool = pool != NULL ? pool : c->own_pool, .run = run, .arg = c };
+        pool_task_wake_in(&c->task, LOOK_MS);
         *ret_compressor = c;
         return RQ_OK;
 }
@@ -120,11 +101,10 @@ rq_err compressor_new(compressor **ret_compressor) {
 compressor *compressor_free(compressor *c) {
         if (c == NULL)
                 return NULL;
-        interrupt_and_lock(c);
-        c->quit = true;
-        (void) pthread_cond_broadcast(&c->changed);
-        (void) pthread_mutex_unlock(&c->mutex);
-        (void) pthread_join(c->thread, NULL);
-        destroy(c);
+        (void) atomic_fetch_add(&c->waiting, 1); /* cancels a step */
+        pool_task_stop(&c->task);
+        (void) thread_pool_free(c->own_pool);
+        (void) pthread_mutex_destroy(&c->mutex);
+        free(c);
         return NULL;
 }

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "disk/compressed_file.h"
+#include "disk/thread_pool.h"
 
 typedef struct compressor compressor;
 
@@ -14,8 +15,9 @@ typedef rq_err (*compressor_step)(void *arg, uint64_t before_us, const compress_
 
 typedef enum compressor_source { COMPRESSOR_HISTORY, COMPRESSOR_CHANGES, COMPRESSOR_SOURCES } compressor_source;
 
-/* Errors: RQ_ENOMEM. */
-rq_err compressor_new(compressor **ret_compressor);
+/* pool: one of compressor_pool_new() that several share; NULL: it has its own. Errors: RQ_ENOMEM. */
+rq_err compressor_pool_new(thread_pool **ret_pool);
+rq_err compressor_new(thread_pool *pool, compressor **ret_compressor);
 compressor *compressor_free(compressor *c);
 
 /* step NULL: the source has ended. Cancels a step that is under way, and waits for that. Any thread. */

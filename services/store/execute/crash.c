@@ -1,11 +1,16 @@
 #include "execute/crash.h"
 
 #include <signal.h>
+#include <stdatomic.h>
 #include <stddef.h>
+
+#include "disk/thread_pool.h"
 
 enum { HANDLER_STACK_BYTES = 32 * 1024 };
 
 static volatile uint64_t *noted;
+static _Atomic(volatile uint64_t *) writers[THREAD_POOL_THREADS_MAX]; /* notes of the named databases being written */
+static _Thread_local _Atomic(volatile uint64_t *) *writing;           /* this thread's place among them */
 static _Thread_local obstacle_thread self;
 static _Thread_local const Rq__Request *reading;
 static _Thread_local uint8_t handler_stack[HANDLER_STACK_BYTES];
@@ -57,11 +62,36 @@ bool crash_is_known(const volatile uint64_t *notes, const Rq__Request *query) {
         return false;
 }
 
+void crash_excuse_others(const volatile uint64_t *culprit) {
+        if (noted != NULL && noted != culprit)
+                noted[NOTE_FORGIVEN] = 1;
+        for (size_t i = 0; i < THREAD_POOL_THREADS_MAX; i++) {
+                volatile uint64_t *notes = atomic_load(&writers[i]);
+                if (notes != NULL && notes != culprit)
+                        notes[NOTE_FORGIVEN] = 1;
+        }
+}
+
+void crash_writing(volatile uint64_t *notes) {
+        if (writing != NULL)
+                atomic_store(writing, NULL);
+        writing = NULL;
+        for (size_t i = 0; i < THREAD_POOL_THREADS_MAX && notes != NULL && writing == NULL; i++) {
+                volatile uint64_t *none = NULL;
+                if (atomic_compare_exchange_strong(&writers[i], &none, notes))
+                        writing = &writers[i];
+        }
+}
+
 /* SA_RESETHAND is set. So when this handler returns, the signal comes again, and has its default
  * effect. */
 static void on_signal(int number) {
         volatile uint64_t *notes = noted;
+        volatile uint64_t *named = writing != NULL ? atomic_load(writing) : NULL;
         (void) number;
+        crash_excuse_others(named != NULL ? named : notes);
+        if (named != NULL)
+                named[NOTE_CRASHED] = OBSTACLE_WRITER;
         if (notes == NULL)
                 return;
         notes[NOTE_CRASHED] = reading != NULL ? OBSTACLE_READER : self != 0 ? self : OBSTACLE_OTHER;

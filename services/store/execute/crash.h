@@ -18,6 +18,12 @@ void crash_watch(volatile uint64_t *notes);
  * own, for the case that the thread's stack has run full. */
 void crash_thread_begin(obstacle_thread thread);
 
+/* This thread applies entries of the named database with these notes from now on; NULL: it has ended that. A crash
+ * then counts against that database's entry alone. */
+void crash_writing(volatile uint64_t *notes);
+/* The process is about to end, and only the entry of the database with these notes may be to blame. Any thread. */
+void crash_excuse_others(const volatile uint64_t *culprit);
+
 /* The query that this thread runs from now on; NULL: none. Borrowed until the next call. */
 void crash_reading(const Rq__Request *query);
 

@@ -30,6 +30,7 @@ struct read_worker {
         pthread_cond_t changed; /* signalled for a job, for credit, and at the end */
         db_reader *reader;      /* set under the mutex */
         const database *reader_of; /* likewise: the database of that connection */
+        db_reader *borrowed;    /* likewise: from the cache of the job's database */
         read_job *job;
         read_event *piece;      /* an event with room for one piece, which its reader fills */
         ipc_window window;      /* pieces of a file are written there instead; without data: there is none */
@@ -251,28 +252,35 @@ read_event *read_worker_finish(read_worker *w, uint64_t index, rq_bytes json, co
         return e;
 }
 
-/* Returns the connection that it had before. */
-static db_reader *swap_reader(read_worker *w, db_reader *reader, const database *of) {
-        (void) pthread_mutex_lock(&w->pool->mutex);
-        db_reader *before = w->reader;
-        w->reader = reader;
-        w->reader_of = of;
-        (void) pthread_mutex_unlock(&w->pool->mutex);
-        return before;
-}
-
 db_reader *read_worker_connection(read_worker *w) {
-        const database *d = w->job->database;
-        db_reader *reader;
-        if (w->reader_of == d)
+        const read_job *job = w->job;
+        const database *d = job->database;
+        if (job->readers == NULL && w->reader_of == d)
                 return w->reader;
-        const rq_err r = db_reader_new(d->files, d->applier, &reader);
+        db_reader *reader = job->readers != NULL ? reader_cache_take(job->readers) : NULL;
+        const rq_err r = reader != NULL ? RQ_OK : db_reader_new(d->files, d->applier, &reader);
         if (r < 0) {
                 (void) rq_log_error(r, "Cannot open a read connection");
                 return NULL;
         }
-        (void) db_reader_free(swap_reader(w, reader, d));
+        db_reader *before = NULL;
+        (void) pthread_mutex_lock(&w->pool->mutex);
+        if (job->readers != NULL) {
+                w->borrowed = reader;
+        } else {
+                before = RQ_TAKE(w->reader, reader);
+                w->reader_of = d;
+        }
+        (void) pthread_mutex_unlock(&w->pool->mutex);
+        (void) db_reader_free(before);
         return reader;
+}
+
+static void return_borrowed(read_worker *w) {
+        (void) pthread_mutex_lock(&w->pool->mutex);
+        db_reader *reader = RQ_TAKE(w->borrowed, NULL);
+        (void) pthread_mutex_unlock(&w->pool->mutex);
+        reader_cache_put(w->job->readers, reader);
 }
 
 /* Makes the last event of a job that has none of its own: it was stopped, or memory is out. */
@@ -289,6 +297,8 @@ static read_event *run_job(read_worker *w) {
         if (atomic_load(&job->stop)) /* it was stopped while it was queued */
                 return read_event_new(job, READ_STOPPED, 0, (rq_bytes) {0});
         read_event *e = w->pool->runner(w, job);
+        if (w->borrowed != NULL)
+                return_borrowed(w);
         return e != NULL ? e : end_event(job);
 }
 
@@ -439,8 +449,9 @@ static rq_err add_worker(read_pool *p, db_reader *reader, const database *of) {
 static void interrupt(read_worker *w) {
         if (w->job != NULL) {
                 atomic_store(&w->job->stop, true);
-                if (w->reader != NULL)
-                        db_reader_interrupt(w->reader);
+                db_reader *reader = w->job->readers != NULL ? w->borrowed : w->reader;
+                if (reader != NULL)
+                        db_reader_interrupt(reader);
         }
         (void) pthread_cond_signal(&w->changed);
 }
@@ -521,6 +532,50 @@ void read_pool_interrupt(read_pool *p) {
         (void) pthread_mutex_unlock(&p->mutex);
 }
 
+static void unqueue(read_pool *p, read_job *job) {
+        read_job **at = &p->first, *before = NULL;
+        while (*at != job) {
+                before = *at;
+                at = &before->next;
+        }
+        *at = job->next;
+        if (p->last == job)
+                p->last = before;
+        job->queued = false;
+        p->stats.queued--;
+}
+
+/* Queued jobs end at once, since the threads may be busy with other databases for long. */
+void read_pool_interrupt_database(read_pool *p, const database *d) {
+        (void) pthread_mutex_lock(&p->mutex);
+        for (read_job *job = p->first, *next; job != NULL; job = next) {
+                next = job->next;
+                if (job->database != d)
+                        continue;
+                atomic_store(&job->stop, true);
+                read_event *e = read_event_new(job, READ_STOPPED, 0, (rq_bytes) {0});
+                if (e != NULL) {
+                        unqueue(p, job);
+                        push(p, e);
+                }
+        }
+        for (read_worker *w = p->all; w != NULL; w = w->next)
+                if (w->job != NULL && w->job->database == d)
+                        interrupt(w);
+        (void) pthread_mutex_unlock(&p->mutex);
+}
+
+void read_pool_disconnect(read_pool *p) {
+        (void) pthread_mutex_lock(&p->mutex);
+        for (read_worker *w = p->all; w != NULL; w = w->next) {
+                w->reader = db_reader_free(w->reader);
+                w->reader_of = NULL;
+        }
+        while (p->closing > 0)
+                (void) pthread_cond_wait(&p->settled, &p->mutex);
+        (void) pthread_mutex_unlock(&p->mutex);
+}
+
 static bool is_busy(const read_pool *p) {
         bool busy = p->first != NULL;
         for (const read_worker *w = p->all; w != NULL && !busy; w = w->next)
@@ -577,7 +632,30 @@ rq_err read_pool_submit(read_pool *p, read_job *job, bool *ret_waits) {
         return r;
 }
 
+static bool try_on(db_reader *reader, const read_job *job, read_answer answer, void *arg) {
+        uint64_t index;
+        size_t bytes_max = job->credit < READ_PIECE_BYTES_MAX ? (size_t) job->credit : READ_PIECE_BYTES_MAX;
+        bool done = db_reader_try(reader, job->query, bytes_max, &index);
+        if (done)
+                answer(arg, index, db_reader_json(reader), db_reader_status(reader));
+        return done;
+}
+
+static bool try_named(read_pool *p, const read_job *job, read_answer answer, void *arg) {
+        db_reader *reader = reader_cache_take(job->readers);
+        if (reader == NULL)
+                return false;
+        const bool done = try_on(reader, job, answer, arg);
+        reader_cache_put(job->readers, reader);
+        (void) pthread_mutex_lock(&p->mutex);
+        p->stats.here += done;
+        (void) pthread_mutex_unlock(&p->mutex);
+        return done;
+}
+
 bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *arg) {
+        if (job->readers != NULL)
+                return try_named(p, job, answer, arg);
         (void) pthread_mutex_lock(&p->mutex);
         read_worker *w = p->first == NULL ? p->idle : NULL;
         while (w != NULL && w->job != NULL) /* it has been given a job, and isn't awake yet */
@@ -588,13 +666,7 @@ bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *
         (void) pthread_mutex_unlock(&p->mutex);
         if (reader == NULL)
                 return false;
-
-        uint64_t index;
-        size_t bytes_max = job->credit < READ_PIECE_BYTES_MAX ? (size_t) job->credit : READ_PIECE_BYTES_MAX;
-        bool done = db_reader_try(reader, job->query, bytes_max, &index);
-        if (done)
-                answer(arg, index, db_reader_json(reader), db_reader_status(reader));
-
+        const bool done = try_on(reader, job, answer, arg);
         (void) pthread_mutex_lock(&p->mutex);
         w->lent = false;
         p->stats.here += done;
@@ -616,16 +688,7 @@ bool read_pool_cancel(read_pool *p, read_job *job) {
         bool out = false;
         (void) pthread_mutex_lock(&p->mutex);
         if (job->queued) {
-                read_job **at = &p->first, *before = NULL;
-                while (*at != job) {
-                        before = *at;
-                        at = &before->next;
-                }
-                *at = job->next;
-                if (p->last == job)
-                        p->last = before;
-                job->queued = false;
-                p->stats.queued--;
+                unqueue(p, job);
                 out = true;
         } else {
                 atomic_store(&job->stop, true);

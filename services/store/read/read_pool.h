@@ -1,6 +1,6 @@
 /* The reader threads. The pool queues jobs, runs each on a thread, and passes its output to the loop as events, within
  * the job's credit. What a job does is the runner's concern (read_job.h). There are as many threads as are needed,
- * within a limit, and an idle one ends after a while. A thread keeps the read connection that it used last. A job whose
+ * within a limit, and an idle one ends after a while. A thread keeps its connection to the default database. A job whose
  * client is slow waits for credit, and holds its thread meanwhile.
  *
  * read_pool_*() are the loop's, read_worker_*() the runner's. */
@@ -14,6 +14,7 @@
 #include "database/database.h"
 #include "loop/loop.h"
 #include "read/db_read.h"
+#include "read/reader_cache.h"
 #include "store.pb-c.h"
 
 enum {
@@ -33,7 +34,8 @@ typedef struct read_worker read_worker; /* one of its threads */
 /* Embedded in the owner's request. The request stays until the job's last event was taken, or until
  * read_pool_cancel() said that none will come. */
 typedef struct read_job {
-        database *database;     /* it runs until the pool is freed */
+        database *database;     /* it runs until the job has ended */
+        reader_cache *readers;  /* of a named database; else NULL */
         const Rq__Request *query; /* borrowed until then */
         uint64_t credit;        /* bytes that may be sent; read_pool_credit() adds to them */
         uint64_t credited;      /* how often it has */
@@ -109,6 +111,11 @@ read_pool *read_pool_free(read_pool *p);
 
 /* Ends all jobs, running and queued ones. Each gets a last event. */
 void read_pool_interrupt(read_pool *p);
+
+/* The same for the jobs of one database. */
+void read_pool_interrupt_database(read_pool *p, const database *d);
+/* Closes the threads' connections to the default database, which must have no job. */
+void read_pool_disconnect(read_pool *p);
 
 /* Waits until there is an event. False: there is none, and no job runs or is queued. */
 bool read_pool_settle(read_pool *p);

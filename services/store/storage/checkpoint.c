@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <time.h>
@@ -22,7 +21,7 @@ enum {
         POLL_MS        = 5,          /* between two looks at a checkpoint under way */
         RETRY_US       = 250 * 1000, /* after a full disk */
         READER_POLL_US = 1000,
-        SWEEP_US       = 250 * 1000, /* between two sweeps of old pages, while there are any */
+        SWEEP_MS       = 250,        /* between two sweeps of old pages, while there are any */
         SAVE_AGAIN_US  = 1000 * 1000, /* after old pages could not be saved */
         CHASES_MAX     = 3,
 };
@@ -38,6 +37,8 @@ typedef struct task {
 struct checkpoint {
         checkpoint_setup setup; /* .state is the one on disk, and belongs to the writer's thread */
         uint64_t generation;
+        pool_task work;
+        thread_pool *own_pool;  /* NULL: it uses a shared one */
 
         /* The writer's thread */
         task task;
@@ -51,8 +52,7 @@ struct checkpoint {
         /* Between the two threads, under mutex */
         pthread_mutex_t mutex;
         pthread_cond_t changed;
-        pthread_t thread;
-        bool thread_runs, quit, todo, done;
+        bool quit, todo, done;
         rq_err result;
         state_file result_state;
 
@@ -190,52 +190,36 @@ static rq_err run_task(checkpoint *c, state_file *state) {
         return r == RQ_OK || r == RQ_ENOSPC || r == RQ_ENOMEM ? r : lost(c, r);
 }
 
-/* Waits for a change, under the mutex. Freeing the old pages of readers that have ended may take long, so this thread
- * does it, and not theirs. */
-static void idle(checkpoint *c) {
-        if (pin_set_bytes(c->setup.pins) == 0) {
-                (void) pthread_cond_wait(&c->changed, &c->mutex);
-                return;
-        }
-        const struct timespec until = rq_clock_wait_time(rq_clock_mono_us() + SWEEP_US);
-        if (pthread_cond_timedwait(&c->changed, &c->mutex, &until) == 0)
-                return;
-        (void) pthread_mutex_unlock(&c->mutex);
-        pin_set_sweep(c->setup.pins);
-        (void) pthread_mutex_lock(&c->mutex);
-}
-
-static void *thread_main(void *argument) {
+/* Runs the posted checkpoint. Freeing the old pages of readers that have ended may take long, so this task does that,
+ * too, and not their threads. */
+static uint32_t work(void *argument) {
         checkpoint *c = argument;
         (void) pthread_mutex_lock(&c->mutex);
-        while (!c->quit) {
-                state_file state;
-                rq_err r;
-                if (!c->todo) {
-                        idle(c);
-                        continue;
-                }
-                c->todo = false;
-                state = c->setup.state;
-                (void) pthread_mutex_unlock(&c->mutex);
-                r = run_task(c, &state);
+        const bool todo = c->todo && !c->quit;
+        c->todo = false;
+        (void) pthread_mutex_unlock(&c->mutex);
+        if (todo) {
+                state_file state = c->setup.state;
+                const rq_err r = run_task(c, &state);
                 (void) pthread_mutex_lock(&c->mutex);
                 c->done = true;
                 c->result = r;
                 c->result_state = state;
                 (void) pthread_cond_broadcast(&c->changed);
+                (void) pthread_mutex_unlock(&c->mutex);
+        } else {
+                pin_set_sweep(c->setup.pins);
         }
-        (void) pthread_mutex_unlock(&c->mutex);
-        return NULL;
+        return pin_set_bytes(c->setup.pins) > 0 ? SWEEP_MS : POOL_TASK_SLEEP;
 }
 
 static void post(checkpoint *c) {
         (void) pthread_mutex_lock(&c->mutex);
         c->todo = true;
         c->done = false;
-        (void) pthread_cond_broadcast(&c->changed);
         (void) pthread_mutex_unlock(&c->mutex);
         c->posted = true;
+        pool_task_wake(&c->work);
 }
 
 /* Takes the thread's result. RQ_EAGAIN: it is still at work. With wait that is returned only if
@@ -522,9 +506,13 @@ static void init_sync(checkpoint *c) {
         (void) pthread_condattr_destroy(&attributes);
 }
 
+rq_err checkpoint_pool_new(uint32_t threads_max, thread_pool **ret_pool) {
+        return thread_pool_new(&(thread_pool_options) { .name = "rq-checkpoint", .threads_max = threads_max },
+                               ret_pool);
+}
+
 rq_err checkpoint_new(const checkpoint_setup *setup, checkpoint **ret_checkpoint) {
         checkpoint *c = calloc(1, sizeof *c);
-        sigset_t all, before;
         if (c == NULL)
                 return RQ_ENOMEM;
         c->setup = *setup;
@@ -534,15 +522,11 @@ rq_err checkpoint_new(const checkpoint_setup *setup, checkpoint **ret_checkpoint
         c->chase_above_bytes = setup->limits.wal_bytes;
         atomic_store(&c->index, setup->state.position.index);
         init_sync(c);
-        /* The loop handles signals. */
-        (void) sigfillset(&all);
-        (void) pthread_sigmask(SIG_SETMASK, &all, &before);
-        c->thread_runs = pthread_create(&c->thread, NULL, thread_main, c) == 0;
-        (void) pthread_sigmask(SIG_SETMASK, &before, NULL);
-        if (!c->thread_runs) {
+        if (setup->pool == NULL && checkpoint_pool_new(1, &c->own_pool) < 0) {
                 checkpoint_free(c);
                 return RQ_ENOMEM;
         }
+        c->work = (pool_task) { .pool = setup->pool != NULL ? setup->pool : c->own_pool, .run = work, .arg = c };
         *ret_checkpoint = c;
         return RQ_OK;
 }
@@ -550,13 +534,11 @@ rq_err checkpoint_new(const checkpoint_setup *setup, checkpoint **ret_checkpoint
 checkpoint *checkpoint_free(checkpoint *c) {
         if (c == NULL)
                 return NULL;
-        if (c->thread_runs) {
-                (void) pthread_mutex_lock(&c->mutex);
-                c->quit = true;
-                (void) pthread_cond_broadcast(&c->changed);
-                (void) pthread_mutex_unlock(&c->mutex);
-                (void) pthread_join(c->thread, NULL);
-        }
+        (void) pthread_mutex_lock(&c->mutex);
+        c->quit = true;
+        (void) pthread_mutex_unlock(&c->mutex);
+        pool_task_stop(&c->work);
+        (void) thread_pool_free(c->own_pool);
         (void) pthread_cond_destroy(&c->changed);
         (void) pthread_mutex_destroy(&c->mutex);
         (void) pthread_mutex_destroy(&c->before_mutex);

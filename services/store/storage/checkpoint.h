@@ -1,5 +1,5 @@
-/* Moves frames from the WAL into the database file, up to a known index (hazard 13). A thread of
- * its own does that beside the writer, one checkpoint at a time:
+/* Moves frames from the WAL into the database file, up to a known index (hazard 13). Another
+ * thread does that beside the writer, one checkpoint at a time:
  *
  *   keep for the history what is going to be overwritten
  *   -> write and sync the pages beside the intent, or sync the WAL if they are too many
@@ -25,6 +25,7 @@
 #include "disk/pin.h"
 #include "disk/runtime_record.h"
 #include "disk/state_file.h"
+#include "disk/thread_pool.h"
 #include "disk/wal_index.h"
 
 typedef struct checkpoint checkpoint;
@@ -47,13 +48,15 @@ typedef struct checkpoint_setup {
         wal_index *index;
         pin_set *pins;
         runtime_record *record;
+        thread_pool *pool;        /* of checkpoint_pool_new(); NULL: it has a thread of its own */
         struct history *history;
         struct image_set *images; /* NULL: none */
         state_file state;    /* what is on disk */
         uint64_t generation; /* the newest one on disk */
 } checkpoint_setup;
 
-/* Starts the thread. Errors: RQ_ENOMEM. */
+/* Errors: RQ_ENOMEM. */
+rq_err checkpoint_pool_new(uint32_t threads_max, thread_pool **ret_pool);
 rq_err checkpoint_new(const checkpoint_setup *setup, checkpoint **ret_checkpoint);
 
 /* Waits for the thread's work at hand, but not for readers. */

@@ -107,7 +107,7 @@ static rq_err open_checkpoint(files *f, const files_options *options, int folder
         if (r >= 0)
                 r = history_open(f->io, folder_fd, &f->found, vfs_wal_index(f->vfs), &kept, &f->history);
         if (r >= 0)
-                r = compressor_new(&f->compressor);
+                r = compressor_new(options->compressor_pool, &f->compressor);
         if (r < 0)
                 return r;
         compressor_set(f->compressor, COMPRESSOR_HISTORY, compress_history, f->history);
@@ -122,6 +122,7 @@ static rq_err open_checkpoint(files *f, const files_options *options, int folder
                 .index = vfs_wal_index(f->vfs),
                 .pins = vfs_pins(f->vfs),
                 .record = f->record,
+                .pool = options->checkpoint_pool,
                 .history = f->history,
                 .images = f->images,
                 .state = f->found.state,
@@ -318,6 +319,8 @@ rq_err files_open_writer(files *f, sqlite3 **ret_db) {
         *ret_db = f->writer;
         return RQ_OK;
 }
+
+void files_adopt_thread(files *f) { f->memory_failures = sqlite_memory_failures(); }
 
 /* The new connection is opened first. Without any, nothing could be closed or checkpointed. */
 rq_err files_renew_writer(files *f, sqlite3 **ret_db) {

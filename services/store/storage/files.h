@@ -18,6 +18,7 @@ typedef struct files files;
 
 struct files_io;
 struct extensions;
+struct thread_pool;
 
 /* Production uses {0}. */
 typedef struct files_options {
@@ -34,6 +35,7 @@ typedef struct files_options {
         const struct files_io *io;       /* kernel calls; NULL: files_io_kernel */
         const char *boot_id;             /* NULL: the kernel's */
         const struct extensions *extensions; /* loaded into every connection; they outlive the files. NULL: none */
+        struct thread_pool *checkpoint_pool, *compressor_pool; /* shared with other databases; NULL: it has its own */
 } files_options;
 
 /* To be called in main, before anything else uses SQLite. Counts failed allocations, so that
@@ -65,6 +67,9 @@ files *files_free(files *f);
  * share nothing but the file; the caller closes them with sqlite3_close. Pragmas, limits and
  * db_config have our own values. */
 rq_err files_open_writer(files *f, sqlite3 **ret_db); /* files own it */
+
+/* The calling thread is the writer's from now on. Failed allocations are counted by thread. */
+void files_adopt_thread(files *f);
 
 /* Puts another connection in the writer's place and closes the old one. So what virtual tables and
  * the pager hold in memory is read from the file again. No transaction may be open on the old

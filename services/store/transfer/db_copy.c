@@ -137,6 +137,38 @@ static rq_err copy_plain(sqlite3 *from, const atomic_bool *stop, char **ret_path
         return r >= 0 ? db_copy_set_journal(*ret_fd, DB_ROLLBACK) : r;
 }
 
+/* No trigger or foreign key of the user's may act on the deletion. */
+static rq_err empty_table(sqlite3 *db, const char *table) {
+        RQ_CLEANUP(free_sql) char *sql = sqlite3_mprintf("DELETE FROM main.\"%w\"", table);
+        if (sql == NULL)
+                return RQ_ENOMEM;
+        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
+        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
+        int code = sqlite3_exec(db, "SELECT 1 FROM main.sqlite_schema LIMIT 1", NULL, NULL, NULL);
+        if (code != SQLITE_OK)
+                return connection_error(code);
+        code = sqlite3_table_column_metadata(db, "main", table, NULL, NULL, NULL, NULL, NULL, NULL);
+        if (code == SQLITE_ERROR)
+                return RQ_OK;
+        return connection_error(code == SQLITE_OK ? sqlite3_exec(db, sql, NULL, NULL, NULL) : code);
+}
+
+rq_err db_copy_to(sqlite3 *from, const char *path, const char *emptied, const atomic_bool *stop) {
+        RQ_CLEANUP(close_database) sqlite3 *to = NULL;
+        rq_err r = open_copy(path, &to);
+        if (r >= 0)
+                r = copy_pages(to, from, stop, NULL, 0);
+        close_database(&to);
+        if (r < 0)
+                return r;
+        /* The copy is marked as in WAL mode, like its source. */
+        RQ_CLEANUP(rq_closep) int fd = open(path, O_RDWR | O_CLOEXEC);
+        r = fd < 0 ? files_io_error(errno) : db_copy_set_journal(fd, DB_ROLLBACK);
+        if (r >= 0)
+                r = open_copy(path, &to);
+        return r < 0 ? r : empty_table(to, emptied);
+}
+
 /* --- into the database ---------------------------------------------------------- */
 
 static int get_number(sqlite3 *db, const char *sql) {

@@ -27,6 +27,9 @@ typedef enum db_journal { DB_ROLLBACK = 1, DB_WAL = 2 } db_journal;
  * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT. */
 rq_err db_copy_out(sqlite3 *from, const struct extensions *e, bool vacuumed, const atomic_bool *stop, int *ret_fd);
 
+/* Likewise into the empty file at path, which is not synced. emptied: a table whose rows are left out, if it exists. */
+rq_err db_copy_to(sqlite3 *from, const char *path, const char *emptied, const atomic_bool *stop);
+
 /* Who takes the bytes of a file, in pieces. Both functions may block. */
 typedef struct db_copy_taker {
         /* Gives the place where the next piece is put before it is sent, and how large it may be. NULL: it takes no

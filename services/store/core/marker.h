@@ -1,0 +1,29 @@
+/* A marker is an empty record that the router gives a database in place of a RECORD_CATALOG or RECORD_DATABASE. It
+ * moves the database's position and clock, and exists only inside the store. Unlike the record, it isn't critical. */
+#ifndef RQ_STORE_MARKER_H
+#define RQ_STORE_MARKER_H
+
+#include "record.h"
+
+static inline bool record_is_marker(const record_header *h) {
+        return h->kind == RECORD_CATALOG || h->kind == RECORD_DATABASE;
+}
+
+/* The hash of a catalog change's outcome. */
+static inline uint64_t marker_outcome(const record_header *h) { return h->chunk_hash; }
+/* The database is to be copied at this point, for the fork whose number is the marker's index. */
+static inline bool marker_forks(const record_header *h) { return h->chunk_last; }
+
+/* Appends the marker of a record. Errors: RQ_ENOMEM. */
+static inline rq_err marker_append(rq_buf *out, const record_header *of, uint64_t outcome, bool forks) {
+        uint8_t bytes[RECORD_HEADER_BYTES];
+        record_header h = {
+                .kind = of->kind == RECORD_CATALOG ? RECORD_CATALOG : RECORD_DATABASE,
+                .feature_level = of->feature_level, .index = of->index, .term = of->term, .clock_us = of->clock_us,
+                .database_id = of->database_id, .chunk_hash = outcome, .chunk_last = forks,
+        };
+        record_header_encode(bytes, &h, (rq_bytes) {0});
+        return rq_buf_append(out, bytes, sizeof bytes);
+}
+
+#endif

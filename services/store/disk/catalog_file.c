@@ -1,0 +1,118 @@
+#include "disk/catalog_file.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "log/log.h"
+
+enum { DEPTH_MAX = 8 };
+
+rq_err catalog_file_read(const files_io *io, int folder_fd, database_catalog *ret_catalog) {
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        RQ_CLEANUP(rq_closep) int fd = io->open(io->context, folder_fd, CATALOG_FILE_NAME, O_RDONLY | O_CLOEXEC);
+        if (fd < 0)
+                return files_io_error(errno);
+        rq_err r = rq_buf_reserve(&bytes, CATALOG_BYTES_MAX);
+        if (r >= 0)
+                r = files_io_read_at(io, fd, bytes.data, CATALOG_BYTES_MAX, 0, &bytes.size);
+        return r < 0 ? r : catalog_decode(rq_buf_bytes(&bytes), ret_catalog);
+}
+
+rq_err catalog_file_write(const files_io *io, int folder_fd, const database_catalog *c) {
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        const rq_err r = catalog_encode(c, &bytes);
+        return r < 0 ? r
+                     : files_io_replace(io, folder_fd, CATALOG_FILE_NAME, CATALOG_FILE_NAME UNFINISHED_SUFFIX,
+                                        rq_buf_bytes(&bytes));
+}
+
+/* The parent is synced also if the directory exists, since a process that was killed may have made it. */
+rq_err directory_make(const files_io *io, int parent_fd, const char *name, int *ret_fd) {
+        if (mkdirat(parent_fd, name, 0750) < 0 && errno != EEXIST)
+                return files_io_error(errno);
+        if (io->sync_folder(io->context, parent_fd) < 0)
+                return RQ_EIO;
+        const int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0)
+                return files_io_error(errno);
+        *ret_fd = fd;
+        return RQ_OK;
+}
+
+static DIR *open_listing(int parent_fd, const char *name) {
+        RQ_CLEANUP(rq_closep) int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+        DIR *listing = fd >= 0 ? fdopendir(fd) : NULL;
+        if (listing != NULL)
+                fd = -1;
+        return listing;
+}
+
+static const char *next_name(DIR *listing) {
+        for (const struct dirent *e; (e = readdir(listing)) != NULL;)
+                if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
+                        return e->d_name;
+        return NULL;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): bounded by DEPTH_MAX */
+static rq_err remove_tree(int parent_fd, const char *name, int depth) {
+        if (unlinkat(parent_fd, name, 0) == 0 || errno == ENOENT)
+                return RQ_OK;
+        DIR *listing = depth < DEPTH_MAX ? open_listing(parent_fd, name) : NULL;
+        if (listing == NULL)
+                return files_io_error(errno);
+        rq_err r = RQ_OK;
+        for (const char *child; r >= 0 && (child = next_name(listing)) != NULL;)
+                r = remove_tree(dirfd(listing), child, depth + 1);
+        (void) closedir(listing);
+        return r < 0 || unlinkat(parent_fd, name, AT_REMOVEDIR) == 0 ? r : files_io_error(errno);
+}
+
+rq_err directory_remove(int parent_fd, const char *name) { return remove_tree(parent_fd, name, 0); }
+
+void database_directory_name(uint64_t number, const char *suffix, char ret_name[static DATABASE_DIRECTORY_BYTES]) {
+        (void) snprintf(ret_name, DATABASE_DIRECTORY_BYTES, "%" PRIu64 "%.8s", number, suffix);
+}
+
+bool database_directories_exist(int folder_fd) {
+        DIR *listing = open_listing(folder_fd, DATABASES_DIRECTORY);
+        if (listing == NULL)
+                return false;
+        const bool any = next_name(listing) != NULL;
+        (void) closedir(listing);
+        return any;
+}
+
+/* A name that the store would not have made is never an orphan. */
+static bool is_orphan(const char *name, const database_catalog *durable) {
+        char *suffix;
+        if (name[0] < '1' || name[0] > '9')
+                return false;
+        const uint64_t number = strtoull(name, &suffix, 10);
+        return number <= durable->index && (strcmp(suffix, UNFINISHED_SUFFIX) == 0 ||
+                                            (suffix[0] == '\0' && catalog_find(durable, number) == NULL));
+}
+
+void database_directories_sweep(int databases_fd, const database_catalog *durable) {
+        DIR *listing = open_listing(databases_fd, ".");
+        if (listing == NULL) {
+                (void) rq_log_error(files_io_error(errno), "Cannot list the directory " DATABASES_DIRECTORY);
+                return;
+        }
+        for (const char *name; (name = next_name(listing)) != NULL;) {
+                if (!is_orphan(name, durable))
+                        continue;
+                const rq_err r = directory_remove(databases_fd, name);
+                if (r < 0)
+                        (void) rq_log_error(r, "Cannot delete " DATABASES_DIRECTORY "/%s, whose database is gone", name);
+                else
+                        rq_log_info("Deleted " DATABASES_DIRECTORY "/%s, whose database is gone", name);
+        }
+        (void) closedir(listing);
+}

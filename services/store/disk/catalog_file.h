@@ -1,0 +1,31 @@
+/* The file *catalog*, and the directories of the named databases (docs/internals/databases.md). Any thread may call. */
+#ifndef RQ_STORE_CATALOG_FILE_H
+#define RQ_STORE_CATALOG_FILE_H
+
+#include "catalog.h"
+#include "disk/files_io.h"
+
+#define CATALOG_FILE_NAME   "catalog"
+#define DATABASES_DIRECTORY "databases"
+#define UNFINISHED_SUFFIX   ".new"
+
+enum { DATABASE_DIRECTORY_BYTES = 32 };
+
+/* Errors: RQ_ENOENT, RQ_ECORRUPT, RQ_EVERSION, RQ_EIO, RQ_ENOMEM. */
+rq_err catalog_file_read(const files_io *io, int folder_fd, database_catalog *ret_catalog);
+/* Errors: those of files_io_replace(). */
+rq_err catalog_file_write(const files_io *io, int folder_fd, const database_catalog *c);
+
+/* Opens the directory `name`, and makes it durably if it is missing. Errors: RQ_ENOSPC, RQ_EIO, and what errno names. */
+rq_err directory_make(const files_io *io, int parent_fd, const char *name, int *ret_fd);
+/* Deletes a directory with all that it holds. A missing one is no error. */
+rq_err directory_remove(int parent_fd, const char *name);
+
+void database_directory_name(uint64_t number, const char *suffix, char ret_name[static DATABASE_DIRECTORY_BYTES]);
+
+/* Whether the store's folder has the directory of any named database. */
+bool database_directories_exist(int folder_fd);
+/* Deletes the directories that belong to no database of the durable catalog, up to its index. Errors are logged. */
+void database_directories_sweep(int databases_fd, const database_catalog *durable);
+
+#endif
