@@ -62,5 +62,5 @@ add_library(rq_json_reader STATIC json/json_quoted.c json/json_reader.c json/jso
 target_link_libraries(rq_json_reader PUBLIC rq_base rq_proto m)
 
 add_library(rq_hrana STATIC hrana/before_hrana.c hrana/http_body.c hrana/json.c hrana/protobuf.c hrana/protobuf_answer.c
-  hrana/request.c hrana/results.c hrana/socket_message.c hrana/texts.c)
+  hrana/relayed.c hrana/request.c hrana/results.c hrana/socket_message.c hrana/texts.c)
 target_link_libraries(rq_hrana PUBLIC rq_json_reader PRIVATE rq_server)

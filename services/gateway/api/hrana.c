@@ -1,14 +1,18 @@
 /* /v2, /v3, /v3-protobuf, their /pipeline and /cursor, /v1/execute and /v1/batch: libSQL's protocol Hrana over HTTP,
  * for its clients and what is built on them. POST / and /version: what its server had before that. Streams run in
  * hrana/; here its requests come in and the answers go out. */
+#include <stdio.h>
+
 #include "base/cleanup.h"
 #include "hrana/before_hrana.h"
 #include "hrana/fingerprint.h"
 #include "hrana/http_body.h"
 #include "hrana/json.h"
 #include "hrana/look_ahead.h"
+#include "hrana/relayed.h"
 #include "hrana/results.h"
 #include "hrana/run.h"
+#include "hrana/sequel.h"
 #include "hrana/streams.h"
 #include "kept_answer.h"
 #include "request/endpoint.h"
@@ -26,6 +30,9 @@ typedef struct pipeline {
         bool lost_texts;         /* sent again, and the stream's stored SQL is gone */
         bool is_open;            /* the baton's stream was found */
         bool expired;            /* sent again, with a baton whose transaction wasn't committed */
+        bool is_of_socket;       /* rq-proxy relays it from a WebSocket */
+        socket_relay relay;
+        socket_report report;
         body_form form;
         rq_arena *arena;         /* of requests */
         hrana_body body;
@@ -53,9 +60,12 @@ static void answer_error(exchange *ex, unsigned status, const char *text, const 
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         const hrana_exchange own = *(const hrana_exchange *) exchange_own(ex);
         const hrana_encoding encoding = own.encoding;
+        char report[SOCKET_REPORT_LINE_BYTES];
         const http_head head = { .status = status, .error = exact,
                                  .content_type = hrana_content_type(encoding),
-                                 .retry_after_s = status == 503 ? 1 : 0 };
+                                 .retry_after_s = status == 503 ? 1 : 0,
+                                 .fields = own.pipeline != NULL ? socket_report_line(own.pipeline->report, report)
+                                                                : NULL };
         if (own.before_hrana)
                 (void) before_hrana_refusal(&document, text);
         else if (hrana_error_append_text(&error, rq_bytes_text(text), code, exact) >= 0) /* else only the status */
@@ -93,6 +103,8 @@ static rq_err keep_stream(exchange *ex, pipeline *p, stream_name *ret_name) {
         const char *url = ex->gw->config->self_url;
         const bool is_named = p->run.lock.named != NULL; /* base_url would lead the client out of the session */
         const bool is_bound = !p->closed && !is_named && !hrana_stream_is_idle(&p->stream);
+        if (p->is_of_socket)
+                p->report.sequels = hrana_sequels_of(&p->run);
         if (is_named && !p->closed && named_suspend_stream(&p->run.lock, &p->stream.session) < 0)
                 return RQ_ENOMEM;
         ret_name->baton = p->closed ? NULL : ret_name->room;
@@ -103,11 +115,16 @@ static rq_err keep_stream(exchange *ex, pipeline *p, stream_name *ret_name) {
 /* first, second: the answer, which is then taken from them. */
 static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_second) {
         const pipeline *p = pipeline_of(ex);
-        char token[OPERATION_TOKEN_BYTES];
-        const http_head head = { .status = 200,
-                                 .content_type = hrana_content_type(p->body.encoding),
-                                 .served_by = true,
-                                 .fields = operation_token(ex, ex->op->done_index, token) };
+        char token[OPERATION_TOKEN_BYTES], report[SOCKET_REPORT_LINE_BYTES], both[sizeof token + sizeof report];
+        http_head head = { .status = 200,
+                           .content_type = hrana_content_type(p->body.encoding),
+                           .served_by = true,
+                           .fields = operation_token(ex, ex->op->done_index, token) };
+        if (p->report.sequels != 0) {
+                (void) snprintf(both, sizeof both, "%s%s", head.fields != NULL ? head.fields : "",
+                                socket_report_line(p->report, report));
+                head.fields = both;
+        }
         if (r < 0 || p->run.work.no_memory) {
                 answer_error(ex, 500,
                              r == RQ_EPROTO ? "rq-store is of another version: what the requests did is not known"
@@ -390,6 +407,23 @@ static bool can_replay(const pipeline *p) {
         return can;
 }
 
+static bool may_resume(const pipeline *p) {
+        return p->run.is_retried && hrana_baton_has_transaction(p->body.baton) &&
+               json_tree_member(p->body.root, RELAYED_RESUME) != NULL;
+}
+
+/* The baton's transaction was not committed, and never will be. If an earlier attempt has written after its end, the
+ * statements before that write are replayed as those of an open transaction. */
+static void resume(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        session *s = &p->stream.session;
+        if (!hrana_stream_begin_again(&p->stream, p->body.baton)) {
+                p->run.lost = s->transaction;
+                s->phase = hrana_memory_is_empty(&p->memory) ? PHASE_IN_DOUBT : PHASE_OPEN;
+        }
+        run_body(ex);
+}
+
 static void on_known(void *arg, const call_result *result) {
         exchange *ex = arg;
         pipeline *p = pipeline_of(ex);
@@ -408,6 +442,8 @@ static void on_known(void *arg, const call_result *result) {
                 answer_error(ex, 504, KEPT_LATE_TEXT, "OUTCOME_UNKNOWN", ERROR_DEADLINE_PASSED);
         else if (r < 0)
                 answer_overloaded(ex);
+        else if (p->expired && may_resume(p) && can_replay(p))
+                resume(ex);
         else if (p->expired && hrana_memory_is_empty(&p->memory))
                 answer_expired(ex);
         else if (!can_replay(p))
@@ -530,6 +566,8 @@ static void start_on_session(exchange *ex) {
         p->is_open = is_open;
         if (!is_open && !has_key)
                 answer_expired(ex);
+        else if (!has_key && p->stream.session.phase == PHASE_IN_DOUBT && may_resume(p)) /* its user can't commit */
+                resume(ex);
         else if (!has_key || has_nothing_to_find(p, attempt))
                 run_body(ex);
         else if (p->memory.deadline_us != 0)
@@ -542,7 +580,7 @@ static void on_granted(session_work *work, const named_refusal *refusal) {
         exchange *ex = work->client;
         pipeline *p = pipeline_of(ex);
         p->run.goes_on = NULL; /* the session does */
-        p->run.is_continued = p->body.baton.size > 0;
+        p->run.is_continued = p->body.baton.size > 0 && !p->relay.shares;
         if (refusal != NULL)
                 answer_error(ex, refusal->status, refusal->text,
                              refusal->status == 503 ? "SQLITE_BUSY" : "SESSION_EXPIRED", refusal->error);
@@ -556,9 +594,20 @@ static named_need need_of(pipeline *p) {
         return visit_requests(p, only_reads, &p->stream) ? NAMED_ONLY_READS : NAMED_MAY_WRITE;
 }
 
+static bool writes_nothing(const hrana_request *request, void *stream) {
+        return !hrana_request_writes(stream, request);
+}
+
 static void start(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         named_refusal refusal;
+        p->is_of_socket = socket_relay_read(p->body.root, &p->relay);
+        if (p->relay.lost != 0 && !visit_requests(p, writes_nothing, &p->stream)) {
+                char text[HRANA_SEQUEL_TEXT_BYTES];
+                p->report.refused = hrana_sequels_explain(p->relay.lost, text);
+                answer_error(ex, 409, text, "SQLITE_ERROR", ERROR_CONFLICT);
+                return;
+        }
         if (ex->params.named.size == 0) {
                 start_on_session(ex);
                 return;

@@ -247,7 +247,13 @@ static void on_result(session_work *work, const session_result *result) {
                 run->error = result->call->fields.error;
                 run->has_written |= result->call->via_log;
         }
-        if (result->refusal != NULL)
+        if (result->code == ERROR_SQLITE_ABORT && !rq_uuid_is_zero(&run->lost) &&
+            rq_uuid_equal(&run->lost, &work->session->transaction))
+                step_refused(run,
+                             "database is locked: the transaction was lost with the connection to its node, and none "
+                             "of it was committed. Roll it back, and run it again",
+                             ERROR_SQLITE_BUSY, ERROR_NOT_COMMITTED);
+        else if (result->refusal != NULL)
                 step_refused(run, result->refusal, result->code, result->error);
         else if (result->document.size == 0)
                 step_done(run, NULL);
@@ -257,11 +263,27 @@ static void on_result(session_work *work, const session_result *result) {
                 take_result(run, result->document);
 }
 
+/* The earlier attempt may have changed the temporary tables after its last write, and no record says so. Under a number
+ * that no store knows, they are reported as lost. */
+static void disown_temporary(session *s, call *c) {
+        session_notes notes;
+        if (!session_notes_read(rq_bytes_text(s->state), &notes) || notes.temporary == 0)
+                return;
+        rq_random_bytes(&notes.temporary, sizeof notes.temporary);
+        notes.temporary |= 1;
+        session_notes_write(&notes, s->state);
+        c->session = rq_bytes_text(s->state);
+}
+
 static int before_call(session_work *work, call *c, call_result *ret_result) {
-        const hrana_run *run = (const hrana_run *) work;
+        hrana_run *run = (hrana_run *) work;
         if (run->memory == NULL || c->kind == CALL_RESOLVE)
                 return 0;
-        return hrana_memory_replay(run->memory, run->step, session_in_transaction(work->session), c, ret_result);
+        const int r = hrana_memory_replay(run->memory, run->step, session_in_transaction(work->session), c, ret_result);
+        if (r == 0 && run->has_replayed && run->is_retried)
+                disown_temporary(work->session, c);
+        run->has_replayed = r > 0;
+        return r;
 }
 
 /* Whether another attempt may get a different result for this call. */

@@ -27,6 +27,7 @@ struct hrana_run {
         bool (*goes_on)(const hrana_run *run);
 
         bool is_retried;         /* the client retries transient failures, so the first one stops the run */
+        rq_uuid lost;            /* this transaction was lost in a failover, and fails like one with a conflict */
         bool is_continued;       /* the stream has had a request before */
         bool as_entries;         /* the answer to a batch is what a cursor gives, a line each */
         bool failed;             /* the answer is an Error, else the response's "result", or nothing */
@@ -43,6 +44,7 @@ struct hrana_run {
         uint8_t *outcomes;       /* of its steps */
         uint32_t outcome_room;
         rq_buf errors;
+        bool has_replayed;       /* a call had its result from an earlier attempt */
         bool undone;             /* the batch's transaction has failed, and its ROLLBACK is still to come */
 };
 

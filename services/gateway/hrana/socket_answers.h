@@ -18,8 +18,7 @@ typedef struct hrana_socket {
         rq_hash128 shown;        /* the token of its hello */
         rq_hash128 owner;        /* whose that is: access_token_identity() */
         bool greeted;
-        const char *unheeded;    /* a setting that ended with its stream before anything heeded it; NULL: none */
-        bool undone;             /* so did a transaction that a text had left open */
+        uint32_t lost_sequels;   /* hrana/sequel.h */
         bool held;               /* nothing goes on before the client has read */
         char name[NAMED_BYTES + 1]; /* of the session whose URL it came to; empty: each stream is a session */
         named_session *named;

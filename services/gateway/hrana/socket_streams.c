@@ -1,12 +1,11 @@
 #include "hrana/socket_streams.h"
 
-#include <stdio.h>
-
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "hrana/look_ahead.h"
 #include "hrana/results.h"
 #include "hrana/run.h"
+#include "hrana/sequel.h"
 #include "request/answers.h"
 
 typedef struct waiting_request {
@@ -135,36 +134,9 @@ static void answer_cursor(socket_stream *stream, const hrana_request *request) {
 
 /* --- requests of a stream, one after the other ----------------------------------------------- */
 
-/* A client that opens a stream for each statement may expect a setting or a transaction to hold for the next one. */
-static void note_lost_sequel(const socket_stream *stream) {
-        const session *s = &stream->stream.session;
-        const session_sequel sequel = stream->run.work.sequel;
-        if (stream->run.work.session != s)
-                return;
-        stream->socket->undone |= sequel == SEQUEL_TRANSACTION && session_in_transaction(s);
-        for (unsigned i = SQL_SETTINGS; sequel == SEQUEL_SETTING && i-- > 0;) {
-                const bool on = (s->settings_on & 1u << i) != 0;
-                if ((s->settings & 1u << i) != 0 && session_differs(s, (sql_setting) i, on))
-                        stream->socket->unheeded = sql_setting_text((sql_setting) i, on);
-        }
-}
-
-static void refuse_unheeded(socket_stream *stream) {
-        if (stream->socket->undone) {
-                stream->socket->undone = false;
-                hrana_run_refuse(&stream->run,
-                                 "not done: a text on this connection left a transaction open, and nothing of it was "
-                                 "kept, since its stream ended with it. Send COMMIT in the same text; without it, send "
-                                 "this again",
-                                 "SQLITE_ERROR", ERROR_CONFLICT);
-                return;
-        }
-        char text[256];
-        (void) snprintf(text, sizeof text,
-                        "not done: %s on this connection was for no statement, since its stream ended with it. Send it "
-                        "together with the statements that it is for, as a batch; without it, send this again",
-                        stream->socket->unheeded);
-        stream->socket->unheeded = NULL;
+static void refuse_for_sequel(socket_stream *stream) {
+        char text[HRANA_SEQUEL_TEXT_BYTES];
+        stream->socket->lost_sequels &= ~hrana_sequels_explain(stream->socket->lost_sequels, text);
         hrana_run_refuse(&stream->run, text, "SQLITE_ERROR", ERROR_CONFLICT);
 }
 
@@ -186,8 +158,8 @@ static named_need need_of(const socket_stream *stream) {
 
 static void start_request(socket_stream *stream) {
         hrana_socket *s = stream->socket;
-        if ((s->undone || s->unheeded != NULL) && hrana_request_writes(&stream->stream, &stream->first->request))
-                refuse_unheeded(stream);
+        if (s->lost_sequels != 0 && hrana_request_writes(&stream->stream, &stream->first->request))
+                refuse_for_sequel(stream);
         else if (s->named != NULL)
                 named_acquire(s->named, &stream->run.lock, &stream->run.work, need_of(stream), on_granted);
         else
@@ -213,7 +185,7 @@ static void go_on(socket_stream *stream) {
                 }
                 if (stream->first->request.kind == HRANA_CLOSE_STREAM) {
                         const hrana_request closed = stream->first->request;
-                        note_lost_sequel(stream);
+                        s->lost_sequels |= hrana_sequels_of(&stream->run);
                         free_stream(stream);
                         hrana_socket_respond(s, &closed, (rq_bytes) {0});
                         break;

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/hex.h"
+#include "server/fields.h"
 #include "state/gateway.h"
 
 /* Its baton has this name in hex digits. Guessing one is as hard as guessing a key. A transaction's is its id, and
@@ -100,6 +101,30 @@ static bool take_idle(rq_bytes baton, hrana_stream *ret_stream) {
         return true;
 }
 
+/* Follows ON in the baton of a transaction that has run no statement. Older versions skip it. */
+static const char *pending_mark(session_phase phase) {
+        if (phase == PHASE_DEFERRED)
+                return "-p";
+        return phase == PHASE_IMMEDIATE ? "-i" : "";
+}
+
+bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
+        rq_bytes notes = baton;
+        const rq_bytes head = field_take(&notes, '.');
+        static const session_phase phases[] = { PHASE_DEFERRED, PHASE_IMMEDIATE };
+        session *s = &stream->session;
+        for (size_t i = 0; i < sizeof phases / sizeof phases[0] && head.size >= 2; i++) {
+                if (memcmp(head.data + head.size - 2, pending_mark(phases[i]), 2) != 0 ||
+                    !session_restore_state(s, notes))
+                        continue;
+                session_restore_settings(s, s->settings, s->settings_on);
+                s->phase = phases[i];
+                s->transaction = rq_uuid_random();
+                return true;
+        }
+        return false;
+}
+
 /* "tID-NUMBER-SETTINGS-ON.NOTES". If the transaction isn't here any more, or has gone on without its client, nobody
  * knows what became of it: the last request may have been its COMMIT. The session then goes on with the baton's notes.
  * Without them it would forget its temporary tables, and their names would mean tables of the database. */
@@ -165,8 +190,8 @@ static void write_baton(const hrana_stream *stream, const rq_uuid *name, uint64_
         const bool plain = s->state[0] == '\0' || node_view_lacks_sessions(&s->gw->node);
         rq_hex_write(name->bytes, sizeof name->bytes, digits);
         if (session_in_transaction(s)) {
-                (void) snprintf(baton, HRANA_BATON_BYTES, "t%s-%x-%x-%x%s%s", digits, (unsigned) stream->batons, said,
-                                on, plain ? "" : ".", plain ? "" : s->state);
+                (void) snprintf(baton, HRANA_BATON_BYTES, "t%s-%x-%x-%x%s%s%s", digits, (unsigned) stream->batons,
+                                said, on, pending_mark(s->phase), plain ? "" : ".", plain ? "" : s->state);
                 return;
         }
         const size_t used = hrana_stream_is_idle(stream) ? 0

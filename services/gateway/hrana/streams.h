@@ -34,6 +34,10 @@ static inline bool hrana_baton_has_transaction(rq_bytes baton) { return baton.si
  * baton carries. */
 bool hrana_streams_take(gateway *gw, rq_bytes baton, hrana_stream *ret_stream);
 
+/* For a stream whose transaction is certainly lost. If that had run no statement when the baton was given, begins a new
+ * one in its place, and returns true. */
+bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton);
+
 /* Keeps *take_stream, which is empty then, for the client's next request. Errors: RQ_ENOMEM; the stream has ended. */
 rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton[static HRANA_BATON_BYTES]);
 
