@@ -21,6 +21,7 @@
 #include "membership/recovery.h"
 #include "membership/roster.h"
 #include "node/leader.h"
+#include "node/origin.h"
 #include "node/replies.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
@@ -239,6 +240,7 @@ rq_err folder_open(consensus *c) {
         c->unformed = f.unformed;
         c->raft_id = membership_raft_id(&f.identity.disk_uuid);
         left_behind_load(c);
+        origin_load(c);
         old_copies_recall_promises(c);
         c->not_a_voter = f.hardstate.not_a_voter;
         say_what_was_found(c, &f);

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "compare/comparison.h"
+#include "compare/copy_check.h"
 #include "compare/digests.h"
 #include "compare/divergence.h"
 #include "compare/source_check.h"
@@ -171,6 +172,7 @@ static void turn(consensus *c) {
         positions_turn(c);
         snapshot_receipt_turn(c->receipt);
         divergence_turn(c->divergence);
+        copy_check_turn(c);
         stuck_turn(c);
         horizon_turn(c);
         storage_write_hint(c, false);
@@ -282,6 +284,7 @@ static bool make_parts(consensus *c) {
         c->safety = safety_new();
         c->horizon = horizon_new();
         c->source_check = source_check_new();
+        c->copy_check = copy_check_new();
         c->positions = positions_new();
         c->backups = backups_new();
         c->alarms = member_alarms_new();
@@ -305,7 +308,7 @@ static bool make_parts(consensus *c) {
                c->behind != NULL && c->removals != NULL && c->told != NULL && c->members != NULL &&
                c->feed != NULL && c->handover != NULL && c->probes != NULL && c->shipping != NULL &&
                c->comparison != NULL && c->safety != NULL && c->positions != NULL && c->purge != NULL &&
-               c->horizon != NULL && c->source_check != NULL;
+               c->horizon != NULL && c->source_check != NULL && c->copy_check != NULL;
 }
 
 static void free_parts(consensus *c) {
@@ -313,7 +316,7 @@ static void free_parts(consensus *c) {
                 c->gateways, c->clocks, c->copies,   c->removals, c->told,
                 c->members,  c->feed,   c->handover, c->probes,   c->shipping, c->release, c->backups,
                 c->twins,    c->former, c->behind,   c->pace, c->safety,
-                c->positions, c->purge, c->horizon, c->source_check,
+                c->positions, c->purge, c->horizon, c->source_check, c->copy_check,
         };
         for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
                 free(parts[i]);

@@ -28,6 +28,7 @@
 #include "node/disk_pace.h"
 #include "node/leader.h"
 #include "node/member_alarms.h"
+#include "node/origin.h"
 #include "node/safety.h"
 #include "probes.h"
 #include "snapshot/snapshot_in.h"
@@ -118,6 +119,11 @@ static json_t *node(const consensus *c, const member *m, const consensus_probe *
                 (void) json_object_set_new(o, "outcomes",
                                            json_string(divergence_verdict_text(compared.judgement.verdict)));
                 (void) json_object_set_new(o, "outcomes_index", number(compared.judgement.index));
+        }
+        const uint32_t origin = self ? c->origin : compared.origin;
+        if (origin != ORIGIN_NONE) {
+                const char *source = origin_name(c, origin);
+                (void) json_object_set_new(o, "unverified_copy_of", json_string(source != NULL ? source : ""));
         }
         if (compared.profile != 0)
                 add_profile(o, &compared);
@@ -514,6 +520,7 @@ static json_t *alarms_object(const consensus *c) {
                 { "log_failed", c->log_failed },
                 { "log_slow", is_slow },
                 { "database_differs", c->store_out || c->store_refuted },
+                { "database_unverified", c->origin != ORIGIN_NONE && !c->unformed },
                 { "no_leader", raft_leader_of(r) == 0 && !c->unformed && !c->removed },
                 { "backups_late", backups_late_us(c->backups, rq_clock_mono_us()) > 0 },
                 { "no_cluster", c->unformed && !c->left_behind },

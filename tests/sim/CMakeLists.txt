@@ -8,7 +8,7 @@ add_executable(rq-sim check_bounds.c check_commit.c check_election.c check_insta
                ${production}/snapshot/snapshot_verdict.c ${production}/snapshot/reseed.c ${production}/compare/stuck.c ${production}/compare/divergence.c ${production}/node/log_release.c ${production}/node/plan_writes.c
                ${production}/membership/old_copies.c ${production}/membership/twins.c ${production}/node/starts.c
                ${production}/node/witness_log.c ${production}/snapshot/position.c ${production}/peer/peer_seal.c
-  ${production}/node/horizon.c ${production}/peer/peer_horizon.c
+  ${production}/node/horizon.c ${production}/node/origin.c ${production}/peer/peer_horizon.c
   ${production}/peer/peer_outcomes.c ${production}/peer/peer_snapshot.c)
 target_include_directories(rq-sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_include_directories(rq-sim PRIVATE $<TARGET_PROPERTY:rq_consensus_parts,INTERFACE_INCLUDE_DIRECTORIES>)

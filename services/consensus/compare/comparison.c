@@ -126,7 +126,7 @@ typedef struct answers_of_piece {
                 uint64_t hash;
                 bool voter;
         } v[MEMBERSHIP_COUNT_MAX];
-        uint32_t voters; /* of the cluster */
+        size_t databases; /* members that have one */
         bool complete;
 } answers_of_piece;
 
@@ -151,7 +151,7 @@ static void gather(const consensus *c, const membership *m, answers_of_piece *re
                 uint64_t hash = p->hash;
                 if (m->members[i].witness)
                         continue;
-                ret->voters += m->members[i].voter;
+                ret->databases++;
                 if (id == c->raft_id || divergence_digest_of(c->divergence, id, p->index, &hash)) {
                         ret->v[ret->count].id = id;
                         ret->v[ret->count].hash = hash;
@@ -195,9 +195,17 @@ static void add_node(difference *d, raft_id id) {
                 d->nodes[d->count++] = id;
 }
 
+static outcomes_set members_with(const outcomes_table *table, const answers_of_piece *a, uint64_t hash) {
+        outcomes_set set = 0;
+        for (size_t i = 0; i < a->count; i++)
+                if (a->v[i].hash == hash)
+                        set |= outcomes_set_of(table, a->v[i].id);
+        return set;
+}
+
 /* Whose digest isn't that of most voters. If no majority agrees, nobody knows who is right: all are named that differ
  * from the largest group. */
-static void judge(comparison *p, const answers_of_piece *a) {
+static void judge(comparison *p, const outcomes_table *table, const answers_of_piece *a) {
         uint64_t best = p->hash;
         uint32_t best_voters = 0, alike = 0;
         for (size_t i = 0; i < a->count; i++) {
@@ -210,14 +218,15 @@ static void judge(comparison *p, const answers_of_piece *a) {
                         best = a->v[i].hash;
                 }
         }
-        p->partial |= a->count < 2;
-        p->disputed |= alike != a->count && (best != p->hash || best_voters <= a->voters / 2);
+        const bool decided = outcomes_is_majority(table, members_with(table, a, best));
+        p->partial |= alike < a->databases && outcomes_count_independent(table, members_with(table, a, p->hash)) < 2;
+        p->disputed |= alike != a->count && (best != p->hash || !decided);
         difference *d = alike == a->count ? NULL : difference_of(p);
         for (size_t i = 0; d != NULL && i < a->count; i++)
                 if (a->v[i].hash != best)
                         add_node(d, a->v[i].id);
         if (d != NULL)
-                d->decided = d->decided && best_voters > a->voters / 2;
+                d->decided = d->decided && decided;
 }
 
 /* --- the turn ----------------------------------------------------------------- */
@@ -289,9 +298,9 @@ void comparison_turn(consensus *c) {
                 return;
         }
         gather(c, m, &a);
+        if (!a.complete && waits)
+                return;
         if (!a.complete && p->hash != 0) {
-                if (waits)
-                        return;
                 if (++p->left_out_tries < TRIES) {
                         ask(c, now_us);
                         return;
@@ -299,7 +308,9 @@ void comparison_turn(consensus *c) {
                 note_silent(c, m, &a);
         }
         if (p->hash != 0)
-                judge(p, &a);
+                judge(p, divergence_outcomes(c->divergence), &a);
+        else
+                p->partial |= a.count > 1; /* another node can read it */
         go_on(p);
         consensus_wake(c);
 }
@@ -310,7 +321,7 @@ comparison_result comparison_result_of(const consensus *c) {
                 return COMPARISON_PENDING;
         if (p->disputed)
                 return COMPARISON_DISPUTED;
-        return p->state == COMPARISON_DONE && !p->partial && p->unread == 0 ? COMPARISON_CONFIRMED : COMPARISON_PARTIAL;
+        return p->state == COMPARISON_DONE && !p->partial ? COMPARISON_CONFIRMED : COMPARISON_PARTIAL;
 }
 
 uint64_t comparison_deadline_us(const consensus *c) {

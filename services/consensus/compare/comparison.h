@@ -19,9 +19,10 @@ void comparison_pass_over(consensus *c, raft_id id); /* the one under way doesn'
 
 typedef enum comparison_result {
         COMPARISON_PENDING,   /* it is under way */
-        COMPARISON_CONFIRMED, /* another node has compared each piece, and none of them disputes this node's content */
+        /* Each piece that any node can read is the same in two independent databases, or in all. None is disputed. */
+        COMPARISON_CONFIRMED,
         COMPARISON_DISPUTED,  /* a node has other content, and no majority of the voters has this node's */
-        COMPARISON_PARTIAL,   /* nothing is disputed, but not all was compared */
+        COMPARISON_PARTIAL,   /* nothing is disputed, but not all is confirmed */
 } comparison_result;
 /* What the last comparison says of this node's database. */
 comparison_result comparison_result_of(const consensus *c);

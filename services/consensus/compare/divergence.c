@@ -30,6 +30,7 @@ typedef struct told {
         raft_id id;                 /* 0: free */
         uint64_t since_us;          /* when the connection began on which the member was told */
         uint64_t profile, generation;
+        uint32_t origin;
         raft_index index, digest_index; /* of the last mark, and of the last digest, that it was told */
         uint64_t logged_profile;
         outcomes_verdict logged;
@@ -109,6 +110,7 @@ static const char *name_of(const consensus *c, raft_id id) {
 static outcomes_member *myself(divergence *d) {
         outcomes_member *m = member_of(d, d->c->raft_id);
         if (m != NULL && d->generation != 0) {
+                m->origin = d->c->origin;
                 m->profile = d->profile.digest;
                 m->extensions = d->profile.extensions;
                 memcpy(m->sqlite_version, d->profile.sqlite_version, sizeof m->sqlite_version);
@@ -159,6 +161,8 @@ bool divergence_digest_of(const divergence *d, raft_id id, raft_index index, uin
         const outcomes_member *m = outcomes_find((outcomes_table *) (uintptr_t) &d->outcomes, id);
         return m != NULL && outcome_marks_find(&m->digests, index, ret_hash);
 }
+
+const outcomes_table *divergence_outcomes(const divergence *d) { return &d->outcomes; }
 
 bool divergence_wants_digests(const divergence *d) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
@@ -218,10 +222,13 @@ static void on_profile(void *arg, const peer_profile *profile) {
 static void on_outcomes(void *arg, const peer_outcomes *said) {
         divergence *d = ((consensus *) arg)->divergence;
         outcomes_member *m = member_of(d, said->from);
-        if (m != NULL && said->content) {
+        if (m == NULL)
+                return;
+        m->origin = said->origin;
+        if (said->content) {
                 outcomes_take_digests(m, said->generation, said->marks, said->count);
                 look_soon(d);
-        } else if (m != NULL) {
+        } else {
                 outcomes_take(m, said->generation, said->marks, said->count);
         }
 }
@@ -282,7 +289,9 @@ static bool reach(divergence *d, raft_id id, told **ret_told) {
 
 /* Sends the marks behind *told_index, and moves that on. */
 static void tell_marks(divergence *d, const told *t, bool content, const outcome_marks *marks, raft_index *told_index) {
-        peer_outcomes message = { .from = d->c->raft_id, .to = t->id, .generation = d->generation, .content = content };
+        peer_outcomes message = {
+                .from = d->c->raft_id, .to = t->id, .generation = d->generation, .origin = t->origin, .content = content
+        };
         size_t i = 0;
         while (i < marks->count && marks->v[i].index <= *told_index)
                 i++;
@@ -309,17 +318,20 @@ static void tell(divergence *d, raft_id id, const outcomes_member *self) {
                 t->profile = d->profile.digest;
         }
         const bool knows_digests = peers_view_of(d->c->peers, id, &view) && view.protocol_minor >= DIGESTS_MINOR;
-        if (t->generation != d->generation) {
+        if (t->generation != d->generation || t->origin != self->origin) {
                 /* It may be long until there is something to say, and what was said before is of
                  * another database. */
-                const peer_outcomes nothing = {
-                        .from = d->c->raft_id, .to = id, .generation = d->generation, .content = true
-                };
+                const peer_outcomes nothing = { .from = d->c->raft_id,
+                                                .to = id,
+                                                .generation = d->generation,
+                                                .origin = self->origin,
+                                                .content = true };
                 if (knows_digests && peers_send_outcomes(d->c->peers, &nothing) < 0)
                         return;
                 t->index = t->digest_index = 0;
         }
         t->generation = d->generation;
+        t->origin = self->origin;
         tell_marks(d, t, false, &self->marks, &t->index);
         if (knows_digests)
                 tell_marks(d, t, true, &self->digests, &t->digest_index);
@@ -391,7 +403,7 @@ static void say(divergence *d, raft_id id, uint64_t now_us) {
 /* Remembers a dispute beyond the few marks that are kept. It ends when a majority confirms this node, or when one of
  * the two stores starts again. */
 static void note_dispute(divergence *d, const outcomes_judgement *own) {
-        uint32_t voters = 0, confirming = 0;
+        outcomes_set confirming = 0;
         bool is_open = false;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &d->outcomes.members[i];
@@ -405,12 +417,11 @@ static void note_dispute(divergence *d, const outcomes_judgement *own) {
         }
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX && d->dispute.id != 0; i++) {
                 const outcomes_member *m = &d->outcomes.members[i];
-                const bool votes = m->id != 0 && m->voter;
                 is_open |= m->id == d->dispute.id && m->generation == d->dispute.generation;
-                voters += votes;
-                confirming += votes && outcomes_has(&d->outcomes, m->id, d->dispute.own.index, d->dispute.own.hash);
+                if (outcomes_has(&d->outcomes, m->id, d->dispute.own.index, d->dispute.own.hash))
+                        confirming |= outcomes_set_of(&d->outcomes, m->id);
         }
-        if (!is_open || 2 * confirming > voters)
+        if (!is_open || outcomes_is_majority(&d->outcomes, confirming))
                 d->dispute.id = 0;
 }
 
@@ -587,6 +598,8 @@ bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_vi
                 return false;
         *ret_view = (divergence_view) {
                 .judgement = outcomes_judge(&d->outcomes, id),
+                .generation = m->generation,
+                .origin = m->origin,
                 .profile = m->profile,
                 .extensions = m->extensions,
                 .sqlite_version = m->sqlite_version,

@@ -30,6 +30,8 @@ void divergence_on_digest(divergence *d, outcome_mark digest); /* the digest of 
 raft_id divergence_by_content(const divergence *d, raft_index *ret_index);
 bool divergence_digest_of(const divergence *d, raft_id id, raft_index index, uint64_t *ret_hash);
 
+const outcomes_table *divergence_outcomes(const divergence *d);
+
 /* Whether a connected member has another database than before, of which nothing was compared yet. */
 bool divergence_wants_digests(const divergence *d);
 
@@ -39,6 +41,8 @@ uint64_t divergence_deadline_us(const divergence *d); /* UINT64_MAX: none */
 /* For status. False: id isn't a member. */
 typedef struct divergence_view {
         outcomes_judgement judgement;
+        uint64_t generation;        /* of its marks; 0: it has told none */
+        uint32_t origin;
         uint64_t profile;           /* 0: not known */
         uint32_t extensions;
         const char *sqlite_version; /* ""; borrowed */

@@ -11,7 +11,13 @@
 
 enum { RECHECK_US = 60 * 1000 * 1000 }; /* how long a disputed database stays so without another comparison */
 
-typedef enum check_state { CHECK_NONE, CHECK_RUNNING, CHECK_PASSED, CHECK_DISPUTED } check_state;
+typedef enum check_state {
+        CHECK_NONE,
+        CHECK_RUNNING,
+        CHECK_PASSED,
+        CHECK_UNVERIFIED, /* the snapshot is sent, but the receiver's copy gets no vote of its own */
+        CHECK_DISPUTED,
+} check_state;
 
 struct source_check {
         check_state state;
@@ -70,11 +76,17 @@ static check_state refuse(consensus *c, const member *receiver) {
         rq_log_event(LOG_ERR, RQ_MSG_DIVERGED,
                      "Node \"%s\" gets no snapshot: another node has different rows than this leader, and no majority "
                      "confirms the leader's. List the tables with rqctl consistency, and stop the node whose rows "
-                     "are wrong. Then restart the other of the two. Start the stopped node again once "
-                     "node \"%s\" is ready",
+                     "are wrong. Then restart the other of the two. Once node \"%s\" is ready, run "
+                     "rqd recover --rebuild on the stopped node, and start it",
                      receiver->node_id, receiver->node_id);
         c->source_check->disputed_us = rq_clock_mono_us();
         return CHECK_DISPUTED;
+}
+
+static check_state send_unverified(const member *receiver) {
+        rq_log_warning("Node \"%s\" gets a snapshot that could not be compared with an independent database first. Its "
+                       "copy cannot outvote other nodes until it has been verified", receiver->node_id);
+        return CHECK_UNVERIFIED;
 }
 
 static check_state conclude(consensus *c, const member *receiver) {
@@ -84,9 +96,7 @@ static check_state conclude(consensus *c, const member *receiver) {
         case COMPARISON_CONFIRMED:
                 return CHECK_PASSED;
         case COMPARISON_PARTIAL:
-                rq_log_warning("Not all of the database could be compared with another node. No difference was found, "
-                               "so node \"%s\" gets a snapshot of it", receiver->node_id);
-                return CHECK_PASSED;
+                return send_unverified(receiver);
         case COMPARISON_DISPUTED:
                 break;
         }
@@ -117,14 +127,13 @@ static check_state next_state(consensus *c, const membership *m) {
         }
         if (found.receiver == NULL)
                 return CHECK_NONE;
-        if (s->state != CHECK_PASSED && !can_compare && has_other_database(c, m)) {
-                if (divergence_is_disputed(c->divergence)) /* in an earlier term, maybe */
-                        return refuse(c, found.receiver);
-                rq_log_warning("Node \"%s\" gets a snapshot that could not be compared with another node first",
-                               found.receiver->node_id);
-        }
-        if (s->state == CHECK_PASSED || !can_compare)
+        if (s->state == CHECK_PASSED || s->state == CHECK_UNVERIFIED)
+                return s->state;
+        if (!can_compare && !has_other_database(c, m))
                 return CHECK_PASSED;
+        if (!can_compare) /* the dispute may be from an earlier term */
+                return divergence_is_disputed(c->divergence) ? refuse(c, found.receiver)
+                                                             : send_unverified(found.receiver);
         if (s->state != CHECK_RUNNING) {
                 rq_log_notice("Comparing the database with other nodes before node \"%s\" gets a snapshot of it",
                               found.receiver->node_id);
@@ -143,4 +152,5 @@ void source_check_turn(consensus *c) {
                 *s = (source_check) { .term = raft_term_of(r) };
         s->state = m != NULL && m->count > 2 && raft_role_of(r) == RAFT_LEADER ? next_state(c, m) : CHECK_NONE;
         c->snapshots_held = s->state == CHECK_RUNNING || s->state == CHECK_DISPUTED;
+        c->snapshots_unverified = s->state == CHECK_UNVERIFIED;
 }

@@ -2,6 +2,15 @@
 
 #include <string.h>
 
+#include "base/checksum.h"
+
+_Static_assert(MEMBERSHIP_COUNT_MAX <= 32, "an outcomes_set has a bit for each member");
+
+uint32_t outcomes_origin_of(const char *node_id) {
+        const uint32_t sum = rq_crc32c(0, node_id, strlen(node_id));
+        return sum == ORIGIN_NONE || sum == ORIGIN_UNKNOWN ? 1 : sum;
+}
+
 static const outcomes_member *find(const outcomes_table *o, raft_id id) {
         for (size_t i = 0; id != 0 && i < MEMBERSHIP_COUNT_MAX; i++)
                 if (o->members[i].id == id)
@@ -29,9 +38,42 @@ void outcomes_set_members(outcomes_table *o, const membership *m) {
                 if (find(o, id) == NULL && !m->members[i].witness) /* it has no outcomes, and no voice in them */
                         add(o, id);
                 outcomes_member *known = outcomes_find(o, id);
-                if (known != NULL)
-                        known->voter = m->members[i].voter;
+                if (known == NULL)
+                        continue;
+                known->voter = m->members[i].voter;
+                known->own_lineage = outcomes_origin_of(m->members[i].node_id);
         }
+}
+
+outcomes_set outcomes_set_of(const outcomes_table *o, raft_id id) {
+        const outcomes_member *m = find(o, id);
+        return m != NULL ? (outcomes_set) 1 << (m - o->members) : 0;
+}
+
+uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set) {
+        uint32_t lineages[MEMBERSHIP_COUNT_MAX], count = 0;
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+                const outcomes_member *m = &o->members[i];
+                if ((set >> i & 1) == 0 || m->origin == ORIGIN_UNKNOWN)
+                        continue;
+                uint32_t k = 0;
+                lineages[count] = m->origin != ORIGIN_NONE ? m->origin : m->own_lineage;
+                while (lineages[k] != lineages[count])
+                        k++;
+                count += k == count;
+        }
+        return count;
+}
+
+bool outcomes_is_majority(const outcomes_table *o, outcomes_set set) {
+        outcomes_set voters = 0;
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+                voters |= (outcomes_set) (o->members[i].id != 0 && o->members[i].voter) << i;
+        const int voter_count = __builtin_popcount(voters);
+        if (2 * __builtin_popcount(set & voters) <= voter_count)
+                return false;
+        const uint32_t lineages = outcomes_count_independent(o, set & voters);
+        return 2 * lineages > outcomes_count_independent(o, voters) && (lineages >= 2 || voter_count == 1);
 }
 
 static void add_marks(outcomes_member *m, uint64_t generation, outcome_marks *to, const outcome_mark *marks,
@@ -60,27 +102,32 @@ typedef struct poll {
         uint32_t voters, spoke;
         uint32_t largest;        /* how many have said the same */
         uint64_t hash;           /* which is this */
+        bool decided;            /* they are a majority */
 } poll;
 
 static poll poll_at(const outcomes_table *o, bool content, uint64_t index) {
         poll p = {0};
         uint64_t said[MEMBERSHIP_COUNT_MAX];
+        outcomes_set speakers[MEMBERSHIP_COUNT_MAX], largest = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &o->members[i];
                 if (m->id == 0 || !m->voter)
                         continue;
                 p.voters++;
+                speakers[p.spoke] = (outcomes_set) 1 << i;
                 p.spoke += outcome_marks_find(marks_of(m, content), index, &said[p.spoke]);
         }
         for (uint32_t i = 0; i < p.spoke; i++) {
-                uint32_t same = 0;
+                outcomes_set same = 0;
                 for (uint32_t k = 0; k < p.spoke; k++)
-                        same += said[k] == said[i];
-                if (same > p.largest) {
-                        p.largest = same;
+                        same |= said[k] == said[i] ? speakers[k] : 0;
+                if ((uint32_t) __builtin_popcount(same) > p.largest) {
+                        largest = same;
+                        p.largest = (uint32_t) __builtin_popcount(same);
                         p.hash = said[i];
                 }
         }
+        p.decided = outcomes_is_majority(o, largest);
         return p;
 }
 
@@ -104,7 +151,7 @@ static outcomes_judgement judge_marks(const outcomes_table *o, const outcomes_me
                 const outcome_mark *mark = &m->marks.v[i - 1];
                 const poll p = poll_at(o, false, mark->index);
                 j.voters = p.voters;
-                if (2 * p.largest > p.voters) {
+                if (p.decided) {
                         if (j.verdict == OUTCOMES_UNDECIDED && p.hash == mark->hash)
                                 return j; /* the members agreed before */
                         j.index = mark->index;
@@ -132,7 +179,7 @@ static outcomes_judgement judge_digests(const outcomes_table *o, const outcomes_
         for (size_t i = m != NULL ? m->digests.count : 0; i > 0; i--) {
                 const outcome_mark *mark = &m->digests.v[i - 1];
                 const poll p = poll_at(o, true, mark->index);
-                const bool decided = 2 * p.largest > p.voters, equal = p.spoke == 0 || p.hash == mark->hash;
+                const bool decided = p.decided, equal = p.spoke == 0 || p.hash == mark->hash;
                 const outcomes_judgement j = {
                         .verdict = decided                         ? (equal ? OUTCOMES_EQUAL : OUTCOMES_DIFFERENT)
                                    : equal && p.largest == p.spoke ? OUTCOMES_UNKNOWN

@@ -1,6 +1,8 @@
 /* Tells which members agree: it compares the marks of each member's running hash of outcomes. Pure;
  * docs/decisions/0023 has the reasons. A member can only spoil its own marks. A verdict on a node
- * needs a strict majority of all voters that have said the same. */
+ * needs a strict majority of all voters that have said the same.
+ *
+ * A database and its unverified copies are one lineage, and count once: see outcomes_is_majority(). */
 #ifndef RQ_CONSENSUS_OUTCOMES_H
 #define RQ_CONSENSUS_OUTCOMES_H
 
@@ -9,10 +11,18 @@
 
 enum { OUTCOMES_VERSION_MAX = 31 };
 
+/* An origin names the node of whose database another one is an unverified copy. It is a checksum of the node ID, which
+ * outlasts that node's Raft id. A collision merges two lineages, which only makes a majority harder to reach. */
+#define ORIGIN_NONE UINT32_C(0)   /* the database is independent */
+#define ORIGIN_UNKNOWN UINT32_MAX /* it may be a copy of any other, and belongs to no lineage */
+uint32_t outcomes_origin_of(const char *node_id); /* neither of those two */
+
 /* What one member has said of itself. */
 typedef struct outcomes_member {
         raft_id id;                  /* 0: the place is free */
         bool voter;
+        uint32_t origin;
+        uint32_t own_lineage;        /* its lineage while the origin is ORIGIN_NONE */
         uint64_t profile;            /* what its outcomes depend on; 0: not said */
         uint32_t extensions;         /* checksum of its extensions; 0: there are none */
         char sqlite_version[OUTCOMES_VERSION_MAX + 1];
@@ -31,6 +41,16 @@ typedef struct outcomes_table {
 void outcomes_set_members(outcomes_table *o, const membership *m);
 
 outcomes_member *outcomes_find(outcomes_table *o, raft_id id); /* NULL: it is no member */
+
+typedef uint32_t outcomes_set; /* of members: bit i stands for members[i] */
+outcomes_set outcomes_set_of(const outcomes_table *o, raft_id id); /* empty: it is no member */
+
+/* The number of lineages in the set. */
+uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set);
+
+/* Whether the set may overrule other members. It needs a strict majority of the voters and of their lineages. A single
+ * lineage is enough only if there is a single voter. */
+bool outcomes_is_majority(const outcomes_table *o, outcomes_set set);
 
 /* Adds a member's marks. Those of another generation are forgotten. */
 void outcomes_take(outcomes_member *m, uint64_t generation, const outcome_mark *marks, size_t count);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "io/identity.h"
+#include "io/origin_file.h"
 #include "io/promises_file.h"
 #include "io/starts_file.h"
 
@@ -20,7 +21,8 @@ bool folder_aside_is_there(int dir_fd) { return rq_aside_is_there(dir_fd); }
 
 static bool stays(const char *name) {
         return name[0] == '.' || strcmp(name, "lock") == 0 || strcmp(name, RQ_ASIDE_NAME) == 0 ||
-               strcmp(name, STARTS_NAME) == 0 || strcmp(name, PROMISES_NAME) == 0;
+               strcmp(name, STARTS_NAME) == 0 || strcmp(name, PROMISES_NAME) == 0 ||
+               strcmp(name, ORIGIN_FILE_NAME) == 0; /* it describes the store's database, which stays */
 }
 
 static void look_at_one(void *arg, const char *name) {

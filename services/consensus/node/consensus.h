@@ -73,6 +73,8 @@ typedef struct consensus {
          * of it. */
         bool store_refuted;
         bool snapshots_held;        /* no snapshot is begun: the database is being verified, or is disputed */
+        bool snapshots_unverified;  /* no independent database has confirmed this one, although one exists */
+        uint32_t origin;            /* node/origin.h */
         bool store_full;            /* it can't apply entries for lack of space */
 
         /* The parts, each with a state of its own: the service's own files, ... */
@@ -102,6 +104,7 @@ typedef struct consensus {
         struct digests *digests;
         struct comparison *comparison;
         struct source_check *source_check;
+        struct copy_check *copy_check;
         struct stuck *stuck;
         /* ... snapshot/, ... */
         struct snapshot_sends *sends;

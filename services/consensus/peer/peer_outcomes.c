@@ -36,7 +36,7 @@ size_t peer_outcomes_encode(const peer_outcomes *outcomes, uint8_t out[static PE
         put_head(out, outcomes->from, outcomes->to);
         rq_put_u64(out + 16, outcomes->generation);
         rq_put_u32(out + 24, outcomes->count);
-        rq_put_u32(out + 28, 0);
+        rq_put_u32(out + 28, outcomes->origin);
         for (uint32_t i = 0; i < outcomes->count; i++) {
                 rq_put_u64(payload + i * PEER_OUTCOMES_MARK_BYTES, outcomes->marks[i].index);
                 rq_put_u64(payload + i * PEER_OUTCOMES_MARK_BYTES + 8, outcomes->marks[i].hash);
@@ -56,6 +56,7 @@ rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_
         ret_outcomes->from = rq_get_u64(in);
         ret_outcomes->to = rq_get_u64(in + 8);
         ret_outcomes->generation = rq_get_u64(in + 16);
+        ret_outcomes->origin = rq_get_u32(in + 28);
         ret_outcomes->count = count;
         for (uint32_t i = 0; i < count; i++) {
                 const uint8_t *at = payload.data + i * PEER_OUTCOMES_MARK_BYTES;

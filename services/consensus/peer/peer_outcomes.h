@@ -35,6 +35,7 @@ typedef struct peer_outcomes {
         raft_id from, to;
         bool content;              /* DIGESTS; by the frame's type */
         uint64_t generation;
+        uint32_t origin;           /* of the sender's database; version 0.3 sends ORIGIN_NONE */
         /* At most PEER_OUTCOMES_MARKS_MAX. 0, for DIGESTS only: what was known is forgotten. */
         uint32_t count;
         outcome_mark marks[PEER_OUTCOMES_MARKS_MAX]; /* by rising index */

@@ -1,6 +1,6 @@
 #include "peer/peer_snapshot.h"
 
-enum { CHUNK_PACKED = 1 };
+enum { CHUNK_PACKED = 1, OFFER_VERIFIED = 1 };
 
 void peer_snapshot_offer_encode(const peer_snapshot_offer *offer, uint8_t out[static PEER_SNAPSHOT_OFFER_BYTES]) {
         memset(out, 0, PEER_SNAPSHOT_OFFER_BYTES);
@@ -16,6 +16,8 @@ void peer_snapshot_offer_encode(const peer_snapshot_offer *offer, uint8_t out[st
         rq_put_u64(out + 80, offer->clock_us);
         rq_put_u64(out + 88, offer->configuration_index);
         rq_put_u32(out + 96, offer->membership_bytes);
+        rq_put_u32(out + 100, offer->verified ? OFFER_VERIFIED : 0);
+        rq_put_u32(out + 104, offer->origin);
 }
 
 rq_err peer_snapshot_offer_decode(rq_bytes body, rq_bytes payload, peer_snapshot_offer *ret_offer) {
@@ -34,6 +36,8 @@ rq_err peer_snapshot_offer_decode(rq_bytes body, rq_bytes payload, peer_snapshot
                 .clock_us = rq_get_u64(in + 80),
                 .configuration_index = rq_get_u64(in + 88),
                 .membership_bytes = rq_get_u32(in + 96),
+                .verified = (rq_get_u32(in + 100) & OFFER_VERIFIED) != 0,
+                .origin = rq_get_u32(in + 104),
         };
         memcpy(offer.disk_id.bytes, in + 32, RQ_UUID_BYTES);
         if (offer.session == 0 || offer.index == 0 || offer.index_term == 0 || offer.index_term > offer.term ||

@@ -34,6 +34,8 @@ typedef struct peer_snapshot_offer {
         uint64_t clock_us;              /* entry clock at index */
         raft_index configuration_index; /* of the entry that the membership comes from */
         uint32_t membership_bytes;      /* the payload's first part; the state follows */
+        bool verified;                  /* the receiver's copy counts as independent. Version 0.3 never says so */
+        uint32_t origin;                /* otherwise its origin (core/outcomes.h); ORIGIN_NONE stands for the sender */
 } peer_snapshot_offer;
 
 typedef struct peer_snapshot_chunk {

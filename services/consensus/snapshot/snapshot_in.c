@@ -6,7 +6,9 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
+#include "core/outcomes.h"
 #include "log/log_fields.h"
+#include "node/origin.h"
 #include "snapshot/rebase.h"
 #include "snapshot/reseed.h"
 #include "snapshot/snapshot_out.h"
@@ -37,6 +39,8 @@ struct snapshot_receipt {
         rq_task rebase;
         bool rebase_wanted;
         base_file base;          /* rebase.h: written, and not decided yet; empty: none */
+        bool is_origin_due;      /* a snapshot was installed, and the store's FETCH for it hasn't come yet */
+        uint32_t origin;         /* of that snapshot */
 };
 
 /* --- to the store ----------------------------------------------------------- */
@@ -236,7 +240,8 @@ static void on_staged(snapshot_receipt *s) {
                 forget(s);
                 return;
         }
-        if (write_base(s) < 0) {
+        /* After a crash during the installation, nobody knows which of the two databases the store has. */
+        if ((!s->offer.verified && origin_set(s->c, ORIGIN_UNKNOWN) < 0) || write_base(s) < 0) {
                 reply(s, &s->offer, PEER_SNAPSHOT_FAILED, 0, 0);
                 forget(s);
                 return;
@@ -256,10 +261,21 @@ static void log_seeded(const snapshot_receipt *s) {
                      m != NULL ? m->node_id : "?", s->offer.index);
 }
 
+static uint32_t origin_of_offer(const snapshot_receipt *s) {
+        if (s->offer.verified)
+                return ORIGIN_NONE;
+        if (s->offer.origin != ORIGIN_NONE)
+                return s->offer.origin;
+        const member *sender = members_find(s->c, s->offer.from);
+        return sender != NULL ? outcomes_origin_of(sender->node_id) : ORIGIN_UNKNOWN;
+}
+
 /* The store is durable at the snapshot. If the log fits, it goes on behind the snapshot. Otherwise
  * the log begins anew, unless it has committed entries beyond the snapshot by now. */
 static void on_done(snapshot_receipt *s) {
         log_seeded(s);
+        s->origin = origin_of_offer(s);
+        s->is_origin_due = true;
         switch (judge(s, &s->offer, SNAPSHOT_INSTALLED)) {
         case SNAPSHOT_NOT_NEEDED:
                 reply(s, &s->offer, PEER_SNAPSHOT_DONE, 0, 0);
@@ -319,6 +335,9 @@ static bool log_lacks_base(const snapshot_receipt *s) {
 
 bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_term term) {
         const base_file *base = &s->base;
+        /* Until this FETCH, the marks of the previous database were in use, and must not get the new one's origin. */
+        if (RQ_TAKE(s->is_origin_due, false))
+                (void) origin_set(s->c, s->origin); /* on failure, a comparison has to verify the database */
         if (s->rebase_wanted)
                 return true;
         if (s->phase == RECEIPT_STAGING)
@@ -436,6 +455,10 @@ uint64_t snapshot_receipt_deadline_us(const snapshot_receipt *s) {
         if (is_misfit(s) && !s->c->unformed)
                 return s->asked_us + ASK_US;
         return s->phase != RECEIPT_NONE ? s->heard_us + PATIENCE_US : UINT64_MAX;
+}
+
+bool snapshot_receipt_is_installing(const snapshot_receipt *s) {
+        return s->phase == RECEIPT_COMMITTING || s->is_origin_due;
 }
 
 const char *snapshot_receipt_view(const snapshot_receipt *s, uint64_t *ret_offset, uint64_t *ret_bytes) {

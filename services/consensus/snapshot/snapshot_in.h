@@ -43,6 +43,9 @@ bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_ter
 rq_err snapshot_receipt_on_offer(snapshot_receipt *s, const peer_snapshot_offer *offer, rq_bytes payload);
 void snapshot_receipt_on_chunk(snapshot_receipt *s, const peer_snapshot_chunk *chunk, rq_bytes data);
 
+/* Whether the store is replacing its database, or hasn't reported on the new one yet. */
+bool snapshot_receipt_is_installing(const snapshot_receipt *s);
+
 /* For status: "" if none is under way. Static text. */
 const char *snapshot_receipt_view(const snapshot_receipt *s, uint64_t *ret_offset, uint64_t *ret_bytes);
 

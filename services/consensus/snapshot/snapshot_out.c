@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "consensus.pb-c.h"
 #include "log/log_fields.h"
+#include "node/origin.h"
 
 enum {
         RETRY_US     = 2 * 1000 * 1000,
@@ -31,6 +32,7 @@ typedef struct outgoing {
         raft_id to;
         uint64_t session;
         raft_index min_index;
+        bool verified;         /* by the check that allowed it to begin */
         uint64_t heard_us, offered_us;
         peer_snapshot_offer offer;
         rq_buf membership, state;
@@ -179,6 +181,7 @@ static void begin(snapshot_sends *s, raft_id to, raft_index min_index) {
                          .to = to,
                          .session = ++s->session,
                          .min_index = min_index,
+                         .verified = !s->c->snapshots_unverified,
                          .heard_us = rq_clock_mono_us() };
         if (ask_open(s, x) < 0)
                 *x = (outgoing) {0};
@@ -387,6 +390,8 @@ static rq_err take_head(snapshot_sends *s, outgoing *x, const Rq__SnapshotHead *
                 .digest = head->id->digest,
                 .bytes = head->bytes,
                 .clock_us = head->clock_us,
+                .verified = x->verified,
+                .origin = origin_of_copy(s->c),
         };
         memcpy(x->offer.disk_id.bytes, head->id->disk_id.data, RQ_UUID_BYTES);
         x->heard_us = rq_clock_mono_us();

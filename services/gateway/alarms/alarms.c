@@ -393,6 +393,10 @@ static const row rows[] = {
         { "backup_failed", "the last automatic backup failed",
           "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },
+        { "database_unverified", "the database is a copy that no independent database has confirmed",
+          "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
+          "\"When nodes differ\" in the manual",
+          .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
         { "two_clusters", "there are two clusters",
           "journalctl -t rq-consensus lists both: decide whose data to keep, and restart the other cluster's nodes "
           "with empty data directories",

@@ -237,7 +237,7 @@ def without_a_majority(c):
 
 
 def a_disputed_database_is_not_copied(c):
-    """The copy would outvote the other node. The operator decides by stopping the one that is wrong."""
+    """The copy would outvote the other node. The operator decides by stopping and rebuilding the one that is wrong."""
     for wrong_one_leads in (True, False):
         cluster = prepare(c)
         wrong, right, behind = cluster
@@ -246,7 +246,7 @@ def a_disputed_database_is_not_copied(c):
         leave_behind(c, [wrong, right], last_index(right))
         change_behind_its_back(c, wrong)
         leader = wrong if wrong_one_leads else right
-        wait_for("it leads", LONG, lambda n=leader: ask(n, "POST", "/leader?wait=true", {"id": n.node_id}) and state_of(n)["state"] == "Leader", 0.3)
+        make_leader(leader)
         behind.start()
         wait_for("the refusal", LONG, lambda nodes=(wrong, right): any('Node "n3" gets no snapshot' in n.log() for n in nodes), 0.1)
         execute(right, "INSERT INTO ticks(v) VALUES('writes continue')")
@@ -261,13 +261,91 @@ def a_disputed_database_is_not_copied(c):
             right.stop()
         right.start()
         behind.wait_ready(LONG)
+        subprocess.run([c.args.rqd, "recover", "--rebuild", wrong.data_dir], capture_output=True, check=True)
         wrong.start()
-        wait_for("the wrong database is replaced", LONG, lambda n=wrong, r=right: set_aside(n) or not ask(r, "POST", "/consistency"), 1.0)
         wrong.wait_ready(LONG)
-        rows = [query(n, "SELECT v FROM odd WHERE id = 8", "weak")[0][0][:18] for n in cluster]
+        wait_for("all databases are verified", LONG, lambda nodes=cluster: all(copy_of(n) is None for n in nodes), 0.1)
+        rows = [row_of(n) for n in cluster]
         c.check(set(rows) == {"quite ordinary 007"} and not set_aside(right), "all have the right row: %s" % rows)
         c.end(False)
         c.nodes.clear()
+
+
+def copy_of(node, about=None):
+    return status_nodes(node)[(about or node).node_id].get("unverified_copy_of")
+
+
+def make_leader(node):
+    wait_for("%s leads" % node.node_id, LONG, lambda: ask(node, "POST", "/leader?wait=true", {"id": node.node_id}) and state_of(node)["state"] == "Leader", 0.3)
+
+
+def row_of(node):
+    return query(node, "SELECT v FROM odd WHERE id = 8", "weak")[0][0][:18]
+
+
+def copy_while_the_other_is_down(c, source_is_wrong):
+    """n3 gets a snapshot from n1 while n2, the only node to compare with, is stopped."""
+    source, other, copy = prepare(c)
+    copy.kill_tree()
+    led([source, other])
+    make_leader(source)
+    leave_behind(c, [source], last_index(other))
+    other.stop()
+    if source_is_wrong:
+        change_behind_its_back(c, source, ready=False)
+    copy.start()
+    copy.wait_ready(LONG)
+    execute(copy, "INSERT INTO ticks(v) VALUES('the majority takes writes')")
+    wait_for("both nodes know of the copy", LONG, lambda: copy_of(copy) == copy_of(source, copy) == "n1", 0.1)
+    return source, other, copy
+
+
+def unverified_copies_outvote_nobody(c):
+    """Not after a restart, and not with a copy of the copy. The operator removes the wrong nodes."""
+    wrong, right, copy = copy_while_the_other_is_down(c, True)
+    copy.kill_tree()
+    copy.start()
+    copy.wait_ready(LONG)
+    c.check(copy_of(copy) == "n1", "the copy is still unverified after a crash")
+    found = subprocess.run([c.args.rqd, "doctor", "--quick", "--json", copy.data_dir], capture_output=True, text=True, check=False).stdout
+    c.check("no independent database has confirmed" in found, "rqd doctor warns: %s" % found[:300])
+    make_leader(copy)
+    second = c.node("n4", "-join", copy.raft_address())
+    second.wait_ready(LONG)
+    wait_for("the second copy votes", LONG, lambda: copy_of(second) == "n1" and status_nodes(copy)["n4"]["suffrage"] == "voter", 0.1)
+    copies = [wrong, copy, second]
+
+    right.start()
+    wait_for("a dispute or a repair", LONG, lambda: set_aside(right) or "A copy cannot outvote it" in copy.log(), 0.1)
+    c.need(not set_aside(right), "the healthy database was quarantined")
+    see_it(copy)                        # now the outcomes differ, too
+    execute(copy, "INSERT INTO odd(id, v) VALUES(1000, 'later')")
+    differences = compare_now(right)
+    c.check([(d["table"], d["majority"]) for d in differences] == [("odd", False)], "/consistency: %s" % differences)
+    c.stays("the healthy node keeps its database and serves", 2.5, lambda: not set_aside(right) and query(right, "SELECT count(*) FROM odd", "weak") == [(200,)])
+
+    make_leader(right)
+    for node in copies:
+        wait_for("its removal", LONG, lambda n=node: ask(right, "DELETE", "/remove", {"id": n.node_id}).status == 200, 0.3)
+        node.stop()
+    shutil.rmtree(copy.data_dir)
+    copy.start()
+    copy.wait_ready(LONG)
+    c.check(query(copy, "SELECT count(*) FROM odd", "weak") == [(200,)] and copy_of(copy) is None, "the node rejoins with the right rows")
+
+
+def an_unverified_copy_gets_its_vote(c):
+    """It is compared when the other node returns, and then helps to repair a node."""
+    source, other, copy = copy_while_the_other_is_down(c, False)
+    compare_now(copy)
+    c.stays("agreeing with its source verifies nothing", 1.0, lambda: copy_of(copy) == "n1")
+    other.start()
+    wait_for("the copy is verified", LONG, lambda: all(copy_of(n, copy) is None for n in (copy, source)), 0.1)
+    c.check(not os.path.exists(os.path.join(copy.data_dir, "consensus", "origin")), "that outlasts a restart")
+    change_behind_its_back(c, other, ready=False)
+    wait_for("the wrong database is replaced", LONG, lambda: set_aside(other) or not ask(source, "POST", "/consistency"), 0.5)
+    other.wait_ready(LONG)
+    c.check(row_of(other) == "quite ordinary 007" and copy_of(other) is None, "the repaired node has a verified database")
 
 
 def with_other_extensions_it_is_told_only(c):
@@ -349,7 +427,8 @@ def nothing_else_looks_like_it(c):
 
 
 TESTS = [noticed_and_seeded_anew, what_no_write_meets, it_differs_again, a_leader_that_is_wrong, without_a_majority,
-         a_disputed_database_is_not_copied, with_other_extensions_it_is_told_only, nothing_else_looks_like_it]
+         a_disputed_database_is_not_copied, unverified_copies_outvote_nobody, an_unverified_copy_gets_its_vote,
+         with_other_extensions_it_is_told_only, nothing_else_looks_like_it]
 
 
 def main():

@@ -24,6 +24,7 @@ static world *world_of(uint32_t voters, uint32_t learners) {
         for (uint32_t i = 0; i < w->members.count; i++) {
                 w->members.members[i] = (member) { .disk_uuid = { .bytes = { (uint8_t) (2 * i + 2), 9, 9 } },
                                                   .voter = i < voters };
+                w->members.members[i].node_id[0] = (char) ('a' + i);
                 w->ids[i] = membership_raft_id(&w->members.members[i].disk_uuid);
         }
         outcomes_set_members(&w->table, &w->members);
@@ -146,6 +147,46 @@ static void test_without_a_majority_nobody_is_refuted(void **state) {
         assert_int_equal(verdict(w, 2), OUTCOMES_UNDECIDED);
         mark(w, 3, 1024, RIGHT);
         assert_true(refuted(w, 2));
+        free(w);
+}
+
+static void set_origin(world *w, size_t who, uint32_t origin) {
+        outcomes_find(&w->table, w->ids[who])->origin = origin;
+}
+
+static void test_unverified_copies_outvote_nobody(void **state) {
+        (void) state;
+        const uint32_t origins[] = { outcomes_origin_of("a"), ORIGIN_UNKNOWN };
+        for (size_t i = 0; i < 4; i++) {
+                void (*say)(world *, size_t, uint64_t, uint64_t) = i % 2 == 0 ? mark : digest;
+                world *w = world_of(3, 0);
+                set_origin(w, 2, origins[i / 2]);
+                say(w, 0, 1024, WRONG);
+                say(w, 1, 1024, RIGHT);
+                say(w, 2, 1024, WRONG);
+                for (size_t who = 0; who < 3; who++)
+                        assert_int_equal(verdict(w, who), OUTCOMES_UNDECIDED);
+                set_origin(w, 2, ORIGIN_NONE);
+                assert_true(refuted(w, 1));
+                free(w);
+        }
+}
+
+/* Members 0 to 4 vote, and member 5 is a learner. */
+static void test_a_lineage_counts_once(void **state) {
+        (void) state;
+        world *w = world_of(5, 1);
+        set_origin(w, 1, outcomes_origin_of("a"));
+        assert_false(outcomes_is_majority(&w->table, 0x07)); /* two of four lineages */
+        assert_true(outcomes_is_majority(&w->table, 0x0e));  /* the copy stands in for its source */
+        set_origin(w, 2, outcomes_origin_of("a"));
+        assert_false(outcomes_is_majority(&w->table, 0x27)); /* a learner adds no vote, */
+        assert_int_equal(outcomes_count_independent(&w->table, 0x27), 2); /* but it can verify */
+        assert_false(outcomes_is_majority(&w->table, 0x18)); /* two of three lineages, but two of five voters */
+        assert_true(outcomes_is_majority(&w->table, 0x0b));
+        set_origin(w, 3, outcomes_origin_of("a"));
+        set_origin(w, 4, outcomes_origin_of("a"));
+        assert_false(outcomes_is_majority(&w->table, 0x1f)); /* the learner has the only other database */
         free(w);
 }
 
@@ -296,6 +337,8 @@ int main(void) {
                 cmocka_unit_test(test_one_of_three_is_wrong),
                 cmocka_unit_test(test_a_piece_of_content_that_differs),
                 cmocka_unit_test(test_without_a_majority_nobody_is_refuted),
+                cmocka_unit_test(test_unverified_copies_outvote_nobody),
+                cmocka_unit_test(test_a_lineage_counts_once),
                 cmocka_unit_test(test_learners_are_compared_and_have_no_voice),
                 cmocka_unit_test(test_another_profile_is_told_only),
                 cmocka_unit_test(test_a_leader_is_not_believed_alone),
