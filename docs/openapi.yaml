@@ -452,6 +452,98 @@ paths:
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /db/foreign-keys:
+    get:
+      operationId: getForeignKeys
+      summary: Whether foreign keys are enforced
+      security: [{basic: [query]}, {token: [query]}]
+      parameters:
+        - {$ref: '#/components/parameters/level'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The setting
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/ForeignKeys'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    put:
+      operationId: enforceForeignKeys
+      summary: Enforce foreign keys on all nodes. Existing rows are not checked
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The log index after which they are enforced
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    delete:
+      operationId: ignoreForeignKeys
+      summary: Stop enforcing foreign keys on all nodes
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The log index after which they are not enforced
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/foreign-keys/check:
+    get:
+      operationId: checkForeignKeys
+      summary: Find violations of foreign keys. The default timeout is 24 hours
+      security: [{basic: [query]}, {token: [query]}]
+      parameters:
+        - {$ref: '#/components/parameters/level'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The setting, and the problems found
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/ForeignKeys'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /db/history:
     put:
       operationId: keepHistory
@@ -2169,5 +2261,30 @@ components:
         state: {enum: [none, running, done, failed]}
         problem: {type: string}
         differences: {type: array, items: {type: object}}
+    ForeignKeys:
+      type: object
+      description: Only a check has the fields after index. Each list has at most 100 items, and names are cut at 256 bytes
+      required: [enforced, tables, index]
+      properties:
+        enforced: {type: boolean}
+        tables: {type: integer, description: The number of tables that declare foreign keys}
+        index: {type: integer, description: The report reflects no later log entry}
+        violations: {type: integer, description: The number of references to rows that do not exist}
+        violated_keys_count: {type: integer}
+        violated_keys:
+          type: array
+          items:
+            type: object
+            properties:
+              table: {type: string}
+              parent: {type: string}
+              columns: {type: array, items: {type: string}}
+              rows: {type: integer}
+              rowids: {type: array, items: {type: integer}, description: 'The first five; none in a WITHOUT ROWID table'}
+        malformed_tables_count: {type: integer}
+        malformed_tables:
+          type: array
+          description: Tables that cannot be checked, because a parent key is missing or not unique
+          items: {type: object, properties: {table: {type: string}, error: {type: string}}}
     Document:
       type: object

@@ -11,7 +11,8 @@ static bool is_known_export(const Rq__Export *e) {
         switch (e->content_case) {
         case RQ__EXPORT__CONTENT_BACKUP: return (unsigned) e->backup->format <= RQ__BACKUP__FORMAT__SQL;
         case RQ__EXPORT__CONTENT_ROWS: return (unsigned) e->rows->format <= RQ__ROWS__FORMAT__NDJSON;
-        case RQ__EXPORT__CONTENT_PAGES: return true;
+        case RQ__EXPORT__CONTENT_PAGES:
+        case RQ__EXPORT__CONTENT_FOREIGN_KEYS: return true;
         default: return false;
         }
 }

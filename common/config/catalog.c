@@ -47,7 +47,7 @@ static const rq_flag flags[] = {
         TEXT("node-id", "NAME", "", CONSENSUS | GATEWAY | DISCOVERY | CDC,
              "permanent, unique ID of this node (default: the advertised Raft address)", IN(GENERAL), COMMON),
         SWITCH("fk", "false", STORE | GATEWAY,
-               "enforce foreign keys; must match on all nodes, and cannot be changed after the first start",
+               "enforce foreign keys in a new cluster; must match on all nodes until rqctl foreign-keys overrides it",
                IN(GENERAL), COMMON),
         NUMBER("db-max-ro-conns", "256", STORE,
                "maximum number of read-only SQLite connections; 0 and values above 256 mean 256",

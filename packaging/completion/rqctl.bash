@@ -12,6 +12,7 @@ _rqctl() {
   -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --as-of | --to-time | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
+  foreign-keys) mapfile -t COMPREPLY < <(compgen -W 'check off on' -- "$cur") ;;
   history) mapfile -t COMPREPLY < <(compgen -W 'forget off on' -- "$cur") ;;
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
   node) mapfile -t COMPREPLY < <(compgen -W 'add drain promote rebuild remove undrain' -- "$cur") ;;
@@ -22,7 +23,7 @@ _rqctl() {
       mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --batch --ca-cert --client-cert --client-key --connections --dir --extensions-path --from --help --host --http-timeout --insecure --json --latest --level
         --object --once --password-file --plot --pod --port --prefix --rate --reads --replace --scheme --seconds --skewed --socket --table --to --to-index --to-time --user --version --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'backup bench cancel consistency debug doctor dump history init leader load logs mirror node nodes queries recover restore snapshot status undo user' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'backup bench cancel consistency debug doctor dump foreign-keys history init leader load logs mirror node nodes queries recover restore snapshot status undo user' -- "$cur")
     fi ;;
   esac
 }

@@ -40,7 +40,8 @@ complete -c rqctl -l plot -r -F -d 'bench: write the latency distribution as SVG
 complete -c rqctl -s v -l version -d 'print the version'
 complete -c rqctl -s h -l help -d 'list commands and options'
 
-complete -c rqctl -n __fish_use_subcommand -x -a 'backup bench cancel consistency debug doctor dump history init leader load logs mirror node nodes queries recover restore snapshot status undo user'
+complete -c rqctl -n __fish_use_subcommand -x -a 'backup bench cancel consistency debug doctor dump foreign-keys history init leader load logs mirror node nodes queries recover restore snapshot status undo user'
+complete -c rqctl -n '__fish_seen_subcommand_from foreign-keys' -x -a 'check off on'
 complete -c rqctl -n '__fish_seen_subcommand_from history' -x -a 'forget off on'
 complete -c rqctl -n '__fish_seen_subcommand_from leader' -x -a 'transfer'
 complete -c rqctl -n '__fish_seen_subcommand_from mirror' -a 'status wait'

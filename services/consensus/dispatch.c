@@ -315,7 +315,9 @@ static bool read_uuid(ProtobufCBinaryData bytes, rq_uuid *ret_uuid) {
 /* Reads what the store says of its SQLite. The version goes to other nodes and to the journal. If it doesn't look
  * like a version, the whole profile is left out. */
 static peer_profile profile_of(const Rq__Fetch *body) {
-        peer_profile profile = { .digest = body->profile, .extensions = body->extensions };
+        peer_profile profile = { .digest = body->profile, .extensions = body->extensions,
+                                 .foreign_keys = (body->foreign_keys_switched ? PROFILE_KEYS_SWITCHED : 0U) |
+                                                 (body->foreign_keys_initially ? PROFILE_KEYS_INITIALLY : 0U) };
         const size_t size = strlen(body->sqlite_version);
         bool valid = profile.digest != 0 && size > 0 && size <= OUTCOMES_VERSION_MAX;
         for (size_t i = 0; i < size && valid; i++)
@@ -371,6 +373,8 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
                                                     .hash = body->marks[mark_count]->hash };
         c->store_full = body->disk_full;
         purge_on_store(c, body->history, body->forgotten_us);
+        if (body->switched_profile != 0)
+                divergence_on_switch(c->divergence, body->switched_profile);
         const uint64_t short_group = body->short_group;
         const uint32_t needed_mib = body->needed_mib, free_mib = body->free_mib;
         rq_arena_reset(c->arena);

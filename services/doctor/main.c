@@ -159,6 +159,7 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
         check_backup(f, config, argv, status);
         check_writes(f, json_object_get(json_object_get(status, "store"), "raft"));
         check_undo(f, status);
+        check_foreign_keys(f, status);
         check_discovery(f, config, argv, status);
         explicit_bzero(user.name_password, sizeof user.name_password);
 }

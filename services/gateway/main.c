@@ -92,9 +92,6 @@ static rq_err next(void *arg, const rq_config *config, rq_buf *problem) {
             !rq_config_is_same_node(rq_config_node_id(config), node->node_id))
                 r = rq_buf_printf(problem, "the data is that of node \"%s\", and node-id is \"%s\"", node->node_id,
                                   rq_config_node_id(config));
-        else if (rq_config_bool(config, "fk") != s->config.foreign_keys)
-                r = rq_buf_printf(problem, "the database was created with fk = %s, which can't be changed",
-                                  s->config.foreign_keys ? "true" : "false");
         else if ((r = rq_service_check_addresses(s->service, config, "http-addr", problem)) >= 0)
                 return gateway_config_check(config, NULL, problem);
         return r < 0 ? r : RQ_ECONFIG;

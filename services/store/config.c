@@ -51,9 +51,8 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
         share_history(config, folder_fd, ret_config);
 }
 
-rq_err store_config_next(void *state, const rq_config *config, rq_buf *problem) {
+rq_err store_config_next(const rq_config *config, rq_buf *problem) {
         RQ_CLEANUP(rq_freep) char *paths = strdup(rq_config_string(config, "extensions-path"));
-        (void) state;
         for (char *rest = paths, *path; (path = strsep(&rest, ",")) != NULL;)
                 if (path[0] != '\0' && access(path, R_OK) < 0)
                         return rq_buf_printf(problem, "extensions-path: %s: %s", path, strerror(errno)) < 0

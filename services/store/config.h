@@ -28,6 +28,6 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
 
 /* Looks whether the files of -extensions-path can still be read. It loads none, since the store runs. Errors: as
  * next() of rq_service_def. */
-rq_err store_config_next(void *state, const rq_config *config, rq_buf *problem);
+rq_err store_config_next(const rq_config *config, rq_buf *problem);
 
 #endif

@@ -69,7 +69,9 @@ void send_fetch(ipc_link *link, const store_state *state, uint64_t checkpoint_in
         message.forgotten_us = forgotten_us;
         message.wanted_index = wanted_index;
         message.out = out;
-        message.profile = profile->digest;
+        message.profile = state->foreign_keys.switched ? profile->switched_digest : profile->digest;
+        message.foreign_keys_switched = state->foreign_keys.switched;
+        message.foreign_keys_initially = foreign_keys_initially(state->foreign_keys, profile->foreign_keys);
         message.extensions = profile->extensions;
         message.sqlite_version = (char *) (uintptr_t) profile->sqlite_version;
         if (!rq_uuid_is_zero(&database_id))
@@ -99,7 +101,8 @@ void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reach
 }
 
 void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_index, bool disk_full,
-                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us) {
+                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us,
+                  const execution_profile *profile) {
         uint8_t body[BODY_BYTES_MAX];
         Rq__OutcomeMark list[APPLIED_MARKS_MAX], *pointers[APPLIED_MARKS_MAX];
         Rq__Applied message = RQ__APPLIED__INIT;
@@ -107,6 +110,7 @@ void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_
         message.checkpoint_index = checkpoint_index;
         message.history = state->history;
         message.forgotten_us = forgotten_us;
+        message.switched_profile = state->foreign_keys.switched ? profile->switched_digest : 0;
         message.outcome_hash = state->outcome_hash;
         message.disk_full = disk_full;
         message.short_group = shortage->group;

@@ -35,6 +35,7 @@ void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reach
 enum { APPLIED_MARKS_MAX = 8 }; /* an older consensus takes bodies of at most 256 bytes */
 /* Takes the marks that it has sent out of the list. */
 void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_index, bool disk_full,
-                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us);
+                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us,
+                  const execution_profile *profile);
 
 #endif

@@ -224,7 +224,7 @@ static void tell_applied(void *arg) {
         /* Before FETCH, consensus couldn't use it. */
         if (s->consensus != NULL && s->stream.phase != STREAM_NONE)
                 send_applied(s->consensus, &s->db.state, s->told_checkpoint_index, s->disk_full, &s->shortage,
-                             &s->db.marks, s->db.forgotten_us);
+                             &s->db.marks, s->db.forgotten_us, &s->profile);
         s->shortage = (load_shortage) {0};
         if (s->consensus != NULL && s->db.marks.count > 0)
                 tell_applied_soon(s, true);
@@ -689,12 +689,22 @@ static rq_err store_check(const rq_config *config, char *const *argv, rq_buf *pr
         return r;
 }
 
+static rq_err store_next(void *state, const rq_config *config, rq_buf *problem) {
+        const store *s = state;
+        const bool created_with = s->profile.foreign_keys;
+        if (s->db.state.foreign_keys.switched || rq_config_bool(config, "fk") == created_with)
+                return store_config_next(config, problem);
+        return rq_buf_printf(problem, "the database was created with fk = %s: restore that value, or run rqctl "
+                                      "foreign-keys %s", created_with ? "true" : "false",
+                             created_with ? "off" : "on") < 0 ? RQ_ENOMEM : RQ_ECONFIG;
+}
+
 const rq_service_def store_service = {
         .name = "rq-store",
         .folder = "store",
         .start = store_start,
         .check = store_check,
-        .next = store_config_next,
+        .next = store_next,
         .shutdown = store_shutdown,
         .free = store_free,
 };

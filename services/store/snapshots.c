@@ -314,7 +314,7 @@ static const char *objection(const store *s, const image_id *id, uint64_t bytes,
         if (!rq_uuid_is_zero(&s->db.state.database_id) &&
             !rq_uuid_equal(&s->db.state.database_id, &position->database_id))
                 return "it is the snapshot of another cluster";
-        if (state->settings.foreign_keys != files_foreign_keys(s->db.files))
+        if (!position->foreign_keys.switched && state->settings.foreign_keys != files_foreign_keys(s->db.files))
                 return state->settings.foreign_keys ? "the cluster was created with -fk=true, this node with -fk=false"
                                                     : "the cluster was created with -fk=false, this node with -fk=true";
         return NULL;

@@ -98,7 +98,7 @@ static json_t *pragmas_of_reader(sqlite3 *db) {
 /* The pragmas of the writer's connection, which its thread alone may use. What it has set is fixed. */
 static json_t *pragmas_of_writer(const store *s, json_t *reader) {
         json_t *o = json_copy(reader);
-        (void) json_object_set_new(o, "foreign_keys", json_string(files_foreign_keys(s->db.files) ? "1" : "0"));
+        (void) json_object_set_new(o, "foreign_keys", json_string(applier_foreign_keys(s->db.applier) ? "1" : "0"));
         (void) json_object_set_new(o, "wal_autocheckpoint", json_string("0"));
         return o;
 }
@@ -194,7 +194,7 @@ static json_t *sqlite_status(store *s, const reads_stats *reading, const files_s
         (void) json_object_set_new(o, "disk", disk_of(path));
         (void) json_object_set_new(o, "last_modified", last_modified(path));
         (void) json_object_set_new(o, "fk_constraints",
-                                   json_string(files_foreign_keys(s->db.files) ? "enabled" : "disabled"));
+                                   json_string(applier_foreign_keys(s->db.applier) ? "enabled" : "disabled"));
         (void) json_object_set_new(o, "extensions", extension_names(s));
         (void) json_object_set_new(o, "extension_crc32c", extension_sums(s));
         (void) json_object_set_new(o, "compile_options", compile_options());
@@ -412,6 +412,12 @@ static json_t *sqlite_figures(const store *s, const files_stats *sizes) {
         return o;
 }
 
+static json_t *foreign_keys(store *s) {
+        const int tables = database_keyed_tables(&s->db);
+        return json_pack("{s:b, s:b, s:o*}", "enforced", applier_foreign_keys(s->db.applier), "switched",
+                         s->db.state.foreign_keys.switched, "tables", tables >= 0 ? json_integer(tables) : NULL);
+}
+
 char *status_json(store *s, bool only_figures) {
         reads_stats reading;
         files_stats sizes;
@@ -424,6 +430,7 @@ char *status_json(store *s, bool only_figures) {
         if (!only_figures) {
                 add_state(o, s, &reading);
                 (void) json_object_set_new(o, "space", space(s, &sizes));
+                (void) json_object_set_new(o, "foreign_keys", foreign_keys(s));
         }
         add_figures(o, s, &reading, &sizes, &apply);
         (void) json_object_set_new(o, "history", history_figures(s, only_figures));

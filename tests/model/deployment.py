@@ -41,6 +41,7 @@ class Deployment:
         self.clients, self.log_offsets = {}, {}
         self.reusable = not setup.get("short_memory")
         self.scripts = 0
+        self.foreign_keys, self.switched = bool(setup.get("fk")), False
         self.start(self.nodes)
 
     def start(self, nodes):
@@ -50,8 +51,16 @@ class Deployment:
             node.wait_ready(PATIENCE)
         led(self.nodes, PATIENCE)
 
+    def switch_foreign_keys(self, node, on):
+        reply = self.request(node, "PUT" if on else "DELETE", "/db/foreign-keys")
+        if reply.error():
+            raise Fault("switch-keys: refused without cause", reply.error())
+        self.foreign_keys, self.switched = on, True
+
     def add_replica(self):
-        node = Node(self.rqd, self.directory, [*self.flags, "-raft-non-voter", "-join", self.nodes[0].raft_address()], "n%d" % (len(self.nodes) + 1))
+        """After a switch of foreign keys, its -fk differs from the other nodes'."""
+        other_fk = ["-fk=%s" % str("-fk" not in self.flags).lower()] if self.switched else []
+        node = Node(self.rqd, self.directory, [*self.flags, *other_fk, "-raft-non-voter", "-join", self.nodes[0].raft_address()], "n%d" % (len(self.nodes) + 1))
         self.nodes.append(node)
         self.reusable = False
         self.start([node])

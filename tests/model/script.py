@@ -16,7 +16,7 @@ from trial import Trial, Unsound
 Result = namedtuple("Result", "setup steps counts fault")
 # The share of seeds that have each feature. The costly ones are rare.
 FEATURES = {"fk": 0.4, "migrations": 0.7, "branches": 0.45, "loads": 0.35, "backups": 0.15, "sessions": 0.15, "stream": 0.3, "timed": 0.1, "clients": 0.1,
-            "mirror": 0.06, "restarts": 0.05, "nodes": 0.05, "short_memory": 0.03, "sizes": 0.03}
+            "mirror": 0.06, "restarts": 0.05, "nodes": 0.05, "short_memory": 0.03, "sizes": 0.03, "switches": 0.25}
 # Faults after which a deployment is not used again.
 FATAL = ("no response", "a service crashes", "a node fails", "fills the disk", "server error", "restart")
 

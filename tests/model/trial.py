@@ -48,6 +48,8 @@ class Trial:
     def begin(self):
         node = self.node()
         self.require_done("setup", self.request(node, "PUT" if self.setup.get("stream") else "DELETE", "/db/changes"), parse=False)
+        if self.deployment.foreign_keys != self.model.foreign_keys:     # An earlier script has switched them.
+            self.deployment.switch_foreign_keys(node, self.model.foreign_keys)
         self.require_done("setup", self.request(node, "POST", "/db/load", empty_image()))
         self.record({"id": 0}, "reload")
 

@@ -93,6 +93,8 @@ static void on_known_database(auto_restore *a) {
                                 "the database is that of %s now (%" PRIu64 " bytes, %" PRIu64 " ms)", a->key,
                                 a->fetched.content.bytes, (rq_clock_mono_us() - a->since_us) / MS_US);
                 decide(a, LOG_NOTICE, RQ_MSG_RESTORED, text);
+                if (a->fetched.database.has_foreign_keys)
+                        rq_log_notice(DATABASE_KEYS_ADVICE);
         } else if (a->starts_empty && a->settled) {
                 decide(a, LOG_WARNING, RQ_MSG_RESTORE_FAILED,
                        "the cluster starts with an empty database, as continue_on_failure says");

@@ -160,6 +160,8 @@ static rq_err make_folder(const fetch_source *source, const char *data_dir, rq_b
         (void) unlink(part);
         if (r >= 0)
                 say("Restored", source, &f, "");
+        if (r >= 0 && f.database.has_foreign_keys)
+                (void) puts(DATABASE_KEYS_ADVICE);
         return r;
 }
 

@@ -14,7 +14,13 @@ enum { DATABASE_MISSING_BYTES = 128 };
 typedef struct database_facts {
         char missing[DATABASE_MISSING_BYTES]; /* of an extension: so not all could be checked; "": nothing */
         uint32_t tables;
+        bool has_foreign_keys;                /* a table declares one */
 } database_facts;
+
+/* For whoever restores a file that has foreign keys into a new cluster. */
+#define DATABASE_KEYS_ADVICE                                                                                           \
+        "A full backup does not record whether foreign keys are enforced. Unless the nodes start with -fk, run rqctl " \
+        "foreign-keys on before clients write"
 
 /* stop: true ends it soon with RQ_ECANCELED; or NULL. Errors, with a cause for people appended to *problem:
  * RQ_ECORRUPT, RQ_EIO, RQ_ENOMEM. */

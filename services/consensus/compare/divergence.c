@@ -12,6 +12,7 @@
 #include "node/clocks.h"
 #include "node/log_release.h"
 #include "node/store_stream.h"
+#include "snapshot/reseed.h"
 
 enum {
         LOOK_US        = 1000 * 1000,
@@ -20,6 +21,8 @@ enum {
         TRANSFER_US    = 10 * 1000 * 1000,       /* from one attempt to hand over leadership to the next */
         ASK_STORE_US   = 5 * 1000 * 1000,
         ANEW_US        = 15 * 60 * 1000 * 1000,  /* time for one member to begin anew, before another one may */
+        PROFILES_US    = 5 * 1000 * 1000,        /* how long an empty store waits for the others' profiles */
+        FOUNDING_INDEX = 2,                      /* the members, and the first leader's empty entry */
         PEER_MINOR     = 3,
         DIGESTS_MINOR  = 4,
         IPC_MINOR      = 5,
@@ -31,6 +34,7 @@ typedef struct told {
         uint64_t since_us;          /* when the connection began on which the member was told */
         uint64_t profile, generation;
         uint32_t origin;
+        uint32_t foreign_keys;      /* of that profile */
         raft_index index, digest_index; /* of the last mark, and of the last digest, that it was told */
         uint64_t logged_profile;
         outcomes_verdict logged;
@@ -51,6 +55,8 @@ struct divergence {
         uint64_t asked_us;
         bool holds_feed; /* this node's store gets no entries for now, though it asks for those from held_index on */
         raft_index held_index;
+        bool replay_unchecked; /* the store began empty, and its -fk wasn't compared with the cluster's yet */
+        uint64_t replay_from_us; /* until then it waits for that; 0: it doesn't */
         raft_id content_id; /* another member, which differs by the piece of content at content_index; 0: none */
         raft_index content_index;
         struct {
@@ -100,6 +106,12 @@ static told *told_of(divergence *d, raft_id id) {
         return unused;
 }
 
+static const membership *others(const divergence *d) {
+        const consensus *c = d->c;
+        const membership *now = c->unformed || c->stopping || c->removed ? NULL : driver_membership(c->driver, NULL);
+        return now != NULL && now->count > 1 ? now : NULL;
+}
+
 static const char *name_of(const consensus *c, raft_id id) {
         const member *m = members_find(c, id);
         return m != NULL ? m->node_id : "?";
@@ -113,6 +125,7 @@ static outcomes_member *myself(divergence *d) {
                 m->origin = d->c->origin;
                 m->profile = d->profile.digest;
                 m->extensions = d->profile.extensions;
+                m->foreign_keys = d->profile.foreign_keys;
                 memcpy(m->sqlite_version, d->profile.sqlite_version, sizeof m->sqlite_version);
                 if (m->generation != d->generation)
                         outcomes_take(m, d->generation, NULL, 0);
@@ -129,6 +142,11 @@ void divergence_on_fetch(divergence *d, const peer_profile *profile) {
                 rq_random_bytes(&d->generation, sizeof d->generation);
         while (d->generation == 0);
         (void) myself(d);
+}
+
+void divergence_on_switch(divergence *d, uint64_t profile) {
+        d->profile.digest = profile;
+        d->profile.foreign_keys |= PROFILE_KEYS_SWITCHED;
 }
 
 void divergence_on_marks(divergence *d, const outcome_mark *marks, size_t count) {
@@ -182,6 +200,8 @@ static void log_profile(divergence *d, const outcomes_member *m) {
         char peer[MEMBERSHIP_NODE_MAX + 32];
         if (t == NULL || d->profile.digest == 0 || m->profile == 0 || t->logged_profile == m->profile)
                 return;
+        if (((m->foreign_keys ^ d->profile.foreign_keys) & PROFILE_KEYS_SWITCHED) != 0)
+                return; /* one of the two hasn't reached the switch yet */
         t->logged_profile = m->profile;
         if (m->profile == d->profile.digest)
                 return;
@@ -214,6 +234,7 @@ static void on_profile(void *arg, const peer_profile *profile) {
                 return;
         m->profile = profile->digest;
         m->extensions = profile->extensions;
+        m->foreign_keys = profile->foreign_keys;
         memcpy(m->sqlite_version, profile->sqlite_version, sizeof m->sqlite_version);
         log_profile(d, m);
         feed_again(d);
@@ -309,13 +330,14 @@ static void tell(divergence *d, raft_id id, const outcomes_member *self) {
         told *t;
         if (d->generation == 0 || d->profile.digest == 0 || !reach(d, id, &t))
                 return;
-        if (t->profile != d->profile.digest) {
+        if (t->profile != d->profile.digest || t->foreign_keys != d->profile.foreign_keys) {
                 peer_profile profile = d->profile;
                 profile.from = d->c->raft_id;
                 profile.to = id;
                 if (peers_send_profile(d->c->peers, &profile) < 0)
                         return;
                 t->profile = d->profile.digest;
+                t->foreign_keys = d->profile.foreign_keys;
         }
         const bool knows_digests = peers_view_of(d->c->peers, id, &view) && view.protocol_minor >= DIGESTS_MINOR;
         if (t->generation != d->generation || t->origin != self->origin) {
@@ -534,26 +556,63 @@ static bool must_hold(const divergence *d, raft_index index) {
         return leader.extensions != d->profile.extensions;
 }
 
+/* After a switch of foreign keys, a node may have any -fk. But the entries before the switch must run with the
+ * cluster's initial value, so an empty store with another one needs a snapshot. This is decided once, by the first
+ * profiles that are heard: a later switch must not discard a database that has been serving. Returns whether a
+ * snapshot was requested. */
+static bool reseeds_instead_of_replay(divergence *d) {
+        const raft *r = driver_raft(d->c->driver);
+        bool differs = false, heard = false;
+        if (!d->replay_unchecked || d->c->unformed)
+                return false;
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+                const outcomes_member *m = &d->outcomes.members[i];
+                if (m->id == 0 || m->id == d->c->raft_id || m->profile == 0)
+                        continue;
+                const bool switched = (m->foreign_keys & PROFILE_KEYS_SWITCHED) != 0;
+                heard |= switched || m->id == raft_leader_of(r) || raft_role_of(r) == RAFT_LEADER;
+                differs |= switched && ((m->foreign_keys ^ d->profile.foreign_keys) & PROFILE_KEYS_INITIALLY) != 0;
+        }
+        if (!differs) {
+                d->replay_unchecked = !heard;
+                return false;
+        }
+        if (reseed_store(d->c, raft_commit_of(r) ?: 1, "the log begins with another -fk than this node has") < 0)
+                return true; /* the store is gone, and will send FETCH again */
+        d->replay_unchecked = d->holds_feed = false;
+        return true;
+}
+
+/* Whether the replay waits for that decision. Not for long: the other stores may be down. */
+static bool awaits_profiles(divergence *d) {
+        const uint64_t now_us = rq_clock_mono_us();
+        if (!d->replay_unchecked || d->replay_from_us == 0 || others(d) == NULL)
+                return false;
+        if (raft_leader_of(driver_raft(d->c->driver)) == 0)
+                d->replay_from_us = now_us + PROFILES_US;
+        return now_us < d->replay_from_us;
+}
+
 bool divergence_holds_feed(divergence *d, raft_index index) {
-        d->holds_feed = must_hold(d, index);
+        const bool has_log = !d->c->unformed && raft_trail_of(driver_raft(d->c->driver))->last > FOUNDING_INDEX;
+        d->replay_from_us = has_log ? rq_clock_mono_us() + PROFILES_US : 0;
+        d->replay_unchecked = index == 0 && d->c->last_fetch.wanted == 0 && d->profile.digest != 0;
+        d->holds_feed = false;
         d->held_index = index;
+        if (reseeds_instead_of_replay(d))
+                return true;
+        d->holds_feed = must_hold(d, index) || awaits_profiles(d);
         return d->holds_feed;
 }
 
 static void feed_again(divergence *d) {
-        if (!d->holds_feed || must_hold(d, d->held_index))
+        if (reseeds_instead_of_replay(d) || !d->holds_feed || must_hold(d, d->held_index) || awaits_profiles(d))
                 return;
         d->holds_feed = false;
         store_stream_open(d->c, &d->c->last_fetch);
 }
 
 /* --- the turn --------------------------------------------------------------- */
-
-static const membership *others(const divergence *d) {
-        const consensus *c = d->c;
-        const membership *now = c->unformed || c->stopping || c->removed ? NULL : driver_membership(c->driver, NULL);
-        return now != NULL && now->count > 1 ? now : NULL;
-}
 
 uint64_t divergence_deadline_us(const divergence *d) { return others(d) != NULL ? d->next_us : UINT64_MAX; }
 
@@ -562,6 +621,8 @@ void divergence_turn(divergence *d) {
         const membership *now = others(d);
         const uint64_t now_us = rq_clock_mono_us();
         d->c->store_refuted = d->c->store_refuted && now != NULL;
+        if (now == NULL && d->holds_feed && !c->stopping) /* the last other member has left */
+                feed_again(d);
         if (now == NULL || now_us < d->next_us)
                 return;
         d->next_us = now_us + LOOK_US;

@@ -23,6 +23,8 @@ peers_outcomes divergence_peers(consensus *c);
  * marks is forgotten, and it tells them again. profile: with digest 0 the store is of an older
  * build. */
 void divergence_on_fetch(divergence *d, const peer_profile *profile);
+/* The store has applied a switch of foreign keys, and has this profile now. */
+void divergence_on_switch(divergence *d, uint64_t profile);
 void divergence_on_marks(divergence *d, const outcome_mark *marks, size_t count);
 void divergence_on_digest(divergence *d, outcome_mark digest); /* the digest of a piece of the content */
 /* A connected member whose content a majority refutes, by the piece at *ret_index. 0: there is
@@ -50,7 +52,8 @@ typedef struct divergence_view {
 bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_view);
 /* Whether our store, which asks for what follows index, is to get nothing of the log for now. That
  * is so for a learner with other extensions than the leader, since it would come to other results.
- * The store gets the log when that has changed, or when it is known not to be so. */
+ * The store gets the log when that has changed, or when it is known not to be so. An empty store that would replay
+ * the log with the wrong -fk gets a snapshot instead. */
 bool divergence_holds_feed(divergence *d, raft_index index);
 
 /* Whether this member may vote, as far as extensions go. With other extensions than this node it

@@ -25,6 +25,7 @@ typedef struct outcomes_member {
         uint32_t own_lineage;        /* its lineage while the origin is ORIGIN_NONE */
         uint64_t profile;            /* what its outcomes depend on; 0: not said */
         uint32_t extensions;         /* checksum of its extensions; 0: there are none */
+        uint32_t foreign_keys;       /* peer_profile.foreign_keys */
         char sqlite_version[OUTCOMES_VERSION_MAX + 1];
         uint64_t generation; /* that of its marks: marks of another generation are of a database that it has no more */
         outcome_marks marks;

@@ -60,6 +60,8 @@ static uint32_t needed_by_sql(rq_bytes body, rq_arena *arena) {
         const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(arena), body.size, body.data);
         if (entry == NULL) /* the store judges an entry that can't be decoded */
                 return FEATURE_LEVEL_BASE;
+        if (entry->foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
+                return FEATURE_LEVEL_FOREIGN_KEYS;
         if (entry->session != NULL)
                 return FEATURE_LEVEL_SESSIONS;
         for (size_t i = 0; i < entry->n_statements; i++)
@@ -122,8 +124,7 @@ void feature_level_update(consensus *c) {
 }
 
 rq_err feature_level_admit(const consensus *c, uint8_t kind, rq_bytes body) {
-        const uint32_t highest = kind == RECORD_LOAD_CHUNK ? FEATURE_LEVEL_KEY_USES : FEATURE_LEVEL_SESSIONS;
-        if (driver_feature_level(c->driver) >= highest) /* the entry need not be decoded */
+        if (driver_feature_level(c->driver) >= FEATURE_LEVEL_FOREIGN_KEYS) /* the entry need not be decoded */
                 return RQ_OK;
         const uint32_t needed = feature_level_needed(kind, body, c->arena);
         rq_arena_reset(c->arena);
@@ -137,8 +138,9 @@ void feature_level_say_why(const consensus *c, char *text, size_t size) {
                 [FEATURE_LEVEL_LOADS_AND_GROUPS] = "loads, queued writes and BEGIN",
                 [FEATURE_LEVEL_STEPS] = "transactions of several requests and writes with a key",
                 [FEATURE_LEVEL_SESSIONS] = "sessions, vectors and ALTER COLUMN ... TO",
+                [FEATURE_LEVEL_FOREIGN_KEYS] = "foreign keys can be switched",
         };
-        const uint32_t next = level < FEATURE_LEVEL_SESSIONS ? level + 1 : level;
+        const uint32_t next = level < FEATURE_LEVEL_FOREIGN_KEYS ? level + 1 : level;
         (void) snprintf(text, size,
                         "all members must run a version of feature level %d before %s: node \"%.*s\" "
                         "runs one of level %u, or did when it was last there",

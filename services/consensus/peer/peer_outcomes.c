@@ -11,7 +11,7 @@ void peer_profile_encode(const peer_profile *profile, uint8_t out[static PEER_PR
         put_head(out, profile->from, profile->to);
         rq_put_u64(out + 16, profile->digest);
         rq_put_u32(out + 24, profile->extensions);
-        rq_put_u32(out + 28, 0);
+        rq_put_u32(out + 28, profile->foreign_keys);
 }
 
 rq_err peer_profile_decode(rq_bytes body, rq_bytes payload, peer_profile *ret_profile) {
@@ -26,6 +26,7 @@ rq_err peer_profile_decode(rq_bytes body, rq_bytes payload, peer_profile *ret_pr
                 .to = rq_get_u64(in + 8),
                 .digest = rq_get_u64(in + 16),
                 .extensions = rq_get_u32(in + 24),
+                .foreign_keys = rq_get_u32(in + 28),
         };
         memcpy(ret_profile->sqlite_version, payload.data, payload.size);
         return ret_profile->digest != 0 ? RQ_OK : RQ_EPROTO;

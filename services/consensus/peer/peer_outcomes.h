@@ -19,10 +19,13 @@ enum {
         PEER_RELEASED_BYTES      = 24,
 };
 
+/* Bits of peer_profile.foreign_keys: an entry has switched them; they are enforced in the entries before that. */
+enum { PROFILE_KEYS_SWITCHED = 1, PROFILE_KEYS_INITIALLY = 2 };
+
 typedef struct peer_profile {
         raft_id from, to;
         uint64_t digest;
-        uint32_t extensions;
+        uint32_t extensions, foreign_keys;
         char sqlite_version[OUTCOMES_VERSION_MAX + 1]; /* printable ASCII */
 } peer_profile;
 /* sqlite_version travels as the payload. */

@@ -17,7 +17,8 @@ static const char check[] = "start";
 
 /* docs/internals/disk-format-consensus.md, docs/internals/disk-format-store.md */
 enum { IDENTITY_FIXED_BYTES = 40, STARTS_SEEN_AT = 104, STATE_HEAD_BYTES = 16, STATE_SECTION_BYTES = 16,
-       STATE_SETTINGS = 3, STATE_FOREIGN_KEYS = 1 };
+       STATE_SETTINGS = 3, STATE_FOREIGN_KEYS = 1,
+       STATE_SWITCHES_AT = STATE_HEAD_BYTES + STATE_SECTION_BYTES + 63, STATE_KEYS_SWITCHED = 0x40 };
 
 /* Its first bytes; 0: it isn't there, or not open to this user, which check_folders() says. */
 static size_t read_file(const rq_config *config, const char *name, uint8_t *bytes, size_t size) {
@@ -119,9 +120,11 @@ static void check_identity(findings *f, const rq_config *config) {
         check_join(f, config, memcmp(bytes + 24, no_database, sizeof no_database) != 0);
 }
 
-static void check_foreign_keys(findings *f, const rq_config *config) {
+static void check_fk_flag(findings *f, const rq_config *config) {
         uint8_t bytes[4096];
         const size_t size = read_file(config, "store/state", bytes, sizeof bytes);
+        if (size > STATE_SWITCHES_AT && (bytes[STATE_SWITCHES_AT] & STATE_KEYS_SWITCHED) != 0)
+                return; /* -fk has no effect any more */
         for (size_t at = STATE_HEAD_BYTES; at + STATE_SECTION_BYTES + 4 <= size;) {
                 const size_t length = rq_get_u32(bytes + at + 8);
                 if (rq_get_u32(bytes + at) != STATE_SETTINGS) {
@@ -136,8 +139,8 @@ static void check_foreign_keys(findings *f, const rq_config *config) {
                                              "fail",
                                              rq_config_data_dir(config), was ? "true" : "false",
                                              was ? "false" : "true"),
-                                "set fk = %s; to change it, load the data into a new cluster (/db/backup, /db/load)",
-                                was ? "true" : "false");
+                                "set fk = %s, and run rqctl foreign-keys %s instead", was ? "true" : "false",
+                                was ? "off" : "on");
                 return;
         }
 }
@@ -157,5 +160,5 @@ static void check_whole(findings *f, const rq_config *config) {
 void check_data(findings *f, const rq_config *config) {
         check_whole(f, config);
         check_identity(f, config);
-        check_foreign_keys(f, config);
+        check_fk_flag(f, config);
 }

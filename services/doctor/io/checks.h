@@ -35,6 +35,9 @@ void check_witness(findings *f, const json_t *consensus);
 /* On any member of a cluster with a witness: on which disks the last writes are. raft: that part of its status. */
 void check_writes(findings *f, const json_t *raft);
 
+/* Does the schema declare foreign keys that are not enforced? */
+void check_foreign_keys(findings *f, const json_t *status);
+
 /* Could a mistaken DELETE be taken back? */
 void check_undo(findings *f, const json_t *status);
 

@@ -40,6 +40,9 @@
         ROW(changes_switch, "/db/changes", EXACT, PUT | DELETE, MAY(ALL),             TEXT,    BODY_NONE, NOTHING)  \
         ROW(history,      "/db/history", EXACT,  PUT | DELETE, MAY(ALL),                TEXT,    BODY_NONE, NOTHING)  \
         ROW(forget,       "/db/history/forget", EXACT, POST, MAY(ALL),                  TEXT,    BODY_NONE, NOTHING)  \
+        ROW(foreign_keys, "/db/foreign-keys", EXACT, GET,    MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
+        ROW(foreign_keys_switch, "/db/foreign-keys", EXACT, PUT | DELETE, MAY(ALL),     TEXT,    BODY_NONE, NOTHING)  \
+        ROW(foreign_keys_check, "/db/foreign-keys/check", EXACT, GET, MAY(QUERY),       TEXT,    BODY_NONE, NOTHING)  \
         ROW(branch,       "/db/branches", EXACT, POST,       MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
         ROW(branch_changes, "/db/branches/", PREFIX, GET,    MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
         ROW(branch_apply, "/db/branches/", PREFIX, POST,     MAY(BRANCH) | MAY(LOAD),   TEXT,    BODY_NONE, NOTHING)  \

@@ -1,4 +1,4 @@
-/* An entry without statements that tells all nodes what to keep: changes of rows, the history. */
+/* An entry without statements that changes a setting on all nodes: changes of rows, the history, foreign keys. */
 #ifndef RQ_GATEWAY_CLUSTER_SWITCH_H
 #define RQ_GATEWAY_CLUSTER_SWITCH_H
 

@@ -89,7 +89,7 @@ typedef struct message_query {     /* the Request of READ and QUERY */
         rq_bytes session;          /* as above */
 } message_query;
 
-/* Appends an encoded Export. content: a Backup, Rows or Pages. Errors: RQ_ENOMEM. */
+/* Appends an encoded Export. content: a Backup, Rows, Pages or ForeignKeys. Errors: RQ_ENOMEM. */
 rq_err message_put_export(rq_buf *out, Rq__Export__ContentCase what, const ProtobufCMessage *content);
 
 /* Appends the key of a write (SqlEntry.idempotency). Errors: RQ_ENOMEM. */

@@ -181,6 +181,7 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         ex->params.transaction = c->all_or_nothing;
         exchange_permit_as(ex, client);
         ex->may_read_answers |= c->reads_records;
+        ex->may_write &= !c->reads_only;
         op->kind = EXCHANGE_CALL;
         op->typed = c->typed;
         op->describe = c->describe;

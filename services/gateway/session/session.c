@@ -25,7 +25,8 @@ void session_end(session *s) {
 
 void session_copy_settings(session *to, const session *from) {
         session_end(to);
-        *to = (session) { .gw = from->gw, .settings = from->settings, .settings_on = from->settings_on };
+        *to = (session) { .gw = from->gw, .settings = from->settings, .settings_on = from->settings_on,
+                          .keys_were_off = from->keys_were_off };
         memcpy(to->state, from->state, sizeof to->state);
 }
 
@@ -53,16 +54,17 @@ static session_notes read_state(const session *s) {
 }
 
 bool session_differs(const session *s, sql_setting setting, bool on) {
-        return setting == SQL_FOREIGN_KEYS ? s->gw->config->foreign_keys && !on : on;
+        return setting == SQL_FOREIGN_KEYS ? !s->keys_were_off && !on : on;
 }
 
-/* Statements get the settings with the state. Foreign keys are enforced if either the node or the client says so. */
+/* Statements get the settings with the state. A value for foreign_keys is always written down, since the database's
+ * own setting may be switched while the session lasts. */
 static void write_settings(session *s) {
         session_notes state = read_state(s);
         const uint32_t said = state.said, on = state.on;
         for (unsigned i = 0; i < SQL_SETTINGS; i++) {
                 const bool is_on = (s->settings_on & 1u << i) != 0,
-                           is_default = is_on == (i == SQL_FOREIGN_KEYS && s->gw->config->foreign_keys);
+                           is_default = !is_on && i != SQL_FOREIGN_KEYS;
                 if ((s->settings & 1u << i) == 0 || (is_default && (state.said & state_bits[i]) == 0))
                         continue;
                 state.said |= state_bits[i];

@@ -17,6 +17,7 @@ typedef struct session {
         rq_buf savepoints;       /* the open ones, if one of them began the transaction (savepoints.h) */
         rq_buf commit_key;       /* the idempotency key of its last COMMIT, for PHASE_IN_DOUBT */
         uint8_t settings, settings_on;   /* set by PRAGMA: bits of 1 << sql_setting */
+        bool keys_were_off;              /* in the database, when the session last turned foreign keys off */
         char state[SESSION_NOTES_BYTES]; /* the session state, as the store reads and writes it; empty: none yet */
 } session;
 
@@ -36,7 +37,8 @@ rq_err session_copy_as_lost(session *to, const session *from);
 void session_set(session *s, sql_setting setting, bool on);
 /* Restores settings that a client has carried from another request. */
 void session_restore_settings(session *s, unsigned settings, unsigned on);
-/* Whether the value differs from the node's default. */
+
+/* Whether the value differs from the database's. For foreign keys, only turning them off counts. */
 bool session_differs(const session *s, sql_setting setting, bool on);
 
 /* Restores the state from a client's text; an empty one gives the initial state. false: the text is invalid. */

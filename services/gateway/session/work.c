@@ -335,6 +335,47 @@ static session_event command_of(const session_work *w, rq_bytes sql) {
         }
 }
 
+static void change_setting(session_work *w, sql_setting setting, bool on) {
+        session *s = w->session;
+        if ((s->settings & 1u << setting) == 0 && session_differs(s, setting, on) && !is_followed(w)) {
+                refuse_without_effect(w, sql_setting_text(setting, on));
+                return;
+        }
+        session_set(s, setting, on);
+        w->sequel = w->sequel == SEQUEL_NONE ? SEQUEL_SETTING : w->sequel;
+        dispatch(w, ON_SETTING, (call) {0}, false);
+}
+
+static void on_keys_known(void *arg, const call_result *done) {
+        session_work *w = arg;
+        w->waiting = false;
+        w->session->keys_were_off = done->status == 200 && done->fields.error == ERROR_NONE;
+        if (done->status != 200 && !is_followed(w))
+                respond(w, DO_REPORT, done);
+        else
+                change_setting(w, SQL_FOREIGN_KEYS, false);
+        if (!w->in_call_start && !w->waiting)
+                w->protocol->resume(w);
+}
+
+/* PRAGMA foreign_keys=OFF for no statement is harmless unless the database enforces them, which only the store knows.
+ * It accepts the pragma in a read exactly if that changes nothing. The protocol doesn't see this call. */
+static void turn_keys_off(session_work *w) {
+        RQ_CLEANUP(rq_buf_done) rq_buf pragma = {0};
+        if (statement_put(&pragma, rq_bytes_text(sql_setting_text(SQL_FOREIGN_KEYS, false))) < 0) {
+                session_refuse(w, "out of memory", ERROR_SQLITE_NOMEM);
+                return;
+        }
+        const call c = { .kind = CALL_REQUEST, .statements = rq_buf_bytes(&pragma), .may_be_read = true,
+                         .reads_only = true };
+        const bool was_in_call_start = w->in_call_start;
+        w->kind = CALL_REQUEST;
+        w->may_be_logged = false;
+        w->waiting = w->in_call_start = true;
+        call_start(w->client, &c, on_keys_known, w);
+        w->in_call_start = was_in_call_start;
+}
+
 /* PRAGMA foreign_keys and the like. Outside of a transaction the session handles them, and this returns true. Inside
  * of one it remembers them, and the store runs them, too. */
 static bool run_setting(session_work *w, rq_bytes sql) {
@@ -352,12 +393,10 @@ static bool run_setting(session_work *w, rq_bytes sql) {
         if (act == SQL_ASKS) {
                 w->text = rq_bytes_text(sql_setting_answer(setting, (s->settings_on & 1u << setting) != 0));
                 dispatch(w, ON_STATEMENT, (call) { .may_be_read = true }, false);
-        } else if (!was_set && session_differs(s, setting, on) && !is_followed(w)) {
-                refuse_without_effect(w, sql_setting_text(setting, on));
+        } else if (setting == SQL_FOREIGN_KEYS && !on) {
+                turn_keys_off(w);
         } else {
-                session_set(s, setting, on);
-                w->sequel = w->sequel == SEQUEL_NONE ? SEQUEL_SETTING : w->sequel;
-                dispatch(w, ON_SETTING, (call) {0}, false);
+                change_setting(w, setting, on);
         }
         return true;
 }

@@ -102,7 +102,6 @@ rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) 
                 .commit_timeout_us = (uint64_t) rq_config_duration_us(config, "raft-commit-timeout"),
                 .checkpoint_interval_us = (uint64_t) rq_config_duration_us(config, "raft-snap-int"),
                 .checkpoint_entries = (uint64_t) rq_config_int(config, "raft-snap"),
-                .foreign_keys = rq_config_bool(config, "fk"),
                 .console = rq_config_bool(config, "http-console"),
                 .restores = rq_config_string(config, "auto-restore")[0] != '\0',
                 .queue_capacity = (uint32_t) rq_config_int(config, "write-queue-capacity"),

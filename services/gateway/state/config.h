@@ -25,7 +25,6 @@ typedef struct gateway_config {
         uint64_t heartbeat_timeout_us, commit_timeout_us, checkpoint_interval_us, checkpoint_entries;
         uint32_t queue_capacity, queue_batch_size;
         uint64_t queue_timeout_us;
-        bool foreign_keys;          /* -fk */
         bool console;               /* the web console is served */
         bool restores;              /* -auto-restore: restore_wait.h */
         bool queue_tx;              /* each queued request all or nothing */

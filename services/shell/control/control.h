@@ -57,6 +57,11 @@ void control_consistency(control *c, int count, char **words);
 /* requests.c */
 void control_requests(control *c, int count, char **words);
 void control_cancel(control *c, int count, char **words);
+/* foreign_keys.c */
+void control_foreign_keys(control *c, int count, char **words);
+void control_foreign_keys_on(control *c, int count, char **words);
+void control_foreign_keys_off(control *c, int count, char **words);
+void control_foreign_keys_check(control *c, int count, char **words);
 /* history.c */
 void control_history_on(control *c, int count, char **words);
 void control_history_off(control *c, int count, char **words);

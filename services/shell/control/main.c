@@ -56,6 +56,15 @@ static const control_task all[] = {
           .run = control_recover, .most = 1, .no_json = "a person must review what would be lost" },
         { "user hash-password", "", "hash a password for the users file", .run = control_hash_password },
 
+        { "foreign-keys", "", "show whether foreign keys are enforced", .run = control_foreign_keys,
+          .group = "Foreign keys" },
+        { "foreign-keys on", "", "enforce them on all nodes; asks first if rows violate them",
+          .run = control_foreign_keys_on },
+        { "foreign-keys off", "", "stop enforcing them", .run = control_foreign_keys_off,
+          .question = "Stop enforcing foreign keys? Actions such as ON DELETE CASCADE will no longer run." },
+        { "foreign-keys check", "", "list violations; exits with 1 if there are any",
+          .run = control_foreign_keys_check },
+
         { "backup", "FILE", "copy the database to a SQLite file (- for stdout)", .shell = command_backup, .least = 1,
           .most = 1, .group = "Backup and restore" },
         { "dump", "FILE [TABLE,...]", "write the database as SQL (- for stdout)", .shell = command_dump, .least = 1,
@@ -190,7 +199,8 @@ static void print_help_of(const control_task *task) {
                 if (is_same(task->name, options[i].tasks[0]) || is_same(task->name, options[i].tasks[1]))
                         print_option(options[i].name, options[i].help);
         print_general_options(task->no_json == NULL,
-                              task->question != NULL || task->run == control_undo || task->run == control_recover);
+                              task->question != NULL || task->run == control_undo || task->run == control_recover ||
+                                      task->run == control_foreign_keys_on);
         (void) puts("\nrqctl --help lists the connection options. See also man rqctl.");
 }
 

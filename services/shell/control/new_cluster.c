@@ -227,7 +227,7 @@ __attribute__((format(printf, 2, 3))) static void say_command(const new_cluster 
                 (void) fprintf(k->s->out, "%s\n", line);
 }
 
-static void say_next(const new_cluster *k, const char *folder) {
+static void say_next(const new_cluster *k, const char *folder, bool is_new) {
         const bool json = k->s->style.form == ROWS_JSON;
         char text[HOST_BYTES + 16];
         FILE *out = k->s->out;
@@ -251,7 +251,11 @@ static void say_next(const new_cluster *k, const char *folder) {
         }
         say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder,
                     place(&k->nodes[0], k->nodes[0].port, text));
-        (void) fputs(json ? "]}\n" : "", out);
+        if (json)
+                (void) fputs("]}\n", out);
+        else if (is_new)
+                (void) fprintf(out, "\nForeign keys are not enforced by default. To enforce them, run: rqctl -s https "
+                                    "-c %s/clients-ca.pem -H %s foreign-keys on\n", folder, text);
 }
 
 static bool understand(new_cluster *k, int count, char **words) {
@@ -293,7 +297,7 @@ static void write_all(new_cluster *k, const char *folder) {
         for (int i = 0; i < k->count; i++)
                 if (!write_node(k, &k->nodes[i]))
                         return;
-        say_next(k, folder);
+        say_next(k, folder, true);
 }
 
 /* --- one more node --------------------------------------------------------------------- */
@@ -346,7 +350,7 @@ void control_add(control *c, int count, char **words) {
         else {
                 k.here = is_here(&k.nodes[0]);
                 if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0])) {
-                        say_next(&k, c->folder);
+                        say_next(&k, c->folder, false);
                         (void) fprintf(stderr, "%.*s", (int) k.settings.missing.size,
                                        (const char *) k.settings.missing.data);
                 }

@@ -26,6 +26,7 @@ typedef struct view {
         bool backs_up;
         char backup[64];  /* when the newest automatic backup was made; "": there is none */
         uint64_t archived_index, archived_ms; /* the last entry in the continuous backup, and its time; 0: unknown */
+        uint64_t unenforced_tables; /* tables that declare foreign keys, while these are not enforced */
         disk_use disk;
 } view;
 
@@ -261,6 +262,9 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
                            document_ask(&http, "GET", "status", &answer, &tree, &status);
         v->led = v->led || document_is_true(json_member(node, "leader"));
         note_common(v, status);
+        if (document_is_true(json_member(node, "leader")) &&
+            !document_is_true(document_find(status, "store.foreign_keys.enforced")))
+                v->unenforced_tables = document_number(document_find(status, "store.foreign_keys.tables"));
         if (known && json_member(node, "id") != NULL)
                 disk_use_note(&v->disk, json_member(node, "id")->text, status);
         add_row(v, node, seen, known ? status : NULL);
@@ -320,6 +324,9 @@ static void show(view *v) {
                                v->backup);
         if (!all)
                 show_restorable(v);
+        if (!all && v->unenforced_tables > 0)
+                (void) fputs("Foreign keys are declared but not enforced. To enforce them, run rqctl foreign-keys "
+                             "on.\n", s->out);
         if (!all)
                 text_put_shown(s->out, rq_bytes_text(v->writes), true);
         if (!all)

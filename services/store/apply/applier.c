@@ -102,9 +102,14 @@ static bool yields(void *arg) {
         return a->entry.yielded;
 }
 
+/* Gives the connection, and readers, the setting of a->state. */
+static void follow_foreign_keys(applier *a) {
+        const bool enforced = foreign_keys_enforced(a->state.foreign_keys, files_foreign_keys(a->files));
+        entry_set_foreign_keys(&a->entry, enforced);
+        atomic_store(&a->foreign_keys, enforced);
+}
+
 static rq_err take_connection(applier *a, sqlite3 *db) {
-        if (sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, files_foreign_keys(a->files) ? 1 : 0, NULL) != SQLITE_OK)
-                return RQ_EINVAL;
         attach_changes(a, db);
         a->virtual.is_known = a->virtual.found = false;
         const applier_options *o = &a->options;
@@ -112,6 +117,8 @@ static rq_err take_connection(applier *a, sqlite3 *db) {
                                         .figures = o->figures, .disk_uuid = o->disk_uuid,
                                         .temporaries = o->temporaries };
         const rq_err r = entry_context_init(&a->entry, db, a->files, &a->obstacle, &options);
+        if (r >= 0)
+                follow_foreign_keys(a);
         a->entry.functions.stops = yields;
         a->entry.functions.stops_arg = a;
         return r;
@@ -262,6 +269,12 @@ static rq_err commit(applier *a, const batch *b) {
         }
         if (b->forgets)
                 applier_forget(a);
+        if (b->switches_keys) {
+                follow_foreign_keys(a);
+                files_checkpoint_soon(a->files); /* snapshots are made of checkpoints */
+                rq_log_notice("Foreign keys are %s after log entry %" PRIu64,
+                              next->foreign_keys.enforced ? "enforced" : "not enforced", next->index);
+        }
         const bool load_ended = a->load.open && !load->open;
         if (!load->open) {
                 load_staging_end(a->staging);
@@ -424,6 +437,12 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                         return r;
                 }
         }
+        if (outcome.foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY) {
+                foreign_keys_switch(&b->next.foreign_keys, files_foreign_keys(a->files),
+                                    outcome.foreign_keys == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON);
+                atomic_store(&a->entry.schema_index, rec->header.index);
+                b->switches_keys = true;
+        }
         advance(b, rec, &outcome);
         return RQ_OK;
 }
@@ -458,7 +477,7 @@ static void begin_batch(applier *a, batch *b) {
         b->alone_after = SIZE_MAX;
         b->next = a->state;
         b->load = a->load;
-        b->forgets = false;
+        b->forgets = b->switches_keys = false;
         b->marks.count = 0;
         b->results = b->out->count;
         b->json_size = b->out->json.size;
@@ -579,9 +598,9 @@ static rq_err run_records(applier *a, batch *b, size_t limit, bool may_stop_earl
                         a->digest = rec.body;
                         return RQ_OK;
                 }
-                /* Changes are recorded from here on, or no more, or anew. */
+                /* Changes are recorded from here on, or no more, or anew; or the connection is to change. */
                 if (b->next.changes_from != a->state.changes_from || b->next.history != a->state.history ||
-                    b->forgets || is_landmark)
+                    b->forgets || b->switches_keys || is_landmark)
                         return RQ_OK;
                 if (may_stop_early && rq_clock_mono_us() > until_us)
                         return RQ_OK;
@@ -794,6 +813,8 @@ rq_uuid applier_database_id(const applier *a) {
 }
 
 uint64_t applier_schema_index(const applier *a) { return atomic_load(&a->entry.schema_index); }
+
+bool applier_foreign_keys(const applier *a) { return atomic_load(&a->foreign_keys); }
 
 void applier_stats_get(const applier *a, applier_stats *ret_stats) {
         *ret_stats = (applier_stats) {

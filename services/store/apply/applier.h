@@ -121,6 +121,9 @@ uint64_t applier_lo(const applier *a);
 rq_uuid applier_database_id(const applier *a); /* zero: nothing was ever applied */
 /* The last entry of this run that changed the schema, or tried to; set before the entry's COMMIT. Any thread. */
 uint64_t applier_schema_index(const applier *a);
+/* Whether the database enforces foreign keys, as of applier_lo() or later. A switch counts as a change of the schema,
+ * so a connection needs to look again only then. Any thread. */
+bool applier_foreign_keys(const applier *a);
 
 typedef struct applier_stats {
         uint64_t entries, statements, errors, batches, batches_redone, transactions;

@@ -47,6 +47,7 @@ struct applier {
                 uint64_t free_pages_left;      /* so many may still be wiped before that */
         } tending;
         _Atomic uint64_t forgotten_us;
+        atomic_bool foreign_keys; /* for readers; set before lo reaches the entry that switches them */
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */
         struct {
@@ -73,6 +74,7 @@ typedef struct batch {
         store_state next;       /* what the applier becomes once it is committed; */
         load_progress load;     /* so for the load */
         bool forgets;           /* the past before its last entry */
+        bool switches_keys;     /* its last entry sets the enforcement of foreign keys */
         outcome_marks marks;
         size_t results, json_size; /* of `out` before it */
 } batch;

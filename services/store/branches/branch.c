@@ -111,8 +111,7 @@ rq_err branch_new(files *f, temporaries *sessions, past_db *take_db, branch **re
         b->memory_failures = sqlite_memory_failures();
         sqlite3 *db = past_db_connection(b->db);
         const entry_home home = { .failure = failure, .set_clock = set_clock, .arg = b, .is_branch = true,
-                                  .foreign_keys = files_foreign_keys(f), .extensions = files_extensions(f) };
-        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, home.foreign_keys ? 1 : 0, NULL);
+                                  .extensions = files_extensions(f) };
         connection_set_cache(db, -CACHE_KIBIBYTES);
         rq_err r = record_changes(b, f);
         if (r >= 0)
@@ -139,6 +138,8 @@ branch *branch_free(branch *b) {
         free(b);
         return NULL;
 }
+
+void branch_set_foreign_keys(branch *b, bool enforced) { entry_set_foreign_keys(&b->context, enforced); }
 
 past_db *branch_db(const branch *b) { return b->db; }
 change_log *branch_changes(const branch *b) { return b->changes; }

@@ -21,6 +21,9 @@ typedef struct branch branch;
 rq_err branch_new(files *f, temporaries *sessions, past_db *take_db, branch **ret_branch);
 branch *branch_free(branch *b);
 
+/* For the writes that follow. */
+void branch_set_foreign_keys(branch *b, bool enforced);
+
 past_db *branch_db(const branch *b);
 
 /* The branch's requests that write are its entries, and count from 1. Any thread. */

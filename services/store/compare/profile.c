@@ -55,7 +55,7 @@ static uint32_t extensions_sum(const extensions *e) {
 
 rq_err execution_profile_of(const extensions *e, bool foreign_keys, execution_profile *ret_profile) {
         sqlite3 *db = NULL;
-        execution_profile p = { .extensions = extensions_sum(e) };
+        execution_profile p = { .extensions = extensions_sum(e), .foreign_keys = foreign_keys };
         const char *option;
         if (sqlite3_open_v2(":memory:", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MEMORY, NULL) !=
             SQLITE_OK) {
@@ -70,7 +70,9 @@ rq_err execution_profile_of(const extensions *e, bool foreign_keys, execution_pr
         for (size_t i = 0; i < sizeof probes / sizeof probes[0]; i++)
                 p.digest = mix_probe(p.digest, db, probes[i]);
         (void) sqlite3_close(db);
-        p.digest = rq_hash_mix(rq_hash_mix(p.digest, p.extensions), foreign_keys);
+        p.digest = rq_hash_mix(p.digest, p.extensions);
+        p.switched_digest = rq_hash_mix(p.digest, 2) | 1;
+        p.digest = rq_hash_mix(p.digest, foreign_keys);
         p.digest += p.digest == 0;
         *ret_profile = p;
         return RQ_OK;

@@ -14,6 +14,8 @@ enum { PROFILE_VERSION_BYTES = 32 };
 
 typedef struct execution_profile {
         uint64_t digest;                      /* of all of it; never 0 */
+        uint64_t switched_digest;             /* replaces it once foreign keys were switched: -fk has no effect then */
+        bool foreign_keys;                    /* -fk */
         uint32_t extensions; /* digest of the extensions' names and contents, in their order; 0: there are none */
         char sqlite_version[PROFILE_VERSION_BYTES];
 } execution_profile;

@@ -8,6 +8,27 @@
 
 #include "base/rng.h"
 
+/* Until the first switch, the database's store_settings decide, and the other two members are false. */
+typedef struct foreign_keys_state {
+        bool switched;  /* an entry has set the enforcement of foreign keys */
+        bool enforced;  /* by the last such entry */
+        bool initially; /* in the entries before the first one */
+} foreign_keys_state;
+
+/* created_with: store_settings.foreign_keys. */
+static inline bool foreign_keys_enforced(foreign_keys_state keys, bool created_with) {
+        return keys.switched ? keys.enforced : created_with;
+}
+
+static inline bool foreign_keys_initially(foreign_keys_state keys, bool created_with) {
+        return keys.switched ? keys.initially : created_with;
+}
+
+static inline void foreign_keys_switch(foreign_keys_state *keys, bool created_with, bool on) {
+        *keys = (foreign_keys_state) { .switched = true, .enforced = on,
+                                       .initially = foreign_keys_initially(*keys, created_with) };
+}
+
 typedef struct store_state {
         uint64_t index;         /* last applied entry; 0: none */
         uint64_t term;          /* that entry's term */
@@ -17,6 +38,7 @@ typedef struct store_state {
         rq_uuid database_id;    /* zero in a fresh store, which takes it from the first record */
         uint64_t changes_from;  /* changes of rows are kept from behind this entry on; 0: none are */
         bool history;           /* all nodes keep past states, and the changes of rows that an undo needs */
+        foreign_keys_state foreign_keys;
         uint32_t idle_entries;  /* the last so many can't have changed the content; files of version 0.1 say 0 */
 } store_state;
 
@@ -31,7 +53,7 @@ static inline uint64_t store_state_changed_index(const store_state *state) {
 }
 
 /* Outcomes depend on these settings. They are chosen when the folder is created, and never change.
- * All nodes have the same. */
+ * All nodes must have the same, until an entry overrides them. */
 typedef struct store_settings {
         bool foreign_keys; /* -fk */
 } store_settings;

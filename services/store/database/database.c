@@ -6,6 +6,7 @@
 #include "disk/restored_needs.h"
 #include "disk/wanted.h"
 #include "log/log.h"
+#include "sqlite/declared_keys.h"
 #include "log/log_fields.h"
 #include "sqlite/schema_needs.h"
 
@@ -125,7 +126,16 @@ void database_close(database *d) { d->files = files_free(d->files); }
 
 /* --- running ---------------------------------------------------------------------------------- */
 
+int database_keyed_tables(database *d) {
+        if (d->keyed_tables.count < 0 || applier_schema_index(d->applier) > d->keyed_tables.schema_index) {
+                d->keyed_tables.schema_index = applier_lo(d->applier);
+                d->keyed_tables.count = declared_keys_count_tables(d->status_db);
+        }
+        return d->keyed_tables.count;
+}
+
 rq_err database_start(database *d) {
+        d->keyed_tables.count = -1;
         rq_err r = files_open_reader(d->files, &d->status_db);
         if (r >= 0)
                 r = apply_thread_new(d->files, &d->state, &d->options.applier, d->options.applied, &d->writer);

@@ -47,6 +47,10 @@ typedef struct database {
         struct branches *branches;  /* shared */
         atomic_uint past_reads;     /* shared; the number of past states that are being read */
         sqlite3 *status_db;         /* the loop's own connection, for /status */
+        struct {
+                uint64_t schema_index;
+                int count;          /* of the tables that declare foreign keys, as of that index; < 0: unknown */
+        } keyed_tables;
 } database;
 
 /* Moves the files to aside/ if an earlier run marked them as diverged. To be called before the first database_open().
@@ -65,6 +69,9 @@ rq_err database_check_extensions(const database *d, bool declared_none);
 /* Starts the writer. After an error, database_stop() frees what was made.
  * Errors: those of files_open_reader() and apply_thread_new(). */
 rq_err database_start(database *d);
+
+/* How many tables declare foreign keys; < 0: the schema can't be read. */
+int database_keyed_tables(database *d);
 
 /* Ends transactions and branches that have expired. To be called about each second. */
 void database_tend(database *d);

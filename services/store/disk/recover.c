@@ -271,17 +271,21 @@ static rq_err decide(recover_context *c) {
         return check_matches_state(c);
 }
 
-/* Checks the settings. An entry that is applied again must come to what it came to the first time,
- * since that was answered. */
-static rq_err check_settings(recover_context *c) {
-        bool was = c->found.state.settings.foreign_keys;
-        if (was == c->settings->foreign_keys)
-                return RQ_OK;
+/* Decides, and checks the settings. An entry that is applied again must come to what it came to the first time,
+ * since that was answered. After a switch -fk has no effect, unless damaged files make the store replay its whole
+ * log. */
+static rq_err decide_with_settings(recover_context *c) {
+        const bool was = c->found.state.settings.foreign_keys;
+        const size_t problem_size = c->problem->size;
+        const rq_err r = decide(c);
+        if (was == c->settings->foreign_keys || (r == RQ_OK && c->found.position.foreign_keys.switched))
+                return r;
+        c->problem->size = problem_size;
         return problem(c, RQ_ECONFIG,
                        STATE_FILE_NAME
                        ": the database was created with -fk=%s, which cannot be changed to -fk=%s. Start with -fk=%s, "
-                       "or back up the database and load it into a new cluster",
-                       was ? "true" : "false", was ? "false" : "true", was ? "true" : "false");
+                       "then run rqctl foreign-keys %s",
+                       was ? "true" : "false", was ? "false" : "true", was ? "true" : "false", was ? "off" : "on");
 }
 
 /* Decides for a folder without *state*. Nothing in it may be worth anything: at most it has what a
@@ -464,8 +468,8 @@ rq_err recover(const files_io *io, int folder_fd, const char *folder_path, runti
                 r = decide_fresh(&c);
         else if (r < 0)
                 return problem(&c, r, "%.*s", (int) text.size, (const char *) text.data);
-        else if ((r = check_settings(&c)) == RQ_OK)
-                r = decide(&c);
+        else
+                r = decide_with_settings(&c);
         if (r < 0)
                 return r;
         r = perform(&c);

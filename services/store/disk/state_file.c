@@ -44,7 +44,17 @@ static rq_err append_section(rq_buf *bytes, uint32_t tag, const void *data, size
         return rq_buf_append(bytes, zeros, -size & 7);
 }
 
-#define HISTORY_BIT (UINT64_C(1) << 63) /* beside the index of changes_from */
+/* These share a number with the index of changes_from. */
+#define HISTORY_BIT        (UINT64_C(1) << 63)
+#define KEYS_SWITCHED_BIT  (UINT64_C(1) << 62)
+#define KEYS_ENFORCED_BIT  (UINT64_C(1) << 61)
+#define KEYS_INITIALLY_BIT (UINT64_C(1) << 60)
+
+static uint64_t bits_of(foreign_keys_state keys) {
+        return keys.switched ? KEYS_SWITCHED_BIT | (keys.enforced ? KEYS_ENFORCED_BIT : 0) |
+                                       (keys.initially ? KEYS_INITIALLY_BIT : 0)
+                             : 0;
+}
 
 void state_position_put(uint8_t p[static STATE_POSITION_BYTES], const store_state *position) {
         rq_put_u64(p, position->index);
@@ -54,7 +64,8 @@ void state_position_put(uint8_t p[static STATE_POSITION_BYTES], const store_stat
         rq_put_u32(p + 32, position->feature_level);
         rq_put_u32(p + 36, position->idle_entries);
         memcpy(p + 40, position->database_id.bytes, RQ_UUID_BYTES);
-        rq_put_u64(p + 56, position->changes_from | (position->history ? HISTORY_BIT : 0));
+        rq_put_u64(p + 56, position->changes_from | (position->history ? HISTORY_BIT : 0) |
+                                   bits_of(position->foreign_keys));
 }
 
 void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_state *position) {
@@ -65,8 +76,12 @@ void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_stat
         position->feature_level = rq_get_u32(p + 32);
         position->idle_entries = rq_get_u32(p + 36);
         memcpy(position->database_id.bytes, p + 40, RQ_UUID_BYTES);
-        position->changes_from = rq_get_u64(p + 56) & ~HISTORY_BIT;
-        position->history = (rq_get_u64(p + 56) & HISTORY_BIT) != 0;
+        const uint64_t shared = rq_get_u64(p + 56);
+        position->changes_from = shared & (KEYS_INITIALLY_BIT - 1);
+        position->history = (shared & HISTORY_BIT) != 0;
+        position->foreign_keys = (foreign_keys_state) { .switched = (shared & KEYS_SWITCHED_BIT) != 0,
+                                                        .enforced = (shared & KEYS_ENFORCED_BIT) != 0,
+                                                        .initially = (shared & KEYS_INITIALLY_BIT) != 0 };
 }
 
 static void put_folder(uint8_t *p, const state_file *state) {

@@ -553,6 +553,10 @@ static changes_switch switch_of(const entry_context *c, const Rq__SqlEntry *entr
         return entry->changes->delivered.len > 0 ? CHANGES_DELIVERED : entry->changes->on ? CHANGES_ON : CHANGES_OFF;
 }
 
+static bool switches_foreign_keys(const entry_context *c, const Rq__SqlEntry *entry) {
+        return entry->foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY && c->level >= SQL_RULES_0_4;
+}
+
 static rq_err keep_delivered(entry_context *c, const request_run *r) {
         const ProtobufCBinaryData place = r->entry->changes->delivered;
         const rq_bytes key = rq_bytes_of(KEPT_DELIVERED_KEY, sizeof KEPT_DELIVERED_KEY - 1);
@@ -609,7 +613,8 @@ static const char *run_entry(request_run *r, const record_header *header, json_w
                 return problem;
         }
         if ((entry->changes != NULL && r->c->level >= SQL_RULES_0_2) ||
-            (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && r->c->level >= SQL_RULES_0_3)) {
+            (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && r->c->level >= SQL_RULES_0_3) ||
+            switches_foreign_keys(r->c, entry)) {
                 if (json != NULL)
                         json_empty_result(json, false);
                 return NULL;
@@ -681,6 +686,10 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 if (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && c->level >= SQL_RULES_0_3 &&
                     entry_skipped(c, header->index) == NULL)
                         outcome.history = entry->history;
+                if (switches_foreign_keys(c, entry) && entry_skipped(c, header->index) == NULL) {
+                        outcome.foreign_keys = entry->foreign_keys;
+                        r.hash = rq_hash_mix(r.hash, entry->foreign_keys);
+                }
                 outcome.changes = switch_of(c, entry, header->index);
                 if (e >= 0 && outcome.changes == CHANGES_DELIVERED)
                         e = keep_delivered(c, &r);

@@ -26,6 +26,7 @@ typedef enum changes_switch {
 typedef struct entry_outcome {
         changes_switch changes; /* whether changes of rows are kept behind this entry */
         Rq__HistorySwitch history;
+        Rq__ForeignKeysSwitch foreign_keys;
         uint64_t hash;       /* over the code, changes and last id of every statement */
         bool has_result;
         apply_result result; /* its JSON is in `results`, or in a spill file */

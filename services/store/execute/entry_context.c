@@ -51,7 +51,7 @@ static void set_clock_of_files(void *f, uint64_t clock_us) { files_set_entry_clo
 rq_err entry_context_init(entry_context *c, sqlite3 *db, files *f, const obstacle *o, const entry_options *options) {
         const entry_home home = {
                 .failure = failure_of_files, .set_clock = set_clock_of_files, .arg = f,
-                .foreign_keys = files_foreign_keys(f), .extensions = files_extensions(f),
+                .extensions = files_extensions(f),
         };
         return entry_context_init_at(c, db, &home, o, options);
 }
@@ -60,9 +60,8 @@ rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *ho
                              const entry_options *options) {
         c->db = db;
         c->home = *home;
-        c->foreign_keys = home->foreign_keys;
         c->has_temporary = false;
-        c->settings = (request_settings) { .db = db, .foreign_keys = c->foreign_keys };
+        c->settings = (request_settings) { .db = db };
         c->io = options->io != NULL ? options->io : &files_io_kernel;
         c->spill_bytes = options->spill_bytes > 0 ? options->spill_bytes : SPILL_BYTES_DEFAULT;
         c->spill_dir_fd = options->spill_dir_fd;
@@ -137,6 +136,11 @@ rq_err entry_set_level(entry_context *c, uint32_t level) {
                 return RQ_ENOMEM;
         c->level = level;
         return RQ_OK;
+}
+
+void entry_set_foreign_keys(entry_context *c, bool enforced) {
+        request_settings_set_database(&c->settings, enforced);
+        statements_set_foreign_keys(c->statements, enforced);
 }
 
 const struct extensions *entry_extensions(const entry_context *c) {

@@ -31,7 +31,6 @@ typedef struct entry_home {
         void *arg;
         bool is_view;              /* a view: nothing is ever committed to it */
         bool is_branch;            /* a branch (branches/): nobody else sees what is committed to it */
-        bool foreign_keys;
         const struct extensions *extensions;
 } entry_home;
 
@@ -67,7 +66,6 @@ typedef struct entry_context {
         /* This statement exceeded its step budget before, and isn't run again. */
         uint64_t exhausted_index, exhausted_group, exhausted_statement;
         transaction_stack open;     /* what the request at hand has begun itself by BEGIN or SAVEPOINT */
-        bool foreign_keys;
         request_settings settings;  /* what the request at hand has set by PRAGMA */
         bool has_temporary;         /* the request at hand has temporary tables or triggers */
         const files_io *io; /* for spill files */
@@ -100,6 +98,9 @@ void entry_context_done(entry_context *c);
 
 /* Runs the entries that follow by the rules of this level (record.h). Errors: RQ_ENOMEM. */
 rq_err entry_set_level(entry_context *c, uint32_t level);
+/* Sets the database's enforcement of foreign keys, between requests. A new context doesn't enforce them. */
+void entry_set_foreign_keys(entry_context *c, bool enforced);
+static inline bool entry_foreign_keys(const entry_context *c) { return c->settings.foreign_keys; }
 /* The extensions that copies and loads may use by the rules of this level; NULL: none. */
 const struct extensions *entry_extensions(const entry_context *c);
 

@@ -241,9 +241,9 @@ static void judge_setting(const request_run *r, const statement *st, rq_bytes re
                                 "PRAGMA %s=%s holds until its request ends: send it in one request with the statements "
                                 "that it is for, or use the parameter 'session'%s",
                                 name, value,
-                                st->setting == SETTING_FOREIGN_KEYS && st->setting_on
-                                        ? "; or start the cluster's first node with -fk"
-                                        : "");
+                                st->setting != SETTING_FOREIGN_KEYS || !st->setting_on ? ""
+                                : r->c->level >= SQL_RULES_0_4 ? "; or run rqctl foreign-keys on"
+                                                               : "; or start the cluster's first node with -fk");
 }
 
 /* A PRAGMA that makes a setting. rest: what follows it in the text. */

@@ -260,8 +260,9 @@ static void end_request(request_run *r) {
         if (r->error >= 0)
                 r->error = entry_end_temporary(r->c);
         if (r->c->settings.said != 0) {
+                if (!request_settings_are_plain(&r->c->settings))
+                        statements_forget(r->c->statements);
                 rq_err e = request_settings_end(&r->c->settings);
-                statements_forget(r->c->statements);
                 if (r->error >= 0)
                         r->error = e;
         }
@@ -274,7 +275,7 @@ void request_run_enter_session(request_run *r) {
         for (request_setting s = SETTING_NONE + 1; s < SETTING_COUNT && r->error >= 0; s++)
                 if ((r->notes->said & 1u << s) != 0)
                         r->error = request_settings_set(&r->c->settings, s, (r->notes->on & 1u << s) != 0);
-        if (r->notes->said != 0)
+        if (!request_settings_are_plain(&r->c->settings))
                 statements_forget(r->c->statements); /* they were prepared without these settings */
 }
 

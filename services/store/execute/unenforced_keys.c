@@ -6,12 +6,12 @@
 #include "sqlite/connection.h"
 
 void unenforced_keys_look(const entry_context *c, const char *sql) {
-        if (c->foreign_keys || c->home.is_view || c->home.is_branch || strcasestr(sql, "REFERENCES") == NULL)
+        if (entry_foreign_keys(c) || c->home.is_view || c->home.is_branch ||
+            strcasestr(sql, "REFERENCES") == NULL)
                 return;
         const int tables = connection_get_number(c->db, "SELECT count(DISTINCT s.name) FROM main.sqlite_schema s, "
                                                         "pragma_foreign_key_list(s.name) WHERE s.type = 'table'");
         if (tables == 1)
                 rq_log_notice("The first table with a foreign key was made, and this cluster doesn't enforce foreign "
-                              "keys: it was founded without -fk, which can't be added later. To have them enforced, "
-                              "found another cluster with -fk and load the data there");
+                              "keys. To enforce them, run rqctl foreign-keys on");
 }

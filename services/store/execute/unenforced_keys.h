@@ -1,5 +1,4 @@
-/* Tells an operator, once, that foreign keys are made and not enforced. Who comes from libSQL expects them to be, and
- * -fk can't be added later. */
+/* Tells an operator, once, that foreign keys are made and not enforced. Who comes from libSQL expects them to be. */
 #ifndef RQ_STORE_UNENFORCED_KEYS_H
 #define RQ_STORE_UNENFORCED_KEYS_H
 

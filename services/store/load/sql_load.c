@@ -47,7 +47,7 @@ static void fail_for(sql_load *l, sqlite3_stmt *violation) {
 
 static void check_foreign_keys(sql_load *l) {
         sqlite3_stmt *violations = NULL;
-        if (!l->c->foreign_keys)
+        if (!entry_foreign_keys(l->c))
                 return;
         int code = sqlite3_prepare_v2(l->c->db, "PRAGMA foreign_key_check", -1, &violations, NULL);
         if (code == SQLITE_OK)
@@ -62,7 +62,7 @@ static void check_foreign_keys(sql_load *l) {
 /* Turns foreign keys off for a load, and on again. A dump's tables come in any order, and children
  * may come before their parents. */
 static void enforce_foreign_keys(const entry_context *c, bool enforced) {
-        if (c->foreign_keys)
+        if (entry_foreign_keys(c))
                 (void) sqlite3_db_config(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, enforced ? 1 : 0, NULL);
 }
 
@@ -154,9 +154,9 @@ static void answer_result(const sql_load *l, json_writer *answer, uint64_t start
 static void take_changes_back(sql_load *l, int fd) {
         entry_context *c = l->c;
         const patch_input input = { .functions = &c->functions, .capture = c->capture, .io = c->io, .fd = fd,
-                                    .last_write = l->last_write, .foreign_keys = c->foreign_keys };
+                                    .last_write = l->last_write, .foreign_keys = entry_foreign_keys(c) };
         if (c->level < SQL_RULES_0_4)
-                undo_run(c->db, &c->functions, c->io, fd, c->foreign_keys, &l->undo);
+                undo_run(c->db, &c->functions, c->io, fd, entry_foreign_keys(c), &l->undo);
         else if (plan_file_is_plan(c->io, fd))
                 patch_run(&input, &l->undo);
         else

@@ -7,12 +7,14 @@
 
 #include "execute/crash.h"
 #include "base/cleanup.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "core/json_rows.h"
 #include "storage/past_db.h"
 #include "disk/vfs.h"
 #include "read/copy_answer.h"
 #include "read/past_ask.h"
+#include "read/foreign_key_report.h"
 #include "read/rows_text.h"
 #include "record.h"
 #include "request.h"
@@ -157,7 +159,7 @@ static const char *enter_session(db_reader *r) {
                 if ((r->notes.said & 1u << s) != 0 &&
                     request_settings_set(&r->settings, s, (r->notes.on & 1u << s) != 0) < 0)
                         return fail_request(r, ERROR_OVERLOADED, "out of memory");
-        if (r->notes.said != 0)
+        if (!request_settings_are_plain(&r->settings))
                 statements_note_settings(r->statements, true);
         return NULL;
 }
@@ -165,8 +167,21 @@ static const char *enter_session(db_reader *r) {
 static void leave_session(db_reader *r) {
         if (r->settings.said == 0)
                 return;
+        if (!request_settings_are_plain(&r->settings))
+                statements_note_settings(r->statements, false);
         (void) request_settings_end(&r->settings);
-        statements_note_settings(r->statements, false);
+}
+
+/* Whether the session's settings would cost the prepared statements. */
+static bool has_own_settings(const db_reader *r, const session_notes *notes) {
+        const uint32_t keys = 1u << SETTING_FOREIGN_KEYS;
+        return notes->said != 0 && (notes->said != keys || ((notes->on & keys) != 0) != r->settings.foreign_keys);
+}
+
+/* So that PRAGMA foreign_keys gives the right answer. */
+static void follow_foreign_keys(db_reader *r) {
+        request_settings_set_database(&r->settings, applier_foreign_keys(r->applier));
+        statements_set_foreign_keys(r->statements, r->settings.foreign_keys);
 }
 
 static void end_answer(db_reader *r, const char *problem) {
@@ -200,13 +215,13 @@ rq_err db_reader_new_past(files *f, const applier *a, past_db *of, uint64_t inde
                 e = vector_functions_install(r->db);
         if (e == RQ_OK)
                 e = install_numbers(r);
-        r->settings = (request_settings) { .db = r->db, .foreign_keys = files_foreign_keys(f) };
-        if (e == RQ_OK && files_foreign_keys(f)) /* so that PRAGMA foreign_keys gives the right answer */
-                (void) sqlite3_db_config(r->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
+        r->settings = (request_settings) { .db = r->db };
         if (e == RQ_OK)
                 e = statements_new(r->db, STATEMENTS_READER, files_extensions(f), &r->statements);
-        if (e == RQ_OK)
+        if (e == RQ_OK) {
                 statements_count_in(r->statements, applier_figures(a));
+                follow_foreign_keys(r);
+        }
         if (e == RQ_OK && (r->json = json_writer_new()) == NULL)
                 e = RQ_ENOMEM;
         /* This statement always has one row. So it stays open, and with it the read transaction,
@@ -574,11 +589,25 @@ static db_read_outcome copy_database(db_reader *r) {
         return DB_READ_FAILED;
 }
 
+static db_read_outcome report_foreign_keys(db_reader *r) {
+        RQ_CLEANUP(rq_buf_done) rq_buf report = {0};
+        const foreign_key_question question = { .check = r->query->exported->foreign_keys->check,
+                                                .enforced = applier_foreign_keys(r->applier), .index = r->index };
+        const int code = foreign_key_report(r->db, &question, &report);
+        if (code != SQLITE_OK)
+                return is_stopped(r) ? DB_READ_STOPPED
+                                     : fail(r, code == SQLITE_INTERRUPT || code == SQLITE_NOMEM
+                                                       ? error_text(r, code) : sqlite3_errstr(code));
+        return send_bytes(r, rq_buf_bytes(&report)) ? DB_READ_DONE : DB_READ_STOPPED;
+}
+
 static db_read_outcome answer_file(db_reader *r) {
         json_reset_bytes(r->json); /* the answer isn't JSON */
         r->problem[0] = '\0';
         if (copy_answer_gives(r->query))
                 return copy_database(r);
+        if (request_export_content(r->query) == RQ__EXPORT__CONTENT_FOREIGN_KEYS)
+                return report_foreign_keys(r);
         switch (r->query->exported->rows->format) {
         case RQ__ROWS__FORMAT__SPREADSHEET: return export_rows(r, ROWS_TEXT_SPREADSHEET);
         case RQ__ROWS__FORMAT__NDJSON: return export_rows(r, ROWS_TEXT_NDJSON);
@@ -617,11 +646,12 @@ static db_read_outcome run_in_snapshot(db_reader *r) {
 static bool begin_snapshot(db_reader *r) { return sqlite3_step(r->snapshot) == SQLITE_ROW; }
 
 /* Reads statistics anew. SQLite itself notices that the schema has changed, but not that ANALYZE
- * has written new statistics. */
+ * has written new statistics, nor that foreign keys were switched. */
 static void renew_statistics(db_reader *r) {
         if (r->trying || applier_schema_index(r->applier) <= r->schema_index)
                 return;
         (void) sqlite3_exec(r->db, "PRAGMA writable_schema=RESET", NULL, NULL, NULL);
+        follow_foreign_keys(r);
 }
 
 /* Begins the transaction again until no commit was under way meanwhile. Then the transaction sees
@@ -721,7 +751,7 @@ bool db_reader_try(db_reader *r, const Rq__Request *query, size_t bytes_max, uin
             !statements_is_trusted(r->statements, sql_of(query->statements[0]), schema_index))
                 return false;
         session_notes notes = {0};
-        if (query->session != NULL && (!read_notes(query, &notes) || notes.said != 0))
+        if (query->session != NULL && (!read_notes(query, &notes) || has_own_settings(r, &notes)))
                 return false; /* settings cost all prepared statements */
 
         uint64_t start_us = rq_clock_mono_us();

@@ -72,7 +72,8 @@ static rq_err make_branch(const database *d, past_job *job) {
 }
 
 /* *ret_why_ended: the branch is to end. */
-static rq_err write_to(past_job *job, branch *b, const char **ret_why_ended) {
+static rq_err write_to(const database *d, past_job *job, branch *b, const char **ret_why_ended) {
+        branch_set_foreign_keys(b, applier_foreign_keys(d->applier));
         switch (branch_write(b, job->query, job->stop, job->send, job->arg)) {
         case BRANCH_DONE:
                 job->answer(job->arg, 0, branch_answer(b), branch_status(b));
@@ -102,7 +103,7 @@ static rq_err use_branch(const database *d, past_job *job) {
         else if (why_ended != NULL)
                 r = say_ended(job, why_ended);
         else if (step == RQ__BRANCH_OPERATION__STEP__WRITE)
-                r = write_to(job, b, &why_ended);
+                r = write_to(d, job, b, &why_ended);
         else
                 r = read_from(d, job, branch_db(b), 0);
         branches_give_back(d->branches, b, why_ended);

@@ -20,6 +20,11 @@ static rq_err carry_out(const request_settings *s, request_setting setting, bool
         return sqlite3_exec(s->db, sql, NULL, NULL, NULL) == SQLITE_OK ? RQ_OK : RQ_ENOMEM;
 }
 
+void request_settings_set_database(request_settings *s, bool foreign_keys) {
+        s->foreign_keys = foreign_keys;
+        (void) carry_out(s, SETTING_FOREIGN_KEYS, foreign_keys); /* it only changes a flag */
+}
+
 rq_err request_settings_set(request_settings *s, request_setting setting, bool on) {
         const uint32_t bit = 1u << setting;
         rq_err r = carry_out(s, setting, on);

@@ -12,10 +12,19 @@
 
 typedef struct request_settings {
         sqlite3 *db;
-        bool foreign_keys; /* as the node enforces them */
+        bool foreign_keys; /* as the database enforces them */
         uint32_t said;     /* the settings that the request has made, as 1 << setting; */
         uint32_t unusual;  /* and those of them that differ from before the request */
 } request_settings;
+
+/* Between requests: sets the database's enforcement of foreign keys, on the connection too. */
+void request_settings_set_database(request_settings *s, bool foreign_keys);
+
+/* Whether statements are prepared as without any setting. Many clients begin each session by setting foreign_keys to
+ * the value that it has. */
+static inline bool request_settings_are_plain(const request_settings *s) {
+        return ((s->said & ~(1u << SETTING_FOREIGN_KEYS)) | s->unusual) == 0;
+}
 
 bool request_settings_changes(const request_settings *s, request_setting setting, bool on);
 

@@ -70,6 +70,12 @@ void statements_set_level(statements *s, uint32_t level) {
         authorizer_set_level(&s->authorizer, s->db, level);
 }
 
+void statements_set_foreign_keys(statements *s, bool enforced) {
+        if (s->authorizer.foreign_keys != enforced)
+                statements_forget(s);
+        s->authorizer.foreign_keys = enforced;
+}
+
 void statements_hide_answers(statements *s, bool hides) { s->authorizer.hides_answers = hides; }
 
 void statements_note_settings(statements *s, bool has_settings) {

@@ -78,7 +78,8 @@ const struct extensions *files_extensions(const files *f);
  * Writer. */
 void files_set_entry_clock(files *f, uint64_t clock_us);
 
-/* Whether the folder was created with foreign keys enforced. Any thread. */
+/* Whether the folder was created with foreign keys enforced. applier_foreign_keys() has the current setting. Any
+ * thread. */
 bool files_foreign_keys(const files *f);
 
 /* Whether rq-store restore has made the folder, and no checkpoint was made since: the log behind the

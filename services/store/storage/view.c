@@ -30,9 +30,6 @@ rq_err view_new(files *f, view **ret_view) {
                 r = connection_open(files_database_path(f), vfs_writer_name(v->vfs), CONNECTION_WRITER, &v->db);
         if (r >= 0)
                 r = extensions_load(files_extensions(f), v->db);
-        if (r >= 0 && files_foreign_keys(f) &&
-            sqlite3_db_config(v->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL) != SQLITE_OK)
-                r = RQ_EINVAL;
         if (r < 0)
                 return r;
         connection_set_cache(v->db, -CACHE_KIBIBYTES);

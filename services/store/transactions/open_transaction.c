@@ -77,7 +77,7 @@ rq_err open_transaction_new(files *f, const applier *a, open_transaction **ret) 
                 return r;
         const entry_home home = {
                 .failure = failure, .set_clock = set_clock, .arg = t->view, .is_view = true,
-                .foreign_keys = files_foreign_keys(f), .extensions = files_extensions(f),
+                .extensions = files_extensions(f),
         };
         t->prepared = true;
         r = entry_context_init_at(&t->context, view_connection(t->view), &home, &t->nothing, &options);
@@ -85,6 +85,7 @@ rq_err open_transaction_new(files *f, const applier *a, open_transaction **ret) 
                 r = entry_set_level(&t->context, RECORD_FEATURE_LEVEL);
         if (r < 0)
                 return r;
+        entry_set_foreign_keys(&t->context, applier_foreign_keys(a));
         t->context.functions.stops = stops;
         t->context.functions.stops_arg = t;
         view_end(t->view);
@@ -184,6 +185,7 @@ rq_err open_transaction_begin(open_transaction *t) {
         t->index = applier_hi(t->applier);
         if (applier_schema_index(t->applier) > t->schema_index) {
                 entry_reload_schema(&t->context); /* statistics, too */
+                entry_set_foreign_keys(&t->context, applier_foreign_keys(t->applier));
                 statements_forget(t->context.statements);
         }
         t->schema_index = applied_index;

@@ -14,9 +14,9 @@ from steps.writes import compare_results, send
 
 
 class Branch:
-    def __init__(self, name, node, origin):
+    def __init__(self, name, node, origin, foreign_keys):
         self.name, self.node, self.origin = name, node, origin
-        self.model = Model(origin.model.foreign_keys, origin.image, origin.bookmark)
+        self.model = Model(foreign_keys, origin.image, origin.bookmark)
         self.migrated = self.may_have_ended = False
         self.applied = None     # The position of its last apply in the database's timeline.
 
@@ -44,7 +44,7 @@ def branch(trial, step):
         return "refused: not kept"
     document = trial.require_done("branch", reply).json()
     origins = trial.entries_at(document["as_of"]["index"]) if entry else trial.history[-1:]
-    trial.branch = Branch(document["branch"], node, origins[0] if origins else trial.history[-1])
+    trial.branch = Branch(document["branch"], node, origins[0] if origins else trial.history[-1], trial.model.foreign_keys)
     if len(origins) != 1:
         discard(trial)
         return "skipped"

@@ -65,6 +65,7 @@ class Reader:
                 self.transaction = begun[1]
             pattern = re.escape(re.sub(r"^# ", "", shown, flags=re.M).strip()).replace("NAME", re.escape(self.transaction))
             pattern = re.sub(r"[0-9a-f]{56}", "[0-9a-f]{56}", pattern)  # a checksum of the reader's own data
+            pattern = re.sub(r'(?<="index":)[0-9]+', "[0-9]+", pattern)
             self.c.check(re.fullmatch(pattern, output), f"{command} prints {output!r}, but the page shows {shown!r}")
         return outputs
 

@@ -401,6 +401,10 @@ def from_0_3(old, args, tally):
             for one in cluster if node is not order[-1] else ():
                 works_or_is_refused(one, tally)
                 keyed_failures(one, node.node_id)
+                if one is node:
+                    said = ask(node, "PUT", "/db/foreign-keys", timeout=30.0)
+                    tally.check(said.status == 503 and any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:]),
+                                "a switch of foreign keys names a member of version 0.3: %d %r" % (said.status, said.body))
                 for pair in ((node, one), (one, node)):
                     problem = retry_in_protobuf(*pair)
                     tally.check(problem is None, "after %s is new, a retry from %s to %s: %s" % (node.node_id, pair[0].node_id, pair[1].node_id, problem))
@@ -417,6 +421,7 @@ def from_0_3(old, args, tally):
 
         wait_for("feature level 5", 30.0, lambda: all(state_of(n)["feature_level"] >= 5 for n in cluster))
         for node in cluster:
+            tally.check(query(node, "PRAGMA foreign_keys") == [(0,)], "the upgrade has switched foreign keys on %s" % node.node_id)
             # A node that had received a snapshot, instead of applying the entries, would lack these states.
             tally.check(tables(node, "as_of=%d" % first) == at_first, "%s: the state as of %d" % (node.node_id, first))
             tally.check(tables(node, "as_of=%d" % last) == at_last, "%s: the state as of %d" % (node.node_id, last))

@@ -82,7 +82,7 @@ static void test_a_setting_that_nothing_heeds_is_an_error(void **state) {
         entry(b, "INSERT INTO c VALUES(1)");
         assert_answers(b, "{\"results\":[{\"error\":\"PRAGMA foreign_keys=ON holds until its request ends: send it in "
                           "one request with the statements that it is for, or use the parameter 'session';"
-                          " or start the cluster's first node with -fk\"}]\n"
+                          " or run rqctl foreign-keys on\"}]\n"
                           "{\"results\":[{},{},{}]\n"
                           "{\"results\":[{},{},{},{\"error\":\"FOREIGN KEY constraint failed\"}]\n"
                           "{\"results\":[{\"last_insert_id\":1,\"rows_affected\":1}]\n");

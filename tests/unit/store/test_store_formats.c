@@ -94,6 +94,22 @@ static void test_state_golden(void **state) {
         rq_buf_done(&bytes);
 }
 
+static void test_state_with_switched_keys_golden(void **state) {
+        state_file in = sample_state(), out;
+        rq_buf bytes = {0};
+        size_t offset;
+        (void) state;
+        foreign_keys_switch(&in.position.foreign_keys, true, false);
+        assert_int_equal(state_file_encode(&in, &bytes), RQ_OK);
+        check_golden("state-keys-v1.bin", bytes.data, bytes.size);
+        assert_int_equal(state_file_decode(rq_buf_bytes(&bytes), &out, &offset), RQ_OK);
+        assert_state_equal(&in, &out);
+        assert_false(out.position.history);
+        assert_false(foreign_keys_enforced(out.position.foreign_keys, true));
+        assert_true(foreign_keys_initially(out.position.foreign_keys, false));
+        rq_buf_done(&bytes);
+}
+
 static void test_state_damage(void **state) {
         state_file in = sample_state(), out;
         rq_buf bytes = {0};
@@ -378,6 +394,7 @@ static int teardown(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_state_golden),
+                cmocka_unit_test(test_state_with_switched_keys_golden),
                 cmocka_unit_test(test_state_damage),
                 cmocka_unit_test(test_state_of_later_versions),
                 cmocka_unit_test(test_intent_golden_and_damage),

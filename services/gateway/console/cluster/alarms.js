@@ -2,6 +2,8 @@
 import { h, fill } from "../base/dom.js";
 import { json } from "../base/api.js";
 
+const UNENFORCED_KEYS = { level: "warning", text: "foreign keys are declared but not enforced", remedy: "to enforce them, run rqctl foreign-keys on" };
+
 /** Capitalizes the text, unless it begins with the name of a node or a program. @param {string} text @param {string[]} nodes */
 function sentence(text, nodes) {
   const [first] = text.split(/[ ,:']/, 1);
@@ -16,12 +18,13 @@ function line(alarm, nodes) {
 
 /** Shows the alarms of now in place, which is hidden while there are none. @param {HTMLElement} place @param {string[]} nodes */
 export async function showAlarms(place, nodes) {
-  let alarms;
+  let alarms, keys;
   try {
-    alarms = await json("/status?key=cluster_alarms");
+    [alarms, keys] = await Promise.all([json("/status?key=cluster_alarms"), json("/status?key=store.foreign_keys").catch(() => undefined)]);
   } catch {
     return; // the frame says that the node can't be asked
   }
+  if (keys?.tables > 0 && !keys.enforced) alarms.push(UNENFORCED_KEYS);
   const lines = h("div", {}, alarms.map((/** @type {any} */ alarm) => line(alarm, nodes)));
   if (lines.isEqualNode(place.firstElementChild)) return; // a screen reader would say it again
   fill(place, lines);
