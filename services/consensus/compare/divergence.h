@@ -23,12 +23,16 @@ peers_outcomes divergence_peers(consensus *c);
  * marks is forgotten, and it tells them again. profile: with digest 0 the store is of an older
  * build. */
 void divergence_on_fetch(divergence *d, const peer_profile *profile);
+/* The store has applied a switch of foreign keys, and has this profile now. */
+void divergence_on_switch(divergence *d, uint64_t profile);
 void divergence_on_marks(divergence *d, const outcome_mark *marks, size_t count);
 void divergence_on_digest(divergence *d, outcome_mark digest); /* the digest of a piece of the content */
 /* A connected member whose content a majority refutes, by the piece at *ret_index. 0: there is
  * none. */
 raft_id divergence_by_content(const divergence *d, raft_index *ret_index);
 bool divergence_digest_of(const divergence *d, raft_id id, raft_index index, uint64_t *ret_hash);
+
+const outcomes_table *divergence_outcomes(const divergence *d);
 
 /* Whether a connected member has another database than before, of which nothing was compared yet. */
 bool divergence_wants_digests(const divergence *d);
@@ -39,6 +43,8 @@ uint64_t divergence_deadline_us(const divergence *d); /* UINT64_MAX: none */
 /* For status. False: id isn't a member. */
 typedef struct divergence_view {
         outcomes_judgement judgement;
+        uint64_t generation;        /* of its marks; 0: it has told none */
+        uint32_t origin;
         uint64_t profile;           /* 0: not known */
         uint32_t extensions;
         const char *sqlite_version; /* ""; borrowed */
@@ -46,7 +52,8 @@ typedef struct divergence_view {
 bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_view);
 /* Whether our store, which asks for what follows index, is to get nothing of the log for now. That
  * is so for a learner with other extensions than the leader, since it would come to other results.
- * The store gets the log when that has changed, or when it is known not to be so. */
+ * The store gets the log when that has changed, or when it is known not to be so. An empty store that would replay
+ * the log with the wrong -fk gets a snapshot instead. */
 bool divergence_holds_feed(divergence *d, raft_index index);
 
 /* Whether this member may vote, as far as extensions go. With other extensions than this node it

@@ -11,7 +11,7 @@ void peer_profile_encode(const peer_profile *profile, uint8_t out[static PEER_PR
         put_head(out, profile->from, profile->to);
         rq_put_u64(out + 16, profile->digest);
         rq_put_u32(out + 24, profile->extensions);
-        rq_put_u32(out + 28, 0);
+        rq_put_u32(out + 28, profile->foreign_keys);
 }
 
 rq_err peer_profile_decode(rq_bytes body, rq_bytes payload, peer_profile *ret_profile) {
@@ -26,6 +26,7 @@ rq_err peer_profile_decode(rq_bytes body, rq_bytes payload, peer_profile *ret_pr
                 .to = rq_get_u64(in + 8),
                 .digest = rq_get_u64(in + 16),
                 .extensions = rq_get_u32(in + 24),
+                .foreign_keys = rq_get_u32(in + 28),
         };
         memcpy(ret_profile->sqlite_version, payload.data, payload.size);
         return ret_profile->digest != 0 ? RQ_OK : RQ_EPROTO;
@@ -36,7 +37,7 @@ size_t peer_outcomes_encode(const peer_outcomes *outcomes, uint8_t out[static PE
         put_head(out, outcomes->from, outcomes->to);
         rq_put_u64(out + 16, outcomes->generation);
         rq_put_u32(out + 24, outcomes->count);
-        rq_put_u32(out + 28, 0);
+        rq_put_u32(out + 28, outcomes->origin);
         for (uint32_t i = 0; i < outcomes->count; i++) {
                 rq_put_u64(payload + i * PEER_OUTCOMES_MARK_BYTES, outcomes->marks[i].index);
                 rq_put_u64(payload + i * PEER_OUTCOMES_MARK_BYTES + 8, outcomes->marks[i].hash);
@@ -56,6 +57,7 @@ rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_
         ret_outcomes->from = rq_get_u64(in);
         ret_outcomes->to = rq_get_u64(in + 8);
         ret_outcomes->generation = rq_get_u64(in + 16);
+        ret_outcomes->origin = rq_get_u32(in + 28);
         ret_outcomes->count = count;
         for (uint32_t i = 0; i < count; i++) {
                 const uint8_t *at = payload.data + i * PEER_OUTCOMES_MARK_BYTES;

@@ -19,10 +19,13 @@ enum {
         PEER_RELEASED_BYTES      = 24,
 };
 
+/* Bits of peer_profile.foreign_keys: an entry has switched them; they are enforced in the entries before that. */
+enum { PROFILE_KEYS_SWITCHED = 1, PROFILE_KEYS_INITIALLY = 2 };
+
 typedef struct peer_profile {
         raft_id from, to;
         uint64_t digest;
-        uint32_t extensions;
+        uint32_t extensions, foreign_keys;
         char sqlite_version[OUTCOMES_VERSION_MAX + 1]; /* printable ASCII */
 } peer_profile;
 /* sqlite_version travels as the payload. */
@@ -35,6 +38,7 @@ typedef struct peer_outcomes {
         raft_id from, to;
         bool content;              /* DIGESTS; by the frame's type */
         uint64_t generation;
+        uint32_t origin;           /* of the sender's database; version 0.3 sends ORIGIN_NONE */
         /* At most PEER_OUTCOMES_MARKS_MAX. 0, for DIGESTS only: what was known is forgotten. */
         uint32_t count;
         outcome_mark marks[PEER_OUTCOMES_MARKS_MAX]; /* by rising index */

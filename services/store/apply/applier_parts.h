@@ -51,6 +51,7 @@ struct applier {
         atomic_bool loading;
         _Atomic uint64_t used_bytes;
         _Atomic uint64_t forgotten_us;
+        atomic_bool foreign_keys; /* for readers; set before lo reaches the entry that switches them */
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */
         struct {
@@ -78,6 +79,7 @@ typedef struct batch {
         load_progress load;     /* so for the load */
         bool forks;             /* its last record begins a fork's copy */
         bool forgets;           /* the past before its last entry */
+        bool switches_keys;     /* its last entry sets the enforcement of foreign keys */
         outcome_marks marks;
         size_t results, json_size; /* of `out` before it */
 } batch;

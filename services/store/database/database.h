@@ -55,6 +55,10 @@ typedef struct database {
                 pulse_watch progress;
         } running;
         sqlite3 *status_db;         /* the loop's own connection, for /status */
+        struct {
+                uint64_t schema_index;
+                int count;          /* of the tables that declare foreign keys, as of that index; < 0: unknown */
+        } keyed_tables;
 } database;
 
 /* Moves the files to aside/ if an earlier run marked them as diverged. To be called before the first database_open().
@@ -77,6 +81,9 @@ rq_err database_start(database *d);
 /* Queues whole records for the writer, except those that it had when it was opened. *ret_skipped is raised to the last
  * of those. Errors: RQ_ENOMEM, RQ_EDIVERGED (it had other entries than these). */
 rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, uint64_t *ret_skipped);
+
+/* How many tables declare foreign keys; < 0: the schema can't be read. */
+int database_keyed_tables(database *d);
 
 /* Ends transactions and branches that have expired. To be called about each second. */
 void database_tend(database *d);
