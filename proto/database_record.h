@@ -24,4 +24,10 @@ rq_err database_record_encode(const database_record *inner, rq_buf *out);
 /* Errors: RQ_EPROTO (too short, or for database 0), RQ_EVERSION (an inner kind or flag that this build lacks). */
 rq_err database_record_decode(rq_bytes body, database_record *ret_inner);
 
+/* The inner kind of a RECORD_DATABASE; of any other record its own. */
+static inline uint8_t database_record_inner_kind(uint8_t kind, rq_bytes body) {
+        database_record inner;
+        return kind == RECORD_DATABASE && database_record_decode(body, &inner) >= 0 ? inner.kind : kind;
+}
+
 #endif

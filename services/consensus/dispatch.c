@@ -22,6 +22,7 @@
 #include "node/backups.h"
 #include "node/member_alarms.h"
 #include "node/clocks.h"
+#include "node/databases.h"
 #include "node/horizon.h"
 #include "node/leader.h"
 #include "node/load_refusal.h"
@@ -41,6 +42,7 @@
 #include "write_check.h"
 
 enum { GOODBYE_MS = 200, SMALL_BODY_BYTES = 256, SNAPSHOT_BODY_BYTES = 512, MARKS_MAX = 8,
+       APPLIED_BODY_BYTES = 4096, FULL_BODY_BYTES = 16 * 1024,
        ADDRESSES_BYTES_MAX = 8192 + 64 /* the list, and the rest of the body */ };
 
 static uint64_t deadline_of(uint64_t timeout_us) {
@@ -107,9 +109,9 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
                 a.reason = REASON_INVALID;
                 a.text = "a request of a kind that this version doesn't know";
                 break;
-        case RQ_ENOENT:
-                a.reason = REASON_NOT_FOUND;
-                a.text = "no such database";
+        case RQ_EACCES:
+                a.reason = REASON_DATABASE_FULL;
+                a.text = "the database is larger than its size limit: delete rows, drop tables, or raise the limit";
                 break;
         /* Some member doesn't know such entries yet; a gateway keeps queued writes until all
          * members do. */
@@ -158,9 +160,9 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
                 .deadline_us = deadline_of(propose->timeout_us),
                 .step_budget = propose->step_budget,
         };
-        rq_err r = driver_takes(proposal.kind) && propose->kind <= UINT8_MAX ? RQ_OK : RQ_EINVAL;
-        if (propose->database != DEFAULT_DATABASE)
-                r = RQ_ENOENT;
+        const uint64_t database = propose->database;
+        const bool is_known = driver_takes(proposal.kind) && propose->kind <= UINT8_MAX;
+        rq_err r = is_known && proposal.kind != RECORD_DATABASE ? RQ_OK : RQ_EINVAL;
         rq_arena_reset(c->arena);
         if (r >= 0 && c->removed)
                 r = RQ_ENOTLEADER; /* at once: a removed node has no leader to wait for */
@@ -168,11 +170,15 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (r >= 0 && (c->store_full || log_lacks_space(c)) && proposal.kind != RECORD_ABORT_GROUP)
                 r = RQ_ENOSPC;
         if (r >= 0)
-                r = feature_level_admit(c, proposal.kind, frame->payload);
+                r = feature_level_admit(c, database != DEFAULT_DATABASE ? RECORD_DATABASE : proposal.kind,
+                                        frame->payload);
+        if (r >= 0 && database != DEFAULT_DATABASE && databases_is_too_full(c, database, proposal.kind, frame->payload))
+                r = RQ_EACCES;
         if (r >= 0)
                 r = write_check(c, proposal.kind, frame->payload.size);
         if (r >= 0)
-                r = driver_propose(c->driver, &proposal, frame->payload);
+                r = database == DEFAULT_DATABASE ? driver_propose(c->driver, &proposal, frame->payload)
+                                                 : databases_propose(c, database, &proposal, frame->payload);
         if (r < 0)
                 return refuse(c, link, frame->request_id, r);
         c->counts.proposals++;
@@ -359,6 +365,16 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
         return RQ_OK;
 }
 
+static void read_ranges(const Rq__Applied *body, applied_ranges *ret_ranges) {
+        ret_ranges->taken = body->taken_index;
+        ret_ranges->until = body->n_ranges <= APPLIED_RANGES_MAX ? body->ranges_index : 0;
+        ret_ranges->skipped = body->skipped_index;
+        ret_ranges->count = 0;
+        for (size_t i = 0; i < body->n_ranges && i < APPLIED_RANGES_MAX; i++)
+                ret_ranges->v[ret_ranges->count++] =
+                        (applied_range) { .database = body->ranges[i]->database, .next = body->ranges[i]->next_index };
+}
+
 static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         consensus *c = arg;
         (void) link;
@@ -371,17 +387,20 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         for (; mark_count < body->n_marks && mark_count < MARKS_MAX; mark_count++)
                 marks[mark_count] = (outcome_mark) { .index = body->marks[mark_count]->index,
                                                     .hash = body->marks[mark_count]->hash };
+        applied_ranges ranges;
+        read_ranges(body, &ranges);
         c->store_full = body->disk_full;
         purge_on_store(c, body->history, body->forgotten_us);
         if (body->switched_profile != 0)
                 divergence_on_switch(c->divergence, body->switched_profile);
-        const uint64_t short_group = body->short_group;
+        const uint64_t short_group = body->short_group, short_database = body->short_database;
         const uint32_t needed_mib = body->needed_mib, free_mib = body->free_mib;
         rq_arena_reset(c->arena);
         if (short_group != 0)
-                load_refusal_propose(c, short_group, needed_mib, free_mib);
+                load_refusal_propose(c, short_database, short_group, needed_mib, free_mib);
         divergence_on_marks(c->divergence, marks, mark_count);
-        return driver_applied(c->driver, applied, checkpoint);
+        const rq_err r = ranges.taken != 0 ? driver_applied_ranges(c->driver, applied, &ranges) : RQ_OK;
+        return r < 0 ? r : driver_applied(c->driver, applied, checkpoint);
 }
 
 static rq_err on_stuck(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -472,7 +491,8 @@ static const ipc_rule store_rules[] = {
         { IPC_INSTALL_STATE,   IPC_STORE, SNAPSHOT_BODY_BYTES, 0, on_install_state },
         { IPC_DIGEST,     IPC_STORE, SNAPSHOT_BODY_BYTES, DIGEST_POSITION_BYTES_MAX, on_digest },
         { IPC_FETCH,      IPC_STORE, SMALL_BODY_BYTES, 0, on_fetch },
-        { IPC_APPLIED,    IPC_STORE, SMALL_BODY_BYTES, 0, on_applied },
+        { IPC_APPLIED,    IPC_STORE, APPLIED_BODY_BYTES, 0, on_applied },
+        { IPC_DATABASES_FULL, IPC_STORE, FULL_BODY_BYTES, 0, databases_on_full },
         { IPC_STUCK,      IPC_STORE, SMALL_BODY_BYTES, 0, on_stuck },
         { IPC_HORIZON,    IPC_STORE, SMALL_BODY_BYTES, 0, on_horizon },
         { IPC_VISIBLE,    IPC_STORE, SMALL_BODY_BYTES, 0, on_visible },

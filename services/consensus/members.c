@@ -1,5 +1,6 @@
 #include "members.h"
 
+#include "database_record.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -109,7 +110,7 @@ static rq_err on_forward(void *arg, const driver_forward *forward) {
         if (r >= 0)
                 r = feature_level_admit(c, forward->kind, forward->body);
         if (r >= 0)
-                r = write_check(c, forward->kind, forward->body.size);
+                r = write_check(c, database_record_inner_kind(forward->kind, forward->body), forward->body.size);
         if (r >= 0)
                 r = driver_forwarded(c->driver, forward);
         if (r >= 0)

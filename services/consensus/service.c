@@ -30,6 +30,7 @@
 #include "node/backups.h"
 #include "node/disk_pace.h"
 #include "node/clocks.h"
+#include "node/databases.h"
 #include "node/horizon.h"
 #include "node/log_release.h"
 #include "node/leader.h"
@@ -283,6 +284,7 @@ static bool make_parts(consensus *c) {
         c->release = calloc(1, sizeof *c->release);
         c->safety = safety_new();
         c->horizon = horizon_new();
+        c->full_databases = full_databases_new();
         c->source_check = source_check_new();
         c->copy_check = copy_check_new();
         c->positions = positions_new();
@@ -308,7 +310,7 @@ static bool make_parts(consensus *c) {
                c->behind != NULL && c->removals != NULL && c->told != NULL && c->members != NULL &&
                c->feed != NULL && c->handover != NULL && c->probes != NULL && c->shipping != NULL &&
                c->comparison != NULL && c->safety != NULL && c->positions != NULL && c->purge != NULL &&
-               c->horizon != NULL && c->source_check != NULL && c->copy_check != NULL;
+               c->horizon != NULL && c->full_databases != NULL && c->source_check != NULL && c->copy_check != NULL;
 }
 
 static void free_parts(consensus *c) {
@@ -316,7 +318,7 @@ static void free_parts(consensus *c) {
                 c->gateways, c->clocks, c->copies,   c->removals, c->told,
                 c->members,  c->feed,   c->handover, c->probes,   c->shipping, c->release, c->backups,
                 c->twins,    c->former, c->behind,   c->pace, c->safety,
-                c->positions, c->purge, c->horizon, c->source_check, c->copy_check,
+                c->positions, c->purge, c->horizon, c->full_databases, c->source_check, c->copy_check,
         };
         for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
                 free(parts[i]);

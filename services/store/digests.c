@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "consensus.pb-c.h"
 
-void store_digested(store *s, digest_result *result) {
+void store_digested(store *s, database *d, digest_result *result) {
         enum { DIGEST_MINOR = 7 };
         uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + 110];
         const content_piece *piece = &result->piece;
@@ -24,7 +24,7 @@ void store_digested(store *s, digest_result *result) {
         rq_assert(rq__digest__get_packed_size(&body) <= sizeof packed);
         const size_t size = rq__digest__pack(&body, packed);
         if (piece->hash != 0)
-                outcome_marks_add(&s->db.digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
+                outcome_marks_add(&d->digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
         /* If a digest gets lost, nothing is concluded from that, and the next ones will arrive. */
         if (s->consensus != NULL && ipc_link_protocol_minor(s->consensus) >= DIGEST_MINOR)
                 (void) ipc_link_send(s->consensus, IPC_DIGEST, 0, rq_bytes_of(packed, size),

@@ -72,10 +72,17 @@ static rq_err on_leave_out(void *arg, ipc_link *link, const ipc_frame *frame) {
         Rq__LeaveOut *m = rq__leave_out__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        for (size_t i = 0; i < m->n_indexes && r >= 0 && link == s->consensus && !s->reopening; i++)
-                r = apply_thread_leave_out(s->db.writer, m->indexes[i], i < 32 && (m->for_room >> i & 1) != 0);
-        if (m->hold != 0 && link == s->consensus && !s->reopening)
+        const bool heard = link == s->consensus && (!s->reopening || router_is_active(s->router));
+        for (size_t i = 0; i < m->n_indexes && r >= 0 && heard; i++) {
+                const bool for_room = i < 32 && (m->for_room >> i & 1) != 0;
+                r = apply_thread_leave_out(s->db.writer, m->indexes[i], for_room);
+                if (r >= 0)
+                        r = registry_leave_out(s->registry, m->indexes[i], for_room);
+        }
+        if (m->hold != 0 && heard) {
                 apply_thread_hold(s->db.writer, m->hold);
+                registry_hold(s->registry, m->hold);
+        }
         rq__leave_out__free_unpacked(m, NULL);
         return r;
 }
@@ -167,6 +174,7 @@ static rq_err on_checkpoint(void *arg, ipc_link *link, const ipc_frame *frame) {
         (void) link;
         (void) frame;
         apply_thread_checkpoint(s->db.writer);
+        router_checkpoint(s->router);
         return RQ_OK;
 }
 

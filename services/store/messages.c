@@ -4,7 +4,7 @@
 
 #include "log/log.h"
 
-enum { BODY_BYTES_MAX = 512 };
+enum { BODY_BYTES_MAX = 512, RANGE_BYTES_MAX = 25 };
 
 static bool accepted(ipc_link *link, rq_err r) {
         if (r >= 0)
@@ -100,20 +100,40 @@ void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reach
         send_body(link, IPC_VISIBLE, token, rq_bytes_of(body, size));
 }
 
-void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_index, bool disk_full,
-                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us,
-                  const execution_profile *profile) {
-        uint8_t body[BODY_BYTES_MAX];
+/* Returns the size of a second Applied with the ranges, which a receiver merges with the first. */
+static size_t pack_ranges(const applied_report *report, uint8_t *out) {
+        const registry_summary *all = report->routed;
+        Rq__AppliedRange list[REGISTRY_RANGES_MAX], *pointers[REGISTRY_RANGES_MAX];
+        Rq__Applied message = RQ__APPLIED__INIT;
+        message.taken_index = report->taken_index;
+        message.ranges_index = all->ranges_index;
+        message.skipped_index = all->skipped_index;
+        message.ranges = pointers;
+        for (; message.n_ranges < all->range_count; message.n_ranges++) {
+                Rq__AppliedRange *range = &list[message.n_ranges];
+                rq__applied_range__init(range);
+                range->database = all->ranges[message.n_ranges].database;
+                range->next_index = all->ranges[message.n_ranges].next_index;
+                pointers[message.n_ranges] = range;
+        }
+        return rq__applied__pack(&message, out);
+}
+
+void send_applied(ipc_link *link, const applied_report *report, outcome_marks *marks) {
+        const store_state *state = report->state;
+        const load_shortage *shortage = report->shortage;
+        uint8_t body[BODY_BYTES_MAX + REGISTRY_RANGES_MAX * RANGE_BYTES_MAX];
         Rq__OutcomeMark list[APPLIED_MARKS_MAX], *pointers[APPLIED_MARKS_MAX];
         Rq__Applied message = RQ__APPLIED__INIT;
-        message.applied_index = state->index;
-        message.checkpoint_index = checkpoint_index;
+        message.applied_index = report->routed != NULL ? report->routed->applied_index : state->index;
+        message.checkpoint_index = report->checkpoint_index;
         message.history = state->history;
-        message.forgotten_us = forgotten_us;
-        message.switched_profile = state->foreign_keys.switched ? profile->switched_digest : 0;
+        message.forgotten_us = report->forgotten_us;
+        message.switched_profile = state->foreign_keys.switched ? report->profile->switched_digest : 0;
         message.outcome_hash = state->outcome_hash;
-        message.disk_full = disk_full;
+        message.disk_full = report->disk_full;
         message.short_group = shortage->group;
+        message.short_database = shortage->database;
         message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */
         message.free_mib = (uint32_t) (shortage->free >> 20);
         for (; message.n_marks < marks->count && message.n_marks < APPLIED_MARKS_MAX; message.n_marks++) {
@@ -125,6 +145,8 @@ void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_
         }
         message.marks = pointers;
         size_t size = rq__applied__pack(&message, body);
+        if (report->routed != NULL)
+                size += pack_ranges(report, body + size);
         send_body(link, IPC_APPLIED, 0, rq_bytes_of(body, size));
         outcome_marks_drop_first(marks, message.n_marks);
 }

@@ -10,6 +10,7 @@
 #include "ipc/ipc_link.h"
 #include "load/load_room.h"
 #include "outcome_marks.h"
+#include "registry/registry.h"
 #include "result.h"
 
 void send_result(ipc_link *link, uint64_t request_id, const result_header *header, rq_bytes json);
@@ -33,9 +34,16 @@ void send_horizon_request(ipc_link *link, uint64_t token);
 void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reached);
 
 enum { APPLIED_MARKS_MAX = 8 }; /* an older consensus takes bodies of at most 256 bytes */
+typedef struct applied_report {
+        const store_state *state;       /* of the default database */
+        uint64_t checkpoint_index, forgotten_us;
+        bool disk_full;
+        const load_shortage *shortage;
+        const execution_profile *profile;
+        const registry_summary *routed; /* of all databases; NULL: there is only the default one */
+        uint64_t taken_index;           /* with routed */
+} applied_report;
 /* Takes the marks that it has sent out of the list. */
-void send_applied(ipc_link *link, const store_state *state, uint64_t checkpoint_index, bool disk_full,
-                  const load_shortage *shortage, outcome_marks *marks, uint64_t forgotten_us,
-                  const execution_profile *profile);
+void send_applied(ipc_link *link, const applied_report *report, outcome_marks *marks);
 
 #endif

@@ -35,9 +35,12 @@ typedef struct read_request {
         request base;
         wait_item wait;
         read_job job;
+        database_use use;         /* of a named database */
+        reads *reads;
         rq_arena *arena;
         uint64_t index;
         bool in_pool, behind_gate;
+        bool asks_router;         /* it concerns more than the default database */
         bool ordered;             /* consensus has said what it is to see */
         uint64_t number;
         Rq__Request__Wait waits_for;
@@ -54,14 +57,17 @@ struct reads {
         uint64_t turn_us;            /* what reads have taken of this turn */
         bool tending, stopping, paused;
         const char *refusal;         /* why no read is served; NULL: they are served */
-        uint32_t running;            /* the number of reads at the pool */
-        uint32_t threads_max;
+        uint32_t running, running_named; /* the number of reads at the pool; and those of named databases among them */
+        router *router;
 
         uint64_t last_number;
         uint64_t delivered_index;    /* everything up to here is applied, and its results are on their way */
         wait_applied paused_ones;    /* reads that are ready but wait until the files are open again */
         bool disk_full;
         wait_applied waiting, gated; /* gated: until the gate's index is known */
+        wait_applied unrouted;       /* until the router has reached their index */
+        wait_applied everywhere;     /* until all databases have */
+        wait_applied named;          /* until their use has news; in this list only for their deadline */
         bool gate_known, alone;
         uint64_t gate_index, alone_at_us;
 
@@ -74,6 +80,8 @@ struct reads {
 static void request_free(reads *r, read_request *q) {
         rq_assert(q->wait.in == NULL && !q->in_pool);
         request_remove(&q->base);
+        if (q->asks_router)
+                registry_release(&q->use);
         r->stats.count--;
         if (r->spare_count < SPARES_MAX) {
                 rq_arena_reset(q->arena);
@@ -138,9 +146,7 @@ static void refuse_deadly(reads *r, gateway *gw, uint64_t id, const Rq__Request 
 
 /* False: the request can't run here, and was refused. */
 static bool admit(reads *r, gateway *gw, uint64_t id, const Rq__Request *query) {
-        if (query->database != DEFAULT_DATABASE)
-                refuse(r, gw, id, RQ__REQUEST_FAILED__REASON__NOT_FOUND, "no such database");
-        else if (!request_is_valid(query))
+        if (!request_is_valid(query))
                 refuse(r, gw, id, RQ__REQUEST_FAILED__REASON__INVALID,
                        "rq-store doesn't know this kind of request: upgrade all services of the node");
         else if (crash_is_known(r->notes, query))
@@ -212,6 +218,7 @@ static void run_now(reads *r, read_request *q) {
         }
         q->in_pool = true;
         r->running++;
+        r->running_named += q->job.readers != NULL;
         r->stats.started++;
         if (waits && !r->tending) {
                 r->tending = true;
@@ -219,13 +226,14 @@ static void run_now(reads *r, read_request *q) {
         }
 }
 
+#define ALL_WAITING(r) { &(r)->waiting, &(r)->gated, &(r)->paused_ones, &(r)->unrouted, &(r)->everywhere, &(r)->named }
+
 static void set_deadlines(reads *r) {
-        uint64_t next_us = wait_applied_next_deadline(&r->waiting), gated_us = wait_applied_next_deadline(&r->gated);
-        uint64_t paused_us = wait_applied_next_deadline(&r->paused_ones);
-        if (paused_us < next_us)
-                next_us = paused_us;
-        if (gated_us < next_us)
-                next_us = gated_us;
+        const wait_applied *lists[] = ALL_WAITING(r);
+        uint64_t next_us = UINT64_MAX;
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+                if (lists[i]->count > 0 && wait_applied_next_deadline(lists[i]) < next_us)
+                        next_us = wait_applied_next_deadline(lists[i]);
         if (!r->gate_known && !r->alone && r->alone_at_us < next_us && r->gated.count > 0)
                 next_us = r->alone_at_us;
         if (next_us == UINT64_MAX) {
@@ -242,6 +250,97 @@ static bool may_pass(const reads *r, const read_request *q) {
         return r->disk_full && !q->ordered && r->alone_at_us != UINT64_MAX;
 }
 
+static void answer_catalog(reads *r, read_request *q) {
+        RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
+        const database_catalog *c = router_catalog(r->router);
+        const char *name = q->job.query->catalog->name;
+        if (catalog_pack(c, name[0] != '\0' ? name : NULL, &packed) < 0) {
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
+                return;
+        }
+        result_header header = { .index = c->index };
+        for (size_t at = 0; !header.last; at += READ_PIECE_BYTES_MAX) {
+                header.last = packed.size - at <= READ_PIECE_BYTES_MAX;
+                send_piece(r, q, &header,
+                           rq_bytes_of(packed.data + at, header.last ? packed.size - at : READ_PIECE_BYTES_MAX));
+        }
+        r->stats.started++;
+        request_free(r, q);
+}
+
+static const char damaged_text[] = "this node cannot use the database: see the log of rq-store";
+
+static bool advance(reads *r, read_request *q, uint64_t deadline_us);
+
+static void on_use_event(database_use *use, use_event event) {
+        read_request *q = RQ_LIST_ENTRY(use, read_request, use);
+        reads *r = q->reads;
+        if (q->in_pool) {
+                if (event == USE_EVICT)
+                        read_pool_interrupt_database(r->pool, q->job.database);
+                else if (event == USE_FAILED)
+                        registry_release(use);
+                return;
+        }
+        if (event == USE_NEWS && !registry_is_applied(use, q->wait.index))
+                return;
+        wait_applied_remove(q->wait.in, &q->wait);
+        if (event == USE_FAILED)
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
+        else
+                (void) advance(r, q, q->wait.deadline_us);
+}
+
+/* False: it was refused. */
+static bool begin_use(reads *r, read_request *q) {
+        const catalog_entry *entry = catalog_find(router_catalog(r->router), q->job.query->database);
+        q->reads = r;
+        q->use.on_event = on_use_event;
+        const rq_err e = entry != NULL && entry->state == DATABASE_LIVE
+                                 ? registry_use(router_registry(r->router), entry->number, &q->use)
+                                 : RQ_ENOENT;
+        if (e == RQ_ENOENT)
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__NO_DATABASE, "no such database");
+        else if (e == RQ_EIO)
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
+        else if (e < 0)
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
+                                "too many reads of this database are under way");
+        return e >= 0;
+}
+
+/* The router has reached the index. No read runs before the entry that created its database. */
+static bool advance_named(reads *r, read_request *q, uint64_t index, uint64_t deadline_us) {
+        if (q->use.slot == NULL && !begin_use(r, q))
+                return false;
+        if (index < q->job.query->database)
+                index = q->job.query->database;
+        const bool is_applied = registry_is_applied(&q->use, index);
+        database *d = is_applied ? registry_enter(&q->use) : NULL;
+        if (!is_applied && r->disk_full) {
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__DISK_FULL, full_text);
+                return false;
+        }
+        if (d == NULL) {
+                wait_applied_add(&r->named, &q->wait, index, deadline_us);
+                return true;
+        }
+        q->job.database = d;
+        q->job.readers = registry_readers(&q->use);
+        transactions_note_arrival(d->transactions, q->job.query);
+        run_now(r, q);
+        return false;
+}
+
+/* True: it has to wait, and does. */
+static bool waits_for_router(reads *r, read_request *q, uint64_t index, uint64_t deadline_us) {
+        if (router_catalog(r->router)->index < index)
+                wait_applied_add(&r->unrouted, &q->wait, index, deadline_us);
+        else if (q->job.query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE && router_applied_index(r->router) < index)
+                wait_applied_add(&r->everywhere, &q->wait, index, deadline_us);
+        return q->wait.in != NULL;
+}
+
 /* Puts q where it belongs now: behind the gate, behind its index, or at the pool. True: it waits. */
 static bool advance(reads *r, read_request *q, uint64_t deadline_us) {
         const uint64_t index = q->behind_gate && r->gate_known && q->index < r->gate_index && !may_pass(r, q)
@@ -250,6 +349,16 @@ static bool advance(reads *r, read_request *q, uint64_t deadline_us) {
         if (q->behind_gate && !r->gate_known && !r->alone) {
                 wait_applied_add(&r->gated, &q->wait, 0, deadline_us);
                 return true;
+        }
+        if (q->asks_router) {
+                if (waits_for_router(r, q, index, deadline_us))
+                        return true;
+                if (q->job.query->database != DEFAULT_DATABASE)
+                        return advance_named(r, q, index, deadline_us);
+                if (q->job.query->kind == RQ__REQUEST__KIND__CATALOG) {
+                        answer_catalog(r, q);
+                        return false;
+                }
         }
         if (r->delivered_index < index) {
                 if (r->disk_full) {
@@ -284,6 +393,17 @@ static void refuse_unapplied(reads *r, read_request *q) {
         refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__TIMEOUT, text);
 }
 
+static void refuse_late(reads *r, wait_applied *list, uint64_t now_us) {
+        char text[160];
+        for (wait_item *item; (item = wait_applied_expired(list, now_us)) != NULL;) {
+                read_request *q = of_wait(item);
+                (void) snprintf(text, sizeof text, "timed out waiting until %s",
+                                q->use.slot != NULL ? registry_waits_for(&q->use)
+                                                    : "this node has applied what the read asks for");
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__TIMEOUT, text);
+        }
+}
+
 static void on_deadlines(void *arg) {
         reads *r = arg;
         uint64_t now_us = rq_clock_mono_us();
@@ -301,6 +421,9 @@ static void on_deadlines(void *arg) {
         while ((item = wait_applied_expired(&r->gated, now_us)) != NULL)
                 refuse_and_free(r, of_wait(item), RQ__REQUEST_FAILED__REASON__TIMEOUT,
                                 "timed out waiting until this node knows what is committed");
+        refuse_late(r, &r->unrouted, now_us);
+        refuse_late(r, &r->everywhere, now_us);
+        refuse_late(r, &r->named, now_us);
         set_deadlines(r);
 }
 
@@ -347,7 +470,10 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
                 timeout_us = WAIT_US;
         q->job.database = ask->default_database;
         q->job.query = query;
-        transactions_note_arrival(q->job.database->transactions, query);
+        q->asks_router = query->database != DEFAULT_DATABASE || query->kind == RQ__REQUEST__KIND__CATALOG ||
+                         query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE;
+        if (query->database == DEFAULT_DATABASE)
+                transactions_note_arrival(q->job.database->transactions, query);
         q->job.credit = query->credit_bytes > 0 ? query->credit_bytes : FIRST_CREDIT_BYTES;
         q->index = ask->index > query->min_index ? ask->index : query->min_index;
         q->ordered = ask->ordered;
@@ -367,6 +493,20 @@ void reads_applied(reads *r, uint64_t index) {
                 return;
         while ((item = wait_applied_ready(&r->waiting, index)) != NULL)
                 (void) advance(r, of_wait(item), item->deadline_us);
+        set_deadlines(r);
+}
+
+static void advance_ready(reads *r, wait_applied *list, uint64_t index) {
+        for (wait_item *item; (item = wait_applied_ready(list, index)) != NULL;)
+                (void) advance(r, of_wait(item), item->deadline_us);
+}
+
+void reads_routed(reads *r) {
+        if (r->unrouted.count == 0 && r->everywhere.count == 0)
+                return;
+        advance_ready(r, &r->unrouted, router_catalog(r->router)->index);
+        if (r->everywhere.count > 0)
+                advance_ready(r, &r->everywhere, router_applied_index(r->router));
         set_deadlines(r);
 }
 
@@ -438,17 +578,22 @@ void reads_credit(reads *r, request *req, uint64_t bytes) {
                 q->job.credit = UINT64_MAX;
 }
 
+static void leave_pool(reads *r, read_request *q) {
+        q->in_pool = false;
+        r->running--;
+        r->running_named -= q->job.readers != NULL;
+}
+
 void reads_cancel(reads *r, request *req) {
         read_request *q = RQ_LIST_ENTRY(req, read_request, base);
         r->stats.cancelled++;
         request_remove(&q->base);
-        wait_applied_remove(&r->waiting, &q->wait);
-        wait_applied_remove(&r->gated, &q->wait);
-        wait_applied_remove(&r->paused_ones, &q->wait);
+        if (q->wait.in != NULL)
+                wait_applied_remove(q->wait.in, &q->wait);
         if (q->in_pool && !read_pool_cancel(r->pool, &q->job))
                 return; /* its last event frees it */
-        r->running -= q->in_pool;
-        q->in_pool = false;
+        if (q->in_pool)
+                leave_pool(r, q);
         request_free(r, q);
 }
 
@@ -478,7 +623,7 @@ static void answer(reads *r, read_request *q, read_event *e) {
                 break;
         case READ_STOPPED:
                 refuse(r, gw, q->base.id, RQ__REQUEST_FAILED__REASON__STOPPING,
-                       r->paused ? replaced_text : stopping_text);
+                       (q->job.readers != NULL ? !r->stopping : r->paused) ? replaced_text : stopping_text);
                 break;
         case READ_FAILED:
         case READ_INVALID:
@@ -512,8 +657,7 @@ static void on_events(void *arg) {
                         answer(r, q, e);
                 if (e->kind != READ_PIECE) {
                         rq_histogram_add(&r->took, 1000 * (rq_clock_mono_us() - q->job.asked_us));
-                        q->in_pool = false;
-                        r->running--;
+                        leave_pool(r, q);
                         request_free(r, q);
                 }
                 read_event_free(e);
@@ -522,19 +666,19 @@ static void on_events(void *arg) {
 
 /* --- life --------------------------------------------------------------------------- */
 
-rq_err reads_new(rq_loop *loop, database *d, uint32_t threads_max, reads **ret_reads) {
+rq_err reads_new(rq_loop *loop, database *d, router *named, uint32_t threads_max, reads **ret_reads) {
         reads *r = calloc(1, sizeof *r);
         if (r == NULL)
                 return RQ_ENOMEM;
         *r = (reads) {
                 .notes = files_notes(d->files), .wake.fd = -1, .alone_at_us = rq_clock_mono_us() + ALONE_US
         };
-        wait_applied_init(&r->waiting);
-        wait_applied_init(&r->gated);
-        wait_applied_init(&r->paused_ones);
+        wait_applied *lists[] = ALL_WAITING(r);
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+                wait_applied_init(lists[i]);
         rq_random_bytes(&r->last_number, sizeof r->last_number);
         r->last_number >>= 1; /* it never wraps */
-        r->threads_max = threads_max;
+        r->router = named;
         r->delivered_index = applier_lo(d->applier);
         rq_err e = rq_wake_init(&r->wake, loop, on_events, r);
         if (e >= 0)
@@ -557,9 +701,9 @@ void reads_tick(reads *r) {
 }
 
 static void refuse_waiting(reads *r, Rq__RequestFailed__Reason reason, const char *text) {
-        wait_applied *lists[] = { &r->waiting, &r->gated, &r->paused_ones };
+        wait_applied *lists[] = ALL_WAITING(r);
         wait_item *item;
-        for (size_t i = 0; i < 3; i++)
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
                 while ((item = wait_applied_ready(lists[i], UINT64_MAX)) != NULL)
                         refuse_and_free(r, of_wait(item), reason, text);
 }
@@ -595,38 +739,29 @@ void reads_alone_soon(reads *r) {
 }
 
 void reads_pause(reads *r) { r->paused = true; }
-uint32_t reads_running(const reads *r) { return r->running; }
+uint32_t reads_running(const reads *r) { return r->running - r->running_named; }
 
-/* Ends the pool. Reads that still run are ended with an answer. */
-static void end_pool(reads *r) {
-        if (r->pool == NULL)
-                return;
+void reads_end_running(reads *r) {
         read_pool_interrupt(r->pool);
         while (r->running > 0 && read_pool_settle(r->pool))
                 on_events(r);
-        r->pool = read_pool_free(r->pool);
 }
 
-void reads_close(reads *r) {
-        end_pool(r);
-        r->tending = false;
-        rq_timer_cancel(&r->tend);
+void reads_close(reads *r, const database *d) {
+        read_pool_interrupt_database(r->pool, d);
+        while (reads_running(r) > 0 && read_pool_settle(r->pool))
+                on_events(r);
+        read_pool_disconnect(r->pool);
 }
 
 /* The new database may be behind what was delivered; in a healthy cluster that never happens. Reads
  * that wait for an index go on waiting for it. */
-rq_err reads_open(reads *r, database *d) {
-        wait_item *item;
-        rq_err e = read_pool_new(read_job_run, d, r->threads_max, &r->wake, &r->pool);
-        if (e < 0)
-                return e;
+void reads_open(reads *r, database *d) {
         r->notes = files_notes(d->files);
         r->delivered_index = applier_lo(d->applier);
         r->paused = false;
-        while ((item = wait_applied_ready(&r->paused_ones, UINT64_MAX)) != NULL)
-                (void) advance(r, of_wait(item), item->deadline_us);
+        advance_ready(r, &r->paused_ones, UINT64_MAX);
         set_deadlines(r);
-        return RQ_OK;
 }
 
 uint32_t reads_count(const reads *r) { return r->stats.count; }
@@ -636,7 +771,9 @@ reads *reads_free(reads *r) {
                 return NULL;
         /* Events that nobody took are lost with the pool. What they would have freed was freed when
          * the gateways were removed, or is freed here. */
-        end_pool(r);
+        if (r->pool != NULL)
+                reads_end_running(r);
+        r->pool = read_pool_free(r->pool);
         while (r->spares != NULL) {
                 read_request *q = r->spares;
                 r->spares = q->next_spare;
@@ -656,7 +793,8 @@ const rq_histogram *reads_took(const reads *r) { return &r->took; }
 
 void reads_stats_get(reads *r, reads_stats *ret_stats) {
         *ret_stats = r->stats;
-        ret_stats->waiting = r->waiting.count + r->gated.count + r->paused_ones.count;
+        ret_stats->waiting = r->waiting.count + r->gated.count + r->paused_ones.count + r->unrouted.count +
+                             r->everywhere.count + r->named.count;
         if (r->pool != NULL)
                 read_pool_stats_get(r->pool, &ret_stats->pool);
 }

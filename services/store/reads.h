@@ -8,16 +8,17 @@
 #include "gateways.h"
 #include "loop/loop.h"
 #include "read/read_pool.h"
+#include "registry/router.h"
 
 typedef struct reads reads;
 
-/* d: a running database, whose applied index the reads wait for. Errors: those of read_pool_new. */
-rq_err reads_new(rq_loop *loop, database *d, uint32_t threads_max, reads **ret_reads);
-reads *reads_free(reads *r); /* to be called before database_stop() */
+/* d: the default database, which is running. Errors: those of read_pool_new. */
+rq_err reads_new(rq_loop *loop, database *d, router *named, uint32_t threads_max, reads **ret_reads);
+reads *reads_free(reads *r); /* to be called before router_free() and database_stop() */
 
 typedef struct read_ask {
         uint64_t request_id;
-        database *default_database; /* the only one so far; a request for another number is refused */
+        database *default_database;
         rq_bytes query;        /* copied */
         uint64_t index;        /* the index that must be applied first, beside the query's own min_index */
         uint64_t timeout_us;   /* how long to wait for that; 0: as long as the query says */
@@ -35,6 +36,9 @@ void reads_cancel(reads *r, request *req);
  * results were handed to the links. It must not be called sooner: on the link to a gateway, the
  * answer of a read stands behind the answers of all writes that the read has seen (decision 0007). */
 void reads_applied(reads *r, uint64_t index);
+
+/* The router, or any database, has moved on. Continues the reads that wait for the catalog or for all databases. */
+void reads_routed(reads *r);
 
 /* For horizon.h. Reads are numbered as they arrive, starting from a random number. */
 uint64_t reads_last_number(const reads *r);
@@ -68,14 +72,16 @@ void reads_disk_full(reads *r, bool full);
  * why (static text), until a call with NULL. Reads that run go on. */
 void reads_refuse(reads *r, const char *why);
 
-/* For opening the files anew. After reads_pause() new reads wait, and those that run go on.
- * reads_close() is called when reads_running() is 0, at the latest some time after
- * reads_interrupt(). reads_open() lets the waiting reads go on with the new files. Errors: those of
- * read_pool_new. */
+/* For reopening the default database; reads of the others continue. After reads_pause() new reads wait, and those that
+ * run go on. reads_close() interrupts those that reads_running() still counts, and waits for them. reads_open() lets
+ * the waiting reads go on with the new files. */
 void reads_pause(reads *r);
 uint32_t reads_running(const reads *r);
-void reads_close(reads *r);
-rq_err reads_open(reads *r, database *d);
+void reads_close(reads *r, const database *d);
+void reads_open(reads *r, database *d);
+
+/* Interrupts the running reads of all databases, and waits for them. */
+void reads_end_running(reads *r);
 
 /* To be called about each second: looks after the threads of the pool. */
 void reads_tick(reads *r);

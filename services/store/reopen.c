@@ -17,7 +17,7 @@ enum {
 
 static void close_all(store *s) {
         change_links_close(s->change_links);
-        reads_close(s->reads);
+        reads_close(s->reads, &s->db);
         snapshots_files_close(s->snapshots);
         database_stop(&s->db);
         crash_watch(NULL);
@@ -29,7 +29,7 @@ static rq_err open_all(store *s) {
         if (r >= 0)
                 r = database_start(&s->db);
         if (r >= 0)
-                r = reads_open(s->reads, &s->db);
+                reads_open(s->reads, &s->db);
         if (r >= 0)
                 r = change_links_open(s->change_links);
         for (rq_list *node = s->gateways.all.next; r >= 0 && node != &s->gateways.all; node = node->next)
@@ -48,8 +48,14 @@ static void on_reopen(void *arg) {
         const uint64_t began_us = rq_clock_mono_us();
         RQ_CLEANUP(rq_buf_done) rq_buf lost = {0};
         (void) transactions_list(s->db.transactions, &lost); /* without memory, their clients get a general message */
+        RQ_CLEANUP(rq_buf_done) rq_buf queued = {0};
+        const bool is_routed = router_is_active(s->router); /* then the stream continues, for the other databases */
+        rq_err r = is_routed ? apply_thread_take_queue(s->db.writer, &queued) : RQ_OK;
         close_all(s);
-        rq_err r = open_all(s);
+        if (r >= 0)
+                r = open_all(s);
+        if (r >= 0 && is_routed)
+                r = router_resume_main(s->router, rq_buf_bytes(&queued));
         if (r < 0) {
                 (void) rq_log_error(r, "The database's files cannot be opened anew: restarting");
                 rq_service_fail(s->service, RQ_EXIT_FAILURE);
@@ -59,14 +65,17 @@ static void on_reopen(void *arg) {
                               "it was rolled back because a load, or a snapshot from another node, replaced the "
                               "database");
         s->reopening = false;
-        s->told_checkpoint_index = files_checkpoint_index(s->db.files);
+        s->told_checkpoint_index = router_floor_index(s->router);
         char index[48];
         const char *fields[] = { RQ_MSG_DATABASE_REPLACED,
                                  rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, s->db.state.index), NULL };
         rq_log_write(LOG_NOTICE, fields, "The database was replaced, at index %llu; %llu us without reads",
                      (unsigned long long) s->db.state.index, (unsigned long long) (rq_clock_mono_us() - began_us));
         snapshots_files_open(s->snapshots);
-        store_fetch(s);
+        if (is_routed && !s->fetch_wanted)
+                store_progressed(s);
+        else
+                store_fetch(s);
 }
 
 rq_err store_reopen_init(store *s) { return rq_timer_init(&s->reopen, rq_service_loop(s->service), on_reopen, s); }
@@ -76,10 +85,12 @@ void store_reopen(store *s) {
                 return;
         s->reopening = true;
         s->reopen_by_us = rq_clock_mono_us() + READS_WAIT_US;
-        /* Batches of this stream may still be on their way when the next one is asked for. */
-        const rq_uuid id = s->stream.id;
-        commit_stream_reset(&s->stream);
-        s->stream.id = id;
+        if (!router_is_active(s->router)) {
+                /* Batches of this stream may still be on their way when the next one is asked for. */
+                const rq_uuid id = s->stream.id;
+                commit_stream_reset(&s->stream);
+                s->stream.id = id;
+        }
         reads_pause(s->reads);
         rq_timer_set(&s->reopen, 0);
 }

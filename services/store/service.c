@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "change_links.h"
+#include "databases.h"
 #include "disk/aside.h"
 #include "disk/place.h"
 #include "disk/wanted.h"
@@ -85,6 +86,9 @@ static void tell_status(store *s) {
 
 /* --- the stream of committed records ------------------------------------------------ */
 
+/* 0 is no entry. */
+static bool is_before(uint64_t index, uint64_t other) { return index != 0 && (other == 0 || index < other); }
+
 /* Tells consensus at which entry the store is stuck. APPLIED doesn't say it, since there may be no
  * APPLIED for long. */
 static void tell_stuck(store *s) {
@@ -92,6 +96,12 @@ static void tell_stuck(store *s) {
         apply_thread_status(s->db.writer, &status);
         if (s->consensus == NULL || s->reopening || s->stream.phase == STREAM_NONE)
                 return;
+        if (is_before(s->named.large_index, status.large_index))
+                status.large_index = s->named.large_index;
+        if (is_before(s->named.stuck_index, status.stuck_index)) {
+                status.stuck_index = s->named.stuck_index;
+                status.held = s->named.held;
+        }
         if (status.large_index != s->told_large_index && status.large_index != 0)
                 send_stuck(s->consensus, status.large_index, RQ__STUCK__WHY__LACKS_ROOM);
         s->told_large_index = status.large_index;
@@ -101,28 +111,46 @@ static void tell_stuck(store *s) {
         s->told_stuck_index = status.stuck_index;
 }
 
-/* Sends FETCH, but only when everything that was taken is applied. FETCH tells how far the database
- * is. Consensus then answers for all entries up to there whose results it doesn't know. */
-static void fetch_if_wanted(store *s) {
+/* Where FETCH begins. Consensus answers for all entries up to there whose results it doesn't know. So without the
+ * router, everything that was taken must be applied first; false: it isn't yet. The router ignores what it has. */
+static bool fetch_position(store *s, store_state *ret_from) {
+        *ret_from = s->db.state;
+        if (router_is_active(s->router)) {
+                router_position at;
+                router_position_get(s->router, &at);
+                ret_from->index = at.all.applied_index;
+                ret_from->term = at.applied_term;
+                return true;
+        }
         apply_status status;
-        if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->reopening)
-                return;
         apply_thread_status(s->db.writer, &status);
         if (status.queued_records > 0 && status.condition == APPLY_STUCK)
                 apply_thread_drop(s->db.writer);
         if (status.queued_records > 0 || applier_lo(s->db.applier) != s->db.state.index)
+                return false;
+        router_passed(s->router, s->db.state.index, s->db.state.term);
+        return true;
+}
+
+static void fetch_if_wanted(store *s) {
+        store_state from;
+        if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->reopening || !fetch_position(s, &from))
                 return;
         s->fetch_wanted = false;
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
-        s->told_checkpoint_index = files_checkpoint_index(s->db.files);
+        s->told_checkpoint_index = router_floor_index(s->router);
         s->told_disk_full = false; /* FETCH doesn't tell it */
-        send_fetch(s->consensus, &s->db.state, s->told_checkpoint_index, s->db.wanted_index, s->out, &s->profile,
+        send_fetch(s->consensus, &from, s->told_checkpoint_index, s->db.wanted_index, s->out, &s->profile,
                    s->db.forgotten_us);
         if (s->is_moved) /* consensus responds with MISFIT if the database doesn't belong to its log */
                 reads_alone_soon(s->reads);
         s->is_moved = false;
         s->db.marks = s->db.marks_made; /* all marks are told again, since consensus may be another process */
-        commit_stream_asked(&s->stream, s->db.state.index, s->db.state.term);
+        commit_stream_asked(&s->stream, from.index, from.term);
+        if (router_is_active(s->router)) {
+                store_tell_full_databases(s, true);
+                store_progressed(s);
+        }
         s->told_stuck_index = s->told_large_index = 0;
         tell_stuck(s);
 }
@@ -134,8 +162,38 @@ void store_fetch(store *s) {
 
 static void on_refetch(void *arg) { store_fetch(arg); }
 
+static void refetch_soon(store *s) {
+        const rq_uuid id = s->stream.id;
+        commit_stream_reset(&s->stream);
+        s->stream.id = id;
+        rq_timer_set(&s->refetch, REFETCH_US);
+}
+
+/* RQ_EAGAIN: nothing was taken. */
+static rq_err route(store *s, const committed_batch *batch, rq_bytes records) {
+        const rq_err r = router_take(s->router, records, &batch->disk_uuid);
+        if (r == RQ_EAGAIN)
+                refetch_soon(s);
+        else if (r < 0 && r != RQ_ECORRUPT)
+                rq_service_fail(s->service, RQ_EXIT_FAILURE);
+        store_progressed(s);
+        return r;
+}
+
+static rq_err submit(store *s, const committed_batch *batch, rq_bytes records, uint64_t last_term,
+                     uint64_t newest_clock_us) {
+        apply_status status;
+        apply_thread_status(s->db.writer, &status);
+        if (status.queued_bytes > 0 && status.queued_bytes + records.size > 2 * STREAM_WINDOW_BYTES)
+                return RQ_EPROTO; /* more than twice the window has come without our APPLIED */
+        const rq_err r = apply_thread_submit(s->db.writer, records, batch->count, newest_clock_us, &batch->disk_uuid);
+        if (r >= 0)
+                router_passed(s->router, batch->first_index + batch->count - 1, last_term);
+        return r;
+}
+
 rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_index, rq_bytes records) {
-        if (s->stopping || s->reopening)
+        if (s->stopping || (s->reopening && !router_is_active(s->router)))
                 return RQ_OK;
         switch (commit_stream_judge(&s->stream, batch)) {
         case STREAM_IGNORE:
@@ -143,9 +201,7 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
         case STREAM_ASK_AGAIN:
                 rq_log_info("A batch behind entry %llu doesn't follow entry %llu: asking again",
                             (unsigned long long) batch->previous_index, (unsigned long long) s->stream.index);
-                commit_stream_reset(&s->stream);
-                s->stream.id = batch->stream_id;
-                rq_timer_set(&s->refetch, REFETCH_US);
+                refetch_soon(s);
                 return RQ_OK;
         case STREAM_TAKE:
                 break;
@@ -153,19 +209,16 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
 
         uint64_t last_term, newest_clock_us;
         uint32_t level;
-        apply_status status;
         rq_err r = commit_stream_check(batch, records, &last_term, &newest_clock_us, &level);
         if (r < 0)
                 return r;
         if (level > s->members_level)
                 s->members_level = level;
-        apply_thread_status(s->db.writer, &status);
-        if (status.queued_bytes > 0 && status.queued_bytes + records.size > 2 * STREAM_WINDOW_BYTES)
-                return RQ_EPROTO; /* more than twice the window has come without our APPLIED */
         if (batch->count > 0) {
-                r = apply_thread_submit(s->db.writer, records, batch->count, newest_clock_us, &batch->disk_uuid);
+                r = router_wants(s->router, records) ? route(s, batch, records)
+                                                     : submit(s, batch, records, last_term, newest_clock_us);
                 if (r < 0)
-                        return r;
+                        return r == RQ_EAGAIN ? RQ_OK : r;
                 commit_stream_taken(&s->stream, batch->first_index + batch->count - 1, last_term);
         }
         if (s->commit_index < commit_index)
@@ -178,6 +231,7 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
                 place_record(rq_service_folder_fd(s->service), rq_service_folder_path(s->service));
         s->place_recorded = true;
         reads_commit_known(s->reads, commit_index);
+        reads_routed(s->reads);
         return RQ_OK;
 }
 
@@ -216,15 +270,47 @@ void store_consensus_down(store *s, ipc_link *link) {
 
 static void tell_applied_soon(store *s, bool went_on);
 
+static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+static bool lacks_space(const store *s, const apply_status *status) {
+        return (status->condition == APPLY_RETRYING && status->error == RQ_ENOSPC) || s->named.disk_full;
+}
+
+/* Takes stock of all databases. After another FETCH, the router may be ahead of the stream. */
+static void survey(store *s, router_position *ret_at, uint64_t *ret_taken_index) {
+        registry_summary *all = &ret_at->all;
+        apply_status status;
+        router_position_get(s->router, ret_at);
+        s->named = *all;
+        apply_thread_status(s->db.writer, &status);
+        s->disk_full = lacks_space(s, &status);
+        reads_disk_full(s->reads, s->disk_full);
+        all->applied_index = lower(all->applied_index, s->stream.index);
+        all->ranges_index = lower(all->ranges_index, s->stream.index);
+        ret_at->floor_index = lower(ret_at->floor_index, all->applied_index);
+        *ret_taken_index = all->queued_bytes <= ROUTER_QUEUED_BYTES_MAX ? s->stream.index : all->applied_index;
+}
+
 static void tell_applied(void *arg) {
         store *s = arg;
+        router_position at;
+        applied_report report = {
+                .state = &s->db.state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
+                .forgotten_us = s->db.forgotten_us, .profile = &s->profile,
+        };
         s->tell_pending = false;
-        s->told_checkpoint_index = files_checkpoint_index(s->db.files);
-        s->told_disk_full = s->disk_full;
+        s->told_checkpoint_index = report.checkpoint_index;
+        if (router_is_active(s->router)) {
+                survey(s, &at, &report.taken_index);
+                report.routed = &at.all;
+                report.checkpoint_index = at.floor_index;
+                store_tell_full_databases(s, false);
+                tell_stuck(s);
+        }
+        s->told_disk_full = report.disk_full = s->disk_full;
         /* Before FETCH, consensus couldn't use it. */
         if (s->consensus != NULL && s->stream.phase != STREAM_NONE)
-                send_applied(s->consensus, &s->db.state, s->told_checkpoint_index, s->disk_full, &s->shortage,
-                             &s->db.marks, s->db.forgotten_us, &s->profile);
+                send_applied(s->consensus, &report, &s->db.marks);
         s->shortage = (load_shortage) {0};
         if (s->consensus != NULL && s->db.marks.count > 0)
                 tell_applied_soon(s, true);
@@ -233,7 +319,7 @@ static void tell_applied(void *arg) {
 /* Sends APPLIED after a short while. Nobody waits for it unless the stream's window is full, and
  * sending it for each batch would wake consensus once more each time. */
 static void tell_applied_soon(store *s, bool went_on) {
-        if (s->tell_pending || (!went_on && files_checkpoint_index(s->db.files) == s->told_checkpoint_index &&
+        if (s->tell_pending || (!went_on && router_floor_index(s->router) == s->told_checkpoint_index &&
                                 s->disk_full == s->told_disk_full))
                 return;
         s->tell_pending = true;
@@ -249,6 +335,7 @@ void store_gateway_up(store *s, ipc_link *link) {
                 return;
         }
         apply_thread_gateway(s->db.writer, &gw->incarnation, true);
+        registry_gateway(s->registry, &gw->incarnation, true);
         results_gateway_up(s->results, gw);
 }
 
@@ -265,8 +352,10 @@ void store_gateway_down(store *s, ipc_link *link) {
         }
         rq_uuid incarnation = gw->incarnation;
         gateways_remove(gw);
-        if (gateways_find(&s->gateways, &incarnation) == NULL)
-                apply_thread_gateway(s->db.writer, &incarnation, false);
+        if (gateways_find(&s->gateways, &incarnation) != NULL)
+                return;
+        apply_thread_gateway(s->db.writer, &incarnation, false);
+        registry_gateway(s->registry, &incarnation, false);
 }
 
 /* --- outcomes that aren't a majority's ------------------------------------------------------ */
@@ -356,8 +445,13 @@ void store_reseed(store *s, uint64_t index, rq_bytes reason) {
 /* --- news of the writer's thread ---------------------------------------------------------- */
 
 static void stop_if_done(store *s) {
-        if (s->stopping && s->finished && reads_count(s->reads) == 0)
+        if (s->stopping && s->finished && reads_count(s->reads) == 0 && registry_has_finished(s->registry))
                 rq_task_post(&s->stopped);
+}
+
+void store_progressed(store *s) {
+        tell_applied_soon(s, true);
+        stop_if_done(s);
 }
 
 static void on_applied(void *arg) {
@@ -371,6 +465,8 @@ static void on_applied(void *arg) {
                         store_reopen(s);
                 results_deliver(s->results, out);
                 s->db.state = out->state;
+                if (out->forks)
+                        registry_fork_from(s->registry, &s->db, out);
                 for (size_t i = 0; i < out->marks.count; i++) {
                         outcome_marks_add(&s->db.marks, out->marks.v[i]);
                         outcome_marks_add(&s->db.marks_made, out->marks.v[i]);
@@ -381,13 +477,15 @@ static void on_applied(void *arg) {
                 apply_thread_recycle(s->db.writer, out);
         }
         for (digest_result digest; apply_thread_digest(s->db.writer, &digest);)
-                store_digested(s, &digest);
+                store_digested(s, &s->db, &digest);
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         apply_thread_status(s->db.writer, &status);
-        s->disk_full = status.condition == APPLY_RETRYING && status.error == RQ_ENOSPC;
+        s->disk_full = lacks_space(s, &status);
         tell_applied_soon(s, went_on);
         reads_applied(s->reads, s->db.state.index);
         reads_disk_full(s->reads, s->disk_full);
+        router_progress(s->router);
+        reads_routed(s->reads);
         fetch_if_wanted(s);
         tell_stuck(s);
         snapshots_applied(s->snapshots);
@@ -410,7 +508,7 @@ static void on_applied(void *arg) {
  * told from one that takes long. But a clock may decide here: all nodes agree on what becomes of
  * the entry, and it stands if one of them has got through (execute/obstacle.h). A statement that
  * works on one value, or in an extension, can't be stopped from outside. A process can. */
-static void give_up_writing(store *s, uint64_t index, uint64_t took_us) {
+static void give_up_writing(const database *d, uint64_t index, uint64_t took_us) {
         char at[48];
         const char *fields[] = { RQ_MSG_ENTRY_OBSTACLE, rq_log_field_u64(at, sizeof at, RQ_FIELD_INDEX, index), NULL };
         rq_log_write(LOG_ERR, fields,
@@ -418,52 +516,54 @@ static void give_up_writing(store *s, uint64_t index, uint64_t took_us) {
                      " s (-write-time-limit): this service ends, and asks the other nodes "
                      "what they made of it",
                      index, took_us / 1000000);
-        obstacle_give_up(files_notes(s->db.files), index);
+        obstacle_give_up(files_notes(d->files), index);
+        crash_excuse_others(files_notes(d->files));
         _exit(RQ_EXIT_FAILURE);
 }
 
 /* Ends the process if a load or the like makes no progress: nothing else stops a function that never returns. As after
  * a crash, the next run verifies a file only as part of its last entry, which the nodes can leave out. */
-static void watch_progress(store *s) {
-        const applier *a = apply_thread_applier(s->db.writer);
-        const uint64_t stalled_us = pulse_stalled_us(applier_pulse(a), &s->progress, rq_clock_mono_us());
+static void watch_progress(const store *s, database *d) {
+        const applier *a = apply_thread_applier(d->writer);
+        const uint64_t stalled_us = pulse_stalled_us(applier_pulse(a), &d->running.progress, rq_clock_mono_us());
         if (s->config.write_us == 0 || stalled_us < s->config.write_us || s->stopping ||
-            s->db.state.feature_level < SQL_RULES_0_2)
+            d->state.feature_level < SQL_RULES_0_2)
                 return;
         const uint64_t index = applier_may_take_long(a) ? applier_running_index(a) : 0;
-        obstacle_blame(files_notes(s->db.files), index != 0 ? OBSTACLE_WRITER : OBSTACLE_OTHER);
+        obstacle_blame(files_notes(d->files), index != 0 ? OBSTACLE_WRITER : OBSTACLE_OTHER);
         if (index != 0)
-                give_up_writing(s, index, stalled_us);
+                give_up_writing(d, index, stalled_us);
         rq_log_event(LOG_ERR, RQ_MSG_ENTRY_OBSTACLE,
                      "The verification of a loaded file has made no progress for %" PRIu64
                      " s (-write-time-limit), so this service restarts. Check the extension functions that the "
                      "file's schema calls", stalled_us / 1000000);
+        crash_excuse_others(files_notes(d->files));
         _exit(RQ_EXIT_FAILURE);
 }
 
-static void watch_writer(store *s) {
-        const uint64_t now_us = rq_clock_mono_us(), index = applier_running_index(s->db.applier);
-        if (index == 0 || index != s->running_index) {
-                s->running_index = index;
-                s->running_since_us = now_us;
-                s->running_tell_us = RUNNING_LONG_US;
+static void watch_writer(const store *s, database *d) {
+        const uint64_t now_us = rq_clock_mono_us(), index = applier_running_index(d->applier);
+        if (index == 0 || index != d->running.index) {
+                d->running.index = index;
+                d->running.since_us = now_us;
+                d->running.tell_us = RUNNING_LONG_US;
                 return;
         }
-        const uint64_t took_us = now_us - s->running_since_us;
+        const uint64_t took_us = now_us - d->running.since_us;
         /* Members of an older version can't agree on that. */
         if (s->config.write_us != 0 && took_us >= s->config.write_us &&
-            (s->db.state.feature_level >= SQL_RULES_0_2 || s->members_level >= SQL_RULES_0_2) && !s->stopping &&
-            !applier_may_take_long(s->db.applier))
-                give_up_writing(s, index, took_us);
-        if (took_us < s->running_tell_us)
+            (d->state.feature_level >= SQL_RULES_0_2 || s->members_level >= SQL_RULES_0_2) && !s->stopping &&
+            !applier_may_take_long(d->applier))
+                give_up_writing(d, index, took_us);
+        if (took_us < d->running.tell_us)
                 return;
-        s->running_tell_us = 2 * took_us;
+        d->running.tell_us = 2 * took_us;
         char duration[48], at[48];
         const char *fields[] = {
                 RQ_MSG_SLOW_STATEMENT, rq_log_field_u64(duration, sizeof duration, RQ_FIELD_DURATION, took_us / 1000),
                 rq_log_field_u64(at, sizeof at, RQ_FIELD_INDEX, index), NULL,
         };
-        if (applier_may_take_long(s->db.applier))
+        if (applier_may_take_long(d->applier))
                 rq_log_write(LOG_WARNING, fields,
                              "The load or VACUUM at index %" PRIu64 " has been running for %" PRIu64
                              " s, and all other writes wait for its end",
@@ -474,6 +574,11 @@ static void watch_writer(store *s) {
                              " s, and all others wait for it; they go on at "
                              "-write-time-limit at the latest",
                              index, took_us / 1000000);
+}
+
+static void watch(void *arg, database *d) {
+        watch_writer(arg, d);
+        watch_progress(arg, d);
 }
 
 /* A database that was set aside may be the only copy, until this one has all that its cluster has committed. */
@@ -487,8 +592,9 @@ static void forget_aside(const store *s) {
 static void on_tick(void *arg) {
         store *s = arg;
         if (s->db.writer != NULL) {
-                watch_writer(s);
-                watch_progress(s);
+                watch(s, &s->db);
+                registry_visit(s->registry, watch, s);
+                router_tick(s->router);
                 horizon_tick(s->horizon);
         }
         results_tick(s->results);
@@ -575,13 +681,18 @@ static rq_err start_parts(store *s) {
         if (r >= 0)
                 r = database_start(&s->db);
         if (r >= 0)
-                r = reads_new(loop, &s->db, s->config.readers_max, &s->reads);
+                r = store_databases_new(s);
+        if (r >= 0)
+                r = reads_new(loop, &s->db, s->router, s->config.readers_max, &s->reads);
         if (r >= 0)
                 r = horizon_new(s, &s->horizon);
         if (r >= 0)
                 r = change_links_new(s, &s->change_links);
         if (r < 0)
                 return rq_log_error(r, "Cannot start");
+        r = store_open_databases(s);
+        if (r < 0)
+                return r;
         r = ipc_listen(loop, rq_service_run_dir_fd(s->service), IPC_SOCKET_STORE, &self, &handlers, &s->listener);
         return r < 0 ? rq_log_error(r, "Cannot listen on %s", IPC_SOCKET_STORE) : RQ_OK;
 }
@@ -598,6 +709,8 @@ static void store_free(void *state) {
         s->results = results_free(s->results);
         gateways_done(&s->gateways);
         s->change_links = change_links_free(s->change_links);
+        s->router = router_free(s->router);
+        rq_buf_done(&s->told_full);
         database_stop(&s->db);
         rq_task_done(&s->stopped);
         rq_timer_done(&s->tick);
@@ -675,6 +788,7 @@ static void store_shutdown(void *state) {
         apply_thread_forgive(s->db.writer);
         s->finished = s->reopening; /* the writer's thread has ended */
         apply_thread_finish(s->db.writer, STOP_APPLY_US);
+        registry_finish(s->registry, STOP_APPLY_US);
         rq_timer_set(&s->tick, TICK_US / 20);
         tell_status(s);
         stop_if_done(s);

@@ -10,6 +10,7 @@
 #include "gateways.h"
 #include "ipc/ipc_endpoint.h"
 #include "reads.h"
+#include "registry/router.h"
 #include "results.h"
 #include "service/service.h"
 #include "sqlite/extensions.h"
@@ -26,7 +27,11 @@ typedef struct store {
         rq_service *service;
         store_config config;
         extensions *extensions;
-        database db;
+        database db;             /* the default database */
+        router *router;
+        registry *registry;      /* the router's: the named databases */
+        registry_summary named;  /* their conditions, as of the last APPLIED */
+        rq_buf told_full;        /* the body of the last DATABASES_FULL */
         reads *reads;
         horizon *horizon;
         results *results;
@@ -40,7 +45,7 @@ typedef struct store {
         rq_timer tick, refetch, tell;
         bool tell_pending;
         rq_timer reopen;         /* reopen.c */
-        bool reopening;          /* the files are about to be opened anew: no stream, no new reads */
+        bool reopening;          /* the files are about to be opened anew: no new reads; no stream, unless routed */
         uint64_t reopen_by_us;
         rq_task stopped;         /* runs when all is sent that the last turn had to send */
 
@@ -51,11 +56,8 @@ typedef struct store {
         load_shortage shortage;  /* of room for a load; consensus is to be told */
         uint64_t told_checkpoint_index;
         execution_profile profile;
-        uint64_t running_index, running_since_us; /* the write that ran at the last tick, and since when; 0: none ran */
-        pulse_watch progress;
         bool is_moved;       /* the directory may be another node's (disk/place.h), and consensus hasn't seen it yet */
         bool place_recorded; /* in this run */
-        uint64_t running_tell_us; /* the journal tells of that write when it has run so long */
         /* The SQL level that all members know, as the entries say that have come, applied or not. */
         uint32_t members_level;
         bool out; /* the database differs again: nothing is served until an operator has looked. misfit says why */
@@ -93,7 +95,10 @@ void store_reopen(store *s);
 rq_err store_reopen_init(store *s);
 
 /* For service.c: tells consensus the digest of a piece of the content. Takes what the result holds. */
-void store_digested(store *s, digest_result *result);
+void store_digested(store *s, database *d, digest_result *result);
+
+/* For databases.c: a named database, or the floor, has moved. */
+void store_progressed(store *s);
 
 /* The database differs once more: nothing is served until an operator has looked. */
 void store_serve_nothing(store *s);

@@ -177,6 +177,8 @@ static rq_err try_open(snapshots *n, outgoing *o) {
         image *opened;
         if (s->reopening)
                 return RQ_EAGAIN;
+        if (router_is_active(s->router)) /* since the session began */
+                return RQ_ECANCELED;
         if (files_checkpoint_index(s->db.files) < o->min_index) {
                 apply_thread_checkpoint(s->db.writer);
                 return RQ_EAGAIN;
@@ -227,6 +229,10 @@ rq_err snapshots_on_open(snapshots *n, ipc_link *link, const ipc_frame *frame) {
         rq__snapshot_open__free_unpacked(m, NULL);
         if (session == 0 || find_outgoing(n, link, session) != NULL)
                 return RQ_EPROTO;
+        if (router_is_active(n->store->router)) {
+                send_failed(link, session, "a snapshot cannot hold named databases yet");
+                return RQ_OK;
+        }
         outgoing *o = find_outgoing(n, NULL, 0);
         if (o == NULL) {
                 send_failed(link, session, "too many snapshots at a time");
@@ -314,6 +320,8 @@ static const char *objection(const store *s, const image_id *id, uint64_t bytes,
         if (!rq_uuid_is_zero(&s->db.state.database_id) &&
             !rq_uuid_equal(&s->db.state.database_id, &position->database_id))
                 return "it is the snapshot of another cluster";
+        if (router_is_active(s->router))
+                return "a snapshot cannot replace named databases yet";
         if (!position->foreign_keys.switched && state->settings.foreign_keys != files_foreign_keys(s->db.files))
                 return state->settings.foreign_keys ? "the cluster was created with -fk=true, this node with -fk=false"
                                                     : "the cluster was created with -fk=false, this node with -fk=true";

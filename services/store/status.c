@@ -362,15 +362,34 @@ static json_t *stages(const store *s) {
 
 /* What somebody must act on. */
 static json_t *alarms(const store *s, const apply_status *apply) {
-        const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK;
+        const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->named.stopped ||
+                           s->named.damaged_count > 0;
         return json_pack("{s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full, "apply_stopped", (int) stuck,
                          "database_refused", s->misfit[0] != '\0');
+}
+
+/* Totals only, so that the size of the status doesn't depend on the number of databases. */
+static json_t *databases(const store *s) {
+        const database_catalog *c = router_catalog(s->router);
+        uint64_t dropped = 0, bytes = 0;
+        registry_summary all;
+        registry_summarize(s->registry, &all);
+        for (size_t i = 0; i < c->count; i++) {
+                dropped += c->entries[i].state == DATABASE_DROPPED;
+                bytes += c->entries[i].bytes;
+        }
+        return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "count", number(c->count - dropped), "dropped",
+                         number(dropped), "open", number(all.open_count), "forking", number(all.forking_count),
+                         "damaged", number(all.damaged_count), "size", number(bytes), "queued_bytes",
+                         number(all.queued_bytes));
 }
 
 /* For /metrics, which is asked for again and again: no pragma, and few calls of the system. */
 static void add_figures(json_t *o, const store *s, const reads_stats *reading, const files_stats *sizes,
                         const apply_status *apply) {
-        (void) json_object_set_new(o, "applied_index", number(s->db.state.index));
+        (void) json_object_set_new(o, "applied_index", number(router_applied_index(s->router)));
+        if (router_is_active(s->router))
+                (void) json_object_set_new(o, "databases", databases(s));
         (void) json_object_set_new(o, "queues", queues(s, reading, apply));
         uint64_t of_reads, of_writes;
         (void) json_object_set_new(o, "errors", json_pack("{s:o, s:o}", "reads", errors(s, false, &of_reads), "writes",
@@ -394,7 +413,7 @@ static void add_state(json_t *o, store *s, const reads_stats *reading) {
         (void) json_object_set_new(o, "applied_term", number(s->db.state.term));
         (void) json_object_set_new(o, "commit_index", number(s->commit_index));
         (void) json_object_set_new(o, "opened_index", number(s->db.opened_index));
-        (void) json_object_set_new(o, "checkpoint_index", number(files_checkpoint_index(s->db.files)));
+        (void) json_object_set_new(o, "checkpoint_index", number(router_floor_index(s->router)));
         (void) snprintf(text, sizeof text, "%016" PRIx64, s->db.state.outcome_hash);
         (void) json_object_set_new(o, "outcome_hash", json_string(text));
         (void) json_object_set_new(o, "database_id", json_string(rq_uuid_text(&s->db.state.database_id, id)));

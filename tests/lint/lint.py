@@ -138,7 +138,7 @@ def comments_say_who_acts():
 # From top to bottom; the service's own files stand above all of them.
 ROOMS = {
     "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
-    "store": ["read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
+    "store": ["registry", "read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",
                 "messages", "core"],
@@ -191,7 +191,7 @@ def gateway_has_layers():
     check(not found, "\n".join(found))
 
 
-SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "quick-cc", "rqnode.py", "wire.c"}
+SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "database_sockets.py", "quick-cc", "rqnode.py", "wire.c"}
 
 
 def system_tests_are_sorted():

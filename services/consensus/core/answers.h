@@ -27,7 +27,7 @@ typedef enum answer_reason {
         REASON_NEEDS_LOG,
         REASON_INVALID,
         REASON_STORE_FAILED,
-        REASON_NOT_FOUND = 12,
+        REASON_DATABASE_FULL = 21,
 } answer_reason;
 
 /* The request that an answer is for: its gateway's number with the service, and its id. */

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "core/driver_state.h"
+#include "database_record.h"
 
 enum { RUNS_AT_FIRST = 64 };
 
@@ -169,6 +170,16 @@ static rq_err put_proposal(driver *d, proposal *own, rq_bytes body) {
         return driver_stage(d, &s, body);
 }
 
+/* A database that is slow must not take the places of all others, nor fill the stores' queues. */
+static rq_err take_share(driver *d, proposal *own, rq_bytes body) {
+        database_record inner = { .database = own->kind == RECORD_CATALOG ? PROPOSAL_OF_CATALOG : DEFAULT_DATABASE };
+        if (own->kind == RECORD_DATABASE && database_record_decode(body, &inner) < 0)
+                return RQ_EINVAL;
+        own->database = inner.database;
+        return proposals_take_share(d->proposals, own, (uint32_t) (RECORD_HEADER_BYTES + body.size),
+                                    DRIVER_SHARE_COUNT_MAX, DRIVER_SHARE_BYTES_MAX);
+}
+
 rq_err driver_propose(driver *d, const driver_proposal *proposed, rq_bytes body) {
         rq_err r = check_admission(d);
         if (r < 0)
@@ -187,7 +198,10 @@ rq_err driver_propose(driver *d, const driver_proposal *proposed, rq_bytes body)
         r = add_proposal(d, &what, &own);
         if (r < 0)
                 return r;
-        r = put_proposal(d, own, body);
+        if (own->kind == RECORD_DATABASE || own->kind == RECORD_CATALOG || d->stream.has_databases)
+                r = take_share(d, own, body);
+        if (r >= 0)
+                r = put_proposal(d, own, body);
         if (r < 0)
                 proposals_cancel(d->proposals, own);
         return r;
@@ -245,6 +259,15 @@ rq_err driver_applied(driver *d, raft_index applied, raft_index checkpoint) {
         if (r >= 0 && d->stream.state == STREAM_OPEN)
                 proposals_applied(d->proposals, applied);
         return r;
+}
+
+rq_err driver_applied_ranges(driver *d, raft_index applied, const applied_ranges *ranges) {
+        if (d->stream.state != STREAM_OPEN)
+                return RQ_OK;
+        if (applied >= d->stream.next || ranges->until >= d->stream.next || stream_taken(&d->stream, ranges->taken) < 0)
+                return RQ_EPROTO;
+        proposals_applied_ranges(d->proposals, applied, ranges, &d->answers);
+        return RQ_OK;
 }
 
 void driver_store_gone(driver *d) { stream_close(&d->stream); }

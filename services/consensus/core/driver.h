@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/rng.h"
 #include "core/answers.h"
+#include "core/applied_ranges.h"
 #include "core/membership.h"
 #include "core/reads.h"
 #include "core/stream.h"
@@ -18,6 +19,8 @@
 enum {
         DRIVER_PENDING_COUNT_MAX = 20000,            /* proposals that aren't applied yet; the same number of reads */
         DRIVER_PENDING_BYTES_MAX = 64 * 1024 * 1024, /* bytes of them; a single one may be larger */
+        DRIVER_SHARE_COUNT_MAX   = DRIVER_PENDING_COUNT_MAX / 4, /* of one database, if there are several */
+        DRIVER_SHARE_BYTES_MAX   = DRIVER_PENDING_BYTES_MAX / 4,
         DRIVER_TAIL_ENTRIES_MAX  = 32768,
         DRIVER_APPEND_ENTRIES_MAX = 4096,            /* in one append between members */
         DRIVER_APPEND_BYTES_MAX  = 1024 * 1024,      /* bytes of one append, or one entry */
@@ -163,6 +166,8 @@ raft_index driver_sent_until(const driver *d, raft_id to);
 /* Errors: RQ_EDIVERGED (the store doesn't fit the log). */
 rq_err driver_fetch(driver *d, const stream_fetch *fetch, const rq_uuid *stream_id);
 rq_err driver_applied(driver *d, raft_index applied, raft_index checkpoint); /* RQ_EPROTO */
+/* To be called before driver_applied(), if the store reports ranges. Errors: RQ_EPROTO. */
+rq_err driver_applied_ranges(driver *d, raft_index applied, const applied_ranges *ranges);
 void driver_store_gone(driver *d);
 
 /* A snapshot that was sent to this member is installed up to index. The log goes on behind that. */

@@ -3,12 +3,14 @@
 
 #include "base/assert.h"
 #include "core/driver_state.h"
+#include "database_record.h"
 #include "load_chunk.h"
 #include "raft/raft_check.h"
 #include "session_notes.h"
 
 bool driver_takes(uint8_t kind) {
-        return kind == RECORD_SQL || kind == RECORD_LOAD_CHUNK || kind == RECORD_ABORT_GROUP;
+        return kind == RECORD_SQL || kind == RECORD_LOAD_CHUNK || kind == RECORD_ABORT_GROUP ||
+               kind == RECORD_CATALOG || kind == RECORD_DATABASE;
 }
 
 void driver_set_now(driver *d, uint64_t now_us) {
@@ -49,6 +51,8 @@ static uint64_t next_clock_us(driver *d) {
         d->clock_us = wall_us > d->clock_us ? wall_us : d->clock_us + 1;
         return d->clock_us;
 }
+
+_Static_assert(DATABASES_LEVEL == RECORD_FEATURE_LEVEL, "at a new level, stamp a RECORD_DATABASE like SQL");
 
 /* The feature level that a record is stamped with. Barriers and the members' own records mean the
  * same at every level. */
@@ -205,11 +209,20 @@ static void take_chunk(record_header *header, rq_bytes body) {
         header->chunk_hash = chunk.hash;
 }
 
+static void take_inner_chunk(record_header *header, rq_bytes body) {
+        database_record inner;
+        if (database_record_decode(body, &inner) >= 0 &&
+            (inner.kind == RECORD_LOAD_CHUNK || inner.kind == RECORD_ABORT_GROUP))
+                take_chunk(header, inner.body);
+}
+
 static void accept_staged(driver *d, const staged *s, raft_index index, raft_term term) {
         record_header header = header_of(d, s->kind, entries_staged_body(d->entries, 0), index, term, s->seed);
         header.step_budget = s->step_budget;
         if (s->kind == RECORD_LOAD_CHUNK || s->kind == RECORD_ABORT_GROUP)
                 take_chunk(&header, entries_staged_body(d->entries, 0));
+        else if (s->kind == RECORD_DATABASE)
+                take_inner_chunk(&header, entries_staged_body(d->entries, 0));
         entries_accept(d->entries, &header);
         if (s->kind == RECORD_CONTROL)
                 driver_note_control(d, index);

@@ -6,10 +6,13 @@
 #include "base/checksum.h"
 #include "base/table.h"
 
+typedef struct share { uint32_t count; uint64_t bytes; } share;
+
 struct proposals {
         rq_list lists[PROPOSAL_STATE_COUNT]; /* placed, committed: in index order */
         rq_list free;
         rq_table by_seed;
+        rq_table shares;                     /* by database; only of those that have a proposal */
         uint32_t count, never_used;
         uint64_t bytes;
         uint64_t deadline_us;                /* not above the deadline of any proposal that may expire */
@@ -41,6 +44,11 @@ proposals *proposals_free(proposals *p) {
                 return NULL;
         for (uint32_t i = 0; i < p->never_used; i++)
                 free(p->pool[i].body);
+        size_t cursor = 0;
+        uint64_t database;
+        for (share *s; (s = rq_table_next(&p->shares, &cursor, &database)) != NULL;)
+                free(s);
+        rq_table_done(&p->shares);
         rq_table_done(&p->by_seed);
         free(p);
         return NULL;
@@ -92,7 +100,31 @@ rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal
         return RQ_OK;
 }
 
+rq_err proposals_take_share(proposals *p, proposal *which, uint32_t bytes, uint32_t count_max, uint64_t bytes_max) {
+        share *s = rq_table_get(&p->shares, which->database);
+        if (s != NULL && (s->count >= count_max || s->bytes + bytes > bytes_max))
+                return RQ_EFULL;
+        if (s == NULL && ((s = calloc(1, sizeof *s)) == NULL || rq_table_put(&p->shares, which->database, s) < 0)) {
+                free(s);
+                return RQ_ENOMEM;
+        }
+        s->count++;
+        s->bytes += bytes;
+        which->share_bytes = bytes;
+        return RQ_OK;
+}
+
+static void return_share(proposals *p, proposal *which) {
+        share *s = rq_table_get(&p->shares, which->database);
+        s->bytes -= which->share_bytes;
+        which->share_bytes = 0;
+        if (--s->count == 0)
+                free(rq_table_remove(&p->shares, which->database));
+}
+
 void proposals_cancel(proposals *p, proposal *which) {
+        if (which->share_bytes != 0)
+                return_share(p, which);
         if (which->state != PROPOSAL_ENDED) {
                 (void) rq_table_remove(&p->by_seed, which->seed);
                 p->count--;
@@ -285,6 +317,29 @@ void proposals_applied(proposals *p, raft_index index) {
         const rq_list *committed = &p->lists[PROPOSAL_COMMITTED];
         while (!rq_list_empty(committed) && of(committed->next)->index <= index)
                 proposals_cancel(p, of(committed->next));
+}
+
+static bool is_queued(const applied_ranges *ranges, const proposal *which) {
+        for (size_t i = 0; i < ranges->count; i++)
+                if (ranges->v[i].database == which->database)
+                        return which->index >= ranges->v[i].next;
+        return false;
+}
+
+/* A gateway that has got the result ignores the word that it is lost. */
+void proposals_applied_ranges(proposals *p, raft_index applied, const applied_ranges *ranges, answers *out) {
+        const raft_index until = ranges->until > applied ? ranges->until : applied;
+        EACH_PROPOSAL(&p->lists[PROPOSAL_COMMITTED], node, next) {
+                proposal *which = of(node);
+                if (which->index > until)
+                        break;
+                if (which->index > applied && is_queued(ranges, which))
+                        continue;
+                if (which->index <= ranges->skipped && which->database != PROPOSAL_OF_CATALOG)
+                        end_without_result(p, which, out);
+                else
+                        proposals_cancel(p, which);
+        }
 }
 
 void proposals_results_lost(proposals *p, raft_index index, answers *out) {

@@ -30,9 +30,11 @@
 #include "base/bytes.h"
 #include "base/list.h"
 #include "core/answers.h"
+#include "core/applied_ranges.h"
 #include "raft/raft_types.h"
 
 enum { PROPOSALS_MAX = 1 << 15 };
+#define PROPOSAL_OF_CATALOG UINT64_MAX
 
 typedef enum proposal_state {
         PROPOSAL_WAITING,   /* it waits for a leader; has a body */
@@ -53,6 +55,8 @@ typedef struct proposal {
         uint64_t deadline_us;   /* UINT64_MAX: none */
         uint64_t wait_until_us; /* waiting: the end of that; 0: not known yet */
         uint64_t step_budget;
+        uint64_t database;      /* its number; PROPOSAL_OF_CATALOG for a change of the catalog */
+        uint32_t share_bytes;   /* what it counts in its database's share; 0: it doesn't count */
         uint8_t kind;
         bool barrier;           /* it serves reads of this node: it gets no answers, but an end */
         bool silent;            /* staged: its client doesn't wait any more */
@@ -78,6 +82,10 @@ uint64_t proposals_bytes(const proposals *p); /* bytes of the bodies that are ke
  * proposal is borrowed until it is placed or answered.
  * Errors: RQ_EFULL, RQ_ENOMEM, RQ_EEXIST (the seed is taken). */
 rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal **ret_proposal);
+
+/* Counts a proposal of so many bytes, above 0, in the share of its database until it ends. A single one may exceed
+ * bytes_max. Errors: RQ_EFULL, RQ_ENOMEM. */
+rq_err proposals_take_share(proposals *p, proposal *which, uint32_t bytes, uint32_t count_max, uint64_t bytes_max);
 
 /* Takes a proposal back. Nothing has happened, and the caller says so itself. */
 void proposals_cancel(proposals *p, proposal *which);
@@ -109,6 +117,9 @@ void proposals_commit(proposals *p, raft_index index, raft_term term, answers *o
 
 /* The store has applied everything up to index, and answers it. */
 void proposals_applied(proposals *p, raft_index index);
+
+/* Likewise for what the ranges say. To be called before proposals_applied(). */
+void proposals_applied_ranges(proposals *p, raft_index applied, const applied_ranges *ranges, answers *out);
 
 /* A new stream shows that the store had applied entries up to index without saying so. Their
  * results are lost, also of those that are committed here only later: a copy of another node's

@@ -75,6 +75,19 @@ void stream_sent(stream *s, uint32_t count, uint64_t bytes) {
         s->sent[s->tail++ % STREAM_BATCHES_MAX] = (typeof(s->sent[0])) { .last = s->next - 1, .bytes = bytes };
 }
 
+static void release(stream *s, raft_index index) {
+        while (s->head != s->tail && s->sent[s->head % STREAM_BATCHES_MAX].last <= index)
+                s->in_flight_bytes -= s->sent[s->head++ % STREAM_BATCHES_MAX].bytes;
+}
+
+rq_err stream_taken(stream *s, raft_index taken) {
+        if (taken >= s->next)
+                return RQ_EPROTO;
+        s->has_databases = true;
+        release(s, taken);
+        return RQ_OK;
+}
+
 rq_err stream_acknowledged(stream *s, raft_index applied, raft_index checkpoint) {
         if (s->state != STREAM_OPEN)
                 return RQ_OK; /* the store speaks of a stream that is over */
@@ -83,7 +96,6 @@ rq_err stream_acknowledged(stream *s, raft_index applied, raft_index checkpoint)
         s->applied = applied;
         if (checkpoint > s->checkpoint)
                 s->checkpoint = checkpoint;
-        while (s->head != s->tail && s->sent[s->head % STREAM_BATCHES_MAX].last <= applied)
-                s->in_flight_bytes -= s->sent[s->head++ % STREAM_BATCHES_MAX].bytes;
+        release(s, applied);
         return RQ_OK;
 }

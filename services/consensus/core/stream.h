@@ -34,6 +34,7 @@ typedef struct stream {
         const char *misfit;      /* why, as static text */
         bool foreign;            /* the store is another cluster's */
         rq_uuid id;
+        bool has_databases;      /* the store has reported ranges */
         bool said_commit;        /* the first COMMITTED was sent */
         raft_index next, applied, checkpoint;
         uint64_t in_flight_bytes;
@@ -57,6 +58,9 @@ bool stream_wants(const stream *s, raft_index commit, bool commit_known, raft_in
  * does. */
 bool stream_fits(stream *s, uint64_t bytes);
 void stream_sent(stream *s, uint32_t count, uint64_t bytes);
+
+/* The store has queued the entries up to `taken` for their databases, so they leave the window. Errors: RQ_EPROTO. */
+rq_err stream_taken(stream *s, raft_index taken);
 
 /* Errors: RQ_EPROTO (the store can't have applied that). */
 rq_err stream_acknowledged(stream *s, raft_index applied, raft_index checkpoint);

@@ -81,6 +81,8 @@ static uint32_t needed_by_sql(rq_bytes body, rq_arena *arena) {
 }
 
 uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena) {
+        if (kind == RECORD_CATALOG || kind == RECORD_DATABASE)
+                return DATABASES_LEVEL;
         if (kind == RECORD_SQL)
                 return needed_by_sql(body, arena);
         load_chunk chunk;
@@ -138,7 +140,7 @@ void feature_level_say_why(const consensus *c, char *text, size_t size) {
                 [FEATURE_LEVEL_LOADS_AND_GROUPS] = "loads, queued writes and BEGIN",
                 [FEATURE_LEVEL_STEPS] = "transactions of several requests and writes with a key",
                 [FEATURE_LEVEL_SESSIONS] = "sessions, vectors and ALTER COLUMN ... TO",
-                [FEATURE_LEVEL_FOREIGN_KEYS] = "foreign keys can be switched",
+                [FEATURE_LEVEL_FOREIGN_KEYS] = "foreign keys can be switched or databases created",
         };
         const uint32_t next = level < FEATURE_LEVEL_FOREIGN_KEYS ? level + 1 : level;
         (void) snprintf(text, size,

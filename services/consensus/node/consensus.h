@@ -120,6 +120,7 @@ typedef struct consensus {
         struct log_release *release;
         struct safety *safety;
         struct horizon *horizon;
+        struct full_databases *full_databases;
 } consensus;
 
 /* To be called when something has come in. All of it is worked through at the end of the loop's turn. */

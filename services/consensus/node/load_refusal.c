@@ -4,13 +4,15 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "database_record.h"
 #include "load_chunk.h"
 #include "log/log.h"
+#include "node/databases.h"
 
 enum { TEXT_BYTES = 256, NODE_SHOWN = 64 };
 #define PATIENCE_US (UINT64_C(5) * 1000 * 1000)
 
-void load_refusal_propose(consensus *c, uint64_t group, uint32_t needed_mib, uint32_t free_mib) {
+void load_refusal_propose(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib) {
         char body[LOAD_CHUNK_HEADER_BYTES + TEXT_BYTES], *text = body + LOAD_CHUNK_HEADER_BYTES;
         load_chunk_encode((uint8_t *) body, &(const load_chunk) { .group = group });
         const int size = snprintf(text, TEXT_BYTES,
@@ -19,7 +21,9 @@ void load_refusal_propose(consensus *c, uint64_t group, uint32_t needed_mib, uin
         const driver_proposal proposal = { .kind = RECORD_ABORT_GROUP,
                                            /* No gateway waits for it. */
                                            .deadline_us = rq_clock_mono_us() + PATIENCE_US };
-        rq_err r = driver_propose(c->driver, &proposal, rq_bytes_of(body, LOAD_CHUNK_HEADER_BYTES + (size_t) size));
+        const rq_bytes record = rq_bytes_of(body, LOAD_CHUNK_HEADER_BYTES + (size_t) size);
+        rq_err r = database == DEFAULT_DATABASE ? driver_propose(c->driver, &proposal, record)
+                                                : databases_propose(c, database, &proposal, record);
         if (r >= 0)
                 rq_log_warning("A load is to be given up: %s", text);
 }

@@ -6,6 +6,6 @@
 #include "node/consensus.h"
 
 /* Proposes that. If it can't be proposed now, the store asks again with a later piece. */
-void load_refusal_propose(consensus *c, uint64_t group, uint32_t needed_mib, uint32_t free_mib);
+void load_refusal_propose(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib);
 
 #endif

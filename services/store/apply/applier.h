@@ -64,9 +64,9 @@ rq_err applier_new(files *f, const store_state *state, const applier_options *op
 applier *applier_free(applier *a);
 
 /* Applies records (record.h) and commits them. The records are consecutive, from state.index + 1
- * on, unless the database is a named one. On success *ret_applied records are committed, files_committed() was told, and out has their
- * results. These may be fewer records than were given, since a transaction has limits of time and
- * size, but at least one.
+ * on, unless the database is a named one. On success *ret_applied records are committed,
+ * files_committed() was told, and out has their results. These may be fewer records than were given,
+ * since a transaction has limits of time and size, but at least one.
  *
  * After an error nothing beyond *ret_applied is applied:
  * - RQ_ENOSPC, RQ_EIO, RQ_ENOMEM: the environment failed. Try again later; but if files_broken(f),

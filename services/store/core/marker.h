@@ -5,9 +5,8 @@
 
 #include "record.h"
 
-static inline bool record_is_marker(const record_header *h) {
-        return h->kind == RECORD_CATALOG || h->kind == RECORD_DATABASE;
-}
+static inline bool record_kind_is_marker(uint8_t kind) { return kind == RECORD_CATALOG || kind == RECORD_DATABASE; }
+static inline bool record_is_marker(const record_header *h) { return record_kind_is_marker(h->kind); }
 
 /* The hash of a catalog change's outcome. */
 static inline uint64_t marker_outcome(const record_header *h) { return h->chunk_hash; }

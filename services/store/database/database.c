@@ -2,6 +2,7 @@
 
 #include "base/cleanup.h"
 #include "branches/branches.h"
+#include "core/marker.h"
 #include "disk/aside.h"
 #include "disk/restored_needs.h"
 #include "disk/wanted.h"
@@ -170,7 +171,8 @@ rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, 
                 }
                 if (!may_have_applied(&d->state, record))
                         return RQ_EDIVERGED;
-                if (*ret_skipped < record_peek_index(record))
+                if (*ret_skipped < record_peek_index(record) &&
+                    !record_kind_is_marker((uint8_t) record_peek_kind(record)))
                         *ret_skipped = record_peek_index(record);
                 start = at + record_peek_bytes(record);
         }

@@ -110,7 +110,7 @@ void database_directories_sweep(int databases_fd, const database_catalog *durabl
                         continue;
                 const rq_err r = directory_remove(databases_fd, name);
                 if (r < 0)
-                        (void) rq_log_error(r, "Cannot delete " DATABASES_DIRECTORY "/%s, whose database is gone", name);
+                        (void) rq_log_error(r, "Cannot delete the unused " DATABASES_DIRECTORY "/%s", name);
                 else
                         rq_log_info("Deleted " DATABASES_DIRECTORY "/%s, whose database is gone", name);
         }

@@ -16,7 +16,7 @@ rq_err catalog_file_read(const files_io *io, int folder_fd, database_catalog *re
 /* Errors: those of files_io_replace(). */
 rq_err catalog_file_write(const files_io *io, int folder_fd, const database_catalog *c);
 
-/* Opens the directory `name`, and makes it durably if it is missing. Errors: RQ_ENOSPC, RQ_EIO, and what errno names. */
+/* Opens the directory `name`, and makes it durably if it is missing. Errors: those of files_io_error(). */
 rq_err directory_make(const files_io *io, int parent_fd, const char *name, int *ret_fd);
 /* Deletes a directory with all that it holds. A missing one is no error. */
 rq_err directory_remove(int parent_fd, const char *name);

@@ -6,7 +6,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-typedef struct load_shortage { uint64_t group, needed, free; } load_shortage; /* in bytes; group 0: there is room */
+typedef struct load_shortage {
+        uint64_t group, needed, free; /* in bytes; group 0: there is room */
+        uint64_t database;            /* the number of a named one; the registry sets it */
+} load_shortage;
 
 typedef struct load_size {
         uint64_t total, here; /* bytes in all; bytes that have come */

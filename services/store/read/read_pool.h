@@ -1,7 +1,7 @@
 /* The reader threads. The pool queues jobs, runs each on a thread, and passes its output to the loop as events, within
  * the job's credit. What a job does is the runner's concern (read_job.h). There are as many threads as are needed,
- * within a limit, and an idle one ends after a while. A thread keeps its connection to the default database. A job whose
- * client is slow waits for credit, and holds its thread meanwhile.
+ * within a limit, and an idle one ends after a while. A thread keeps its connection to the default database.
+ * A job whose client is slow waits for credit, and holds its thread meanwhile.
  *
  * read_pool_*() are the loop's, read_worker_*() the runner's. */
 #ifndef RQ_STORE_READ_POOL_H

@@ -124,7 +124,7 @@ static int read_details(reader *r, catalog_table *t) {
         if (t->kind == CATALOG_VIRTUAL)
                 return SQLITE_OK;
         if (t->kind == CATALOG_SHADOW && suffix != NULL)
-                t->owner = catalog_find(r->catalog, rq_bytes_of(t->name, (size_t) (suffix - t->name)));
+                t->owner = catalog_named(r->catalog, rq_bytes_of(t->name, (size_t) (suffix - t->name)));
         if (t->owner == NULL)
                 t->kind = CATALOG_ORDINARY;
         const int code = run_pragma(r, "table_xinfo", t->name, read_column);
@@ -172,7 +172,7 @@ static int read_link_column(reader *r, sqlite3_stmt *row) {
                         return SQLITE_NOMEM;
                 c->links = links;
                 links[c->link_count++] = (catalog_link) {
-                        .child = r->table, .parent = catalog_find(c, rq_bytes_text(text_of(row, LINK_PARENT))),
+                        .child = r->table, .parent = catalog_named(c, rq_bytes_text(text_of(row, LINK_PARENT))),
                 };
         }
         catalog_link *link = &c->links[c->link_count - 1];
@@ -229,7 +229,7 @@ int catalog_read(sqlite3 *db, catalog *ret_catalog) {
         return code;
 }
 
-void catalog_done(catalog *c) {
+void catalog_clear(catalog *c) {
         for (uint32_t i = 0; i < c->table_count; i++) {
                 for (uint32_t k = 0; k < c->tables[i].column_count; k++) {
                         free(c->tables[i].columns[k].name);
@@ -253,7 +253,7 @@ static int compare_name(const void *key, const void *element) {
         return order != 0 ? order : (name->size > size) - (name->size < size);
 }
 
-const catalog_table *catalog_find(const catalog *c, rq_bytes name) {
+const catalog_table *catalog_named(const catalog *c, rq_bytes name) {
         return c->table_count > 0 ? bsearch(&name, c->tables, c->table_count, sizeof *c->tables, compare_name) : NULL;
 }
 

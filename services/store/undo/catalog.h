@@ -53,12 +53,12 @@ typedef struct catalog {
         uint32_t link_count;
 } catalog;
 
-/* Returns SQLite's code. Call catalog_done() after a failure, too. */
+/* Returns SQLite's code. Call catalog_clear() after a failure, too. */
 int catalog_read(sqlite3 *db, catalog *ret_catalog);
-void catalog_done(catalog *c);
+void catalog_clear(catalog *c);
 
 /* Names are compared without regard to ASCII case. Not found: NULL, -1. */
-const catalog_table *catalog_find(const catalog *c, rq_bytes name);
+const catalog_table *catalog_named(const catalog *c, rq_bytes name);
 int catalog_column_of(const catalog_table *t, const char *name);
 
 #endif

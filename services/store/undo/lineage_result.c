@@ -45,7 +45,7 @@ static bool is_wanted(const change_filter *filter, const char *name, const catal
 }
 
 static void resolve_track(lineage *l, track *t, const change_filter *filter) {
-        t->table = t->exists ? catalog_find(l->now, rq_bytes_text(t->name)) : NULL;
+        t->table = t->exists ? catalog_named(l->now, rq_bytes_text(t->name)) : NULL;
         t->is_wanted = is_wanted(filter, t->name, t->table);
         if (t->table == NULL || t->table->kind == CATALOG_VIRTUAL)
                 return;

@@ -34,7 +34,7 @@ typedef struct run {
 /* --- tables ----------------------------------------------------------------------------------- */
 
 static rq_err read_layout(const patch *p, rq_bytes section, const change_table *recorded, row_layout *ret_layout) {
-        const catalog_table *t = catalog_find(&p->catalog, recorded->name);
+        const catalog_table *t = catalog_named(&p->catalog, recorded->name);
         change_reader in = { .bytes = section, .at = recorded->names_at };
         if (t == NULL || t->kind == CATALOG_VIRTUAL || recorded->columns > COLUMNS_MAX)
                 return RQ_EPROTO;
@@ -314,7 +314,7 @@ static void run_done(run *r) {
         }
         free(p->subjects);
         free(p->written);
-        catalog_done(&p->catalog);
+        catalog_clear(&p->catalog);
         facts_done(&p->facts);
         facts_done(&p->planned);
         rq_buf_done(&p->suspects);

@@ -107,7 +107,7 @@ static bool view_reads_written_table(patch *p, sqlite3_stmt *row, void *arg) {
 }
 
 static bool is_outdated(patch *p, const definition *d, const patch_subject *index) {
-        const catalog_table *content = catalog_find(&p->catalog, rq_bytes_text(d->content));
+        const catalog_table *content = catalog_named(&p->catalog, rq_bytes_text(d->content));
         if (index->in_patch && !index->is_exact)
                 return true;
         if (content == NULL)
@@ -130,7 +130,7 @@ static bool is_outdated(patch *p, const definition *d, const patch_subject *inde
 /* Triggers don't run during a patch. Their recorded effects suffice only if all of them, and all of the rows that
  * caused them, were patched. */
 static bool trigger_is_missed(patch *p, sqlite3_stmt *row, void *arg) {
-        const catalog_table *target = arg, *table = catalog_find(&p->catalog, rq_bytes_text(text_of(row, 1)));
+        const catalog_table *target = arg, *table = catalog_named(&p->catalog, rq_bytes_text(text_of(row, 1)));
         const patch_subject *source = table != NULL ? patch_subject_of(p, table) : NULL,
                             *index = patch_subject_of(p, target);
         if (source == NULL)

@@ -104,7 +104,7 @@ planner *planner_free(planner *p) {
                 return NULL;
         (void) later_changes_free(p->later);
         (void) lineage_free(p->lineage);
-        catalog_done(&p->now);
+        catalog_clear(&p->now);
         rq_buf_done(&p->piece);
         rq_buf_done(&p->tables);
         free(p);

@@ -733,7 +733,7 @@ static void test_a_node_in_no_cluster_has_no_leader(void **state) {
         c->database = 7;
         client_propose(c, 3, 10, 0);
         assert_true(wait_failed(c, 3));
-        assert_int_equal(c->requests[3].reason, RQ__REQUEST_FAILED__REASON__NOT_FOUND);
+        assert_int_equal(c->requests[3].reason, RQ__REQUEST_FAILED__REASON__NO_LEADER);
         c = client_free(c);
         assert_int_equal(service_kill(pid, SIGTERM), 0);
 }

@@ -23,6 +23,7 @@
 #include "base/clock.h"
 #include "base/table.h"
 #include "consensus.pb-c.h"
+#include "database_record.h"
 #include "ipc/ipc_endpoint.h"
 #include "log_entry.pb-c.h"
 #include "outcome_marks.h"
@@ -57,11 +58,14 @@ typedef struct node {
         rq_uuid stream_id, database_id;
         rq_uuid disk_uuid;      /* of this node */
         rq_uuid taken_by;       /* the disk_uuid of the node that takes the writes; zero: they don't tell it */
+        uint64_t database;      /* that node_log() writes to */
         bool mute;              /* FETCH isn't answered */
         uint32_t fetches;
         uint64_t fetched_from, fetched_term, fetched_checkpoint, fetched_wanted;
         bool fetched_fresh;
         uint64_t applied, checkpoint, outcome_hash;
+        uint64_t taken, ranges_index, skipped, range_count, range_database, range_next; /* the last two: of the first */
+        uint64_t full_count, full_database, stuck;
         uint64_t profile;
         char sqlite_version[32];
         outcome_marks marks;    /* as told, since its last FETCH */
@@ -156,19 +160,54 @@ static inline rq_err node_on_applied(void *arg, ipc_link *link, const ipc_frame 
         n->outcome_hash = m->outcome_hash;
         for (size_t i = 0; i < m->n_marks; i++)
                 outcome_marks_add(&n->marks, (outcome_mark) { m->marks[i]->index, m->marks[i]->hash });
+        n->taken = m->taken_index;
+        n->ranges_index = m->ranges_index;
+        n->skipped = m->skipped_index;
+        n->range_count = m->n_ranges;
+        n->range_database = m->n_ranges > 0 ? m->ranges[0]->database : 0;
+        n->range_next = m->n_ranges > 0 ? m->ranges[0]->next_index : 0;
         rq__applied__free_unpacked(m, NULL);
+        return RQ_OK;
+}
+
+static inline rq_err node_on_full(void *arg, ipc_link *link, const ipc_frame *frame) {
+        node *n = arg;
+        (void) link;
+        Rq__DatabasesFull *m = rq__databases_full__unpack(NULL, frame->body.size, frame->body.data);
+        assert_non_null(m);
+        n->full_count = m->n_numbers;
+        n->full_database = m->n_numbers > 0 ? m->numbers[0] : 0;
+        rq__databases_full__free_unpacked(m, NULL);
+        return RQ_OK;
+}
+
+static inline rq_err node_on_stuck(void *arg, ipc_link *link, const ipc_frame *frame) {
+        (void) link;
+        Rq__Stuck *m = rq__stuck__unpack(NULL, frame->body.size, frame->body.data);
+        assert_non_null(m);
+        ((node *) arg)->stuck = m->index;
+        rq__stuck__free_unpacked(m, NULL);
         return RQ_OK;
 }
 
 static inline void node_log(node *n, uint8_t kind, rq_bytes body, uint64_t clock_us) {
         uint8_t bytes[RECORD_HEADER_BYTES];
+        rq_buf wrapped = {0};
+        if (n->database != DEFAULT_DATABASE) {
+                const database_record inner = { n->database, kind, body };
+                assert_int_equal(database_record_encode(&inner, &wrapped), RQ_OK);
+                kind = RECORD_DATABASE;
+                body = rq_buf_bytes(&wrapped);
+        }
         record_header header = {
-                .kind = kind, .flags = RECORD_CRITICAL, .feature_level = 1, .index = n->last_index + 1, .term = 1,
+                .kind = kind, .flags = RECORD_CRITICAL, .feature_level = record_kind_level(kind),
+                .index = n->last_index + 1, .term = 1,
                 .clock_us = clock_us, .seed = 42, .database_id = n->database_id,
         };
         record_header_encode(bytes, &header, body);
         assert_int_equal(rq_buf_append(&n->log, bytes, sizeof bytes), RQ_OK);
         assert_int_equal(rq_buf_append_bytes(&n->log, body), RQ_OK);
+        rq_buf_done(&wrapped);
         n->ends = realloc(n->ends, (n->last_index + 1) * sizeof *n->ends);
         assert_non_null(n->ends);
         n->ends[n->last_index++] = n->log.size;
@@ -284,6 +323,8 @@ typedef struct node_read {
         bool request_mode;
         Rq__Request__Kind kind;  /* 0: as version 0.3 sends it */
         uint64_t database;
+        Rq__Request__Wait wait;
+        const char *catalog;     /* with the kind CATALOG: the name, or "" */
         bool at;               /* READ_AT from consensus, with index */
         uint64_t index;
 } node_read;
@@ -301,6 +342,13 @@ static inline uint64_t node_ask(node *n, const node_read *in) {
         q.request_mode = in->request_mode;
         q.kind = in->kind;
         q.database = in->database;
+        q.wait = in->wait;
+        Rq__CatalogQuery catalog = RQ__CATALOG_QUERY__INIT;
+        if (in->catalog != NULL) {
+                catalog.name = (char *) (uintptr_t) in->catalog;
+                q.catalog = &catalog;
+                q.n_statements = 0;
+        }
         uint8_t packed[4096], body[64];
         assert_true(rq__request__get_packed_size(&q) <= sizeof packed);
         rq_bytes payload = rq_bytes_of(packed, rq__request__pack(&q, packed));
@@ -372,10 +420,12 @@ static inline void node_nothing(void *arg, ipc_link *link) {
 static inline void node_connect_consensus(node *n) {
         static const ipc_rule rules[] = {
                 { IPC_FETCH, IPC_STORE, 256, 0, node_on_fetch },
-                { IPC_APPLIED, IPC_STORE, 256, 0, node_on_applied },
+                { IPC_APPLIED, IPC_STORE, 4096, 0, node_on_applied },
+                { IPC_DATABASES_FULL, IPC_STORE, 256, 0, node_on_full },
+                { IPC_STUCK, IPC_STORE, 256, 0, node_on_stuck },
         };
         const ipc_handlers handlers = {
-                .rules = rules, .rule_count = 2, .on_up = node_nothing, .on_down = node_nothing, .arg = n
+                .rules = rules, .rule_count = 4, .on_up = node_nothing, .on_down = node_nothing, .arg = n
         };
         const ipc_identity self = { .role = IPC_CONSENSUS, .incarnation = rq_uuid_random() };
         assert_int_equal(ipc_connect(n->loop, n->run_dir_fd, IPC_SOCKET_STORE, &self, &handlers, &n->consensus), RQ_OK);

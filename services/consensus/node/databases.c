@@ -1,0 +1,91 @@
+#include "node/databases.h"
+
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "base/sql_scan.h"
+#include "catalog.h"
+#include "load_chunk.h"
+#include "log_entry.pb-c.h"
+
+struct full_databases {
+        uint64_t numbers[DATABASES_MAX];
+        size_t count;
+};
+
+full_databases *full_databases_new(void) { return calloc(1, sizeof(full_databases)); }
+
+rq_err databases_on_full(void *arg, ipc_link *link, const ipc_frame *frame) {
+        consensus *c = arg;
+        (void) link;
+        const Rq__DatabasesFull *body =
+                rq__databases_full__unpack(rq_arena_allocator(c->arena), frame->body.size, frame->body.data);
+        const bool is_valid = body != NULL && body->n_numbers <= DATABASES_MAX;
+        if (is_valid) {
+                c->full_databases->count = body->n_numbers;
+                for (size_t i = 0; i < body->n_numbers; i++)
+                        c->full_databases->numbers[i] = body->numbers[i];
+        }
+        rq_arena_reset(c->arena);
+        return is_valid ? RQ_OK : RQ_EPROTO;
+}
+
+static bool is_harmless(rq_bytes first_word) {
+        static const char *const words[] = { "DELETE", "DROP", "VACUUM", "SELECT", "PRAGMA", "BEGIN", "COMMIT", "END",
+                                             "ROLLBACK", "SAVEPOINT", "RELEASE" };
+        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+                if (sql_word_is(first_word, words[i]))
+                        return true;
+        return false;
+}
+
+static bool text_may_grow(rq_bytes sql) {
+        bool at_start = true;
+        for (size_t at = 0; (at = sql_scan_skip_space(sql, at)) < sql.size;) {
+                const size_t end = sql_scan(sql, at).end;
+                const bool ends = sql.data[at] == ';';
+                if (at_start && !ends && !is_harmless(rq_bytes_of(sql.data + at, end - at)))
+                        return true;
+                at_start = ends;
+                at = end;
+        }
+        return false;
+}
+
+static bool entry_may_grow(consensus *c, rq_bytes body) {
+        const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(c->arena), body.size, body.data);
+        bool grows = entry == NULL;
+        for (size_t i = 0; !grows && i < entry->n_statements; i++)
+                grows = text_may_grow(rq_bytes_of(entry->statements[i]->sql.data, entry->statements[i]->sql.len));
+        rq_arena_reset(c->arena);
+        return grows;
+}
+
+/* A file replaces the database, and may be smaller. A load that has begun may end. */
+static bool load_may_grow(rq_bytes body) {
+        load_chunk chunk;
+        rq_bytes data;
+        return load_chunk_decode(body, &chunk, &data) >= 0 && chunk.text && chunk.number == 0;
+}
+
+bool databases_is_too_full(consensus *c, uint64_t database, uint8_t kind, rq_bytes body) {
+        const full_databases *full = c->full_databases;
+        for (size_t i = 0; i < full->count; i++)
+                if (full->numbers[i] == database)
+                        return kind == RECORD_SQL ? entry_may_grow(c, body)
+                                                  : kind == RECORD_LOAD_CHUNK && load_may_grow(body);
+        return false;
+}
+
+rq_err databases_propose(consensus *c, uint64_t database, const driver_proposal *proposal, rq_bytes body) {
+        RQ_CLEANUP(rq_buf_done) rq_buf wrapped = {0};
+        database_record inner = { .database = database, .kind = proposal->kind, .body = body };
+        driver_proposal outer = *proposal;
+        outer.kind = RECORD_DATABASE;
+        const rq_err r = database_record_encode(&inner, &wrapped);
+        if (r < 0)
+                return r;
+        if (database_record_decode(rq_buf_bytes(&wrapped), &inner) < 0)
+                return RQ_EINVAL;
+        return driver_propose(c->driver, &outer, rq_buf_bytes(&wrapped));
+}

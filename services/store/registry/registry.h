@@ -1,0 +1,128 @@
+/* The named databases of this store that are open, or have records waiting. It opens and closes them on other threads,
+ * queues their records, and knows how far each has got. The default database isn't among them. It knows no messages.
+ * All calls are the loop's. Only the calls for the router, and registry_close(), may run callbacks: on_damaged and
+ * USE_FAILED. */
+#ifndef RQ_STORE_REGISTRY_H
+#define RQ_STORE_REGISTRY_H
+
+#include "catalog.h"
+#include "database/database.h"
+#include "read/reader_cache.h"
+
+enum {
+        REGISTRY_OPEN_MAX    = 256,
+        REGISTRY_WORKERS_MAX = 16,
+        REGISTRY_IDLE_US     = 30 * 1000 * 1000,
+        REGISTRY_RANGES_MAX  = 64,
+};
+
+typedef struct registry registry;
+
+typedef struct registry_events {
+        void (*on_output)(void *arg, apply_output *out); /* takes the spill files of its results */
+        void (*on_digest)(void *arg, database *d, digest_result *take_result);
+        void (*on_progress)(void *arg);                  /* positions or conditions may have changed */
+        void (*on_damaged)(void *arg, uint64_t number, const char *why);
+        void (*on_broken)(void *arg);                    /* only a restart helps; the reason was logged */
+        void *arg;
+} registry_events;
+
+typedef struct registry_options {
+        rq_loop *loop;
+        database *main;            /* the default database. Named ones are opened with its options */
+        registry_events events;
+        uint32_t open_max, workers_max; /* 0: REGISTRY_OPEN_MAX, REGISTRY_WORKERS_MAX */
+        uint64_t idle_us;               /* 0: REGISTRY_IDLE_US */
+} registry_options;
+
+/* catalog: borrowed; the registry keeps durable_index and bytes of its entries current. Errors: RQ_ENOMEM. */
+rq_err registry_new(const registry_options *options, database_catalog *catalog, registry **ret_registry);
+registry *registry_free(registry *r);
+
+/* Makes the directory and the threads. Before that, no database can be used. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
+rq_err registry_open(registry *r);
+/* Closes all databases, and waits for that. Records that aren't applied are dropped. Each use gets USE_FAILED. */
+void registry_close(registry *r);
+int registry_directory_fd(const registry *r); /* while it is open */
+
+/* --- using a database ------------------------------------------------------------------------- */
+
+typedef enum use_event {
+        USE_NEWS,   /* it is running now, or has applied more, or has made a checkpoint */
+        USE_EVICT,  /* its file was replaced: leave soon. USE_NEWS follows when it runs again */
+        USE_FAILED, /* it is damaged, or the registry closes: release the use in the callback */
+} use_event;
+
+/* Opens a database, and keeps it open. Embedded in its owner, which sets on_event and zeroes the rest. */
+typedef struct database_use {
+        void (*on_event)(struct database_use *use, use_event event);
+        struct slot *slot; /* NULL: it isn't in use */
+        rq_list node;
+        bool entered;
+} database_use;
+
+/* Works for every database of the catalog, also a dropped one.
+ * Errors: RQ_ENOENT, RQ_EFULL (it has too many uses), RQ_EIO (it is damaged), RQ_ENOMEM. */
+rq_err registry_use(registry *r, uint64_t number, database_use *use);
+/* The running database, until registry_leave() or registry_release(). NULL: wait for USE_NEWS. */
+database *registry_enter(database_use *use);
+reader_cache *registry_readers(const database_use *use); /* while it is entered */
+void registry_leave(database_use *use);
+void registry_release(database_use *use); /* accepts one that isn't in use */
+
+/* Whether it has all of its entries up to index, which must be routed; and whether its files have them. */
+bool registry_is_applied(const database_use *use, uint64_t index);
+bool registry_is_durable(const database_use *use, uint64_t index);
+/* Why a use has to wait, as the end of a sentence. */
+const char *registry_waits_for(const database_use *use);
+
+/* Calls visit for each running database. */
+void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *arg);
+
+/* --- for the router --------------------------------------------------------------------------- */
+
+/* Each queues a record for the entry's database, until registry_flush(). Errors: RQ_ENOMEM. */
+rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body);
+/* The entry was just created by the record. *ret_copies: the source is the default database, and its marker is to say
+ * that it forks. */
+rq_err registry_create(registry *r, const catalog_entry *entry, const record_header *header, bool *ret_copies);
+/* disk_uuid: as in applier_options. */
+void registry_flush(registry *r, const rq_uuid *disk_uuid);
+
+/* To be called with each output of the default database that says `forks`. Takes its reader. */
+void registry_fork_from(registry *r, database *source, apply_output *out);
+
+/* To be called about each second. last: the header of the last routed record. */
+void registry_tick(registry *r, const record_header *last);
+
+typedef struct registry_range { uint64_t database, next_index; } registry_range;
+
+/* Of all named databases. An index is UINT64_MAX if none of them limits it. */
+typedef struct registry_summary {
+        uint64_t applied_index, durable_index;
+        uint64_t ranges_index; /* up to it, `ranges` lists all that isn't applied */
+        registry_range ranges[REGISTRY_RANGES_MAX];
+        size_t range_count;
+        uint64_t queued_bytes, skipped_index;
+        uint64_t stuck_index, large_index; /* the lowest, as in apply_status; 0: none */
+        bool held, disk_full, stopped;
+        uint32_t open_count, damaged_count, forking_count;
+} registry_summary;
+void registry_summarize(const registry *r, registry_summary *ret_summary);
+
+/* Whether a database that the durable catalog has lost may still have files open. */
+bool registry_has_orphans(const registry *r, const database_catalog *durable);
+
+/* As the apply_thread functions of these names, for all databases: also those that are opened later. */
+void registry_gateway(registry *r, const rq_uuid *incarnation, bool connected);
+rq_err registry_leave_out(registry *r, uint64_t index, bool for_room);
+void registry_hold(registry *r, uint64_t index);
+void registry_finish(registry *r, uint64_t limit_us);
+bool registry_has_finished(const registry *r);
+
+/* Begins a checkpoint in each running database that has applied entries up to index which aren't durable. */
+void registry_checkpoint(registry *r, uint64_t index);
+/* Tells a new writer which entries are left out. Errors: RQ_ENOMEM. */
+rq_err registry_repeat_left_out(const registry *r, apply_thread *writer);
+
+#endif

@@ -1,0 +1,350 @@
+#include "registry/router.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "core/marker.h"
+#include "disk/catalog_file.h"
+#include "log/log.h"
+#include "log/log_fields.h"
+#include "registry/durable_catalog.h"
+#include "registry/router_results.h"
+
+struct router {
+        registry_events events; /* the service's */
+        rq_loop *loop;
+        database *main;
+        const files_io *io;
+        registry *registry;
+        database_catalog catalog;
+        durable_catalog *durable; /* NULL: it isn't active */
+        record_header last;       /* the last routed record; zero after a start */
+        bool halted;              /* at a record that this build cannot apply */
+
+        rq_uuid disk_uuid;
+        rq_buf for_main;          /* records and markers of the batch at hand */
+        apply_output results;     /* likewise */
+        uint64_t skipped_index;   /* by the default database */
+
+        uint64_t wanted_floor;
+        uint32_t keep_count;
+        rq_log_limit save_log;
+};
+
+static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+registry *router_registry(const router *r) { return r->registry; }
+bool router_is_active(const router *r) { return r->durable != NULL; }
+const database_catalog *router_catalog(const router *r) { return &r->catalog; }
+const database_catalog *router_durable_catalog(const router *r) { return durable_catalog_get(r->durable); }
+
+/* --- positions -------------------------------------------------------------------------------- */
+
+uint64_t router_floor_index(const router *r) {
+        const uint64_t of_main = files_checkpoint_index(r->main->files);
+        return r->durable != NULL ? lower(of_main, router_durable_catalog(r)->index) : of_main;
+}
+
+void router_position_get(const router *r, router_position *ret_position) {
+        registry_summary *all = &ret_position->all;
+        const uint64_t routed = r->catalog.index, of_main = r->main->state.index;
+        apply_status status;
+        registry_summarize(r->registry, all);
+        apply_thread_status(r->main->writer, &status);
+        all->queued_bytes += status.queued_bytes;
+        all->applied_index = lower(lower(all->applied_index, of_main), routed);
+        all->durable_index = lower(lower(all->durable_index, files_checkpoint_index(r->main->files)), routed);
+        all->ranges_index = lower(all->ranges_index, routed);
+        if (all->skipped_index < r->skipped_index)
+                all->skipped_index = r->skipped_index;
+        if (of_main < routed && all->range_count == REGISTRY_RANGES_MAX)
+                all->ranges_index = lower(all->ranges_index, all->ranges[--all->range_count].next_index - 1);
+        if (of_main < routed)
+                all->ranges[all->range_count++] = (registry_range) { DEFAULT_DATABASE, of_main + 1 };
+        /* The first floor may be above what the default database has applied. It is then an entry of that database. */
+        ret_position->applied_term = all->applied_index == of_main
+                                             ? r->main->state.term
+                                             : durable_catalog_term_at(r->durable, all->applied_index);
+        ret_position->floor_index = lower(router_floor_index(r), all->applied_index);
+}
+
+uint64_t router_applied_index(const router *r) {
+        router_position at;
+        if (r->durable == NULL)
+                return r->main->state.index;
+        router_position_get(r, &at);
+        return at.all.applied_index;
+}
+
+/* --- the floor -------------------------------------------------------------------------------- */
+
+static uint64_t possible_floor(const router *r) {
+        router_position at;
+        router_position_get(r, &at);
+        return lower(at.all.durable_index, at.all.applied_index);
+}
+
+static void save_from(router *r, uint64_t least) {
+        const uint64_t index = durable_catalog_is_busy(r->durable) ? 0 : possible_floor(r);
+        if (index >= least && index > router_durable_catalog(r)->index)
+                (void) durable_catalog_save(r->durable, index, &r->catalog); /* else the next tick tries again */
+}
+
+static bool wants_floor(const router *r) {
+        return r->durable != NULL && r->wanted_floor > router_durable_catalog(r)->index;
+}
+
+static void ask_for_checkpoints(router *r) {
+        registry_checkpoint(r->registry, r->wanted_floor);
+        if (files_checkpoint_index(r->main->files) < lower(r->wanted_floor, r->main->state.index))
+                apply_thread_checkpoint(r->main->writer);
+}
+
+/* The checkpoints are asked for when all is applied, so that each database makes only one. */
+void router_progress(router *r) {
+        if (!wants_floor(r) || router_applied_index(r) < r->wanted_floor)
+                return;
+        ask_for_checkpoints(r);
+        save_from(r, r->wanted_floor);
+}
+
+void router_checkpoint(router *r) {
+        r->wanted_floor = r->catalog.index;
+        router_progress(r);
+}
+
+void router_keep_directories(router *r, bool keep) { r->keep_count = keep ? r->keep_count + 1 : r->keep_count - 1; }
+
+void router_tick(router *r) {
+        if (r->durable == NULL)
+                return;
+        registry_tick(r->registry, &r->last);
+        if (wants_floor(r))
+                ask_for_checkpoints(r);
+        if (durable_catalog_wants_sweep(r->durable) && !durable_catalog_is_busy(r->durable) && r->keep_count == 0 &&
+            !registry_has_orphans(r->registry, router_durable_catalog(r)))
+                durable_catalog_sweep(r->durable);
+        save_from(r, 0);
+}
+
+static void log_unsaved(router *r, rq_err e) {
+        uint32_t suppressed;
+        if (e == RQ_EIO || rq_log_allowed(&r->save_log, &suppressed))
+                (void) rq_log_error(e, "Cannot write %s/" CATALOG_FILE_NAME "; %s", r->main->options.folder_path,
+                                    e == RQ_EIO ? "restarting" : "trying again until it works");
+}
+
+static void on_saved(void *arg, rq_err result) {
+        router *r = arg;
+        if (result < 0)
+                log_unsaved(r, result);
+        if (result == RQ_EIO)
+                r->events.on_broken(r->events.arg);
+        else if (result >= 0)
+                r->events.on_progress(r->events.arg);
+}
+
+static rq_err activate(router *r) {
+        rq_err e = registry_open(r->registry);
+        const durable_catalog_options options = {
+                .loop = r->loop, .io = r->io, .folder_fd = r->main->options.folder_fd,
+                .databases_fd = registry_directory_fd(r->registry), .on_done = on_saved, .arg = r,
+        };
+        return e < 0 ? e : durable_catalog_new(&options, &r->catalog, &r->durable);
+}
+
+/* Without the file, a start would continue from the default database's position, beyond the records that follow. */
+static rq_err begin_catalog(router *r) {
+        rq_err e = catalog_file_write(r->io, r->main->options.folder_fd, &r->catalog);
+        if (e >= 0)
+                e = activate(r);
+        if (e < 0)
+                log_unsaved(r, e);
+        return e < 0 && e != RQ_EIO ? RQ_EAGAIN : e;
+}
+
+/* --- records ---------------------------------------------------------------------------------- */
+
+bool router_wants(const router *r, rq_bytes records) {
+        for (size_t at = 0; r->durable == NULL && at < records.size; at += record_peek_bytes(records.data + at)) {
+                const record_kind kind = record_peek_kind(records.data + at);
+                if (kind == RECORD_CATALOG || kind == RECORD_DATABASE)
+                        return true;
+        }
+        return r->durable != NULL;
+}
+
+void router_passed(router *r, uint64_t index, uint64_t term) {
+        r->catalog.index = index;
+        r->catalog.term = term;
+}
+
+static rq_err route_change(router *r, const record_header *header, rq_bytes body) {
+        const size_t count = r->catalog.count;
+        catalog_outcome outcome;
+        bool copies = false;
+        rq_err e = catalog_apply(&r->catalog, header, body, &outcome);
+        if (e >= 0 && outcome.number == header->index)
+                e = registry_create(r->registry, catalog_find(&r->catalog, outcome.number), header, &copies);
+        if (r->catalog.count < count) /* so that the files go soon */
+                r->wanted_floor = header->index;
+        if (e >= 0)
+                e = router_result_of_change(&r->results, &r->disk_uuid, header->index, body, &r->catalog, &outcome);
+        return e < 0 ? e : marker_append(&r->for_main, header, outcome.hash, copies);
+}
+
+static rq_err route_inner(router *r, const record_header *header, const database_record *inner) {
+        const catalog_entry *entry = catalog_find(&r->catalog, inner->database);
+        record_header unwrapped = *header;
+        unwrapped.kind = inner->kind;
+        const rq_err e = catalog_entry_takes(entry, inner->kind)
+                                 ? registry_queue(r->registry, entry, &unwrapped, inner->body)
+                                 : router_result_no_database(&r->results, &r->disk_uuid, header->index, inner);
+        return e < 0 ? e : marker_append(&r->for_main, header, 0, false);
+}
+
+static bool is_unknown(const router *r, const record_header *header) {
+        const rq_uuid *id = &r->main->state.database_id;
+        return header->feature_level > RECORD_FEATURE_LEVEL ||
+               ((header->flags & RECORD_CRITICAL) != 0 && record_kind_level(header->kind) == UINT32_MAX) ||
+               (!rq_uuid_is_zero(id) && !rq_uuid_equal(id, &header->database_id));
+}
+
+static rq_err route(router *r, rq_bytes record) {
+        record_header header;
+        database_record inner = {0};
+        rq_bytes body = {0};
+        rq_err e = record_header_decode(record.data, &header);
+        if (e >= 0 && record_is_marker(&header)) /* the default database checks the bodies of its own records */
+                e = record_decode(record, &header, &body);
+        if (e < 0)
+                return e;
+        const rq_err decoded = header.kind == RECORD_DATABASE ? database_record_decode(body, &inner) : RQ_OK;
+        if (is_unknown(r, &header) || decoded == RQ_EVERSION) { /* the default database stops at it, and says so */
+                r->halted = true;
+                return rq_buf_append_bytes(&r->for_main, record);
+        }
+        e = durable_catalog_note_term(r->durable, header.index, header.term);
+        if (e >= 0 && (catalog_expire(&r->catalog, header.clock_us) || header.kind == RECORD_CATALOG))
+                e = durable_catalog_note_change(r->durable, &header,
+                                                header.kind == RECORD_CATALOG ? body : (rq_bytes) {0});
+        if (e < 0)
+                return e;
+        r->last = header;
+        router_passed(r, header.index, header.term);
+        if (header.kind == RECORD_CATALOG)
+                return route_change(r, &header, body);
+        if (header.kind != RECORD_DATABASE)
+                return rq_buf_append_bytes(&r->for_main, record);
+        /* A malformed record is so on every node, and does nothing. */
+        return decoded >= 0 ? route_inner(r, &header, &inner) : marker_append(&r->for_main, &header, 0, false);
+}
+
+static rq_err flush(router *r) {
+        const rq_err e = database_submit(r->main, rq_buf_bytes(&r->for_main), &r->disk_uuid, &r->skipped_index);
+        if (e == RQ_EDIVERGED)
+                rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
+                             "The database in %s has applied other entries than the log has. Move the directory "
+                             "away, so that another node fills it", r->main->options.folder_path);
+        rq_buf_done(&r->for_main);
+        registry_flush(r->registry, &r->disk_uuid);
+        if (r->results.count > 0)
+                r->events.on_output(r->events.arg, &r->results);
+        apply_output_done(&r->results);
+        return e;
+}
+
+rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
+        rq_err e = r->durable == NULL ? begin_catalog(r) : RQ_OK;
+        if (e < 0)
+                return e;
+        r->disk_uuid = *disk_uuid;
+        for (size_t at = 0, size; e >= 0 && !r->halted && at < records.size; at += size) {
+                size = record_peek_bytes(records.data + at);
+                if (record_peek_index(records.data + at) > r->catalog.index)
+                        e = route(r, rq_bytes_of(records.data + at, size));
+        }
+        const rq_err flushed = e >= 0 || e == RQ_ECORRUPT ? flush(r) : e;
+        if (flushed >= 0)
+                return e;
+        r->halted = true;
+        r->catalog.index = lower(r->catalog.index, router_durable_catalog(r)->index); /* nothing counts as applied */
+        return rq_log_error(flushed, "Cannot give entries to their databases: restarting");
+}
+
+rq_err router_resume_main(router *r, rq_bytes queued) {
+        const rq_err e = registry_repeat_left_out(r->registry, r->main->writer);
+        return e < 0 ? e : database_submit(r->main, queued, &r->disk_uuid, &r->skipped_index);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+static rq_err refuse(const router *r, rq_err e, const char *what) {
+        return rq_log_error_event(e, RQ_MSG_STORE_MISMATCH,
+                                  "Cannot use %s/" CATALOG_FILE_NAME ": %s. Move the store's directory away, so that "
+                                  "another node fills it, or restore a backup", r->main->options.folder_path, what);
+}
+
+rq_err router_open(router *r) {
+        const int folder_fd = r->main->options.folder_fd;
+        const store_state *main = &r->main->state;
+        const rq_err e = catalog_file_read(r->io, folder_fd, &r->catalog);
+        if (e == RQ_ENOENT && database_directories_exist(folder_fd))
+                return refuse(r, RQ_ECORRUPT, "it is missing, but there are named databases");
+        if (e < 0 && e != RQ_ENOENT)
+                return refuse(r, e, "it cannot be read");
+        if (e >= 0 && main->index >= r->catalog.index) {
+                const rq_err activated = activate(r);
+                return activated < 0 ? rq_log_error(activated, "Cannot open the named databases") : RQ_OK;
+        }
+        if (r->catalog.count > 0)
+                return refuse(r, RQ_ECORRUPT, "the default database is older than it");
+        /* The default database hasn't reached the first floor. The router becomes active again when it does. */
+        router_passed(r, main->index, main->term);
+        return RQ_OK;
+}
+
+void router_close(router *r, bool saves) {
+        const uint64_t index = saves && r->durable != NULL && r->main->writer != NULL ? possible_floor(r) : 0;
+        if (index > 0 && index > router_durable_catalog(r)->index) {
+                const rq_err e = durable_catalog_save_last(r->durable, index, &r->catalog);
+                if (e < 0)
+                        rq_log_warning("Cannot write the catalog at the end: %s; the log has what is missing",
+                                       rq_err_text(e));
+        }
+        r->durable = durable_catalog_free(r->durable);
+        registry_close(r->registry);
+        catalog_done(&r->catalog);
+        rq_buf_done(&r->for_main);
+        apply_output_done(&r->results);
+        r->last = (record_header) {0};
+        r->halted = false;
+        r->wanted_floor = 0;
+}
+
+rq_err router_new(const registry_options *options, router **ret_router) {
+        const files_io *io = options->main->options.files.io;
+        router *r = calloc(1, sizeof *r);
+        if (r == NULL)
+                return RQ_ENOMEM;
+        *r = (router) {
+                .events = options->events, .loop = options->loop, .main = options->main,
+                .io = io != NULL ? io : &files_io_kernel, .save_log = { .interval_ms = 60000, .burst = 1 },
+        };
+        if (registry_new(options, &r->catalog, &r->registry) < 0) {
+                free(r);
+                return RQ_ENOMEM;
+        }
+        *ret_router = r;
+        return RQ_OK;
+}
+
+router *router_free(router *r) {
+        if (r == NULL)
+                return NULL;
+        router_close(r, true);
+        (void) registry_free(r->registry);
+        free(r);
+        return NULL;
+}

@@ -1,0 +1,62 @@
+/* Takes the committed records in order, applies those of the catalog, and gives each other one to its database
+ * (docs/internals/databases.md). It is *active* from the first record that concerns a named database. Until then the
+ * service gives the records to the default database itself, and no thread or file is made. All calls are the loop's. */
+#ifndef RQ_STORE_ROUTER_H
+#define RQ_STORE_ROUTER_H
+
+#include "registry/registry.h"
+
+enum { ROUTER_QUEUED_BYTES_MAX = 64 * 1024 * 1024 };
+
+typedef struct router router;
+
+/* The default database must be running. on_output also gets the router's own results. Errors: RQ_ENOMEM. */
+rq_err router_new(const registry_options *options, router **ret_router);
+router *router_free(router *r);
+registry *router_registry(const router *r);
+
+/* Reads the catalog file, if there is one. Errors, which are logged: RQ_ECORRUPT (the files don't fit together),
+ * RQ_EVERSION, RQ_EIO, RQ_ENOSPC, RQ_ENOMEM. */
+rq_err router_open(router *r);
+/* Closes the named databases, and forgets the catalog. A fork of the default database that is cut short leaves that
+ * without checkpoints, until it is reopened. saves: moves the floor first, as far as it can. */
+void router_close(router *r, bool saves);
+
+bool router_is_active(const router *r);
+const database_catalog *router_catalog(const router *r);         /* its index is that of the last routed record */
+const database_catalog *router_durable_catalog(const router *r); /* its index is the floor. It must be active */
+
+/* Whether these records, whose headers were checked, must go through router_take(). */
+bool router_wants(const router *r, rq_bytes records);
+/* While it isn't active: the default database has got, or has, the records up to here. */
+void router_passed(router *r, uint64_t index, uint64_t term);
+/* Takes records that follow those before, or repeat them.
+ * Errors: RQ_EAGAIN (logged; the catalog file cannot be made yet, and nothing was taken), RQ_ECORRUPT (a record's
+ * checksum; those before it were taken). After others, which are logged, the service must restart. */
+rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid);
+
+/* The default database was reopened after a load. queued: what its last writer hadn't applied.
+ * Errors: RQ_ENOMEM, RQ_EDIVERGED. */
+rq_err router_resume_main(router *r, rq_bytes queued);
+
+/* Where the store stands. It must be active. */
+typedef struct router_position {
+        registry_summary all; /* includes the default database, but for its conditions. No index is above routed */
+        uint64_t applied_term;
+        uint64_t floor_index;
+} router_position;
+void router_position_get(const router *r, router_position *ret_position);
+/* These two also work while it isn't active. */
+uint64_t router_applied_index(const router *r);
+uint64_t router_floor_index(const router *r);
+
+/* Raises the floor to the routed position soon. */
+void router_checkpoint(router *r);
+/* No directory is deleted between a call with true and its call with false. */
+void router_keep_directories(router *r, bool keep);
+
+/* To be called when any database has news, as in on_progress; and about each second. */
+void router_progress(router *r);
+void router_tick(router *r);
+
+#endif

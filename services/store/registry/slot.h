@@ -1,0 +1,118 @@
+/* What the files of the registry share: itself, and the slot of one named database. Nobody else includes it.
+ *
+ *   forking ──► waiting ──► opening ──► running ──► draining ──► closing ──► waiting, or no slot
+ *                              ▲  │       │
+ *                              │  │       └──► leaving (its file was replaced) ──► opening
+ *                              │  └──► failed (also from forking and running)
+ *
+ * A database without a slot is closed, and its files have all of its entries. */
+#ifndef RQ_STORE_SLOT_H
+#define RQ_STORE_SLOT_H
+
+#include "base/table.h"
+#include "registry/fork_copy.h"
+#include "registry/registry.h"
+
+enum { REGISTRY_GATEWAYS_MAX = 64 };
+
+typedef enum slot_phase {
+        SLOT_FORKING,  /* its source hasn't reached the fork, or the task copies it */
+        SLOT_WAITING,  /* until fewer databases are open */
+        SLOT_OPENING,  /* the task has the database; it closes it first if it is open */
+        SLOT_RUNNING,
+        SLOT_DRAINING, /* it gets no records and no uses, and makes its last checkpoint */
+        SLOT_LEAVING,  /* its writer has ended, and uses are still entered */
+        SLOT_CLOSING,  /* the task has the database */
+        SLOT_FAILED,   /* its records are dropped, and the log keeps them */
+} slot_phase;
+
+typedef struct slot {
+        registry *registry;
+        catalog_entry entry; /* as it was when the slot was made */
+        slot_phase phase;
+        rq_list node;        /* in the registry's list for the phase */
+        rq_list touched;     /* in its list of that name, or linked to itself */
+        rq_list uses;
+        uint32_t use_count, entered_count;
+        uint32_t fork_count; /* copies that are being made of it */
+        uint64_t used_us, evict_us;
+
+        rq_buf pending;           /* records that its writer hasn't got */
+        uint64_t last_index;      /* of the last record that was routed to it */
+        uint64_t submitted_index; /* of the last one that its writer has got */
+        uint64_t applied_index, durable_index;
+        uint64_t busy_index, dirty_index; /* the first record since it last had all applied; and all durable */
+
+        database db;
+        reader_cache *readers;
+        char *path;
+        rq_wake wake;             /* of its writer and its task; there is none while it waits */
+
+        /* The task's, until it has set is_done. */
+        pool_task task;
+        atomic_bool is_done, lacks_space, stop;
+        rq_err result, logged;
+        const char *damage;
+        rq_buf lost;              /* the transactions that ended with the file before */
+        fork_copy copy;
+        database *source;         /* of the copy */
+} slot;
+
+struct registry {
+        registry_options options;
+        database_catalog *catalog;
+        const files_io *io;
+        int directory_fd; /* -1: it isn't open */
+        char *directory_path;
+        thread_pool *writers, *checkpoints, *compressor, *openers, *copiers;
+        bool after_crash, finishing;
+
+        rq_table slots;             /* by number */
+        rq_list open;               /* opening to closing; the one that was unused for longest is first */
+        rq_list waiting, others;    /* others: forking and failed */
+        uint32_t open_count, waiting_count;
+        rq_list touched;            /* slots with new pending records */
+        rq_task settle;
+
+        rq_uuid disk_uuid;
+        uint64_t skipped_index;
+        rq_uuid gateways[REGISTRY_GATEWAYS_MAX];
+        size_t gateway_count;
+        rq_buf left_out;            /* the entries that all nodes leave out */
+};
+
+#define EACH_SLOT(list, s)                                                                                             \
+        for (rq_list *at_ = (list)->next, *next_ = at_->next; at_ != (list); at_ = next_, next_ = at_->next)           \
+                for (slot *s = RQ_LIST_ENTRY(at_, slot, node); s != NULL; s = NULL)
+
+static inline bool slot_is_busy(const slot *s) { return s->last_index > s->applied_index; }
+static inline bool slot_has_writer(const slot *s) { return s->phase == SLOT_RUNNING || s->phase == SLOT_DRAINING; }
+
+/* The database has no entry that isn't applied, or isn't durable, up to these; UINT64_MAX: none at all. */
+static inline uint64_t slot_bound(const slot *s, uint64_t reached, uint64_t first_beyond) {
+        return s->last_index <= reached ? UINT64_MAX : reached >= first_beyond ? reached : first_beyond - 1;
+}
+static inline uint64_t slot_reached(const slot *s) { return slot_bound(s, s->applied_index, s->busy_index); }
+static inline uint64_t slot_floor(const slot *s) { return slot_bound(s, s->durable_index, s->dirty_index); }
+
+/* slot.c: the phases. */
+rq_err slot_new(registry *r, const catalog_entry *entry, slot_phase phase, slot **ret_slot);
+void slot_free(slot *s); /* closes its database, and waits for that */
+void slot_open(slot *s);
+void slot_drain(slot *s);
+void slot_copy(slot *s, database *source, apply_output *out);
+void slot_submit(slot *s);  /* its pending records, if it is running */
+void slot_advance(slot *s); /* to its next phase, if that is due */
+void slot_fail(slot *s, const char *why);
+void slot_tell(slot *s, use_event event);
+
+/* slot_files.c: the tasks, whose argument is the slot. */
+uint32_t slot_open_task(void *arg);
+uint32_t slot_close_task(void *arg);
+uint32_t slot_copy_task(void *arg);
+void slot_close_files(slot *s);
+
+/* registry.c. The source has been opened at its applied index, and may have passed the marker of a fork. */
+void registry_check_forks(registry *r, const slot *source);
+
+#endif

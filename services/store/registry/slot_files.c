@@ -1,0 +1,102 @@
+/* What a slot does with its files, on threads other than the loop's. */
+#include "registry/slot.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+
+#include "base/cleanup.h"
+#include "disk/catalog_file.h"
+#include "disk/state_file.h"
+#include "log/log.h"
+
+enum { RETRY_MS = 2000 };
+
+static uint32_t finish(slot *s, rq_err result) {
+        s->result = result;
+        atomic_store(&s->lacks_space, false);
+        atomic_store(&s->is_done, true);
+        rq_wake_signal(&s->wake);
+        return POOL_TASK_SLEEP;
+}
+
+static uint32_t finish_or_retry(slot *s, rq_err r, const char *what) {
+        if (r != RQ_ENOSPC && r != RQ_ENOMEM && r != RQ_EMFILE && r != RQ_EIO && r != RQ_EBUSY)
+                return finish(s, r);
+        if (s->logged != r)
+                (void) rq_log_error(r, "Cannot %s the database \"%s\" in %s; trying again until it works", what,
+                                    s->entry.name, s->path);
+        s->logged = r;
+        atomic_store(&s->lacks_space, r == RQ_ENOSPC);
+        rq_wake_signal(&s->wake);
+        return RETRY_MS;
+}
+
+void slot_close_files(slot *s) {
+        s->readers = reader_cache_free(s->readers);
+        database_stop(&s->db);
+        database_close(&s->db);
+        rq_closep(&s->db.options.folder_fd);
+}
+
+static rq_err damaged(slot *s, const char *why) {
+        s->damage = why;
+        return RQ_ECORRUPT;
+}
+
+/* Only a database that has never been durable may begin empty. */
+static rq_err open_directory(slot *s) {
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        const registry *r = s->registry;
+        database_options *o = &s->db.options;
+        const bool may_be_new = s->durable_index == 0 && !s->entry.is_fork;
+        char name[DATABASE_DIRECTORY_BYTES];
+        state_file state;
+        rq_err e = RQ_OK;
+        database_directory_name(s->entry.number, "", name);
+        if (may_be_new)
+                e = directory_make(r->io, r->directory_fd, name, &o->folder_fd);
+        else if ((o->folder_fd = openat(r->directory_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+                e = files_io_error(errno);
+        if (e >= 0)
+                e = state_file_read(r->io, o->folder_fd, &state, &problem);
+        if (e == RQ_ENOENT && !may_be_new)
+                return damaged(s, "its directory, or the file state in it, is missing");
+        o->files.foreign_keys = e >= 0 ? state.settings.foreign_keys : s->entry.foreign_keys;
+        o->run_dir_fd = o->applier.spill_dir_fd = o->folder_fd;
+        return e == RQ_ENOENT && o->folder_fd >= 0 ? RQ_OK : e;
+}
+
+static rq_err open_files(slot *s) {
+        rq_err r = open_directory(s);
+        if (r >= 0)
+                r = database_open(&s->db);
+        if (r >= 0 && files_checkpoint_index(s->db.files) < s->durable_index)
+                r = damaged(s, "its files are older than the catalog says");
+        if (r >= 0)
+                r = database_start(&s->db);
+        if (r >= 0 && (s->readers = reader_cache_new()) == NULL)
+                r = RQ_ENOMEM;
+        return r;
+}
+
+uint32_t slot_open_task(void *arg) {
+        slot *s = arg;
+        slot_close_files(s);
+        s->damage = "its files cannot be opened: see the preceding message";
+        const rq_err r = open_files(s);
+        if (r < 0)
+                slot_close_files(s);
+        return finish_or_retry(s, r, "open");
+}
+
+uint32_t slot_close_task(void *arg) {
+        slot *s = arg;
+        slot_close_files(s);
+        return finish(s, RQ_OK);
+}
+
+uint32_t slot_copy_task(void *arg) {
+        slot *s = arg;
+        const rq_err r = fork_copy_run(&s->copy);
+        return finish_or_retry(s, r, "fork");
+}

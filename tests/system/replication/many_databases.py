@@ -1,0 +1,129 @@
+#!/usr/bin/env python3
+"""Named databases in real nodes, through the services' sockets: replication, restarts, isolation and limits."""
+
+import os
+import shutil
+import signal
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+import database_sockets as sockets
+from cluster_nodes import execute, led, processes, query, signal_all, wait_for
+from replication import bad_writes
+
+LONG = 120.0
+
+
+def refusal(action):
+    try:
+        action()
+    except sockets.Failed as e:
+        return e.reason
+    return None
+
+
+def every_node_has_every_database_after_kills(c):
+    cluster = c.started(3)
+    leader = led(cluster)
+    wait_for("a table", LONG, lambda: execute(leader, "CREATE TABLE IF NOT EXISTS t(v)"))
+    client = sockets.connected(next(node for node in cluster if node is not leader))
+    numbers = {name: client.create(name) for name in ("a", "b")}
+    for name, number in numbers.items():
+        client.execute(number, "CREATE TABLE t(v)", "INSERT INTO t VALUES('%s')" % name)
+    numbers["c"] = client.fork("a", "c")
+    calls = [client.begin_execute(number, "UPDATE t SET v = v || '+'") for _ in range(5) for number in numbers.values()]
+    for call in calls:
+        call.wait(LONG)
+    client.change(sockets.DROP, "b")
+    c.check(refusal(lambda: client.execute(numbers["b"], "DELETE FROM t")) == "NO_DATABASE", "a dropped database takes no write")
+    client.change(sockets.UNDROP, "b")
+    execute(leader, "INSERT INTO t VALUES('default')")
+    client.close()
+    for when in ("at first", "after all nodes were killed"):
+        led(cluster)
+        for node in cluster:
+            wait_for("the default database", LONG, lambda node=node: query(node, "SELECT v FROM t") == [("default",)])
+            client = sockets.connected(node, "gateway")
+            found = {name: client.query(number, "SELECT v FROM t", sockets.LINEARIZABLE)[0][0]
+                     for name, number in client.live(sockets.LINEARIZABLE).items()}
+            c.check(found == {"a": "a+++++", "b": "b+++++", "c": "a+++++"}, "%s has %s %s" % (node.node_id, found, when))
+            client.close()
+        if when == "at first":
+            cluster.kill()
+            cluster.start()
+            cluster.wait_ready(LONG)
+
+
+def a_slow_database_gets_only_its_share(c):
+    directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
+    try:
+        node = c.started(1, bad_writes.fragile(directory))[0]
+        client = sockets.connected(node)
+        slow, other = client.create("slow"), client.create("other")
+        for number in (slow, other):
+            client.execute(number, "CREATE TABLE t(v)")
+        release = os.path.join(directory, "release")
+        held = client.begin_execute(slow, "INSERT INTO t VALUES(fragile('hold %s'))" % release)
+        behind = [client.begin_execute(slow, "INSERT INTO t VALUES(1)") for _ in range(5000)]
+        c.check(refusal(behind[-1].wait) == sockets.OVERLOADED, "the 5,001st write that waits for one database is refused")
+        # More proposals than a node holds at a time, and more bytes than the stream's window.
+        for _ in range(6):
+            calls = [client.begin_execute(other, "INSERT INTO t VALUES(1) -- " + "x" * 800) for _ in range(3500)]
+            for call in calls:
+                call.wait(LONG)
+            wait_for("the places to be free", LONG, lambda: client.execute(other, "SELECT 1"))
+        c.check(client.query(other, "SELECT count(*) FROM t") == [[21000]] and not held.done.is_set(), "the other database continues")
+        c.check(execute(node, "CREATE TABLE t(v)") is not None, "so does the default one")
+        open("%s.%s" % (release, node.mark), "w").close()
+        behind[-2].wait(LONG)
+        c.check(client.query(slow, "SELECT count(*) FROM t") == [[5000]], "the slow one has all that was accepted")
+        client.close()
+    finally:
+        shutil.rmtree(directory)
+
+
+def a_full_database_takes_only_deletions(c):
+    client = sockets.connected(c.started(1)[0])
+    small, other = client.create("small", size_limit=100_000), client.create("other")
+    for number in (small, other):
+        client.execute(number, "CREATE TABLE t AS SELECT zeroblob(200000) AS v")
+    wait_for("a refusal", LONG, lambda: refusal(lambda: client.execute(small, "INSERT INTO t VALUES(1)")) == sockets.DATABASE_FULL)
+    c.check(refusal(lambda: client.execute(small, "DELETE FROM t WHERE v = ';'; /**/ update t SET v = 1")) == sockets.DATABASE_FULL,
+            "a write after a deletion is refused, too")
+    c.check(refusal(lambda: client.execute(other, "INSERT INTO t VALUES(1)")) is None, "another database takes writes")
+    client.execute(small, "-- insert\ndelete FROM t WHERE v <> '; INSERT';")
+    wait_for("writes again", LONG, lambda: refusal(lambda: client.execute(small, "INSERT INTO t VALUES(1)")) is None)
+    client.close()
+
+
+def writes_are_applied_once_across_kills_of_a_service(c):
+    node = c.started(1)[0]
+    client = sockets.connected(node)
+    numbers = [client.create("d%d" % i) for i in range(4)]
+    for number in numbers:
+        client.execute(number, "CREATE TABLE t(v)")
+    for turn, service in enumerate(("rq-store", "rq-consensus", "rq-store")):
+        calls = {(number, turn * 100 + i): client.begin_execute(number, "INSERT INTO t VALUES(%d)" % (turn * 100 + i))
+                 for i in range(50) for number in numbers}
+        next(iter(calls.values())).wait(LONG)
+        victims = processes(node, service)
+        signal_all(victims, signal.SIGKILL)
+        wait_for("another " + service, LONG, lambda service=service, victims=victims: processes(node, service) not in ([], victims))
+        wait_for("a write", LONG, lambda: execute(node, "CREATE TABLE IF NOT EXISTS t(v)"))
+        client.close()
+        client = sockets.connected(node)
+        for number in numbers:
+            client.execute(number, "SELECT 1")
+            values = [row[0] for row in client.query(number, "SELECT v FROM t ORDER BY rowid")]
+            acknowledged = {v for (of, v), call in calls.items() if of == number and call.done.is_set() and not call.failure}
+            c.check(values == sorted(set(values)) and acknowledged <= set(values), "after a kill of %s: %s" % (service, values))
+    client.close()
+
+
+TESTS = [every_node_has_every_database_after_kills, a_slow_database_gets_only_its_share, a_full_database_takes_only_deletions,
+         writes_are_applied_once_across_kills_of_a_service]
+
+if __name__ == "__main__":
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
