@@ -16,6 +16,7 @@
 #include "hrana/streams.h"
 #include "kept_answer.h"
 #include "request/endpoint.h"
+#include "routing_hint.h"
 
 #define PROTOCOL_ERROR "HRANA_PROTO_ERROR"
 
@@ -379,7 +380,7 @@ static void run_body(exchange *ex) {
 static void answer_expired(exchange *ex) {
         answer_error(ex, 404,
                      "this stream is not open here (any more): its transaction has ended, and was kept only if its "
-                     "COMMIT was done",
+                     "COMMIT was done. " ROUTING_HINT_WITH_URL,
                      "STREAM_EXPIRED", ERROR_SESSION_EXPIRED);
 }
 

@@ -15,6 +15,7 @@
 #include "base/hex.h"
 #include "request/endpoint.h"
 #include "request/warnings.h"
+#include "routing_hint.h"
 #include "session/work.h"
 
 typedef struct tx_step {
@@ -100,7 +101,10 @@ static void on_result(session_work *work, const session_result *result) {
                 step->head = (http_head) { .status = done->status, .error = done->fields.error,
                                            .content_type = API_TEXT, .nosniff = true,
                                            .retry_after_s = done->retry_after_s };
-                work->no_memory |= rq_buf_append_text(&step->response, "\n") < 0;
+                const bool is_misrouted = done->fields.error == ERROR_NOT_COMMITTED &&
+                                          session_id_is_foreign(work->client->gw, &step->session.transaction);
+                const char *end = is_misrouted ? ". It began at another node. " ROUTING_HINT "\n" : "\n";
+                work->no_memory |= rq_buf_append_text(&step->response, end) < 0;
         } else {
                 const bool failed = work->kind == CALL_COMMIT && done->fields.error != ERROR_NONE;
                 step->head = (http_head) { .status = failed ? 409 : 200,
@@ -169,7 +173,8 @@ static void complete(exchange *ex) {
                 api_refuse_invalid(ex, body.problem);
         else if (is_foreign && (request->command != ON_COMMIT || !ex->may_write))
                 api_refuse(ex, 421, ERROR_WRONG_NODE,
-                           "this transaction is open at another node: send its requests to the one where it began");
+                           "this transaction is open at another node: send its requests to the one where it began. "
+                           ROUTING_HINT);
         else if (begins && ex->params.has_session && node_view_lacks_sessions(&ex->gw->node))
                 api_refuse(ex, 503, ERROR_UPGRADE_PENDING, API_NO_SESSIONS);
         else

@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "clash.h"
 #include "messages/statement.h"
+#include "routing_hint.h"
 #include "session/cut.h"
 #include "session/savepoints.h"
 
@@ -58,6 +59,13 @@ static bool is_conflict(const session_work *w, const call_result *done) {
         return (w->kind == CALL_COMMIT || w->kind == CALL_RESOLVE) && done->fields.error == ERROR_TRANSACTION_CONFLICT;
 }
 
+/* A node puts a transaction that it does not know in doubt. Running it again fails in the same way, if the cause is a
+ * load balancer. */
+static bool may_be_misrouted(const session_work *w, session_action action, const call_result *done) {
+        return (action == DO_FAIL_ABORTED && w->session->phase == PHASE_IN_DOUBT) ||
+               (action == DO_FAIL_NOT_COMMITTED && done != NULL);
+}
+
 static void run(session_work *w, rq_bytes sql, bool may_cut);
 
 /* done: NULL if the action follows a command, and is not DO_REPORT. */
@@ -65,7 +73,9 @@ static void respond(session_work *w, session_action action, const call_result *d
         session_result result = { .call = done, .is_partial = w->is_partial };
         char text[512];
         if (action > DO_REPORT) {
-                result.refusal = failures[action].text;
+                (void) snprintf(text, sizeof text, "%s%s", failures[action].text,
+                                may_be_misrouted(w, action, done) ? ". " ROUTING_HINT_WITH_URL : "");
+                result.refusal = text;
                 result.code = failures[action].code;
                 result.error = failures[action].error;
                 result.status = action == DO_FAIL_UNKNOWN ? 504 : 0;
