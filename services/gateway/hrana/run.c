@@ -294,10 +294,11 @@ static bool is_transient(const call_result *result) {
                                                              error == ERROR_RESULT_LOST || error == ERROR_WRONG_EPOCH));
 }
 
-/* The call's own code stands for the whole request only if that has written nothing. */
+/* The call's own code stands for the whole request only if no attempt is known to have written. */
 static void stop(hrana_run *run, const call_result *result) {
         const error_code error = result->fields.error;
-        const bool did_nothing = !run->has_written && !result->unknown &&
+        const bool has_written = run->has_written || (run->memory != NULL && !hrana_memory_is_empty(run->memory)),
+                   did_nothing = !has_written && !result->unknown &&
                                  (error_code_effect(error) == EFFECT_RETRY || error == ERROR_WRONG_EPOCH),
                    is_exact = did_nothing || idempotency_is_refusal(error);
         char cause[FAILURE_TEXT_BYTES] = "the result of a commit was lost";

@@ -31,8 +31,8 @@ static const char make_table[] = "CREATE TABLE main." KEPT_ANSWERS_TABLE
                               "(n, key, at, answer) VALUES(?4, ?1, ?2, ?3)",
                   first_sql[] = "SELECT at FROM main." KEPT_ANSWERS_TABLE " ORDER BY n LIMIT 1",
                   forget_sql[] = "DELETE FROM main." KEPT_ANSWERS_TABLE
-                                 " WHERE n IN (SELECT n FROM main." KEPT_ANSWERS_TABLE
-                                 " ORDER BY n LIMIT ?2 + 0) AND at <= ?1";
+                                 " WHERE n <= coalesce((SELECT n FROM main." KEPT_ANSWERS_TABLE
+                                 " ORDER BY n LIMIT 1 OFFSET ?2 - 1), 9223372036854775807) AND at <= ?1";
 
 /* Prepares a statement at its first use. SQLite prepares it again when the schema has changed. */
 static int prepare(sqlite3 *db, const char *sql, sqlite3_stmt **stmt) {
@@ -89,14 +89,8 @@ static int64_t oldest(uint64_t clock_us) {
         return clock_us > KEPT_ANSWER_US ? (int64_t) (clock_us - KEPT_ANSWER_US) : 0;
 }
 
-int kept_answers_find(kept_answers *k, sqlite3 *db, rq_bytes key, uint64_t clock_us, rq_buf *answer, bool *ret_found) {
-        int code = look_at_schema(k, db);
-        *ret_found = false;
-        if (code != SQLITE_OK || !k->there)
-                return code;
-        code = prepare(db, find_sql, &k->find);
-        if (code != SQLITE_OK)
-                return code;
+static int find(kept_answers *k, rq_bytes key, uint64_t clock_us, rq_buf *answer, bool *ret_found) {
+        int code = SQLITE_OK;
         (void) sqlite3_bind_blob64(k->find, 1, key.data, key.size, SQLITE_STATIC);
         (void) sqlite3_bind_int64(k->find, 2, oldest(clock_us));
         if (sqlite3_step(k->find) == SQLITE_ROW) {
@@ -107,6 +101,18 @@ int kept_answers_find(kept_answers *k, sqlite3 *db, rq_bytes key, uint64_t clock
         }
         const int end = release(k->find);
         return code != SQLITE_OK ? code : end;
+}
+
+int kept_answers_find(kept_answers *k, sqlite3 *db, rq_bytes key, uint64_t clock_us, rq_buf *answer, bool *ret_found) {
+        *ret_found = false;
+        int code = k->there && k->find != NULL ? find(k, key, clock_us, answer, ret_found) : SQLITE_ERROR;
+        if (code != SQLITE_ERROR) /* which it is if the table has gone */
+                return code;
+        code = look_at_schema(k, db);
+        if (code != SQLITE_OK || !k->there)
+                return code;
+        code = prepare(db, find_sql, &k->find);
+        return code != SQLITE_OK ? code : find(k, key, clock_us, answer, ret_found);
 }
 
 static int forget(kept_answers *k, sqlite3 *db, uint64_t clock_us, int count) {

@@ -362,6 +362,18 @@ def retry_in_protobuf(first, second):
     return None if count == [(1,)] else "rows: %s" % count
 
 
+def deadline_is_ignored(node, name):
+    """While a member has version 0.3, a write runs after its deadline, and its record stays. Returns what went wrong, or None."""
+    key = "%s %s" % (name, node.node_id)
+    for attempt in (1, 2):
+        for target, body in (("/db/execute", ["INSERT INTO old VALUES('%s')" % key]), ("/v3/pipeline", {"requests": [step("INSERT INTO old VALUES('%s')" % key)]})):
+            response = node.client(30.0).request("POST", target, json.dumps(body), {"Idempotency-Key": key, "X-Rq-Attempt": attempt, "X-Rq-Deadline": 1})
+            if response.status != 200:
+                return "%s responds %d %r" % (target, response.status, response.body)
+    found = query(node, "SELECT count(*) FROM old WHERE v = '%s'" % key), ask(node, "GET", "/readyz?noleader").get("X-Rq-Features")
+    return None if found == ([(2,)], None) else "rows and features: %s %s" % found
+
+
 def idempotency_records(node):
     return query(node, "SELECT * FROM sqlite_rq_answers ORDER BY 1", "linearizable")
 
@@ -405,6 +417,8 @@ def from_0_3(old, args, tally):
                     said = ask(node, "PUT", "/db/foreign-keys", timeout=30.0)
                     tally.check(said.status == 503 and any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:]),
                                 "a switch of foreign keys names a member of version 0.3: %d %r" % (said.status, said.body))
+                problem = deadline_is_ignored(one, node.node_id)
+                tally.check(problem is None, "after %s is new, a deadline at %s: %s" % (node.node_id, one.node_id, problem))
                 for pair in ((node, one), (one, node)):
                     problem = retry_in_protobuf(*pair)
                     tally.check(problem is None, "after %s is new, a retry from %s to %s: %s" % (node.node_id, pair[0].node_id, pair[1].node_id, problem))
