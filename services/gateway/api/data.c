@@ -160,8 +160,8 @@ static bool take_key(exchange *ex) {
         const message_key field = idempotency_key_fields(ex, key);
         if (key.size > HTTP_KEY_BYTES_MAX)
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
-        else if (is_queued(ex) && idempotency_clock_us(ex->gw) > field.deadline_us) /* once accepted, it must run */
-                api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
+        else if (is_queued(ex) && idempotency_refuse_late(ex)) /* once accepted, it must run */
+                return false;
         else if ((is_queued(ex) ? rq_buf_append_bytes(&ex->op->more, key) : message_put_key(&ex->op->more, &field)) < 0)
                 api_refuse_busy(ex);
         else

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "kept_answer.h"
 #include "record.h"
+#include "request/answers.h"
 #include "request/warnings.h"
 
 enum { CLOCK_SKEW_US = 60 * 1000 * 1000 }; /* allowed between the node that told the time and this one */
@@ -71,6 +72,13 @@ const failure_answer *idempotency_refusal(error_code code) {
         static const failure_answer late = { .status = 504, .error = ERROR_DEADLINE_PASSED, .text = KEPT_LATE_TEXT },
                                     fenced = { .status = 409, .error = ERROR_SUPERSEDED, .text = KEPT_SUPERSEDED_TEXT };
         return code == ERROR_DEADLINE_PASSED ? &late : &fenced;
+}
+
+bool idempotency_refuse_late(exchange *ex) {
+        if (ex->op->key_deadline_us == 0 || idempotency_clock_us(ex->gw) <= ex->op->key_deadline_us)
+                return false;
+        api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
+        return true;
 }
 
 void fingerprint_add(fingerprint *f, rq_bytes bytes) {

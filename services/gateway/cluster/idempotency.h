@@ -17,6 +17,10 @@ const char *idempotency_begin(exchange *ex);
 /* The fields of a log entry that writes under `key` for this client, without the attempt. */
 message_key idempotency_key_fields(const exchange *client, rq_bytes key);
 
+/* For a request with a key whose entries carry no deadline: a queued write or a load. True: the deadline has passed
+ * already, and the client was answered. */
+bool idempotency_refuse_late(exchange *ex);
+
 /* The response to a write that the log has refused with DEADLINE_PASSED or SUPERSEDED. */
 const failure_answer *idempotency_refusal(error_code code);
 static inline bool idempotency_is_refusal(error_code code) {

@@ -504,6 +504,8 @@ static bool read_params(exchange *ex, load *l) {
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
                 return false;
         }
+        if (idempotency_refuse_late(ex))
+                return false;
         const rq_bytes shown = ex->params.preview;
         l->is_part = rq_bytes_equal(shown, rq_bytes_text("part"));
         l->is_shown = l->is_part || rq_bytes_equal(shown, rq_bytes_text("whole"));

@@ -44,8 +44,12 @@ def headers_of(key, attempt=None, deadline=None):
     return {name: value for name, value in fields.items() if value is not None}
 
 
+def text_of(body):
+    return "" if body is None else body if isinstance(body, str) else json.dumps(body)
+
+
 def send(node, target, body, key=None, attempt=None, deadline=None, **more):
-    return node.client(LONG).request("POST", target, None if body is None else json.dumps(body), {**headers_of(key, attempt, deadline), **more})
+    return node.client(LONG).request("POST", target, text_of(body), {**headers_of(key, attempt, deadline), **more})
 
 
 def retried(node, target, body, key, deadline, first=2):
@@ -82,7 +86,7 @@ class Held:
     """A request that waits in the socket of a paused gateway."""
 
     def __init__(self, node, target, body, key=None, attempt=None, deadline=None):
-        text = "" if body is None else json.dumps(body)
+        text = text_of(body)
         fields = {"Host": "rq", "Connection": "close", "Content-Length": len(text), **headers_of(key, attempt, deadline)}
         self.socket = socket.create_connection((HOST, node.client().port), LONG)
         self.socket.sendall(("POST %s HTTP/1.1\r\n%s\r\n%s" % (target, "".join("%s: %s\r\n" % field for field in fields.items()), text)).encode())
@@ -116,7 +120,8 @@ def a_pause_longer_than_key_timeout(c):
     """Without any new header. Either the original or the retry waits in a socket until the record has expired."""
     slow, other = three(c)
     for name in ("original", "retry"):
-        done = [(target + "?key_timeout=4s", body) for target, body in both_apis(name)]
+        done = [(target + "?key_timeout=4s", body) for target, body in (*both_apis(name), ("/db/load", insert(name + " load")))]
+        done.append(("/db/execute?queue&wait&key_timeout=4s", [insert(name + " queue")]))
 
         def write(done=done, name=name):
             return [send(other, target, body, name + target).status for target, body in done]

@@ -1,5 +1,5 @@
-/* Deadlines and fences (docs/decisions/0151): random attempts of many requests reach the log in any order, and the store
- * must treat each entry as a model does. RQ_SEED repeats one history. */
+/* Deadlines and fences (docs/decisions/0151): random attempts of many requests reach the log in any order, and the
+ * store must treat each entry as a model does. RQ_SEED repeats one history. */
 #include "entries.h"
 
 #include "kept_answer.h"
@@ -156,7 +156,8 @@ static void run_history(uint64_t seed, uint32_t level) {
         assert_answers(b, "{\"results\":[{}]\n");
         for (unsigned i = 0; i < ENTRIES; i++) {
                 const event e = { .client = (unsigned) below(&m, REQUESTS), .place = (unsigned) below(&m, PLACES),
-                                  .attempt = 1 + (unsigned) below(&m, 4), .fences = has_deadlines && below(&m, 4) == 0 };
+                                  .attempt = 1 + (unsigned) below(&m, 4),
+                                  .fences = has_deadlines && below(&m, 4) == 0 };
                 const client *c = &m.clients[e.client];
                 if (c->user == 0 || (b->clock_us > c->deadline_us && below(&m, 2) == 0))
                         begin_request(&m, e.client, b->clock_us);
