@@ -9,6 +9,7 @@ import subprocess
 import sys
 import threading
 from contextlib import closing
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -181,6 +182,18 @@ def restarts_and_replay(c):
     agrees(c, node, "after damage", on=False)
 
 
+def a_changed_configuration(c):
+    """The node says whether its next start would fail."""
+    node = c.node("n1", start=False)
+    config = Path(node.work_dir) / "rq.conf"
+    config.write_text("fk = false\n")
+    restart(node, "-config", str(config))
+    config.write_text("fk = true\n")
+    wait_for("an alarm", LONG, lambda: "the next start will fail" in (said := rqctl(node, "status")[1]) and "foreign-keys on" in said, 0.3)
+    switch(node, True)
+    wait_for("no alarm", LONG, lambda: "the next start will fail" not in rqctl(node, "status")[1], 0.3)
+
+
 def nodes_join_with_any_flag(c):
     """The log is whole, so a new node could replay it."""
     first = started(c, "n1", *PATIENT)
@@ -291,6 +304,7 @@ def loads_undo_branches_and_past(c):
     c.check(ask(node, "POST", "/db/branches/%s/apply" % branch).status != 200 or query(node, "SELECT count(*) FROM parent") == [(6,)], "a branch's orphan is applied")
     cascading = delete(node, 2)
     switch(node, False)
+    c.check(ask(node, "GET", "/db/foreign-keys/check?as_of=%d" % cascading).status == 400, "a check ignores as_of")
     c.check(children(node, "as_of=%d" % cascading, "weak") == AFTER_HISTORY, "a past state")
     document(ask(node, "POST", "/db/undo?from=%d" % cascading))
     agrees(c, node, "after undo, which reverts no switch", [1, 2, 3, 4, 5, 6], on=False)
@@ -331,7 +345,7 @@ def backups(c):
     c.check(started(c, "n5", "-auto-restore", c.config).log_says("rqctl foreign-keys on"), "so does -auto-restore")
 
 
-TESTS = [commands, the_report_is_bounded, violations_between_check_and_switch, permissions, restarts_and_replay, nodes_join_with_any_flag, switches_among_writes,
+TESTS = [commands, the_report_is_bounded, violations_between_check_and_switch, permissions, restarts_and_replay, a_changed_configuration, nodes_join_with_any_flag, switches_among_writes,
          sessions_span_a_switch, transactions_span_a_switch, loads_undo_branches_and_past, backups]
 
 if __name__ == "__main__":

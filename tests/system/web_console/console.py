@@ -133,6 +133,16 @@ def loads_again(text):
         (9007199254740993, VALUE, b"\0\xff", 2.0), (-9223372036854775808, "=1+1", None, 1.5)]
 
 
+def unenforced_foreign_keys(c):
+    node = c.node("n1")
+    node.wait_ready()
+    execute(node, "CREATE TABLE parent(id INTEGER PRIMARY KEY)", "CREATE TABLE child(parent REFERENCES parent)")
+    b = console_of(c, node).browser
+    b.one(".notice", "Foreign keys are declared but not enforced. To enforce them, run rqctl foreign-keys on")
+    c.need(ask(node, "PUT", "/db/foreign-keys").status == 200, "the switch")
+    wait_for("the notice to go", 60, lambda: not b.nth(".notice").is_displayed(), 0.2)
+
+
 def data_in_and_out(c):
     node = c.node("n1")
     node.wait_ready()
@@ -415,4 +425,4 @@ def lacks(test):
 if __name__ == "__main__":
     sys.exit(main([sql, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
-                   data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
+                   unenforced_foreign_keys, data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
