@@ -62,7 +62,7 @@ foreach(extension rot13 broken) # both have SQLite's global, which sanitizers ta
 endforeach()
 set_target_properties(rot13 PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/extensions)
 set_target_properties(broken PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/extensions/broken)
-foreach(service store gateway discovery cdc launch doctor shell)
+foreach(service store gateway proxy discovery cdc launch doctor shell)
   rq_unit_tests(${service} ${service} rq_${service}_parts)
 endforeach()
 foreach(folder objects config upload restore continuous)

@@ -349,6 +349,8 @@ static void want_write(transport *t, bool wanted) {
         (void) (wanted ? event_add(t->writable, NULL) : event_del(t->writable));
 }
 
+void transport_want_write(transport *t) { want_write(t, true); }
+
 static rq_err write_plain(transport *t, const uint8_t *data, size_t size, size_t *ret_sent) {
         ssize_t n;
         do

@@ -89,6 +89,9 @@ rq_err transport_send(transport *t, rq_bytes first, rq_bytes second, size_t *ret
  * the kernel has taken now. Errors: RQ_EPIPE. */
 rq_err transport_flush(transport *t, size_t *ret_sent);
 
+/* Calls on_writable once there is room, even if nothing is queued, until the next transport_flush(). */
+void transport_want_write(transport *t);
+
 /* There is no more output. The client sees the end when everything has left. */
 void transport_shutdown(transport *t);
 

@@ -191,7 +191,7 @@ def gateway_has_layers():
     check(not found, "\n".join(found))
 
 
-SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "quick-cc", "rqnode.py", "wire.c"}
+SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "quick-cc", "rqnode.py", "rqproxy.py", "wire.c"}
 
 
 def system_tests_are_sorted():

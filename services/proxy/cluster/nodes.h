@@ -1,0 +1,81 @@
+/* The addresses that the proxy knows, each with its connections and its health probe. A node gets requests only after a
+ * probe has shown that it belongs to the cluster. Loop thread only. */
+#ifndef RQ_PROXY_NODES_H
+#define RQ_PROXY_NODES_H
+
+#include "cluster/fetch.h"
+#include "core/lineage.h"
+#include "core/roster.h"
+
+enum { NODE_NAME_BYTES = 256, NODE_PROBLEM_BYTES = 384 };
+
+typedef struct nodes nodes;
+
+/* Other files only read it, except that they use the pool and count requests. */
+typedef struct node {
+        nodes *all;
+        int slot;
+        node_url url;
+        bool is_listed;               /* in -nodes; otherwise discovered */
+        bool is_retired;              /* freed when its last request has ended */
+        char name[NODE_NAME_BYTES];   /* the member's id; "": not known */
+        char problem[NODE_PROBLEM_BYTES]; /* why it is not healthy */
+        upstream_pool pool;
+        uint64_t requests;
+        bool has_deadlines;           /* all members support deadlines and fences */
+        uint64_t clock_offset_us;     /* cluster time minus monotonic time */
+
+        resolved addresses;
+        size_t address_index;
+        resolver *resolver;
+        uint64_t resolved_us;
+        bool is_literal;
+
+        fetch probe;
+        rq_timer timer;
+        enum { PROBE_IDLE, PROBE_READINESS, PROBE_IDENTITY } step;
+        uint64_t probe_started_us;
+        bool is_overdue;
+        bool was_probed;              /* at all of its addresses */
+        bool has_vote;                /* since it last failed to respond */
+        bool is_anonymous;            /* an older version whose status the proxy may not read */
+        lineage_vote vote;
+} node;
+
+struct nodes {
+        rq_loop *loop;
+        const proxy_config *config;
+        rq_tls *tls;
+        roster roster;
+        lineage lineage;
+        node *at[ROSTER_SLOTS];
+        char leader_name[NODE_NAME_BYTES]; /* for older versions, whose probes don't say who leads */
+        uint64_t changes;             /* of any node's state */
+        uint64_t hurry_until_us;
+        void (*on_probed)(void *arg); /* after each result */
+        void *arg;
+        uint8_t scratch[UPSTREAM_READ_BYTES];
+};
+
+/* Adds the listed nodes. tls: for HTTPS nodes; borrowed. Errors: RQ_ENOMEM. */
+rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, nodes **ret_nodes);
+/* No request may be in progress. Accepts NULL, returns NULL. */
+nodes *nodes_free(nodes *all);
+
+/* Adds a discovered node. Errors: RQ_EFULL, RQ_ENOMEM. */
+rq_err nodes_add(nodes *all, const node_url *url, const char *name);
+/* For a discovered node that is no member any more. */
+void node_retire(node *n);
+
+/* A request has met a failure: probes the node without waiting for the interval. */
+void node_suspect(node *n);
+
+static inline const roster_node *node_health(const node *n) { return &n->all->roster.nodes[n->slot]; }
+
+/* Whether all nodes are rejected, which waiting does not change. */
+bool nodes_are_rejected(const nodes *all);
+
+/* The node whose problem best explains why none is usable; NULL: none has a problem. */
+const node *nodes_worst(const nodes *all);
+
+#endif

@@ -1,0 +1,57 @@
+/* Which cluster the proxy serves, in which epoch, and the highest log position that its clients have seen. */
+#ifndef RQ_PROXY_LINEAGE_H
+#define RQ_PROXY_LINEAGE_H
+
+#include "base/bytes.h"
+#include "base/rng.h"
+
+enum { LINEAGE_BARRED_MAX = 32, LINEAGE_TOKEN_BYTES = 40 };
+
+/* What a node reports of itself. A forced recovery or a restore keeps the cluster's id and changes the epoch. */
+typedef struct identity {
+        rq_uuid cluster;
+        uint64_t epoch;
+} identity;
+
+/* Zero-initialize. own.cluster may be set beforehand, to accept no other. */
+typedef struct lineage {
+        bool is_known;
+        identity own;
+        uint64_t index;
+        uint64_t barred[LINEAGE_BARRED_MAX]; /* a ring of epochs that are never followed */
+        unsigned barred_count;
+} lineage;
+
+typedef struct lineage_vote {
+        identity identity;
+        bool is_ready;
+} lineage_vote;
+
+/* Adopts the identity that most of the listed nodes report. Ready nodes outvote all others. False: there is no vote,
+ * or a tie. */
+bool lineage_elect(lineage *l, const lineage_vote *votes, size_t count);
+
+typedef enum lineage_verdict {
+        LINEAGE_OWN,
+        LINEAGE_NEW_EPOCH,     /* the proxy follows it from now on, and has forgotten its position */
+        LINEAGE_OTHER_EPOCH,
+        LINEAGE_OTHER_CLUSTER,
+} lineage_verdict;
+
+/* own_is_served: another node of the current epoch is healthy. A ready node of another epoch is then a copy of the
+ * cluster, such as a restored backup, and not its successor. */
+lineage_verdict lineage_judge(lineage *l, const lineage_vote *vote, bool own_is_served);
+
+/* Raises the position to that of an X-Rq-Token, unless it is of another epoch. */
+void lineage_note_token(lineage *l, rq_bytes token);
+
+/* Writes the position as a value for min_index, with a NUL, and returns its size. Returns 0 if the identity is not
+ * known, or if the client's own decoded value must stay: it is later, of another epoch, or malformed. */
+size_t lineage_min_index(const lineage *l, rq_bytes clients, char text[static LINEAGE_TOKEN_BYTES]);
+
+/* Reads 32 hexadecimal digits, ignoring dashes. */
+bool lineage_read_id(rq_bytes text, rq_uuid *ret_id);
+/* Reads 16 hexadecimal digits. */
+bool lineage_read_epoch(rq_bytes text, uint64_t *ret_epoch);
+
+#endif

@@ -1,0 +1,173 @@
+#include "core/traffic.h"
+
+#include <strings.h>
+
+#include "base/duration.h"
+#include "core/query.h"
+#include "server/fields.h"
+#include "server/http_method.h"
+#include "session_notes.h"
+
+enum { NAME_BYTES = 256, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
+enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
+enum { EXACT = 1, DATA = 2, PROTOBUF = 4 };
+
+/* The first match counts. As in a node, most paths match as prefixes. */
+static const struct route {
+        const char *path;
+        unsigned methods;
+        traffic_kind kind;
+        unsigned flags;
+} routes[] = {
+        { "/db/execute",           POST,       TRAFFIC_WRITE,          DATA },
+        { "/db/query",             GET | POST, TRAFFIC_READ,           DATA },
+        { "/db/request",           POST,       TRAFFIC_WRITE,          DATA },
+        { "/v2/pipeline",          POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT },
+        { "/v3/pipeline",          POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT },
+        { "/v3/cursor",            POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT },
+        { "/v3-protobuf/pipeline", POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT | PROTOBUF },
+        { "/v3-protobuf/cursor",   POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT | PROTOBUF },
+        { "/v1/execute",           POST,       TRAFFIC_WRITE,          DATA | EXACT },
+        { "/v1/batch",             POST,       TRAFFIC_WRITE,          DATA | EXACT },
+        { "/",                     POST,       TRAFFIC_WRITE,          DATA | EXACT },
+        { "/db/tx",                POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
+        { "/db/tx/",               POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
+        { "/db/tx/",               POST,       TRAFFIC_TX_STEP,        0 },
+        { "/db/tx/",               DELETE,     TRAFFIC_TX_ROLLBACK,    0 },
+        { "/session",              POST,       TRAFFIC_SESSION_NEW,    EXACT },
+        { "/session/",             DELETE,     TRAFFIC_SESSION_END,    0 },
+        { "/db/branches",          POST,       TRAFFIC_BRANCH_NEW,     DATA | EXACT },
+        { "/db/changes",           GET,        TRAFFIC_CHANGES,        EXACT },
+        { "/db/sql",               POST,       TRAFFIC_LOOKUP,         0 },
+        { "/db/load",              POST | PUT, TRAFFIC_UPLOAD,         0 },
+        { "/boot",                 POST | PUT, TRAFFIC_UPLOAD,         EXACT },
+        { "/db/backup",            GET,        TRAFFIC_DOWNLOAD,       DATA },
+        { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT },
+        { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
+        { "/proxy/status",         GET | METHOD_HEAD, TRAFFIC_PROXY_STATUS, EXACT },
+        { "/proxy/readyz",         GET | METHOD_HEAD, TRAFFIC_PROXY_READY,  EXACT },
+        { "/proxy/livez",          GET | METHOD_HEAD, TRAFFIC_PROXY_LIVE,   EXACT },
+        { "/proxy/",               METHOD_ANY, TRAFFIC_PROXY_UNKNOWN,  0 },
+        { "",                      GET | METHOD_HEAD | METHOD_OPTIONS, TRAFFIC_LOOKUP, 0 },
+        { "",                      METHOD_ANY, TRAFFIC_ADMINISTRATION, 0 },
+};
+
+/* FNV-1a. Only names that a node has issued are ever stored under a key, and those are random. */
+uint64_t traffic_state_key(traffic_state state, rq_bytes name) {
+        uint64_t hash = UINT64_C(0xcbf29ce484222325) + (uint64_t) state;
+        for (size_t i = 0; i < name.size; i++) /* a node reads hexadecimal digits in either case */
+                hash = (hash ^ (name.data[i] | 0x20u)) * UINT64_C(0x100000001b3);
+        return hash != 0 ? hash : 1;
+}
+
+traffic_state traffic_state_of_session(rq_bytes token, uint64_t *ret_key) {
+        session_notes notes;
+        if (token.size >= TRANSACTION_TOKEN_BYTES && token.data[0] == 't') {
+                *ret_key = traffic_state_key(STATE_SESSION_TRANSACTION,
+                                             rq_bytes_of(token.data, TRANSACTION_TOKEN_BYTES));
+                return STATE_SESSION_TRANSACTION;
+        }
+        if (token.size == 0 || !session_notes_read(token, &notes) || notes.temporary == 0)
+                return STATE_NONE;
+        *ret_key = traffic_state_key(STATE_TEMPORARY_TABLES, rq_bytes_of(&notes.temporary, sizeof notes.temporary));
+        return STATE_TEMPORARY_TABLES;
+}
+
+/* Takes the state's name from the start of an encoded text, up to a slash. Returns what follows the slash. */
+static rq_bytes set_state(traffic *t, traffic_state state, rq_bytes text, char plain[static NAME_BYTES]) {
+        rq_bytes rest = query_decode(text, plain, NAME_BYTES);
+        t->state = state;
+        t->state_key = traffic_state_key(state, field_take(&rest, '/'));
+        return rest;
+}
+
+static rq_bytes without_authority(rq_bytes target) {
+        const char *text = (const char *) target.data;
+        size_t at = target.size >= 7 && strncasecmp(text, "http://", 7) == 0    ? 7
+                    : target.size >= 8 && strncasecmp(text, "https://", 8) == 0 ? 8
+                                                                                : 0;
+        while (at > 0 && at < target.size && text[at] != '/' && text[at] != '?')
+                at++;
+        return rq_bytes_of(text + at, target.size - at);
+}
+
+/* Removes /session/NAME from *path, if a slash follows. */
+static void take_session_url(traffic *t, rq_bytes *path) {
+        char plain[NAME_BYTES];
+        rq_bytes name = *path;
+        if (!query_take_prefix(&name, "/session/"))
+                return;
+        rq_bytes rest = name;
+        for (rq_bytes after = rest; rest.size > 0 && !query_take_prefix(&after, "/"); after = rest)
+                rest = rq_bytes_of(rest.data + 1, rest.size - 1);
+        if (rest.size == 0 || rest.size == name.size)
+                return;
+        (void) set_state(t, STATE_SESSION_URL, rq_bytes_of(name.data, name.size - rest.size), plain);
+        t->is_session_url = true;
+        *path = rest;
+}
+
+uint64_t traffic_session_url_key(rq_bytes prefix) {
+        char plain[NAME_BYTES];
+        traffic t = {0};
+        if (query_take_prefix(&prefix, "/session/"))
+                (void) set_state(&t, STATE_SESSION_URL, prefix, plain);
+        return t.state_key;
+}
+
+static void read_route(traffic *t, unsigned method, rq_bytes path) {
+        char plain[NAME_BYTES];
+        const struct route *r = routes;
+        rq_bytes rest = path;
+        while ((r->methods & method) == 0 || !query_take_prefix(&rest, r->path) ||
+               ((r->flags & EXACT) != 0 && rest.size > 0)) {
+                rest = path;
+                r++;
+        }
+        t->kind = r->kind;
+        t->is_data = (r->flags & DATA) != 0;
+        t->is_protobuf = (r->flags & PROTOBUF) != 0;
+        if (t->is_session_url)
+                return;
+        if (t->kind == TRAFFIC_TX_STEP || t->kind == TRAFFIC_TX_ROLLBACK) {
+                const rq_bytes action = set_state(t, STATE_TRANSACTION, rest, plain);
+                if (t->kind == TRAFFIC_TX_STEP && rq_bytes_equal(action, rq_bytes_text("commit")))
+                        t->kind = TRAFFIC_TX_COMMIT;
+        } else if (t->kind == TRAFFIC_SESSION_END) {
+                (void) set_state(t, STATE_SESSION_URL, rest, plain);
+        } else if (query_take_prefix(&path, "/db/branches/")) {
+                (void) set_state(t, STATE_BRANCH, path, plain);
+        }
+}
+
+static void read_query(traffic *t) {
+        char plain[NAME_BYTES];
+        rq_bytes value;
+        int64_t ns;
+        if (query_find(t->query, "timeout", &value) &&
+            rq_duration_parse(query_decode(value, plain, sizeof plain), &ns) == RQ_OK && ns > 0)
+                t->timeout_us = ((uint64_t) ns + 999) / 1000;
+        if (t->state != STATE_NONE)
+                return;
+        t->has_session = t->is_data && query_find(t->query, "session", &value);
+        if (t->has_session && t->kind != TRAFFIC_HRANA_PIPELINE && t->kind != TRAFFIC_HRANA_CURSOR)
+                t->state = traffic_state_of_session(query_decode(value, plain, sizeof plain), &t->state_key);
+        if (query_find(t->query, "branch", &value))
+                (void) set_state(t, STATE_BRANCH, value, plain);
+}
+
+traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana) {
+        traffic t = { .target = without_authority(target) };
+        rq_bytes path;
+        query_split(t.target, &path, &t.query);
+        const size_t path_size = path.size;
+        if (method != METHOD_DELETE)
+                take_session_url(&t, &path);
+        t.prefix = rq_bytes_of(t.target.data, path_size - path.size);
+        read_route(&t, method, path);
+        if (offers_hrana)
+                t.kind = TRAFFIC_HRANA_SOCKET;
+        if (t.query.size > 0)
+                read_query(&t);
+        return t;
+}

@@ -1,0 +1,68 @@
+/* Classifies a request by its method, path and query. This is the only place in the proxy that knows clients' paths. */
+#ifndef RQ_PROXY_TRAFFIC_H
+#define RQ_PROXY_TRAFFIC_H
+
+#include "base/bytes.h"
+
+typedef enum traffic_kind {
+        TRAFFIC_WRITE,           /* a self-contained request that may write */
+        TRAFFIC_READ,
+        TRAFFIC_TX_BEGIN,
+        TRAFFIC_TX_STEP,
+        TRAFFIC_TX_COMMIT,
+        TRAFFIC_TX_ROLLBACK,
+        TRAFFIC_SESSION_NEW,
+        TRAFFIC_SESSION_END,
+        TRAFFIC_BRANCH_NEW,
+        TRAFFIC_CHANGES,
+        TRAFFIC_UPLOAD,
+        TRAFFIC_DOWNLOAD,
+        TRAFFIC_LOOKUP,          /* status, the console, preflight requests */
+        TRAFFIC_ADMINISTRATION,  /* and everything unknown */
+        TRAFFIC_HRANA_PIPELINE,
+        TRAFFIC_HRANA_CURSOR,
+        TRAFFIC_HRANA_SOCKET,
+        TRAFFIC_PROXY_STATUS,
+        TRAFFIC_PROXY_READY,
+        TRAFFIC_PROXY_LIVE,
+        TRAFFIC_PROXY_UNKNOWN,
+} traffic_kind;
+
+/* State that exists on one node only. */
+typedef enum traffic_state {
+        STATE_NONE,
+        STATE_TRANSACTION,         /* of /db/tx */
+        STATE_SESSION_URL,
+        STATE_BRANCH,
+        STATE_SESSION_TRANSACTION, /* of a session token */
+        STATE_TEMPORARY_TABLES,    /* likewise */
+} traffic_state;
+
+/* The slices point into the target. */
+typedef struct traffic {
+        traffic_kind kind;
+        rq_bytes target;      /* path and query, without scheme and host */
+        rq_bytes prefix;      /* the part of the path before the route, such as /session/NAME; often empty */
+        rq_bytes query;       /* without the question mark */
+        bool is_protobuf;
+        bool is_session_url;  /* the state is on one node: use sessions_node() and pin the call */
+        bool has_session;     /* the parameter */
+        bool is_data;         /* the node accepts min_index */
+        traffic_state state;
+        uint64_t state_key;   /* names that state; 0 with STATE_NONE */
+        uint64_t timeout_us;  /* the parameter; 0: none */
+} traffic;
+
+/* method: METHOD_ of server/http_method.h. offers_hrana: the request is a WebSocket handshake for Hrana. */
+traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana);
+
+/* The key of the state with this decoded name; never 0. */
+uint64_t traffic_state_key(traffic_state state, rq_bytes name);
+
+/* The key of the session URL that a traffic's prefix names; 0: it names none. */
+uint64_t traffic_session_url_key(rq_bytes prefix);
+
+/* The state that a decoded session token refers to, and its key. */
+traffic_state traffic_state_of_session(rq_bytes token, uint64_t *ret_key);
+
+#endif

@@ -1,0 +1,84 @@
+#include "dispatch.h"
+
+#include "cluster/fetch.h"
+#include "core/header_lines.h"
+#include "hrana/socket_message.h"
+#include "relay/changes.h"
+#include "relay/forward.h"
+#include "relay/status.h"
+
+static bool is_probe(const http_conn *conn) {
+        const rq_bytes agent = header_value(http_conn_header_lines(conn), "user-agent");
+        return rq_bytes_equal(agent, rq_bytes_text(FETCH_USER_AGENT));
+}
+
+static void on_headers(void *arg, http_conn *conn) {
+        proxy *p = arg;
+        const http_request *request = http_conn_request(conn);
+        const bool offers_hrana = request->websocket_key.size > 0 &&
+                                  hrana_socket_protocol(request->websocket_protocols) != NULL;
+        const traffic t = traffic_classify(request->method, rq_bytes_of(request->target, request->target_size),
+                                           offers_hrana);
+        switch (t.kind) {
+        case TRAFFIC_HRANA_PIPELINE:
+        case TRAFFIC_HRANA_CURSOR:
+        case TRAFFIC_HRANA_SOCKET:
+                http_refuse(conn, 501, ERROR_UNSUPPORTED, "this build of rq-proxy does not serve Hrana streams");
+                return;
+        case TRAFFIC_PROXY_STATUS:
+        case TRAFFIC_PROXY_READY:
+        case TRAFFIC_PROXY_LIVE:
+        case TRAFFIC_PROXY_UNKNOWN:
+                status_respond(p, conn, t.kind);
+                return;
+        case TRAFFIC_CHANGES:
+                if (changes_begin(p, conn, &t))
+                        return;
+                break;
+        case TRAFFIC_LOOKUP:
+                if (!is_probe(conn))
+                        break;
+                /* A proxy that took itself or another one for a node would forward in a circle. */
+                http_refuse(conn, 400, ERROR_INVALID_REQUEST, "this address is an rq-proxy; -nodes must list nodes");
+                return;
+        default:
+                break;
+        }
+        forward_begin(p, conn, &t);
+}
+
+static void on_body(void *arg, http_conn *conn, rq_bytes piece) {
+        exchange *ex = http_conn_data(conn);
+        (void) arg;
+        if (ex != NULL && ex->events->on_body != NULL)
+                ex->events->on_body(ex, piece);
+}
+
+static void on_complete(void *arg, http_conn *conn) {
+        exchange *ex = http_conn_data(conn);
+        (void) arg;
+        if (ex != NULL && ex->events->on_complete != NULL)
+                ex->events->on_complete(ex);
+}
+
+static void on_drained(void *arg, http_conn *conn) {
+        exchange *ex = http_conn_data(conn);
+        (void) arg;
+        if (ex != NULL && ex->events->on_drained != NULL)
+                ex->events->on_drained(ex);
+}
+
+static void on_gone(void *arg, http_conn *conn) {
+        exchange *ex = http_conn_data(conn);
+        (void) arg;
+        if (ex != NULL)
+                ex->events->on_gone(ex);
+}
+
+const http_handlers proxy_http_handlers = {
+        .on_headers = on_headers,
+        .on_body = on_body,
+        .on_complete = on_complete,
+        .on_drained = on_drained,
+        .on_gone = on_gone,
+};

@@ -1,0 +1,137 @@
+#include "relay/exchange.h"
+
+#include "base/cleanup.h"
+#include "core/header_lines.h"
+
+enum { QUEUED_BYTES_MAX = 256 * 1024, FIELDS_BYTES = 2048 };
+
+rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields) {
+        static const char *const dropped[] = { "accept-encoding", "content-encoding", "expect", "sec-websocket-key",
+                                               "sec-websocket-protocol", "sec-websocket-version",
+                                               "sec-websocket-extensions", "x-rq-attempt", "x-rq-deadline", NULL };
+        rq_bytes lines = http_conn_header_lines(conn);
+        const rq_err r = rq_buf_reserve(fields, lines.size);
+        for (header_line line; r >= 0 && header_next(&lines, &line);) {
+                /* A node treats an empty key as none, and the request must not go without one. */
+                const bool is_empty_key = line.value.size == 0 && header_is(&line, "idempotency-key");
+                if (header_is(&line, name) ||
+                    !(header_is_hop_by_hop(&line) || header_is_any(&line, dropped) || is_empty_key))
+                        (void) rq_buf_append_bytes(fields, line.text);
+        }
+        return r;
+}
+
+rq_err exchange_fields(const http_conn *conn, rq_buf *fields) { return exchange_fields_keeping(conn, "", fields); }
+
+/* --- large responses ---------------------------------------------------------- */
+
+typedef struct sender {
+        exchange exchange; /* the first member */
+        http_conn *conn;
+        spool body;
+        size_t sent_bytes;
+} sender;
+
+static void on_sender_gone(exchange *ex) {
+        sender *s = (sender *) ex;
+        spool_done(&s->body);
+        free(s);
+}
+
+/* Sending may free the sender, so it detaches first. */
+static void on_sender_drained(exchange *ex) {
+        sender *s = (sender *) ex;
+        http_conn *conn = s->conn;
+        const rq_bytes all = spool_bytes(&s->body);
+        const size_t left = all.size - s->sent_bytes;
+        const rq_bytes piece = rq_bytes_of(all.data + s->sent_bytes, left < QUEUED_BYTES_MAX ? left : QUEUED_BYTES_MAX);
+        s->sent_bytes += piece.size;
+        if (piece.size < left) {
+                http_answer_piece(conn, piece);
+                return;
+        }
+        http_conn_set_data(conn, NULL);
+        http_answer_end(conn, piece, (rq_bytes) {0});
+        on_sender_gone(ex);
+}
+
+/* False: there is no room for a spool. */
+static bool send_from_spool(proxy *p, http_conn *conn, const http_head *head, spool *source, rq_bytes first,
+                            rq_bytes second) {
+        static const exchange_events events = { .on_drained = on_sender_drained, .on_gone = on_sender_gone };
+        sender *s = malloc(sizeof *s);
+        if (s == NULL)
+                return false;
+        *s = (sender) { .exchange = { &events }, .conn = conn, .body = { .budget = &p->buffers } };
+        if (source != NULL && first.data == spool_bytes(source).data && first.size == source->size &&
+            second.size == 0) {
+                s->body = spool_take(source);
+        } else if (spool_append(&s->body, first) < 0 || spool_append(&s->body, second) < 0) {
+                on_sender_gone(&s->exchange);
+                return false;
+        }
+        http_conn_set_data(conn, &s->exchange);
+        http_answer_begin(conn, head);
+        return true;
+}
+
+/* --- responses ---------------------------------------------------------------- */
+
+static void respond_failure(http_conn *conn, const call_response *response) {
+        const bool is_unknown = response->failure == ERROR_OUTCOME_UNKNOWN;
+        http_refuse_with(conn, (http_head) { .status = is_unknown ? 504 : 503, .error = response->failure,
+                                             .retry_after_s = is_unknown ? 0 : 1 }, response->problem);
+}
+
+bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, rq_bytes first, rq_bytes second) {
+        char small[FIELDS_BYTES];
+        RQ_CLEANUP(rq_freep) char *large = NULL;
+        if (response->failure != ERROR_NONE) {
+                respond_failure(conn, response);
+                return false;
+        }
+        char *fields = response->fields.size < sizeof small ? small : (large = malloc(response->fields.size + 1));
+        if (fields == NULL) {
+                http_conn_set_data(conn, NULL);
+                http_answer_cut(conn);
+                return false;
+        }
+        if (response->fields.size > 0)
+                memcpy(fields, response->fields.data, response->fields.size);
+        fields[response->fields.size] = '\0';
+        const http_head head = { .status = response->status, .error = response->error, .fields = fields,
+                                 .is_relayed = true };
+        if (response->is_partial) {
+                http_answer_begin(conn, &head);
+                if (first.size > 0 && http_conn_data(conn) != NULL)
+                        http_answer_piece(conn, first);
+                if (second.size > 0 && http_conn_data(conn) != NULL)
+                        http_answer_piece(conn, second);
+                return true;
+        }
+        if (first.size + second.size <= QUEUED_BYTES_MAX ||
+            !send_from_spool(p, conn, &head, response->spool, first, second))
+                http_answer(conn, &head, first, second);
+        return false;
+}
+
+void exchange_pass_piece(http_conn *conn, call *c, rq_bytes piece) {
+        if (http_conn_queued(conn) + piece.size > QUEUED_BYTES_MAX)
+                call_throttle(c, true);
+        http_answer_piece(conn, piece);
+}
+
+void exchange_refuse(proxy *p, http_conn *conn, rq_err r) {
+        char text[256];
+        p->counters.refused++;
+        if (r == RQ_ETOOBIG) {
+                http_refuse(conn, 413, ERROR_REQUEST_TOO_LARGE,
+                            "the request is larger than the 64 MiB that rq-proxy buffers; use /db/load for bulk data");
+                return;
+        }
+        (void) snprintf(text, sizeof text, "nothing was done: rq-proxy cannot buffer the request: %s",
+                        r == RQ_EFULL ? "other requests are using its 256 MiB of buffers" : rq_err_text(r));
+        if (r != RQ_EFULL && r != RQ_ENOMEM)
+                rq_log_warning("Cannot buffer a request in %s (-buffer-dir): %s", p->buffers.directory, rq_err_text(r));
+        http_refuse_with(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1 }, text);
+}

@@ -1,0 +1,41 @@
+/* The client's side of a request, for every kind of traffic. Loop thread only. */
+#ifndef RQ_PROXY_EXCHANGE_H
+#define RQ_PROXY_EXCHANGE_H
+
+#include "cluster/call.h"
+#include "core/traffic.h"
+#include "server/http_conn.h"
+
+typedef struct exchange exchange;
+
+/* The events of http_handlers. Any but on_gone may be NULL. */
+typedef struct exchange_events {
+        void (*on_body)(exchange *ex, rq_bytes piece);
+        void (*on_complete)(exchange *ex);
+        void (*on_drained)(exchange *ex);
+        void (*on_gone)(exchange *ex);
+} exchange_events;
+
+/* Embedded in the state of a request, and attached with http_conn_set_data(). */
+struct exchange {
+        const exchange_events *events;
+};
+
+/* Appends the request's header lines that a node must see: all but hop-by-hop fields, framing, encodings and the
+ * WebSocket handshake. Errors: RQ_ENOMEM. */
+rq_err exchange_fields(const http_conn *conn, rq_buf *fields);
+/* The same, but with one of the encodings, for a body that the proxy does not look into. name: in lower case. */
+rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields);
+
+/* Responds with the status and fields of `response` and the given body, or with its failure. Returns false if the
+ * response is complete. Returns true if it has only begun, because it is partial: continue with http_answer_piece().
+ * A large complete response is sent from a spool, which takes the connection over: no more events follow. */
+bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, rq_bytes first, rq_bytes second);
+
+/* Passes on a piece of a partial response, and throttles the call while the client lags. on_gone may run inside. */
+void exchange_pass_piece(http_conn *conn, call *c, rq_bytes piece);
+
+/* Refuses a request that could not be buffered or started: 413 for RQ_ETOOBIG, otherwise 503. */
+void exchange_refuse(proxy *p, http_conn *conn, rq_err r);
+
+#endif

@@ -1,0 +1,126 @@
+#include "relay/sessions.h"
+
+#include "core/json_peek.h"
+#include "core/query.h"
+
+#define JSON "application/json; charset=utf-8"
+
+node_id sessions_node(proxy *p, rq_bytes prefix) {
+        return affinity_get(&p->owners, traffic_session_url_key(prefix), NULL);
+}
+
+bool sessions_read_response(const traffic *t) {
+        return t->has_session || t->kind == TRAFFIC_TX_BEGIN || t->kind == TRAFFIC_SESSION_NEW ||
+               t->kind == TRAFFIC_BRANCH_NEW || t->state == STATE_TRANSACTION;
+}
+
+bool sessions_route(proxy *p, const traffic *t, call_request *request) {
+        affinity_mark mark;
+        if (t->state == STATE_NONE)
+                return true;
+        request->node = affinity_get(&p->owners, t->state_key, &mark);
+        if (mark == AFFINITY_LOST)
+                return false;
+        if (t->kind == TRAFFIC_TX_COMMIT) {
+                (void) affinity_put(&p->owners, t->state_key, request->node, AFFINITY_COMMITTING);
+        } else if (t->state == STATE_TRANSACTION) {
+                request->pinned = true;
+        } else if (t->state == STATE_SESSION_TRANSACTION) {
+                /* A token that is used twice ends its transaction, and a COMMIT then reports the outcome. But a
+                 * statement that follows a COMMIT would run twice. */
+                request->mode = json_peek_is_one_statement(request->body) ? RETRY_IDEMPOTENT : RETRY_ONCE;
+        } else if (t->kind != TRAFFIC_LOOKUP && t->kind != TRAFFIC_TX_BEGIN) {
+                /* Not pinned: if the node is lost, another one responds with the usual error. */
+                request->mode = RETRY_ONCE;
+        }
+        request->searches = t->state == STATE_BRANCH && request->node == NODE_ANY;
+        return true;
+}
+
+static void learn_name(proxy *p, const call_response *response, traffic_state state, const char *member) {
+        const rq_bytes name = json_peek_member(response->body, member);
+        if (name.size > 0)
+                (void) affinity_put(&p->owners, traffic_state_key(state, name), response->node, AFFINITY_OPEN);
+}
+
+static void learn_token(proxy *p, const traffic *t, const call_response *response) {
+        uint64_t key = 0;
+        const rq_bytes token = json_peek_member(response->body, "session");
+        if (traffic_state_of_session(token, &key) != STATE_NONE &&
+            (key != t->state_key || t->state == STATE_SESSION_TRANSACTION))
+                (void) affinity_put(&p->owners, key, response->node, AFFINITY_OPEN);
+        if (token.size > 0 && t->state == STATE_SESSION_TRANSACTION && key != t->state_key)
+                affinity_forget(&p->owners, t->state_key);
+}
+
+static void learn_from_success(proxy *p, const traffic *t, const call_response *response) {
+        if (t->has_session || t->state == STATE_TRANSACTION)
+                learn_token(p, t, response);
+        if (t->kind == TRAFFIC_TX_BEGIN)
+                learn_name(p, response, STATE_TRANSACTION, "transaction");
+        else if (t->kind == TRAFFIC_SESSION_NEW)
+                learn_name(p, response, STATE_SESSION_URL, "session");
+        else if (t->kind == TRAFFIC_BRANCH_NEW)
+                learn_name(p, response, STATE_BRANCH, "branch");
+        else if (t->kind == TRAFFIC_TX_COMMIT || t->kind == TRAFFIC_TX_ROLLBACK || t->kind == TRAFFIC_SESSION_END)
+                affinity_forget(&p->owners, t->state_key);
+        else if (t->kind != TRAFFIC_LOOKUP &&
+                 (t->state == STATE_TRANSACTION || t->state == STATE_SESSION_URL || t->state == STATE_BRANCH))
+                (void) affinity_put(&p->owners, t->state_key, response->node, AFFINITY_OPEN);
+}
+
+/* If only the connection was lost, this releases the write lock without waiting for its timeout. */
+static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
+        call_request request = *failed;
+        rq_bytes query;
+        call *c;
+        query_split(t->target, &request.target, &query);
+        request.method = "DELETE";
+        request.body = (rq_bytes) {0};
+        (void) call_start(p, &request, NULL, NULL, &c);
+}
+
+bool sessions_learn(proxy *p, const traffic *t, const call_request *request, const call_response *response) {
+        affinity_mark mark;
+        if (response->failure == ERROR_NONE && response->status == 200 && !response->is_partial &&
+            (t->state != STATE_NONE || sessions_read_response(t)))
+                learn_from_success(p, t, response);
+        if (t->state != STATE_TRANSACTION)
+                return false;
+        if (t->kind == TRAFFIC_TX_COMMIT) {
+                /* Another node has settled it. */
+                const bool has_moved = response->node != request->node || response->attempts > 1;
+                const bool is_lost = request->node != NODE_ANY && has_moved && response->failure == ERROR_NONE &&
+                                     response->status == 404 && response->error == ERROR_NOT_COMMITTED;
+                p->counters.transactions_lost += is_lost;
+                return is_lost;
+        }
+        if (response->failure == ERROR_NONE || affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY ||
+            mark != AFFINITY_OPEN)
+                return false;
+        (void) affinity_put(&p->owners, t->state_key, request->node, AFFINITY_LOST);
+        p->counters.transactions_lost++;
+        roll_back(p, t, request);
+        return true;
+}
+
+void sessions_respond_lost(http_conn *conn, const traffic *t) {
+        if (t->kind == TRAFFIC_TX_ROLLBACK)
+                http_answer(conn, &(http_head) { .status = 200, .content_type = JSON },
+                            rq_bytes_text("{\"results\":[{}]}"), (rq_bytes) {0});
+        else
+                http_answer(conn, &(http_head) { .status = 409, .error = ERROR_TRANSACTION_CONFLICT,
+                                                 .content_type = JSON },
+                            rq_bytes_text("{\"results\":[],\"error\":\"database is locked: the transaction's node was "
+                                          "lost, and nothing was committed; run the transaction again\","
+                                          "\"code\":\"TRANSACTION_CONFLICT\"}"), (rq_bytes) {0});
+}
+
+bool sessions_rewrite(const traffic *t, const call_response *response, rq_buf *body) {
+        if (t->kind != TRAFFIC_SESSION_NEW || response->status != 200 ||
+            json_peek_member(response->body, "url").size == 0)
+                return false;
+        const rq_bytes name = json_peek_member(response->body, "session");
+        return rq_buf_printf(body, "{\"session\":\"%.*s\",\"path\":\"/session/%.*s/\"}", (int) name.size, name.data,
+                             (int) name.size, name.data) >= 0;
+}

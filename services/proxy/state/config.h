@@ -1,0 +1,41 @@
+/* The proxy's flags. The command line overrides the environment, where -ca-cert is RQ_PROXY_CA_CERT. */
+#ifndef RQ_PROXY_CONFIG_H
+#define RQ_PROXY_CONFIG_H
+
+#include <stdio.h>
+
+#include "base/rng.h"
+#include "core/node_url.h"
+#include "log/log.h"
+#include "tls/tls.h"
+
+enum { CONFIG_NODES_MAX = 32 };
+
+typedef enum config_action { CONFIG_RUN, CONFIG_CHECK, CONFIG_HELP, CONFIG_VERSION } config_action;
+
+/* Texts point into argv or the environment, and are "" if not given. */
+typedef struct proxy_config {
+        config_action action;
+        rq_buf listen;             /* as for http_place, with a NUL */
+        uint32_t unix_mode;
+        const char *unix_group;
+        rq_tls_options listen_tls; /* cert_file is "" for plain HTTP */
+        node_url nodes[CONFIG_NODES_MAX]; /* all with the same scheme */
+        size_t node_count;
+        rq_uuid cluster_id;        /* zero: that of the listed nodes */
+        rq_tls_options node_tls;
+        rq_buf authorization;      /* the header line for the proxy's own user; empty: none */
+        uint64_t timeout_us, probe_timeout_us;
+        const char *buffer_dir;
+        int log_level;
+        rq_log_format log_format;
+} proxy_config;
+
+/* Fills a zeroed config, which needs proxy_config_done() even after an error. Reads the password file, but no other.
+ * Errors: RQ_ECONFIG (problem has one line), RQ_ENOMEM. */
+rq_err proxy_config_load(int argc, char **argv, proxy_config *config, rq_buf *problem);
+void proxy_config_done(proxy_config *config);
+
+void proxy_config_print_help(FILE *out);
+
+#endif

@@ -1,0 +1,323 @@
+#include "upstream/upstream.h"
+
+#include <llhttp.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "server/transport.h"
+
+enum {
+        HEAD_BYTES_MAX  = 64 * 1024,
+        SLICE_BYTES     = 64 * 1024, /* of a request's body, copied to the connection at a time */
+        SLICES_MAX      = 16,        /* in one loop iteration */
+        KEEPALIVE_S     = 15,        /* TCP's, for a connection that is dropped while its node stays healthy */
+        KEEPALIVE_COUNT = 3,
+};
+
+struct upstream {
+        upstream_pool *pool;
+        transport transport;
+        llhttp_t parser;
+        rq_list idle;
+        uint64_t idle_since_us;
+        const upstream_handlers *handlers; /* NULL: idle, or closed from a handler */
+        void *arg;
+        rq_buf lines;
+        rq_bytes body;                     /* what is not in the transport yet */
+        char *tls_problem;
+        int write_errno;                   /* not 0: nothing more can be written */
+        bool is_reused, was_sent, is_incomplete, is_head;
+        bool has_head, has_end;
+        bool is_dispatching;               /* a handler may be running */
+};
+
+static void destroy(upstream *u) {
+        transport_done(&u->transport);
+        rq_buf_done(&u->lines);
+        free(u->tls_problem);
+        free(u);
+}
+
+static void unlist(upstream *u) {
+        rq_list_remove(&u->idle);
+        u->pool->idle_count--;
+}
+
+upstream *upstream_close(upstream *u) {
+        if (u == NULL)
+                return NULL;
+        u->pool->busy_count--;
+        u->handlers = NULL;
+        transport_cut(&u->transport); /* the kernel must not deliver the rest of the request later */
+        if (!u->is_dispatching)
+                destroy(u);
+        return NULL;
+}
+
+/* --- the response ------------------------------------------------------------- */
+
+static int add_to_head(llhttp_t *parser, const char *at, size_t size) {
+        upstream *u = parser->data;
+        if (u->has_head) /* a trailer */
+                return 0;
+        return u->lines.size + size > HEAD_BYTES_MAX || rq_buf_append(&u->lines, at, size) < 0 ? HPE_USER : 0;
+}
+
+static int on_name_complete(llhttp_t *parser) { return add_to_head(parser, ": ", 2); }
+static int on_value_complete(llhttp_t *parser) { return add_to_head(parser, "\r\n", 2); }
+
+static int on_headers_complete(llhttp_t *parser) {
+        upstream *u = parser->data;
+        if (parser->status_code >= 200) {
+                u->has_head = true;
+                u->handlers->on_head(u->arg, parser->status_code, rq_buf_bytes(&u->lines));
+        }
+        u->lines.size = 0;
+        return u->handlers == NULL ? -1 : u->is_head; /* 1: no body follows */
+}
+
+static int on_body(llhttp_t *parser, const char *at, size_t size) {
+        upstream *u = parser->data;
+        u->handlers->on_body(u->arg, rq_bytes_of(at, size));
+        return u->handlers == NULL ? HPE_USER : 0;
+}
+
+static int on_message_complete(llhttp_t *parser) {
+        upstream *u = parser->data;
+        u->has_end = u->has_head;
+        return u->has_end ? HPE_PAUSED : 0;
+}
+
+static const llhttp_settings_t settings = {
+        .on_header_field = add_to_head,
+        .on_header_field_complete = on_name_complete,
+        .on_header_value = add_to_head,
+        .on_header_value_complete = on_value_complete,
+        .on_headers_complete = on_headers_complete,
+        .on_body = on_body,
+        .on_message_complete = on_message_complete,
+};
+
+static void fail(upstream *u, const char *problem) {
+        char text[UPSTREAM_PROBLEM_BYTES];
+        const upstream_failure failure = { .was_sent = u->was_sent, .was_reused = u->is_reused && !u->has_head,
+                                           .is_tls = u->tls_problem != NULL, .problem = text };
+        const upstream_handlers *handlers = u->handlers;
+        void *arg = u->arg;
+        (void) snprintf(text, sizeof text, "%s%s", failure.is_tls ? "TLS failed: " : "",
+                        failure.is_tls ? u->tls_problem : problem);
+        (void) upstream_close(u);
+        handlers->on_failed(arg, &failure);
+}
+
+/* The connection returns to the pool first, so that the handler's next request can use it. */
+static void end(upstream *u, bool is_clean) {
+        const upstream_handlers *handlers = RQ_TAKE(u->handlers, NULL);
+        void *arg = u->arg;
+        u->pool->busy_count--;
+        if (is_clean && llhttp_should_keep_alive(&u->parser) && !u->is_incomplete && u->body.size == 0 &&
+            u->write_errno == 0 && transport_queued(&u->transport) == 0) {
+                u->idle_since_us = rq_clock_mono_us();
+                rq_list_append(&u->pool->idle, &u->idle);
+                u->pool->idle_count++;
+                upstream_throttle(u, false);
+        } else {
+                destroy(u);
+        }
+        handlers->on_end(arg);
+}
+
+static void receive(upstream *u, const char *data, size_t size) {
+        u->is_dispatching = true;
+        const llhttp_errno_t error = size > 0 ? llhttp_execute(&u->parser, data, size) : llhttp_finish(&u->parser);
+        u->is_dispatching = false;
+        if (u->handlers == NULL)
+                destroy(u);
+        else if (u->has_end)
+                end(u, size > 0 && llhttp_get_error_pos(&u->parser) == data + size);
+        else if (size == 0)
+                fail(u, u->write_errno != 0 ? strerror(u->write_errno) : "the connection was closed");
+        else if (error != HPE_OK)
+                fail(u, "the response is not HTTP; check the scheme and the port");
+}
+
+/* --- the request -------------------------------------------------------------- */
+
+/* A node that refuses a request may close before it has read the body, so its response is still read. */
+static void stop_writing(upstream *u, int error) {
+        u->write_errno = error != 0 ? error : EPIPE;
+        u->transport.out.size = u->transport.out_sent = 0;
+        (void) event_del(u->transport.writable);
+        (void) shutdown(u->transport.fd, SHUT_RD);
+        event_active(u->transport.readable, EV_READ, 0);
+}
+
+static void flush(upstream *u) {
+        for (int i = 0; i < SLICES_MAX && u->write_errno == 0 && transport_is_open(&u->transport); i++) {
+                const size_t room = transport_queued(&u->transport) < SLICE_BYTES ? SLICE_BYTES : 0,
+                             size = u->body.size < room ? u->body.size : room;
+                size_t sent = 0;
+                if (size > 0 && rq_buf_append(transport_out(&u->transport), u->body.data, size) < 0) {
+                        stop_writing(u, ENOMEM);
+                        return;
+                }
+                if (size > 0)
+                        u->body = rq_bytes_of(u->body.data + size, u->body.size - size);
+                const rq_err r = transport_flush(&u->transport, &sent);
+                u->was_sent |= u->transport.ssl != NULL || sent > 0 || u->transport.out_sent > 0;
+                if (r < 0)
+                        stop_writing(u, errno);
+                if (r < 0 || transport_queued(&u->transport) > 0 || u->body.size == 0)
+                        break;
+        }
+        /* The socket has room, so the event comes in the next loop iteration. */
+        if (u->write_errno == 0 && transport_queued(&u->transport) == 0 && (u->body.size > 0 || u->is_incomplete))
+                transport_want_write(&u->transport);
+}
+
+static void on_writable(void *arg) {
+        upstream *u = arg;
+        size_t sent;
+        if (u->handlers == NULL || (u->body.size == 0 && transport_queued(&u->transport) == 0)) {
+                (void) transport_flush(&u->transport, &sent); /* stops these events */
+                if (u->handlers != NULL && u->is_incomplete && u->write_errno == 0)
+                        u->handlers->on_drained(u->arg);
+        } else {
+                flush(u);
+        }
+}
+
+static void on_readable(void *arg) {
+        upstream *u = arg;
+        upstream_pool *pool = u->pool;
+        const bool was_open = transport_is_open(&u->transport);
+        size_t size = 0;
+        errno = 0;
+        const rq_err r = transport_read(&u->transport, pool->scratch, UPSTREAM_READ_BYTES, &size);
+        const int error = u->write_errno != 0 ? u->write_errno : errno;
+        if (r == RQ_EAGAIN && u->write_errno == 0) {
+                if (!was_open && transport_is_open(&u->transport))
+                        flush(u);
+        } else if (u->handlers == NULL) {
+                unlist(u);
+                destroy(u);
+                pool->on_closed(pool->arg);
+        } else if (r < 0) {
+                fail(u, error != 0 ? strerror(error) : "the connection was closed");
+        } else {
+                receive(u, (const char *) pool->scratch, size);
+        }
+}
+
+/* OpenSSL also reports the errors of the socket, which are not about TLS. */
+static void on_tls_failed(void *arg, const char *problem) {
+        upstream *u = arg;
+        if (u->tls_problem == NULL && (errno == 0 || errno == EAGAIN) && !u->has_head && !u->is_reused)
+                u->tls_problem = strdup(problem);
+}
+
+static void set_options(int fd) {
+        static const struct { int level, name, value; } options[] = {
+                { IPPROTO_TCP, TCP_NODELAY, 1 },
+                { SOL_SOCKET, SO_KEEPALIVE, 1 },
+                { IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_S },
+                { IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_S },
+                { IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_COUNT },
+        };
+        for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+                (void) setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof options[i].value);
+}
+
+static rq_err start_tls(upstream *u) {
+        struct ssl_st *ssl;
+        const rq_err r = rq_tls_connect(u->pool->tls, u->pool->host, &ssl);
+        return r < 0 ? r : transport_connect_tls(&u->transport, ssl, on_tls_failed);
+}
+
+static rq_err open_connection(upstream_pool *pool, upstream **ret_upstream) {
+        const socket_address *a = &pool->address;
+        RQ_CLEANUP(rq_freep) upstream *u = calloc(1, sizeof *u);
+        if (u == NULL)
+                return RQ_ENOMEM;
+        const int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (fd < 0)
+                return rq_err_from_errno(errno);
+        set_options(fd);
+        const bool has_failed = connect(fd, &a->any, a->any.sa_family == AF_INET ? sizeof a->v4 : sizeof a->v6) < 0 &&
+                                errno != EINPROGRESS;
+        const int error = errno;
+        u->pool = pool;
+        rq_err r = transport_init(&u->transport, pool->loop, fd, NULL, on_readable, on_writable, u);
+        if (r < 0)
+                return r;
+        if (has_failed) {
+                stop_writing(u, error);
+        } else if (pool->tls != NULL && (r = start_tls(u)) < 0) {
+                transport_done(&u->transport);
+                return r;
+        }
+        *ret_upstream = RQ_TAKE(u, NULL);
+        return RQ_OK;
+}
+
+rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const upstream_handlers *handlers, void *arg,
+                     upstream **ret_upstream) {
+        upstream *u = NULL;
+        /* A streamed body cannot be sent again, so it avoids a connection that the node may be closing. */
+        if (pool->idle_count > 0 && !request->is_incomplete) {
+                u = RQ_LIST_ENTRY(pool->idle.prev, upstream, idle);
+                unlist(u);
+                u->is_reused = true;
+        } else {
+                const rq_err r = open_connection(pool, &u);
+                if (r < 0)
+                        return r;
+        }
+        if (rq_buf_append_bytes(transport_out(&u->transport), request->head) < 0) {
+                destroy(u);
+                return RQ_ENOMEM;
+        }
+        llhttp_init(&u->parser, HTTP_RESPONSE, &settings);
+        u->parser.data = u;
+        u->handlers = handlers;
+        u->arg = arg;
+        u->body = request->body;
+        u->is_incomplete = request->is_incomplete;
+        u->is_head = request->is_head;
+        u->was_sent = u->has_head = u->has_end = false;
+        pool->busy_count++;
+        flush(u);
+        *ret_upstream = u;
+        return RQ_OK;
+}
+
+rq_err upstream_write(upstream *u, rq_bytes bytes, bool is_last) {
+        if (u->write_errno != 0)
+                return RQ_OK;
+        if (bytes.size > 0 && rq_buf_append_bytes(transport_out(&u->transport), bytes) < 0)
+                return RQ_ENOMEM;
+        u->is_incomplete = !is_last;
+        flush(u);
+        return RQ_OK;
+}
+
+bool upstream_was_sent(const upstream *u) { return u->was_sent; }
+
+void upstream_throttle(upstream *u, bool throttled) { transport_want_read(&u->transport, !throttled); }
+
+/* --- the pool ----------------------------------------------------------------- */
+
+void upstream_pool_init(upstream_pool *pool) { rq_list_init(&pool->idle); }
+
+void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us) {
+        for (rq_list *at = pool->idle.next, *next; at != &pool->idle; at = next) {
+                upstream *u = RQ_LIST_ENTRY(at, upstream, idle);
+                if (u->idle_since_us >= before_us)
+                        return;
+                next = at->next;
+                unlist(u);
+                destroy(u);
+        }
+}

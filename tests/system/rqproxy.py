@@ -1,0 +1,50 @@
+"""One rq-proxy under test.
+
+A Proxy is a Node: it has client(), log(), stop(), kill_tree(), remove() and the measurements, and the functions of
+cluster_nodes.py take it in place of a node. Append it to a Case's nodes to have it ended with them.
+"""
+
+import json
+import os
+
+from rqnode import HOST, Node, free_port
+
+
+class Proxy(Node):
+    """rqd: the nodes' program, next to which rq-proxy is, or rq-proxy itself. nodes: Nodes or URLs."""
+
+    def __init__(self, rqd, nodes, parent_dir=None, flags=(), host=HOST, port=None, prefix=()):
+        binary = os.path.join(os.path.dirname(os.path.abspath(rqd)), "rq-proxy")
+        super().__init__(binary, parent_dir, node_id="proxy", host=host, ports=(port or free_port(), 0))
+        self.port = self.http_port
+        self.url = "http://" + self.address()
+        urls = [node if isinstance(node, str) else "http://" + node.address() for node in nodes]
+        self.command = [*prefix, self.binary, "-listen", self.address(), "-nodes", ",".join(urls),
+                        "-buffer-dir", self.work_dir, *flags]
+
+    def status(self):
+        """The document of /proxy/status."""
+        client = self.client()
+        try:
+            return json.loads(client.request("GET", "/proxy/status").body)
+        finally:
+            client.close()
+
+    def states(self):
+        """{member id, or URL if the id is not known: state}"""
+        return {node.get("id", node["url"]): node["state"] for node in self.status()["nodes"]}
+
+    def current(self, nodes):
+        """The one of these Nodes that gets the requests, or None."""
+        status = self.status()
+        ids = [node.get("id") for node in status["nodes"] if node["url"] == status["current"]]
+        return next((node for node in nodes if node.node_id in ids), None)
+
+
+def started(case, nodes, *flags):
+    """A Proxy for a cases.Case, through which /readyz returns 200."""
+    proxy = Proxy(case.args.rqd, nodes, case.args.dir, flags)
+    case.nodes.append(proxy)
+    proxy.start()
+    proxy.wait_ready()
+    return proxy

@@ -1,0 +1,221 @@
+/* Which node gets a request, when it is retried, and which cluster is the proxy's. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/affinity.h"
+#include "core/lineage.h"
+#include "core/retry.h"
+#include "core/roster.h"
+#include "seed.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+enum { NODES = 3, ALL = (1 << NODES) - 1 };
+
+/* Nodes 1 to 3 in slots 0 to 2; the first leads. */
+static void start_healthy(roster *r) {
+        *r = (roster) {0};
+        for (int i = 0; i < NODES; i++)
+                roster_report(r, roster_add(r), NODE_HEALTHY, i == 0, 1, 2);
+}
+
+static void test_choice(void **state) {
+        roster r;
+        (void) state;
+        start_healthy(&r);
+        assert_int_equal(roster_choose(&r, NODE_ANY, false, 0), 0);
+        assert_int_equal(roster_choose(&r, 3, false, 0), 2);
+        assert_int_equal(roster_choose(&r, NODE_ANY, false, ALL), ROSTER_WAIT);
+
+        roster_report(&r, 0, NODE_DRAINING, false, 10, 11);
+        assert_int_equal(roster_choose(&r, NODE_ANY, false, 0), 1);
+        assert_int_equal(roster_choose(&r, 1, true, 0), 0);
+        roster_report(&r, 0, NODE_HEALTHY, false, 20, 21);
+        assert_int_equal(roster_choose(&r, NODE_ANY, false, 0), 1);
+
+        roster_report(&r, 0, NODE_REJECTED, false, 30, 31);
+        roster_report(&r, 1, NODE_DOWN, false, 30, 31);
+        roster_report(&r, 2, NODE_UNREADY, false, 30, 31);
+        assert_int_equal(roster_choose(&r, 1, false, 0), 2);
+        assert_int_equal(roster_choose(&r, 2, true, 0), ROSTER_LOST);
+        roster_remove(&r, 1);
+        assert_int_equal(roster_add(&r), 1);
+        assert_int_equal(roster_choose(&r, 2, true, 0), ROSTER_LOST);
+}
+
+static void test_an_election_loses_no_follower(void **state) {
+        roster r;
+        (void) state;
+        start_healthy(&r);
+        roster_report(&r, 0, NODE_SILENT, false, 10, 20);
+        roster_report(&r, 1, NODE_UNREADY, false, 10, 20);
+        assert_false(roster_is_superseded(&r, 0)); /* the third node's success is older than the failure */
+        roster_report(&r, 1, NODE_UNREADY, false, 30, 31);
+        roster_report(&r, 2, NODE_HEALTHY, true, 25, 40);
+        assert_true(roster_is_lost(&r, 0));
+        assert_true(roster_is_superseded(&r, 1));
+        assert_false(roster_is_lost(&r, 1));
+        roster_report(&r, 1, NODE_UNREADY, false, 50, 51); /* now it is cut off */
+        assert_true(roster_is_lost(&r, 1));
+        roster_report(&r, 1, NODE_HEALTHY, false, 60, 61);
+        assert_false(roster_is_superseded(&r, 1));
+}
+
+static void test_verdicts(void **state) {
+        static const struct { retry_mode mode; unsigned status; error_code error; retry_verdict first, after_loss; }
+        cases[] = {
+                { RETRY_KEYED, 200, ERROR_NONE, RETRY_DELIVER, RETRY_DELIVER },
+                { RETRY_KEYED, 200, ERROR_STALE_READ, RETRY_DELIVER, RETRY_DELIVER },
+                { RETRY_KEYED, 200, ERROR_RESULT_LOST, RETRY_DELIVER, RETRY_DELIVER },
+                { RETRY_KEYED, 400, ERROR_INVALID_REQUEST, RETRY_DELIVER, RETRY_DELIVER },
+                { RETRY_KEYED, 401, ERROR_UNAUTHORIZED, RETRY_DELIVER, RETRY_GIVE_UP },
+                { RETRY_KEYED, 409, ERROR_WRONG_EPOCH, RETRY_DELIVER, RETRY_GIVE_UP },
+                { RETRY_KEYED, 500, ERROR_RESULT_LOST, RETRY_AGAIN, RETRY_AGAIN },
+                { RETRY_KEYED, 503, ERROR_NO_LEADER, RETRY_AGAIN, RETRY_AGAIN },
+                { RETRY_KEYED, 503, ERROR_NONE, RETRY_AGAIN, RETRY_AGAIN },
+                { RETRY_KEYED, 504, ERROR_OUTCOME_UNKNOWN, RETRY_AGAIN, RETRY_AGAIN },
+                { RETRY_KEYED, 504, ERROR_TIMEOUT, RETRY_DELIVER, RETRY_GIVE_UP },
+                { RETRY_KEYED, 504, ERROR_DEADLINE_PASSED, RETRY_GIVE_UP, RETRY_GIVE_UP },
+                { RETRY_READ, 504, ERROR_TIMEOUT, RETRY_DELIVER, RETRY_DELIVER },
+                { RETRY_IDEMPOTENT, 404, ERROR_NOT_COMMITTED, RETRY_DELIVER, RETRY_DELIVER },
+                { RETRY_IDEMPOTENT, 421, ERROR_WRONG_NODE, RETRY_AGAIN, RETRY_AGAIN },
+                { RETRY_LOOKUP, 503, ERROR_NO_LEADER, RETRY_DELIVER, RETRY_DELIVER },
+        };
+        (void) state;
+        for (size_t i = 0; i < COUNT(cases); i++) {
+                const attempt_result result = { .end = ATTEMPT_RESPONDED, .status = cases[i].status,
+                                                .error = cases[i].error };
+                retry fresh = { .mode = cases[i].mode }, later = fresh;
+                assert_int_equal(retry_judge(&later, 1, &(attempt_result) { .end = ATTEMPT_LOST }, ALL), RETRY_AGAIN);
+                if (retry_judge(&fresh, 0, &result, ALL) != cases[i].first ||
+                    retry_judge(&later, 0, &result, ALL) != cases[i].after_loss)
+                        fail_msg("case %zu: %u %s", i, cases[i].status, error_code_name(cases[i].error));
+        }
+        assert_int_equal(retry_error_of_text(500, rq_bytes_text("committed at index 7, but")), ERROR_RESULT_LOST);
+}
+
+/* The possible ends of an attempt. effect: 0: it never has one, 1: it may, 2: it always has. */
+static const struct fate { attempt_result result; int effect; } fates[] = {
+        { { .end = ATTEMPT_NOT_SENT }, 0 },
+        { { .end = ATTEMPT_LOST }, 1 },
+        { { .end = ATTEMPT_RESPONDED, .status = 200 }, 2 },
+        { { .end = ATTEMPT_RESPONDED, .status = 401, .error = ERROR_UNAUTHORIZED }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 409, .error = ERROR_WRONG_EPOCH, .has_own_epoch = true }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 421, .error = ERROR_WRONG_NODE }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 429, .error = ERROR_RATE_LIMITED }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 500, .error = ERROR_RESULT_LOST }, 2 },
+        { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_DISK_FULL }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_NO_LEADER }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_STOPPING }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_UNAVAILABLE, .may_crash = true }, 0 },
+        { { .end = ATTEMPT_RESPONDED, .status = 504, .error = ERROR_OUTCOME_UNKNOWN }, 1 },
+        { { .end = ATTEMPT_RESPONDED, .status = 504, .error = ERROR_DEADLINE_PASSED }, 1 },
+        { { .end = ATTEMPT_RESPONDED, .status = 504 }, 1 },
+};
+
+static void run_request(rq_rng *rng, roster *nodes, uint64_t *now_us) {
+        static const retry_mode modes[] = { RETRY_ONCE, RETRY_KEYED, RETRY_IDEMPOTENT };
+        const node_id preferred = (node_id) rq_rng_below(rng, NODES + 1);
+        const bool pinned = preferred != NODE_ANY && rq_rng_below(rng, 2) == 0;
+        retry r = { .mode = modes[rq_rng_below(rng, COUNT(modes))], .is_bound = pinned };
+        unsigned effects = 0;
+        for (int step = 0; step < 30; step++) {
+                *now_us += 10;
+                roster_report(nodes, (int) rq_rng_below(rng, NODES),
+                              rq_rng_below(rng, 2) == 0 ? NODE_HEALTHY : (node_state) rq_rng_below(rng, 7),
+                              rq_rng_below(rng, 3) == 0, *now_us - rq_rng_below(rng, 10), *now_us);
+                const int slot = roster_choose(nodes, preferred, pinned, r.tried | r.refused);
+                if (slot == ROSTER_LOST)
+                        break;
+                if (slot == ROSTER_WAIT) {
+                        assert_in_range(retry_pause(&r), RETRY_PAUSE_MIN_US, RETRY_PAUSE_MAX_US);
+                        continue;
+                }
+                const roster_node *n = &nodes->nodes[slot];
+                assert_true(n->state == NODE_HEALTHY || n->state == NODE_DRAINING || n->state == NODE_UNREADY);
+                assert_true(!pinned || n->id == preferred);
+                assert_true(n->state == NODE_HEALTHY || n->id == preferred || roster_healthy_count(nodes) == 0);
+
+                const struct fate *fate = &fates[rq_rng_below(rng, COUNT(fates))];
+                effects += fate->effect == 2 || (fate->effect == 1 && rq_rng_below(rng, 2) == 0);
+                assert_true(r.mode != RETRY_ONCE || effects <= 1);
+                const retry_verdict verdict = retry_judge(&r, slot, &fate->result, roster_usable(nodes));
+                if (verdict == RETRY_DELIVER) {
+                        assert_true(fate->effect > 0 || effects == 0);
+                        return;
+                }
+                if (verdict == RETRY_GIVE_UP)
+                        break;
+        }
+        assert_true(r.is_uncertain || effects == 0);
+}
+
+/* A request without a key never takes effect twice, and no client is wrongly told that nothing was done. */
+static void test_random_faults(void **state) {
+        rq_rng rng = rq_rng_seeded(test_seed());
+        uint64_t now_us = 10;
+        roster nodes;
+        (void) state;
+        start_healthy(&nodes);
+        for (uint64_t i = test_rounds(50000, 50000000); i > 0; i--)
+                run_request(&rng, &nodes, &now_us);
+}
+
+static void test_lineage(void **state) {
+        const lineage_vote own = { { { { 1 } }, 10 }, true }, foreign = { { { { 2 } }, 20 }, true },
+                           unready = { foreign.identity, false }, copy = { { { { 1 } }, 11 }, true },
+                           recovered = { { { { 1 } }, 12 }, true };
+        char token[LINEAGE_TOKEN_BYTES];
+        lineage l = {0}, chosen = { .own.cluster = own.identity.cluster };
+        (void) state;
+        assert_false(lineage_elect(&l, (const lineage_vote[]) { foreign, own }, 2));
+        assert_false(lineage_elect(&chosen, &foreign, 1));
+        assert_true(lineage_elect(&chosen, (const lineage_vote[]) { foreign, own, foreign }, 3));
+        assert_int_equal(chosen.own.epoch, 10);
+        assert_true(lineage_elect(&l, (const lineage_vote[]) { unready, unready, own }, 3));
+        assert_int_equal(lineage_judge(&l, &foreign, false), LINEAGE_OTHER_CLUSTER);
+
+        lineage_note_token(&l, rq_bytes_text("000000000000000a.9"));
+        lineage_note_token(&l, rq_bytes_text("000000000000000a.8"));
+        lineage_note_token(&l, rq_bytes_text("000000000000000b.99"));
+        assert_true(lineage_min_index(&l, (rq_bytes) {0}, token) > 0);
+        assert_string_equal(token, "000000000000000a.9");
+
+        assert_int_equal(lineage_judge(&l, &copy, true), LINEAGE_OTHER_EPOCH);
+        assert_int_equal(lineage_judge(&l, &copy, false), LINEAGE_OTHER_EPOCH);
+        assert_int_equal(lineage_judge(&l, &(lineage_vote) { recovered.identity, false }, false), LINEAGE_OTHER_EPOCH);
+        assert_int_equal(lineage_judge(&l, &recovered, false), LINEAGE_NEW_EPOCH);
+        assert_int_equal(l.index, 0);
+        assert_int_equal(lineage_judge(&l, &own, false), LINEAGE_OTHER_EPOCH);
+}
+
+static void test_a_lost_transaction_outlasts_other_entries(void **state) {
+        affinity a;
+        affinity_mark mark;
+        (void) state;
+        affinity_init(&a);
+        assert_int_equal(affinity_put(&a, 1, 7, AFFINITY_LOST), RQ_OK);
+        assert_int_equal(affinity_put(&a, 1, 7, AFFINITY_OPEN), RQ_OK);
+        for (uint64_t key = 2; key < 2 * AFFINITY_ENTRIES_MAX; key++) {
+                assert_int_equal(affinity_put(&a, key, 8, AFFINITY_OPEN), RQ_OK);
+                assert_int_equal(affinity_get(&a, 2, NULL), 8);
+        }
+        assert_int_equal(affinity_get(&a, 3, NULL), NODE_ANY);
+        assert_int_equal(affinity_get(&a, 1, &mark), 7);
+        assert_int_equal(mark, AFFINITY_LOST);
+        assert_int_equal(a.entries.count, AFFINITY_ENTRIES_MAX + 1);
+        affinity_done(&a);
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
+                cmocka_unit_test(test_verdicts), cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
+                cmocka_unit_test(test_a_lost_transaction_outlasts_other_entries),
+        };
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
