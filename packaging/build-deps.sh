@@ -94,8 +94,9 @@ build_simulator() {
 
 # Published libraries that tests talk to us with, a server of S3 that checks signatures, and what drives a browser.
 prepare_venv() {
-  [ -x .venv/bin/python ] && .venv/bin/python -c 'import pyrqlite, zmq, google.protobuf, moto, flask_cors, selenium, ruff, mypy' 2>/dev/null && return 0
+  [ -x .venv/bin/python ] && .venv/bin/python -c 'import pyrqlite, zmq, google.protobuf, moto, flask_cors, selenium, ruff, mypy, django_stubs_ext' 2>/dev/null && return 0
   python3 -m venv .venv && .venv/bin/pip install -q pyrqlite==2.2.3 pyzmq==27.3.0 protobuf==7.37.1 \
     'moto[s3]==5.2.1' flask==3.1.3 flask-cors==6.0.5 selenium==4.51.0 ruff==0.17.8 \
-    mypy==2.5.0 mypy_extensions==1.2.0 ast_serialize==0.13.1 librt==0.17.0 pathspec==1.1.1
+    mypy==2.5.0 mypy_extensions==1.2.0 ast_serialize==0.13.1 librt==0.17.0 pathspec==1.1.1 \
+    Django==5.2.20 django-stubs==5.2.9 django-stubs-ext==5.2.9
 }

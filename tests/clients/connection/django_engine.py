@@ -5,7 +5,7 @@ import sys
 import django
 from django.conf import settings
 
-settings.configure(DATABASES={"default": {"ENGINE": "rq", "NAME": sys.argv[1].replace("http:", "ws:")}})
+settings.configure(DATABASES={"default": {"ENGINE": "rq_django", "NAME": sys.argv[1]}})
 django.setup()
 
 from django.db import connection, transaction

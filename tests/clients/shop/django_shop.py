@@ -1,4 +1,4 @@
-"""Django, with its own migrations, by the engine of docs/languages.md."""
+"""Django, with its own migrations, on the backend in packaging/django."""
 
 import os
 import sys
@@ -8,7 +8,7 @@ from django.conf import settings
 
 import shop
 
-DATABASES = {name: {"ENGINE": "rq", "NAME": "ws://" + address} for name, address in shop.addresses().items()}
+DATABASES = {name: {"ENGINE": "rq_django", "NAME": "http://" + address} for name, address in shop.addresses().items()}
 settings.configure(DATABASES={"default": DATABASES["0"], **DATABASES}, TIME_ZONE="UTC", USE_TZ=True, DEFAULT_AUTO_FIELD="django.db.models.BigAutoField",
                    INSTALLED_APPS=["django.contrib.contenttypes", "django.contrib.auth", "store"])
 os.makedirs("store/migrations", exist_ok=True)

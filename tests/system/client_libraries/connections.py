@@ -209,7 +209,7 @@ CLIENTS = (("javascript", script(languages.javascript, "javascript.mjs"), "http"
            ("javascript_by_websocket", script(languages.javascript, "javascript.mjs"), "ws", ["node", "--version"], (18, 0)),
            ("python", script(languages.python, "python.py"), "http", ["python3", "--version"], (3, 9)),
            ("sqlalchemy", script(languages.sqlalchemy, "sqlalchemy_engine.py"), "http", ["python3", "--version"], (3, 9)),
-           ("django", script(languages.django, "django_engine.py"), "http", ["python3", "--version"], (3, 10)),
+           ("django", script(languages.django, "django_engine.py"), "http", ["python3", "--version"], (3, 11)),
            ("go", compiled_go, "http", ["go", "version"], (1, 20)), ("go_by_websocket", compiled_go, "ws", ["go", "version"], (1, 20)),
            ("rust", compiled_rust, "http", ["cargo", "--version"], (1, 83)))
 

@@ -104,9 +104,7 @@ def pandas(folder):
 
 
 def django(folder):
-    write(folder, "rq/__init__.py", "")
-    write(folder, "rq/base.py", example("Django", 1))
-    return pip(folder, "Django==5.*", "libsql-client==0.3.*")
+    return pip(folder, "--no-compile", os.path.join(cases.ROOT, "packaging/django"))
 
 
 def go(folder, *packages):
@@ -169,7 +167,7 @@ def php(folder):
 LANGUAGES = (("JavaScript", javascript, ["node", "--version"], (18, 0)), ("Drizzle", drizzle, ["node", "--version"], (18, 0)),
              ("Prisma", prisma, ["node", "--version"], (20, 19)), ("Python", python, ["python3", "--version"], (3, 9)),
              ("SQLAlchemy", sqlalchemy, ["python3", "--version"], (3, 9)),
-             ("Django", django, ["python3", "--version"], (3, 10)), ("Go", go, ["go", "version"], (1, 20)),
+             ("Django", django, ["python3", "--version"], (3, 11)), ("Go", go, ["go", "version"], (1, 20)),
              ("Rust", rust, ["cargo", "--version"], (1, 83)), ("Java", java, ["java", "--version"], (16, 0)), ("PHP", php, ["php", "--version"], (8, 0)))
 SETUPS = (("Kysely", kysely, ["node", "--version"], (20, 0)), ("Knex", knex, ["node", "--version"], (18, 0)),
           ("TypeORM", typeorm, ["node", "--version"], (20, 0)), ("pandas", pandas, ["python3", "--version"], (3, 11)),

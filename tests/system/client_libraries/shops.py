@@ -53,7 +53,7 @@ def rust(folder):
 
 
 NEEDS = {drizzle: (["node", "--version"], (18, 0)), prisma: (["node", "--version"], (20, 19)), sqlalchemy: (["python3", "--version"], (3, 9)),
-         django: (["python3", "--version"], (3, 10)), golang: (["go", "version"], (1, 20)), rust: (["cargo", "--version"], (1, 83))}
+         django: (["python3", "--version"], (3, 11)), golang: (["go", "version"], (1, 20)), rust: (["cargo", "--version"], (1, 83))}
 
 
 def missing(test):

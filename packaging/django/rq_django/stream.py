@@ -1,0 +1,144 @@
+"""A Hrana stream over HTTP: the state of one SQLite connection. It never resends a request; that is rq-proxy's job."""
+
+import base64
+import http.client
+import json
+import selectors
+import sqlite3
+import ssl
+from typing import Any
+from urllib.parse import urlsplit
+
+Json = dict[str, Any]
+
+# The classes that Python's sqlite3 module raises for these result codes. All others are OperationalError.
+ERRORS: dict[str, type[sqlite3.Error]] = {
+    "SQLITE_CONSTRAINT": sqlite3.IntegrityError,
+    "SQLITE_MISMATCH": sqlite3.IntegrityError,
+    "SQLITE_TOOBIG": sqlite3.DataError,
+    "SQLITE_CORRUPT": sqlite3.DatabaseError,
+    "SQLITE_RANGE": sqlite3.ProgrammingError,
+}
+
+
+def error(code: str, message: str) -> sqlite3.Error:
+    """The exception for a Hrana error. Its sqlite_errorname is the code."""
+    exception = ERRORS.get("_".join(code.split("_")[:2]), sqlite3.OperationalError)(message)
+    exception.sqlite_errorname = code
+    return exception
+
+
+def error_of(failure: Json) -> sqlite3.Error:
+    return error(failure.get("code") or "SQLITE_ERROR", failure["message"])
+
+
+class Endpoint:
+    """A keep-alive connection to one URL."""
+
+    def __init__(self, url: str, timeout: float | None, tls: ssl.SSLContext | None) -> None:
+        parts = urlsplit(url)
+        self.url = url
+        self.path = parts.path.rstrip("/") + "/v3/pipeline" + ("?" + parts.query if parts.query else "")
+        self.http = (http.client.HTTPSConnection(parts.netloc, timeout=timeout, context=tls) if tls
+                     else http.client.HTTPConnection(parts.netloc, timeout=timeout))
+
+    def connect(self) -> None:
+        if self.http.sock is not None:
+            # An idle connection is readable only if the server has closed it.
+            with selectors.PollSelector() if hasattr(selectors, "PollSelector") else selectors.SelectSelector() as selector:
+                selector.register(self.http.sock, selectors.EVENT_READ)
+                if not selector.select(0):
+                    return
+            self.http.close()
+        try:
+            self.http.connect()
+        except OSError as e:
+            self.http.close()
+            raise error("SQLITE_CANTOPEN", f"cannot connect to rq at {self.url}: {e}. The statement was not sent") from e
+
+    def post(self, body: bytes, headers: dict[str, str]) -> tuple[int, bytes]:
+        self.connect()
+        try:
+            self.http.request("POST", self.path, body, headers)
+            response = self.http.getresponse()
+            return response.status, response.read()
+        except BaseException as e:
+            self.http.close()  # also after a signal: the next request must not read this one's response
+            if isinstance(e, OSError | http.client.HTTPException):
+                raise error("OUTCOME_UNKNOWN", f"no response from rq at {self.url}: {e}. "
+                            "A write or COMMIT may have been applied. Connect through rq-proxy to retry safely") from e
+            raise
+
+
+class Stream:
+    """Not thread-safe. After any error the stream keeps its last baton, as the protocol requires."""
+
+    def __init__(self, url: str, user: str, password: str, timeout: float | None, ca_file: str | None) -> None:
+        self.in_transaction = False
+        self._baton: str | None = None
+        self._timeout = timeout
+        self._tls = ssl.create_default_context(cafile=ca_file) if urlsplit(url).scheme == "https" else None
+        self._home = Endpoint(url, timeout, self._tls)
+        self._owner: Endpoint | None = None  # the node that has the transaction, if it announces its own URL
+        self._headers = {"Content-Type": "application/json"}
+        if user:
+            self._headers["Authorization"] = "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+
+    def request(self, request: Json) -> Json:
+        """Returns the request's result, or raises its error."""
+        document = self._pipeline([request, {"type": "get_autocommit"}])
+        result, autocommit = document["results"]
+        if autocommit["type"] == "ok":
+            self.in_transaction = not autocommit["response"]["is_autocommit"]
+        self._follow(document.get("base_url"))
+        if result["type"] == "error":
+            raise error_of(result["error"])
+        found: Json = result["response"]["result"]
+        return found
+
+    def close(self) -> None:
+        """Rolls back an open transaction. If the node is unreachable, the transaction expires there."""
+        try:
+            if self._baton is not None:
+                self._pipeline([{"type": "close"}])
+        except sqlite3.Error:
+            pass
+        finally:
+            self.in_transaction = False
+            for endpoint in filter(None, (self._home, self._owner)):
+                endpoint.http.close()
+
+    def _follow(self, base_url: str | None) -> None:
+        home = urlsplit(self._home.url)
+        # A change of scheme could send the password in plain text.
+        url = urlsplit(base_url)._replace(query=home.query).geturl() if base_url and urlsplit(base_url).scheme == home.scheme else None
+        if self._owner and self._owner.url != url:
+            self._owner.http.close()
+            self._owner = None
+        if url and not self._owner:
+            self._owner = Endpoint(url, self._timeout, self._tls)
+
+    def _pipeline(self, requests: list[Json]) -> Json:
+        body = json.dumps({"baton": self._baton, "requests": requests}, ensure_ascii=False, separators=(",", ":"))
+        # JSON has no infinity. These patterns can't occur inside a string, where quotes are escaped.
+        body = body.replace('"value":Infinity', '"value":1e999').replace('"value":-Infinity', '"value":-1e999')
+        endpoint = self._owner if self._owner and self.in_transaction else self._home
+        try:
+            status, text = endpoint.post(body.encode(), self._headers)
+        except sqlite3.Error:
+            self._follow(None)  # any other node can end the transaction
+            raise
+        try:
+            document = json.loads(text)
+        except ValueError:
+            document = None
+        if not isinstance(document, dict):
+            document = {}
+        if status == 200 and "results" in document:
+            self._baton = document.get("baton")
+            return document
+        detail = document.get("message") or text.decode(errors="replace").strip()[:500]
+        if status == 401:
+            raise error("SQLITE_AUTH", f"rq at {endpoint.url} rejected the request: {detail or 'wrong credentials'}. Check USER and PASSWORD")
+        code = document.get("code") or ("OUTCOME_UNKNOWN" if status >= 500 else "SQLITE_ERROR")
+        raise error(code, f"unexpected response from rq at {endpoint.url}: HTTP {status} {detail}")

@@ -1,0 +1,171 @@
+"""Tests of what rq_django adds to Django's SQLite backend, compared with that backend: python backend_tests.py URL [TEST...]."""
+
+import datetime as dt
+import decimal
+import os
+import sqlite3
+import sys
+import unittest
+import zoneinfo
+
+import django
+from django.conf import settings
+
+URL = sys.argv.pop(1)
+RQ = {"ENGINE": "rq_django", "NAME": URL, "USER": os.environ.get("RQ_USER", ""), "PASSWORD": os.environ.get("RQ_PASSWORD", "")}
+PLAIN = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
+settings.configure(USE_TZ=True, TIME_ZONE="UTC", DEFAULT_AUTO_FIELD="django.db.models.AutoField", DATABASES={
+    "default": RQ, "plain": PLAIN, "rq local": {**RQ, "TIME_ZONE": "America/New_York"}, "plain local": {**PLAIN, "TIME_ZONE": "America/New_York"}})
+django.setup()
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db import IntegrityError, OperationalError, connection, connections, models, transaction
+from django.db.models import F, Max, Value, Window, functions
+from rq_django import temporal
+
+ZONES = [*map(zoneinfo.ZoneInfo, ("UTC", "Europe/Berlin", "America/Chicago", "Australia/Lord_Howe", "Africa/Casablanca", "Asia/Kathmandu", "Pacific/Apia", "Etc/GMT-10")),
+         dt.timezone(-dt.timedelta(hours=5, minutes=17))]
+
+
+class Event(models.Model):
+    at = models.DateTimeField(null=True)
+    day = models.DateField(null=True)
+    time = models.TimeField(null=True)
+    span = models.DurationField(null=True)
+
+    class Meta:
+        app_label = "tests"
+
+
+def other(**changes):
+    return type(connections["default"])({**connection.settings_dict, **changes}, "other")
+
+
+def run(database, sql, parameters=None):
+    with database.cursor() as cursor:
+        return cursor.execute(sql, parameters).fetchall()
+
+
+class WithTable(unittest.TestCase):
+    def setUp(self):
+        for alias in ("default", "plain", "plain local"):
+            with connections[alias].schema_editor() as editor:
+                editor.create_model(Event)
+            self.addCleanup(run, connections[alias], "DROP TABLE tests_event")
+
+
+class Expressions(WithTable):
+    def fill(self, aliases, zone):
+        """Times around the zone's transitions, and at the ends of the range. After 2099, transitions repeat those of 400 years before."""
+        changes = [time for z in (zone, zoneinfo.ZoneInfo("America/New_York")) for time in temporal.transitions(z)[::37] + temporal.transitions(z)[-2:]]
+        changes += [time.replace(year=time.year + 400) for time in changes if time.year > 2090]
+        times = [time + dt.timedelta(microseconds=shift) for time in changes for shift in (-1, 0, 3600 * 10**6)]
+        times += [dt.datetime(*parts, tzinfo=dt.UTC) for parts in ((2, 1, 3), (1969, 12, 31, 23, 59, 59, 999999), (2021, 1, 3, 12), (2024, 2, 29, 1, 2, 3, 40), (9998, 7, 1))]
+        for alias in aliases:
+            Event.objects.using(alias).all().delete()
+            Event.objects.using(alias).bulk_create([Event(), *(Event(at=t, day=t.date(), time=t.time(), span=dt.timedelta(hours=7 * i - 30, microseconds=i % 3))
+                                                               for i, t in enumerate(times))])
+
+    def same(self, aliases, expressions):
+        """Compares the values as the database returns them: Django refuses to convert some times near a transition."""
+        found = []
+        for alias in aliases:
+            sql, parameters = Event.objects.order_by("id").values_list("at", *expressions).query.get_compiler(alias).as_sql()
+            found.append(run(connections[alias], sql, parameters))
+        self.assertGreater(len(found[1]), 5)
+        for ours, theirs in zip(*found, strict=True):
+            self.assertEqual(ours, theirs)
+
+    def test_time_zones(self):
+        for aliases, zones in ((("default", "plain"), ZONES), (("rq local", "plain local"), ZONES[:3])):
+            for zone in zones:
+                with self.subTest(zone=zone, stored=aliases[0]):
+                    self.fill(aliases, zone)
+                    self.same(aliases, [*(functions.Extract("at", part, tzinfo=zone) for part in (*temporal.EXTRACT, "quarter", "week_day")),
+                                        *(functions.Trunc("at", part, tzinfo=zone) for part in (*temporal.TRUNCATE, "quarter", "week")),
+                                        functions.TruncDate("at", tzinfo=zone), functions.TruncTime("at", tzinfo=zone)])
+
+    def test_arithmetic(self):
+        self.fill(("default", "plain"), ZONES[1])
+        later = F("at") + dt.timedelta(days=40, microseconds=1)
+        self.same(("default", "plain"), [
+            F("at") + F("span"), F("at") - F("span"), F("span") + F("at"), F("day") + F("span"), F("day") - F("span"), later - F("at"),
+            F("day") - Value(dt.date(2000, 1, 1)), F("time") - Value(dt.time(12, 0, 0, 5)), functions.TruncMinute("time"), functions.TruncWeek("day"),
+            models.ExpressionWrapper(F("span") / 4, models.FloatField()), functions.ExtractHour(later, tzinfo=ZONES[1]),
+            functions.ExtractHour(Window(functions.Lag("at"), order_by="id"), tzinfo=ZONES[1]), functions.ExtractYear("day").bitxor(-77)])
+        self.assertEqual(*(Event.objects.using(alias).aggregate(x=Max("at") + dt.timedelta(hours=1)) for alias in ("default", "plain")))
+
+    def test_local_date_in_a_constraint(self):
+        with connection.schema_editor() as editor:
+            editor.add_constraint(Event, models.UniqueConstraint(functions.TruncDate("at", tzinfo=ZONES[1]), name="daily"))
+        for hour in (21, 22):
+            Event.objects.create(at=dt.datetime(2024, 7, 1, hour, tzinfo=dt.UTC))
+        with self.assertRaises(IntegrityError):
+            Event.objects.create(at=dt.datetime(2024, 7, 2, 3, tzinfo=dt.UTC))
+
+    def test_missing_functions_fail(self):
+        for query in (Event.objects.filter(id__regex="1"), Event.objects.values(x=functions.MD5(Value("a"))), Event.objects.values(x=models.StdDev("id"))):
+            with self.assertRaisesRegex(OperationalError, "no such function"):
+                list(query)
+
+
+class Connections(WithTable):
+    def test_values(self):
+        for value in (None, True, 2**63 - 1, -2**63, 2.0, 0.1 + 0.2, 5e-324, float("inf"), float("-inf"), float("nan"), "", "a\0b", 'é😀"value":Infinity',
+                      b"", b"\0\xff", bytearray(b"abc"), decimal.Decimal("1.10"), dt.date(2020, 1, 2)):
+            self.assertEqual(*(repr(run(connections[alias], "SELECT %s, typeof(%s), '%%'", [value, value])) for alias in ("default", "plain")))
+        for value, error in ((2**63, OverflowError), (object(), django.db.ProgrammingError), ("\ud800", UnicodeEncodeError)):
+            with self.assertRaises(error):
+                run(connection, "SELECT %s", [value])
+
+    def test_executemany_stops_at_an_error(self):
+        with self.assertRaises(IntegrityError), connection.cursor() as cursor:
+            cursor.executemany("INSERT INTO tests_event(id) VALUES(%s)", [[n] for n in (*range(600), 0, 601)])
+        self.assertEqual(Event.objects.count(), 600)
+
+    def test_conflict(self):
+        with self.assertRaises(OperationalError) as caught, transaction.atomic():
+            count = Event.objects.count()
+            run(other(), "INSERT INTO tests_event(id) VALUES(7)")
+            Event.objects.create(id=count + 1)
+        self.assertEqual(caught.exception.__cause__.sqlite_errorname, "SQLITE_BUSY")
+        self.assertEqual(list(Event.objects.values_list("id", flat=True)), [7])
+
+    def test_close_rolls_back(self):
+        database = other()
+        database.set_autocommit(False)
+        run(database, "INSERT INTO tests_event(id) VALUES(1)")
+        database.close()
+        self.assertEqual(Event.objects.count(), 0)
+
+    def test_bad_settings(self):
+        for changes, error, text in (({"NAME": "db.sqlite3"}, ImproperlyConfigured, "must be an http"), ({"NAME": "ws://localhost:1"}, ImproperlyConfigured, "must be an http"),
+                                     ({"NAME": URL.replace("//", "//a:b@")}, ImproperlyConfigured, "USER and PASSWORD"),
+                                     ({"OPTIONS": {"auth_token": "x"}}, ImproperlyConfigured, "unknown key 'auth_token'"),
+                                     ({"NAME": URL + "/wrong"}, OperationalError, "HTTP 404"), ({"PASSWORD": "wrong"}, OperationalError, "Check USER and PASSWORD")):
+            with self.subTest(changes), self.assertRaisesRegex(error, text):
+                other(**changes).ensure_connection()
+
+    def test_tests_never_erase_other_data(self):
+        Event.objects.create()
+        for name, text in ((None, "Tests need their own"), (URL, "left unchanged")):
+            with self.assertRaisesRegex(ImproperlyConfigured, text):
+                other(TEST={"NAME": name}).creation._create_test_db(0, autoclobber=True)
+        with self.assertRaisesRegex(ImproperlyConfigured, "left unchanged"):
+            other().creation._destroy_test_db(URL, 0)
+        self.assertEqual(Event.objects.count(), 1)
+
+    def test_dbshell(self):
+        connection.client.runshell(["INSERT INTO tests_event(id) VALUES(3)"])
+        self.assertEqual(Event.objects.get().id, 3)
+
+    def test_closed_connection(self):
+        database = other()
+        cursor = database.cursor().cursor
+        database.close()
+        with self.assertRaises(sqlite3.ProgrammingError):
+            cursor.execute("SELECT 1")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+"""Django's backend in packaging/django: installation, its own tests, and Django's test suite compared with plain SQLite.
+
+Run this with .venv/bin/python, which has Django. Django's source distribution comes from PyPI, and is kept in the user's cache.
+"""
+
+import glob
+import importlib.metadata
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import tomllib
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+from client_libraries.clients import run
+from client_libraries.languages import Balancer
+from cluster_nodes import Cluster, query, wait_for
+from http_api.http_tls import make_certificates
+from rqnode import NodeError
+
+DJANGO = importlib.metadata.version("Django")    # pinned in packaging/build-deps.sh
+PACKAGE = os.path.join(cases.ROOT, "packaging/django")
+SOURCES = os.path.join(cases.ROOT, "tests/clients/django")
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "rq" / ("django-" + DJANGO)
+SHORT = ["transactions", "transaction_hooks", "migrations.test_executor", "admin_custom_urls"]
+LONG = ["transactions", "transaction_hooks", "migrations", "migration_test_data_persistence", "schema", "fixtures", "backends.tests", "backends.base",
+        "admin_views", "admin_changelist", "admin_custom_urls", "admin_filters", "admin_inlines", "admin_ordering", "admin_utils", "admin_widgets",
+        "dates", "datetimes", "timezones", "db_functions.datetime", "expressions"]
+TRANSACTION = """
+import django, json, sys
+from django.conf import settings
+from django.db import connection, transaction
+settings.configure(DATABASES={"default": json.loads(sys.argv[1])})
+django.setup()
+with transaction.atomic():
+    for sql in ["CREATE TABLE IF NOT EXISTS t(a)"] + ["INSERT INTO t VALUES(1)"] * 3:
+        connection.cursor().execute(sql)
+"""
+
+
+def pip(*arguments):
+    run([sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check", *arguments], cases.ROOT)
+
+
+def installs_from_a_path(c):
+    """The other tests use this installation."""
+    pip("install", "--no-deps", "--upgrade", "--target", c.args.work, PACKAGE)
+    c.check(os.path.exists(c.args.work + "/rq_django/py.typed"), "the package is marked as typed")
+
+
+def installs_from_a_git_url(c):
+    """From a repository that has only the package, as it is in the working tree."""
+    with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
+        shutil.copytree(PACKAGE, top + "/rq/packaging/django", ignore=shutil.ignore_patterns("__pycache__"))
+        for command in (["init"], ["add", "."], ["commit", "--no-verify", "--no-gpg-sign", "-m", "package"]):
+            run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *command], top + "/rq")
+        pip("install", "--no-deps", "--target", top + "/installed", "git+file://%s/rq#subdirectory=packaging/django" % top)
+        modules = [sorted(glob.glob("*.py", root_dir=place + "/rq_django")) for place in (top + "/installed", PACKAGE)]
+        c.check(modules[0] == modules[1] != [], "installed: %s" % modules[0])
+
+
+def own_tests(c):
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as users:
+        json.dump([{"username": "app", "password": "secret", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}], users)
+        users.flush()
+        node = c.node("a", "-auth", users.name)
+        node.wait_ready()
+        environment = {**os.environ, "RQ_USER": "app", "RQ_PASSWORD": "secret", "PATH": os.path.dirname(c.args.rqd) + os.pathsep + os.environ["PATH"]}
+        done = subprocess.run([sys.executable, os.path.join(SOURCES, "backend_tests.py"), "http://" + node.address()], env=environment,
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, check=False)
+    c.check(done.returncode == 0, done.stderr[-6000:])
+
+
+def transaction(c, **database):
+    """Runs one with these settings. Returns its error output."""
+    return subprocess.run([sys.executable, "-c", TRANSACTION, json.dumps({"ENGINE": "rq_django", **database})], cwd=c.args.work,
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False).stderr
+
+
+def with_a_private_ca(c):
+    with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
+        make_certificates(top)
+        node = c.node("a", "-http-cert", top + "/http-cert.pem", "-http-key", top + "/http-key.pem")
+        url = "https://localhost:%d" % node.http_port
+
+        def trusted():
+            if said := transaction(c, NAME=url, OPTIONS={"ca_file": top + "/http-ca.pem"}):
+                raise NodeError(said[-300:])
+            return True
+        wait_for("a transaction over HTTPS", 120, trusted, 0.5)
+        said = transaction(c, NAME=url)
+        c.check("CERTIFICATE_VERIFY_FAILED" in said and "was not sent" in said, "without the CA: " + said[-300:])
+
+
+def behind_a_round_robin_balancer(c):
+    """A transaction continues at the URL that its node announces."""
+    cluster = Cluster(c.args.rqd, 3, c.args.dir, c.args.flag)
+    c.nodes.extend(cluster)
+    for node in cluster:
+        node.command[-1:-1] = ["-http-self-url", "http://" + node.address()]
+    cluster.start()
+    cluster.wait_ready()
+    with Balancer(cluster) as balancer:
+        said = transaction(c, NAME="http://127.0.0.1:%d" % balancer.server_port)
+        balancer.shutdown()
+    c.check(not said and query(cluster[0], "SELECT count(*) FROM t") == [(3,)], said[-600:])
+
+
+def django_tests():
+    """The directory of Django's tests."""
+    if not CACHE.exists():
+        CACHE.parent.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=CACHE.parent) as top:
+            pip("download", "--no-deps", "--no-binary", "Django", "--dest", top, "Django==" + DJANGO)
+            with tarfile.open(glob.glob(top + "/*.tar.gz")[0]) as archive:
+                archive.extraction_filter = getattr(tarfile, "data_filter", None)
+                archive.extractall(top, (member for member in archive if member.name.split("/")[1:2] == ["tests"]))
+            os.rename(os.path.join(top, CACHE.name), CACHE)
+    return CACHE / "tests"
+
+
+def outcomes(c, urls):
+    """{test: [outcome, detail]} on these nodes, or on SQLite files if there are none."""
+    with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
+        path = os.path.join(top, "outcomes.json")
+        done = subprocess.run([sys.executable, django_tests() / "runtests.py", "--settings", "suite_settings", "--parallel", "1", "--noinput", *c.args.label],
+                              env={**os.environ, "OUTCOMES": path, "RQ_URLS": " ".join(urls)}, cwd=top,
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=7200, check=False)
+        c.need(os.path.exists(path), "Django's tests didn't run: %s" % done.stderr[-3000:])
+        with open(path, encoding="utf-8") as f:
+            return json.load(f)
+
+
+def djangos_tests_as_on_sqlite(c):
+    nodes = [c.node(name) for name in ("default", "other")]
+    for node in nodes:
+        node.wait_ready()
+    with open(os.path.join(SOURCES, "known_failures.toml"), "rb") as f:
+        known = {test: group for group in tomllib.load(f)["failure"] for test in group["tests"]}
+    ours, theirs = outcomes(c, ["http://" + node.address() for node in nodes]), outcomes(c, [])
+    # SQLite skips some classes that need several connections. A skipped class has one entry, for its setUpClass.
+    absent = [test for test in theirs if test not in ours and theirs[test][0] != "skipped"]
+    c.check(not absent, "tests that didn't run on rq: %s" % absent)
+    for test, (outcome, detail) in sorted(ours.items()):
+        plain = theirs.get(test, ["not run"])[0]
+        if test in known:
+            c.check(outcome == "failed" and known[test]["error"] in detail, "%s is a known failure, but: %s %s" % (test, outcome, detail[-1500:]))
+        else:
+            c.check(outcome in ("passed", plain), "%s: %s on SQLite, %s on rq: %s" % (test, plain, outcome, detail[-1500:]))
+    for name, found in (("rq", ours), ("SQLite", theirs)):
+        kinds = [outcome for outcome, _ in found.values()]
+        print("%s: %s" % (name, ", ".join("%s %d" % (kind, kinds.count(kind)) for kind in sorted(set(kinds)))))
+    c.check(sum(outcome == "passed" for outcome, _ in ours.values()) > len(ours) / 2, "most tests are skipped or fail")
+    c.check(not query(nodes[0], r"SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite\_%' ESCAPE '\'"), "the test database is empty afterwards")
+
+
+def main():
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/rq_django"), help="where the package is installed")
+    parser.add_argument("--long", action="store_true", help="all of Django's migrations, admin and transaction tests, and those of dates and expressions")
+    parser.add_argument("--label", action="append", help="run these of Django's tests instead")
+    args = parser.parse_args()
+    args.work = os.path.abspath(args.work)
+    os.environ["PYTHONPATH"] = args.work + os.pathsep + SOURCES
+    args.label = args.label or (LONG if args.long else SHORT)
+    args.only = args.only and ["from_a_path", *args.only]
+    tests = [installs_from_a_path, installs_from_a_git_url, own_tests, with_a_private_ca, behind_a_round_robin_balancer, djangos_tests_as_on_sqlite]
+    return cases.main(tests, cases.Case, args)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
