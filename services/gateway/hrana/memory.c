@@ -245,6 +245,15 @@ int hrana_memory_replay(hrana_memory *m, uint32_t step, bool in_transaction, cal
         return 1;
 }
 
+bool hrana_memory_skips_write(const hrana_memory *m) {
+        for (size_t at = m->at; at < m->known.size; at += KNOWN_HEAD_BYTES + rq_get_u32(m->known.data + at + 8)) {
+                const uint64_t place = rq_get_u64(m->known.data + at);
+                if (place > m->place && place >> 32 == m->request)
+                        return true;
+        }
+        return false;
+}
+
 /* --- what this attempt leaves --------------------------------------------------------- */
 
 static rq_err put_told(hrana_memory *m, uint8_t kind, unsigned status, rq_bytes document) {

@@ -44,6 +44,9 @@ static inline bool hrana_memory_is_empty(const hrana_memory *m) { return m->know
 
 /* As session_protocol.before_call: supplies the result that the call had in an earlier attempt, or names it. */
 int hrana_memory_replay(hrana_memory *m, uint32_t step, bool in_transaction, call *c, call_result *ret_result);
+/* Whether an earlier attempt has written at a later place of the request at hand. A baton has no savepoints, so a retry
+ * may fail to cut a text at the RELEASE that committed. */
+bool hrana_memory_skips_write(const hrana_memory *m);
 /* Gives the call the key that it needs if it becomes a log entry. Errors: RQ_ENOMEM. */
 rq_err hrana_memory_name(hrana_memory *m, call *c);
 /* Records the result of a call that was made. Errors: RQ_ENOMEM. */

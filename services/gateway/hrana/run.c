@@ -247,7 +247,10 @@ static void on_result(session_work *work, const session_result *result) {
                 run->error = result->call->fields.error;
                 run->has_written |= result->call->via_log;
         }
-        if (result->code == ERROR_SQLITE_ABORT && !rq_uuid_is_zero(&run->lost) &&
+        if (run->request->kind == HRANA_SEQUENCE && run->memory != NULL && hrana_memory_skips_write(run->memory))
+                step_refused(run, "an earlier attempt has applied a part of this text, and the rest is unknown",
+                             ERROR_OUTCOME_UNKNOWN, ERROR_OUTCOME_UNKNOWN);
+        else if (result->code == ERROR_SQLITE_ABORT && !rq_uuid_is_zero(&run->lost) &&
             rq_uuid_equal(&run->lost, &work->session->transaction))
                 step_refused(run,
                              "database is locked: the transaction was lost with the connection to its node, and none "
@@ -279,7 +282,9 @@ static int before_call(session_work *work, call *c, call_result *ret_result) {
         hrana_run *run = (hrana_run *) work;
         if (run->memory == NULL || c->kind == CALL_RESOLVE)
                 return 0;
-        const int r = hrana_memory_replay(run->memory, run->step, session_in_transaction(work->session), c, ret_result);
+        /* A sequence has one step, and each of its parts may be a write. No other request has parts. */
+        const int r = hrana_memory_replay(run->memory, run->step + work->part, session_in_transaction(work->session), c,
+                                          ret_result);
         if (r == 0 && run->has_replayed && run->is_retried)
                 disown_temporary(work->session, c);
         run->has_replayed = r > 0;

@@ -70,7 +70,7 @@ static void run(session_work *w, rq_bytes sql, bool may_cut);
 
 /* done: NULL if the action follows a command, and is not DO_REPORT. */
 static void respond(session_work *w, session_action action, const call_result *done) {
-        session_result result = { .call = done, .is_partial = w->is_partial };
+        session_result result = { .call = done, .is_partial = w->part > 0 };
         char text[512];
         if (action > DO_REPORT) {
                 (void) snprintf(text, sizeof text, "%s%s", failures[action].text,
@@ -90,7 +90,7 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.error = ERROR_TRANSACTION_CONFLICT;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {
                 w->text = RQ_TAKE(w->rest, (rq_bytes) {0});
-                w->is_partial = true;
+                w->part++;
                 run(w, w->text, true);
                 return;
         } else if (action == DO_REPORT) {
@@ -435,7 +435,7 @@ static void run(session_work *w, rq_bytes sql, bool may_cut) {
 static void begin_statement(session_work *w) {
         w->text = w->rest = (rq_bytes) {0};
         w->move = SQL_STAYS;
-        w->is_partial = false;
+        w->part = 0;
         w->sequel = w->sequel == SEQUEL_TRANSACTION ? SEQUEL_NONE : w->sequel;
 }
 

@@ -56,6 +56,7 @@ struct session_work {
         uint32_t settings;       /* number of PRAGMAs that were put before them, whose results come first */
         session_sequel sequel;
         call_kind kind;          /* of the current call */
+        uint32_t part;           /* of a text that is cut, from 0 */
         bool waiting;            /* on_result() is still to come */
         bool no_memory;          /* the protocol sets it, too */
 
@@ -63,7 +64,6 @@ struct session_work {
         sql_move move;           /* of the current statement */
         rq_bytes savepoint;      /* that it names */
         rq_bytes text, rest;     /* SQL that replaces put(), and what is left of a text that was cut */
-        bool is_partial;
         bool may_be_logged;      /* the current call may become a log entry */
         bool in_call_start;
 };

@@ -255,6 +255,22 @@ def commits_with_a_key(c):
     c.check(query(a, "SELECT v FROM t ORDER BY v") == [(i,) for i in range(4)], "what is there: %s" % query(a, "SELECT v FROM t"))
 
 
+def sequences_with_a_key(c):
+    """Each part of a text that ends a transaction is a write of its own."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v)")
+    for i, (before, within, end) in enumerate((([], [execute("BEGIN")], "COMMIT"), ([execute("BEGIN")], [], "COMMIT"), ([], [execute("SAVEPOINT a")], "RELEASE a"),
+                                               ([execute("SAVEPOINT a")], [], "RELEASE a"))):
+        s = Stream(node)
+        s.send(*before)
+        s.headers = {"Idempotency-Key": "sequence %d" % i}
+        text = {"type": "sequence", "sql": "INSERT INTO t VALUES(1); %s; INSERT INTO t VALUES(2); BEGIN; INSERT INTO t VALUES(3)" % end}
+        first, again = ([r.get("error", {}).get("code") for r in json.loads(s.answer(*within, text, execute("COMMIT")).body)["results"]] for _ in range(2))
+        c.check(not any(first) and (again[0] == "OUTCOME_UNKNOWN" if i == 3 else again == first), "case %d: %s, then %s" % (i, first, again))
+        c.check(query(node, "SELECT v FROM t") == [(1,), (2,), (3,)], "case %d: %s" % (i, query(node, "SELECT v FROM t")))
+        write(node, "DELETE FROM t")
+
+
 def another_leader(c):
     """What a session remembers outlives the leader, and so does a transaction that is open at another node."""
     cluster = c.started(3)
@@ -335,4 +351,4 @@ def what_nothing_heeds(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, new_gateway, at_another_node, commits_with_a_key, another_leader, recovered, what_nothing_heeds), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, new_gateway, at_another_node, commits_with_a_key, sequences_with_a_key, another_leader, recovered, what_nothing_heeds), cases.Case, cases.arguments(__doc__).parse_args()))
