@@ -26,6 +26,7 @@ rq_err socket_relay_append(rq_buf *members, const socket_relay *relay);
 bool socket_relay_read(const json_node *body, socket_relay *ret_relay);
 
 #define SOCKET_REPORT_HEADER "X-Rq-Socket"
+#define SOCKET_REPORT_FIELD "x-rq-socket"
 
 /* That header of the response to such a request; it is absent if both members are 0. */
 typedef struct socket_report {

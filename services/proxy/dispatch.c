@@ -2,6 +2,7 @@
 
 #include "cluster/fetch.h"
 #include "core/header_lines.h"
+#include "hrana/hrana.h"
 #include "hrana/socket_message.h"
 #include "relay/changes.h"
 #include "relay/forward.h"
@@ -23,7 +24,7 @@ static void on_headers(void *arg, http_conn *conn) {
         case TRAFFIC_HRANA_PIPELINE:
         case TRAFFIC_HRANA_CURSOR:
         case TRAFFIC_HRANA_SOCKET:
-                http_refuse(conn, 501, ERROR_UNSUPPORTED, "this build of rq-proxy does not serve Hrana streams");
+                hrana_proxy_begin(p, conn, &t);
                 return;
         case TRAFFIC_PROXY_STATUS:
         case TRAFFIC_PROXY_READY:

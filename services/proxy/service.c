@@ -7,6 +7,7 @@
 #include "cluster/call.h"
 #include "cluster/members.h"
 #include "dispatch.h"
+#include "hrana/hrana.h"
 #include "relay/changes.h"
 #include "tls/tls_watch.h"
 
@@ -120,6 +121,7 @@ void proxy_service_stop(proxy_service *s, void (*on_stopped)(void *arg), void *a
         s->on_stopped_arg = arg;
         s->stop_left_us = s->proxy.config->timeout_us;
         rq_timer_set(&s->stop_timer, 0);
+        hrana_proxy_stop(s->proxy.hrana);
         http_server_stop(s->http, on_stopped, arg);
 }
 
@@ -146,6 +148,8 @@ rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_servic
         if (r >= 0)
                 r = calls_new(p, &p->calls);
         if (r >= 0)
+                r = hrana_proxy_new(p, &p->hrana);
+        if (r >= 0)
                 r = open_http(s, problem);
         if (r < 0) {
                 (void) proxy_service_free(s);
@@ -163,6 +167,7 @@ proxy_service *proxy_service_free(proxy_service *s) {
         proxy *p = &s->proxy;
         p->stopping = true;
         (void) http_server_free(s->http); /* ends every client's request */
+        (void) hrana_proxy_free(p->hrana);
         (void) calls_free(p->calls);
         (void) members_free(p->members);
         (void) nodes_free(p->nodes);

@@ -1,0 +1,32 @@
+/* The stored SQL of HTTP streams between two requests. A set is taken out by its name, which works once. */
+#ifndef RQ_PROXY_HRANA_KEPT_TEXTS_H
+#define RQ_PROXY_HRANA_KEPT_TEXTS_H
+
+#include "base/list.h"
+#include "base/table.h"
+#include "hrana/texts.h"
+
+/* Beyond a limit, the least recently used stream expires. */
+enum {
+        KEPT_STREAMS_MAX = 10000,
+        KEPT_BYTES_MAX   = 64 * 1024 * 1024,
+        KEPT_IDLE_S      = 600,
+};
+
+typedef struct kept_texts {
+        rq_table by_name;
+        rq_list by_age;
+        size_t bytes;
+        uint64_t last_name;
+} kept_texts;
+
+void kept_texts_init(kept_texts *kept);
+void kept_texts_done(kept_texts *kept);
+
+/* Takes the texts. *ret_name is never 0. Errors: RQ_ENOMEM (the caller still owns them). */
+rq_err kept_texts_put(kept_texts *kept, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name);
+
+/* false: they have expired, or were taken before. */
+bool kept_texts_take(kept_texts *kept, uint64_t name, uint64_t now_us, hrana_texts *ret_texts);
+
+#endif

@@ -1,0 +1,18 @@
+/* The state that all streams share. Private to this directory. */
+#ifndef RQ_PROXY_HRANA_SHARED_H
+#define RQ_PROXY_HRANA_SHARED_H
+
+#include "base/keyed_hash.h"
+#include "hrana/kept_texts.h"
+#include "state/proxy.h"
+
+typedef struct hrana_proxy {
+        proxy *proxy;
+        rq_hash_key key;  /* seals batons; a restart invalidates them */
+        kept_texts kept;
+        rq_list sockets;
+        rq_list discards; /* calls of stream_call_discard() */
+        bool stopping;
+} hrana_proxy;
+
+#endif

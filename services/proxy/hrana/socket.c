@@ -1,0 +1,261 @@
+#include "hrana/socket.h"
+
+#include "base/cleanup.h"
+#include "core/header_lines.h"
+#include "hrana/results.h"
+#include "hrana/socket_streams.h"
+#include "server/websocket_conn.h"
+
+enum { TOKEN_BYTES_MAX = 1024 };
+
+static const char no_memory[] = "rq-proxy could not buffer this message, try again";
+
+/* Sends a pipeline without requests. Its status tells whether the node accepts the header lines and the URL. */
+static rq_err start_check(client_socket *s, stream_call_done *done) {
+        s->check.done = done;
+        return stream_call_start(&s->check, &(stream_position) {0}, false, rq_bytes_text("\"requests\":[]"));
+}
+
+/* --- hello ------------------------------------------------------------------------------ */
+
+static void refuse_hello(client_socket *s, const call_response *response, const stream_failure *failure) {
+        static const stream_failure unauthorized = { 401, ERROR_UNAUTHORIZED, "AUTH_JWT_INVALID",
+                                                     "no user with the permission query has this token" };
+        static const stream_failure slowed = {
+                429, ERROR_RATE_LIMITED, "SQLITE_BUSY",
+                "too many wrong passwords for this user from this address, wait, and try again",
+        };
+        RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
+        const bool is_transient = failure != NULL || error_code_effect(response->error) == EFFECT_RETRY;
+        if (failure == NULL && (response->status == 401 || response->status == 429))
+                failure = response->status == 401 ? &unauthorized : &slowed;
+        rq_err r = socket_put_error(&error, response, failure);
+        if (r >= 0)
+                r = hrana_message_hello_error(&message, s->encoding, rq_buf_bytes(&error));
+        socket_send(s, r, &message);
+        socket_end(s, is_transient ? WEBSOCKET_TRY_LATER : WEBSOCKET_NORMAL, "");
+}
+
+static void on_hello_checked(void *arg, const call_response *response, const stream_failure *failure) {
+        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
+        client_socket *s = arg;
+        socket_enter(s);
+        s->is_greeted = failure == NULL && response->status == 200;
+        if (s->is_greeted)
+                socket_send(s, hrana_message_hello_ok(&message, s->encoding), &message);
+        else
+                refuse_hello(s, response, failure);
+        socket_leave(s);
+}
+
+/* A token that can't be a header value is no user's, and counts as none. It must not add header lines. */
+static bool fits_header(rq_bytes token) {
+        for (size_t i = 0; i < token.size; i++)
+                if (token.data[i] <= ' ' || token.data[i] > '~')
+                        return false;
+        return token.size > 0 && token.size <= TOKEN_BYTES_MAX;
+}
+
+static void take_hello(client_socket *s, rq_bytes token) {
+        rq_err r = RQ_OK;
+        header_remove(&s->scope.fields, "authorization");
+        if (fits_header(token))
+                r = rq_buf_printf(&s->scope.fields, "Authorization: Bearer %.*s\r\n", (int) token.size,
+                                  (const char *) token.data);
+        if (r < 0 || start_check(s, on_hello_checked) < 0)
+                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+}
+
+/* --- messages --------------------------------------------------------------------------- */
+
+static void take_message(client_socket *s, rq_bytes text) {
+        rq_arena *arena = rq_arena_new();
+        hrana_message message;
+        bool is_readable = false;
+        if (arena == NULL || hrana_message_read(arena, s->encoding, text, &message, &is_readable) < 0)
+                socket_end(s, WEBSOCKET_TOO_BIG, "no memory for this message");
+        else if (!is_readable)
+                socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
+                           s->encoding == HRANA_JSON ? "a message isn't JSON" : "a message isn't Protobuf");
+        else if (message.kind == HRANA_HELLO)
+                take_hello(s, message.token);
+        else if (message.kind == HRANA_UNKNOWN || !s->is_greeted)
+                socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
+                           s->is_greeted ? "a message is a hello or a request" : "the first message is a hello");
+        else
+                socket_streams_take(s, &message);
+        (void) rq_arena_free(arena);
+}
+
+static void take_frame(client_socket *s, websocket_kind kind, rq_bytes text) {
+        if (kind == WEBSOCKET_PING)
+                websocket_send(s->conn, WEBSOCKET_PONG, text);
+        else if (kind == WEBSOCKET_CLOSE)
+                socket_end(s, WEBSOCKET_NORMAL, "");
+        else if (kind == (s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY))
+                take_message(s, text);
+        else if (kind != WEBSOCKET_PONG)
+                socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
+                           s->encoding == HRANA_JSON ? "messages are text" : "messages are binary");
+}
+
+static bool takes_messages(client_socket *s) {
+        return !socket_is_blocked(s) && s->check.call == NULL && s->waiting_count < HRANA_SOCKET_REQUESTS_MAX;
+}
+
+static size_t unread_bytes(const client_socket *s) {
+        return s->frames.in.size - s->frames.at + s->frames.fragments.size;
+}
+
+static void take_frames(client_socket *s) {
+        websocket_kind kind;
+        rq_bytes text;
+        int r = 0;
+        while (takes_messages(s) &&
+               (r = websocket_next(&s->frames, s->is_greeted ? SPOOL_BYTES_MAX : HRANA_HELLO_BYTES_MAX, &kind,
+                                   &text)) > 0)
+                take_frame(s, kind, text);
+        if (r == RQ_ETOOBIG)
+                socket_end(s, WEBSOCKET_TOO_BIG,
+                           s->is_greeted ? "a message is larger than 64 MiB"
+                                         : "the first message is larger than 4 KiB");
+        else if (r < 0 && r != RQ_ENOMEM)
+                socket_end(s, WEBSOCKET_AGAINST_PROTOCOL, "a frame is malformed");
+        else if (r < 0 || !socket_charge(s, &s->frame_bytes, unread_bytes(s)))
+                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+}
+
+/* --- the connection --------------------------------------------------------------------- */
+
+static void free_socket(client_socket *s) {
+        socket_streams_end(s);
+        stream_call_cancel(&s->check);
+        (void) socket_charge(s, &s->frame_bytes, 0);
+        rq_list_remove(&s->node);
+        hrana_texts_done(&s->texts);
+        websocket_done(&s->frames);
+        scope_done(&s->scope);
+        free(s);
+}
+
+static bool is_idle(const client_socket *s) {
+        return s->check.call == NULL && unread_bytes(s) == 0 && socket_streams_are_idle(s);
+}
+
+static void on_leave(client_socket *s) {
+        if (s->is_upgraded) {
+                take_frames(s);
+                if (s->hrana->stopping && is_idle(s))
+                        socket_end(s, WEBSOCKET_GOING_AWAY, "rq-proxy is stopping");
+                if (s->conn != NULL)
+                        http_conn_throttle(s->conn, !takes_messages(s));
+        }
+        s->depth = 0;
+        if (s->conn == NULL)
+                free_socket(s);
+}
+
+static void upgrade(client_socket *s) {
+        s->is_upgraded = true;
+        websocket_upgrade(s->conn, s->protocol);
+}
+
+static http_conn *detach(client_socket *s) {
+        http_conn_set_data(s->conn, NULL);
+        return RQ_TAKE(s->conn, NULL);
+}
+
+/* A node refuses a foreign origin or a bad parameter before it looks at credentials. Other refusals are for hello. */
+static void on_handshake_checked(void *arg, const call_response *response, const stream_failure *failure) {
+        client_socket *s = arg;
+        socket_enter(s);
+        if (failure != NULL)
+                http_refuse(detach(s), 503, ERROR_UNAVAILABLE, failure->text);
+        else if (response->status == 400 || response->status == 403)
+                (void) exchange_respond(s->hrana->proxy, detach(s), response, response->body, (rq_bytes) {0});
+        else
+                upgrade(s);
+        socket_leave(s);
+}
+
+static void on_complete(exchange *ex) {
+        client_socket *s = (client_socket *) ex;
+        const origin_fields *page = &http_conn_request(s->conn)->page;
+        socket_enter(s);
+        if (page->origin.size == 0 && page->fetch_site.size == 0 && s->scope.query.size == 0)
+                upgrade(s);
+        else if (start_check(s, on_handshake_checked) < 0)
+                exchange_refuse(s->hrana->proxy, detach(s), RQ_ENOMEM);
+        socket_leave(s);
+}
+
+static void on_body(exchange *ex, rq_bytes piece) {
+        client_socket *s = (client_socket *) ex;
+        socket_enter(s);
+        if (s->is_upgraded && websocket_take(&s->frames, piece) < 0)
+                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+        socket_leave(s);
+}
+
+static void on_drained(exchange *ex) {
+        client_socket *s = (client_socket *) ex;
+        socket_enter(s);
+        if (RQ_TAKE(s->is_held, false))
+                socket_streams_resume(s);
+        socket_leave(s);
+}
+
+static void on_gone(exchange *ex) {
+        client_socket *s = (client_socket *) ex;
+        socket_enter(s);
+        s->conn = NULL;
+        socket_leave(s);
+}
+
+/* A node takes a WebSocket's credentials from hello alone. It checks the origin of a POST, as of a handshake, only if
+ * the request has no Content-Type. A key would make all requests of the socket count as one. */
+static void remove_handshake_fields(client_socket *s) {
+        static const char *const names[] = { "authorization", "content-type", "idempotency-key" };
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+                header_remove(&s->scope.fields, names[i]);
+}
+
+void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
+        static const exchange_events events = {
+                .on_body = on_body, .on_complete = on_complete, .on_drained = on_drained, .on_gone = on_gone,
+        };
+        const char *protocol = hrana_socket_protocol(http_conn_request(conn)->websocket_protocols);
+        if (protocol == NULL) {
+                http_refuse(conn, 400, ERROR_INVALID_REQUEST,
+                            "this path is for WebSockets that speak hrana3-protobuf, hrana3, hrana2 or hrana1");
+                return;
+        }
+        client_socket *s = malloc(sizeof *s);
+        if (s == NULL) {
+                exchange_refuse(h->proxy, conn, RQ_ENOMEM);
+                return;
+        }
+        *s = (client_socket) {
+                .ex = { .events = &events }, .hrana = h, .conn = conn, .on_leave = on_leave, .protocol = protocol,
+                .encoding = hrana_socket_encoding(protocol), .check = { .hrana = h, .scope = &s->scope, .arg = s },
+        };
+        rq_list_init(&s->streams);
+        rq_list_append(&h->sockets, &s->node);
+        if (scope_init(&s->scope, conn, t) < 0) {
+                free_socket(s);
+                exchange_refuse(h->proxy, conn, RQ_ENOMEM);
+                return;
+        }
+        remove_handshake_fields(s);
+        http_conn_set_data(conn, &s->ex);
+}
+
+void socket_close_idle(hrana_proxy *h) {
+        for (rq_list *node = h->sockets.next, *next; node != &h->sockets; node = next) {
+                client_socket *s = RQ_LIST_ENTRY(node, client_socket, node);
+                next = node->next;
+                socket_enter(s);
+                socket_leave(s);
+        }
+}

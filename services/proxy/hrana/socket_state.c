@@ -1,0 +1,84 @@
+#include "hrana/socket_state.h"
+
+#include "base/cleanup.h"
+#include "hrana/node_response.h"
+#include "hrana/results.h"
+#include "server/fields.h"
+#include "server/websocket_conn.h"
+
+void socket_enter(client_socket *s) { s->depth++; }
+
+void socket_leave(client_socket *s) {
+        if (s->depth > 1)
+                s->depth--;
+        else
+                s->on_leave(s);
+}
+
+bool socket_charge(const client_socket *s, size_t *charged_bytes, size_t size) {
+        spool_budget *budget = &s->hrana->proxy->buffers;
+        size = size > SPOOL_FREE_BYTES ? size : 0;
+        const size_t total = budget->used_bytes - *charged_bytes + size;
+        if (size > *charged_bytes && total > SPOOL_BUDGET_BYTES)
+                return false;
+        budget->used_bytes = total;
+        *charged_bytes = size;
+        return true;
+}
+
+bool socket_is_blocked(client_socket *s) {
+        if (s->conn == NULL)
+                return true;
+        s->is_held |= http_conn_queued(s->conn) > HRANA_SOCKET_QUEUED_BYTES_MAX;
+        return s->is_held;
+}
+
+void socket_end(client_socket *s, unsigned code, const char *why) {
+        http_conn *conn = RQ_TAKE(s->conn, NULL);
+        if (conn == NULL)
+                return;
+        http_conn_set_data(conn, NULL);
+        http_conn_throttle(conn, false);
+        websocket_close(conn, code, why);
+}
+
+void socket_send(client_socket *s, rq_err r, const rq_buf *message) {
+        if (r < 0)
+                socket_end(s, WEBSOCKET_TRY_LATER,
+                           "a response could not be encoded: the request may have taken effect");
+        else if (s->conn != NULL)
+                websocket_send(s->conn, s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY,
+                               rq_buf_bytes(message));
+}
+
+void socket_respond(client_socket *s, const hrana_request *request, rq_bytes result) {
+        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
+        socket_send(s, hrana_message_response(&message, s->encoding, request, result), &message);
+}
+
+void socket_fail(client_socket *s, const hrana_request *request, rq_bytes error) {
+        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
+        socket_send(s, hrana_message_response_error(&message, s->encoding, request->id, error), &message);
+}
+
+void socket_refuse(client_socket *s, const hrana_request *request, const char *text) {
+        RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
+        const rq_err r = hrana_error_append_text(&error, rq_bytes_text(text), "HRANA_PROTO_ERROR",
+                                                 ERROR_INVALID_REQUEST);
+        if (r >= 0)
+                socket_fail(s, request, rq_buf_bytes(&error));
+        else
+                socket_send(s, r, &error);
+}
+
+rq_err socket_put_error(rq_buf *out, const call_response *response, const stream_failure *failure) {
+        if (failure != NULL)
+                return hrana_error_append_text(out, rq_bytes_text(failure->text), failure->code, failure->error);
+        if (node_response_is_error(response->body))
+                return rq_buf_append_bytes(out, response->body);
+        rq_bytes rest = response->body;
+        const rq_bytes line = field_take(&rest, '\n');
+        const bool is_transient = error_code_effect(response->error) == EFFECT_RETRY;
+        return hrana_error_append_text(out, line.size > 0 ? line : rq_bytes_text("the node refused the request"),
+                                       is_transient ? "SQLITE_BUSY" : "SQLITE_ERROR", response->error);
+}

@@ -1,0 +1,356 @@
+#include "hrana/socket_streams.h"
+
+#include "base/cleanup.h"
+#include "core/header_lines.h"
+#include "hrana/node_request.h"
+#include "hrana/node_response.h"
+#include "hrana/relayed.h"
+
+typedef struct waiting_request {
+        struct waiting_request *next;
+        hrana_request request; /* without its statements */
+        rq_buf members;        /* of the body for a node */
+        size_t charged_bytes;
+} waiting_request;
+
+typedef struct socket_stream {
+        rq_list node;
+        client_socket *socket;
+        int32_t id;
+        stream_position position;
+        stream_call call;      /* for the first request */
+        waiting_request *first, *last;
+        /* A call has failed, and the stream's state is unknown. The client may have sent statements that rely on it. */
+        bool is_broken;
+        uint32_t sequels;      /* that end with the stream, if it is closed now */
+        uint32_t statement_requests;
+        bool had_batch;
+        bool has_cursor;       /* once all waiting requests are done */
+        int32_t cursor;
+        bool has_entries;      /* a cursor is open now */
+        rq_buf entries;        /* one per line */
+        size_t entries_at, entries_charged_bytes;
+} socket_stream;
+
+static socket_stream *find_stream(const client_socket *s, int32_t id) {
+        for (rq_list *node = s->streams.next; node != &s->streams; node = node->next)
+                if (RQ_LIST_ENTRY(node, socket_stream, node)->id == id)
+                        return RQ_LIST_ENTRY(node, socket_stream, node);
+        return NULL;
+}
+
+static socket_stream *find_cursor(const client_socket *s, int32_t id) {
+        for (rq_list *node = s->streams.next; node != &s->streams; node = node->next) {
+                socket_stream *stream = RQ_LIST_ENTRY(node, socket_stream, node);
+                if (stream->has_cursor && stream->cursor == id)
+                        return stream;
+        }
+        return NULL;
+}
+
+static bool is_of_cursor(hrana_kind kind) { return kind == HRANA_FETCH_CURSOR || kind == HRANA_CLOSE_CURSOR; }
+
+static void drop_first(socket_stream *stream) {
+        waiting_request *w = stream->first;
+        stream->first = w->next;
+        stream->socket->waiting_count--;
+        (void) socket_charge(stream->socket, &w->charged_bytes, 0);
+        rq_buf_done(&w->members);
+        free(w);
+}
+
+static void drop_entries(socket_stream *stream) {
+        stream->has_entries = false;
+        stream->entries_at = 0;
+        rq_buf_done(&stream->entries);
+        (void) socket_charge(stream->socket, &stream->entries_charged_bytes, 0);
+}
+
+/* Appends the member that makes a node treat a body as part of a WebSocket. */
+static rq_err put_relay(const socket_stream *stream, rq_buf *members) {
+        const socket_relay relay = { .lost = stream->socket->lost_sequels,
+                                     .shares = stream->statement_requests <= 1 && !stream->had_batch };
+        return socket_relay_append(members, &relay);
+}
+
+static void free_stream(socket_stream *stream) {
+        RQ_CLEANUP(rq_buf_done) rq_buf members = {0};
+        client_socket *s = stream->socket;
+        stream_call_cancel(&stream->call);
+        if (baton_has_transaction(stream->position.baton) && rq_buf_append_text(&members, STREAM_CLOSE_MEMBERS) >= 0 &&
+            put_relay(stream, &members) >= 0)
+                stream_call_discard(s->hrana, &s->scope, &stream->position, rq_buf_bytes(&members));
+        while (stream->first != NULL)
+                drop_first(stream);
+        drop_entries(stream);
+        rq_list_remove(&stream->node);
+        s->stream_count--;
+        free(stream);
+}
+
+/* --- the first request of a stream ------------------------------------------------------ */
+
+static void send_first(socket_stream *stream) {
+        waiting_request *w = stream->first;
+        const hrana_kind kind = w->request.kind;
+        stream->statement_requests += kind != HRANA_GET_AUTOCOMMIT && kind != HRANA_CLOSE_STREAM;
+        stream->had_batch |= w->request.step_count > 0;
+        rq_err r = put_relay(stream, &w->members);
+        if (r >= 0)
+                r = stream_call_start(&stream->call, &stream->position, kind == HRANA_OPEN_CURSOR,
+                                      rq_buf_bytes(&w->members));
+        (void) socket_charge(stream->socket, &w->charged_bytes, 0);
+        rq_buf_done(&w->members);
+        if (r < 0)
+                socket_end(stream->socket, r == RQ_ETOOBIG ? WEBSOCKET_TOO_BIG : WEBSOCKET_TRY_LATER,
+                           "rq-proxy could not buffer a request");
+}
+
+static void respond_for_cursor(socket_stream *stream, const hrana_request *request) {
+        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
+        client_socket *s = stream->socket;
+        if (request->kind == HRANA_CLOSE_CURSOR) {
+                drop_entries(stream);
+                socket_respond(s, request, (rq_bytes) {0});
+        } else if (stream->has_entries) {
+                socket_send(s, hrana_message_entries(&message, s->encoding, request, rq_buf_bytes(&stream->entries),
+                                                     &stream->entries_at), &message);
+        } else {
+                socket_refuse(s, request, "there is no such cursor");
+        }
+}
+
+static void refuse_broken(client_socket *s, const hrana_request *request) {
+        socket_fail(s, request, rq_bytes_text(
+                "{\"message\":\"database is locked: not done, because an earlier request has ended this stream. Open "
+                "a new stream\",\"code\":\"SQLITE_BUSY\",\"extended_code\":\"SESSION_EXPIRED\"}"));
+}
+
+/* The stream may be freed. */
+static void advance(socket_stream *stream) {
+        client_socket *s = stream->socket;
+        while (stream->first != NULL && stream->call.call == NULL && !socket_is_blocked(s)) {
+                const hrana_request request = stream->first->request;
+                if (request.kind == HRANA_CLOSE_STREAM)
+                        s->lost_sequels |= RQ_TAKE(stream->sequels, 0);
+                if (request.kind == HRANA_CLOSE_STREAM && !baton_has_transaction(stream->position.baton)) {
+                        free_stream(stream);
+                        socket_respond(s, &request, (rq_bytes) {0});
+                        return;
+                }
+                if (is_of_cursor(request.kind)) {
+                        respond_for_cursor(stream, &request);
+                } else if (stream->is_broken) {
+                        refuse_broken(s, &request);
+                } else {
+                        send_first(stream);
+                        return;
+                }
+                drop_first(stream);
+        }
+}
+
+/* --- responses of nodes ----------------------------------------------------------------- */
+
+static socket_report report_of(const call_response *response) {
+        return socket_report_parse(header_value(response->fields, SOCKET_REPORT_FIELD));
+}
+
+static bool take_entries(socket_stream *stream, rq_bytes body) {
+        rq_bytes entries;
+        drop_entries(stream);
+        stream->has_entries = node_response_cursor(body, stream->position.baton, &entries) &&
+                              socket_charge(stream->socket, &stream->entries_charged_bytes, entries.size) &&
+                              rq_buf_append_bytes(&stream->entries, entries) >= 0;
+        return stream->has_entries;
+}
+
+/* false: the response can't be used. */
+static bool take_response(socket_stream *stream, const call_response *response) {
+        client_socket *s = stream->socket;
+        const hrana_request *request = &stream->first->request;
+        node_response from = { .body = response->body };
+        rq_bytes result = {0};
+        bool failed = false;
+        if (request->kind == HRANA_OPEN_CURSOR
+                    ? !take_entries(stream, response->body)
+                    : !node_response_result(&from, &failed, &result) ||
+                              !node_response_end(&from, stream->position.baton))
+                return false;
+        stream->position.node = response->node;
+        if (request->kind != HRANA_GET_AUTOCOMMIT && request->kind != HRANA_DESCRIBE)
+                stream->sequels = report_of(response).sequels;
+        if (failed)
+                socket_fail(s, request, result);
+        else
+                socket_respond(s, request, result);
+        return true;
+}
+
+static void break_stream(socket_stream *stream, const call_response *response, const stream_failure *failure) {
+        RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
+        client_socket *s = stream->socket;
+        stream->is_broken = true;
+        if (failure == NULL && response->status == 401) {
+                socket_end(s, WEBSOCKET_NORMAL, "the users have changed: say hello again");
+                return;
+        }
+        if (failure == NULL && baton_has_transaction(stream->position.baton))
+                stream_call_discard(s->hrana, &s->scope, &stream->position, rq_bytes_text(STREAM_CLOSE_MEMBERS));
+        stream->position = (stream_position) {0};
+        const rq_err r = socket_put_error(&error, response, failure);
+        if (r < 0)
+                socket_send(s, r, &error);
+        else
+                socket_fail(s, &stream->first->request, rq_buf_bytes(&error));
+}
+
+static void take_outcome(socket_stream *stream, const call_response *response, const stream_failure *failure) {
+        if (failure == NULL && response->status == 200) {
+                if (!take_response(stream, response))
+                        break_stream(stream, NULL, &stream_response_lost);
+        } else if (failure == NULL && report_of(response).refused != 0 && node_response_is_error(response->body)) {
+                stream->socket->lost_sequels &= ~report_of(response).refused;
+                socket_fail(stream->socket, &stream->first->request, response->body);
+        } else {
+                break_stream(stream, response, failure);
+        }
+        drop_first(stream);
+}
+
+static void on_done(void *arg, const call_response *response, const stream_failure *failure) {
+        socket_stream *stream = arg;
+        client_socket *s = stream->socket;
+        socket_enter(s);
+        if (stream->first->request.kind == HRANA_CLOSE_STREAM)
+                stream->position = (stream_position) {0}; /* whatever the outcome, the transaction never commits */
+        else
+                take_outcome(stream, response, failure);
+        advance(stream);
+        socket_leave(s);
+}
+
+/* --- requests of the client ------------------------------------------------------------- */
+
+static void open_stream(client_socket *s, const hrana_request *request) {
+        const bool may = s->stream_count < HRANA_SOCKET_STREAMS_MAX && find_stream(s, request->stream) == NULL;
+        socket_stream *stream = may ? malloc(sizeof *stream) : NULL;
+        if (stream == NULL) {
+                socket_refuse(s, request, "this stream is open already, or too many are");
+                return;
+        }
+        *stream = (socket_stream) {
+                .socket = s, .id = request->stream,
+                .call = { .hrana = s->hrana, .scope = &s->scope, .done = on_done, .arg = stream },
+        };
+        rq_list_append(&s->streams, &stream->node);
+        s->stream_count++;
+        socket_respond(s, request, (rq_bytes) {0});
+}
+
+static void store_text(client_socket *s, const hrana_request *request) {
+        const hrana_sql *sql = &request->statement.sql;
+        if (request->kind == HRANA_CLOSE_SQL) {
+                hrana_texts_forget(&s->texts, sql->id);
+        } else if (hrana_texts_store_request(&s->texts, sql) != NULL) {
+                socket_refuse(s, request, "this \"sql_id\" is in use, or too many texts are stored");
+                return;
+        }
+        socket_respond(s, request, (rq_bytes) {0});
+}
+
+/* Resolves stored SQL now: the client may close a text while the request waits. */
+static rq_err put_members(const client_socket *s, const hrana_request *request, rq_buf *members) {
+        if (is_of_cursor(request->kind))
+                return RQ_OK;
+        if (request->kind == HRANA_CLOSE_STREAM)
+                return rq_buf_append_text(members, STREAM_CLOSE_MEMBERS);
+        const bool is_cursor = request->kind == HRANA_OPEN_CURSOR;
+        rq_err r = rq_buf_append_text(members, is_cursor ? "\"batch\":" : "\"requests\":[");
+        if (r >= 0)
+                r = (is_cursor ? node_request_put_batch : node_request_put)(members, SPOOL_BYTES_MAX, &s->texts,
+                                                                            request);
+        return r < 0 || is_cursor ? r : rq_buf_append_text(members, "]");
+}
+
+/* The stream may be freed. A request that can't be queued ends the socket: later ones must not run without it. */
+static void queue(socket_stream *stream, const hrana_request *request) {
+        client_socket *s = stream->socket;
+        waiting_request *w = calloc(1, sizeof *w);
+        if (w == NULL) {
+                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy could not buffer a request");
+                return;
+        }
+        w->request = (hrana_request) { .kind = request->kind, .id = request->id, .step_count = request->step_count,
+                                       .entries_max = request->entries_max };
+        *(stream->first == NULL ? &stream->first : &stream->last->next) = w;
+        stream->last = w;
+        s->waiting_count++;
+        const rq_err r = put_members(s, request, &w->members);
+        if (r == RQ_ETOOBIG)
+                socket_end(s, WEBSOCKET_TOO_BIG, "a request exceeds 64 MiB as JSON with its stored SQL");
+        else if (r < 0 || !socket_charge(s, &w->charged_bytes, w->members.size))
+                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy could not buffer a request");
+        if (request->kind == HRANA_OPEN_CURSOR || request->kind == HRANA_CLOSE_CURSOR) {
+                stream->has_cursor = request->kind == HRANA_OPEN_CURSOR;
+                stream->cursor = request->cursor;
+        }
+        advance(stream);
+}
+
+static void take_for_stream(client_socket *s, const hrana_request *request) {
+        const bool of_cursor = is_of_cursor(request->kind);
+        socket_stream *stream = of_cursor ? find_cursor(s, request->cursor) : find_stream(s, request->stream);
+        if (stream != NULL && stream->first != NULL && stream->last->request.kind == HRANA_CLOSE_STREAM)
+                stream = NULL;
+        if (stream == NULL && request->kind == HRANA_CLOSE_CURSOR) {
+                socket_respond(s, request, (rq_bytes) {0});
+        } else if (stream == NULL) {
+                socket_refuse(s, request, of_cursor ? "there is no such cursor" : "this stream is not open");
+        } else if (node_request_lacks_text(&s->texts, request)) {
+                socket_refuse(s, request, "no text is stored under this \"sql_id\"");
+        } else if (stream->is_broken && s->stream_count == 1 && !of_cursor && request->kind != HRANA_CLOSE_STREAM) {
+                /* A driver with one stream per connection recovers only by reconnecting. */
+                refuse_broken(s, request);
+                socket_end(s, WEBSOCKET_TRY_LATER, "the only stream has ended: connect again");
+        } else {
+                queue(stream, request);
+        }
+}
+
+void socket_streams_take(client_socket *s, const hrana_message *message) {
+        const hrana_request *request = &message->request;
+        if (message->problem[0] != '\0')
+                socket_refuse(s, request, message->problem);
+        else if (request->kind == HRANA_OPEN_STREAM)
+                open_stream(s, request);
+        else if (request->kind == HRANA_STORE_SQL || request->kind == HRANA_CLOSE_SQL)
+                store_text(s, request);
+        else
+                take_for_stream(s, request);
+}
+
+/* --- all streams ------------------------------------------------------------------------ */
+
+void socket_streams_resume(client_socket *s) {
+        for (rq_list *node = s->streams.next, *next; node != &s->streams; node = next) {
+                next = node->next;
+                advance(RQ_LIST_ENTRY(node, socket_stream, node));
+        }
+}
+
+bool socket_streams_are_idle(const client_socket *s) {
+        for (rq_list *node = s->streams.next; node != &s->streams; node = node->next) {
+                const socket_stream *stream = RQ_LIST_ENTRY(node, socket_stream, node);
+                if (stream->first != NULL || stream->has_entries || baton_has_transaction(stream->position.baton))
+                        return false;
+        }
+        return true;
+}
+
+void socket_streams_end(client_socket *s) {
+        for (rq_list *node = s->streams.next, *next; node != &s->streams; node = next) {
+                next = node->next;
+                free_stream(RQ_LIST_ENTRY(node, socket_stream, node));
+        }
+}

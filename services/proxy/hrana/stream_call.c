@@ -1,0 +1,232 @@
+#include "hrana/stream_call.h"
+
+#include <stdio.h>
+
+#include "base/cleanup.h"
+#include "core/header_lines.h"
+#include "hrana/relayed.h"
+#include "relay/sessions.h"
+
+enum { DISCARD_TIMEOUT_US = 5000000 };
+
+const stream_failure stream_response_lost = {
+        504, ERROR_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN",
+        "rq-proxy could not read or buffer the node's response: the request may have taken effect",
+};
+
+/* A response that exceeds the buffer of a call. The baton is at its end, so it can't be passed on in pieces. */
+typedef struct large_response {
+        call_response head;
+        rq_buf fields, body; /* the body counts against the budget of all buffers */
+} large_response;
+
+/* --- requests --------------------------------------------------------------------------- */
+
+static rq_err put_body(spool *body, const stream_position *from, rq_bytes members) {
+        char start[BATON_BYTES + 16] = "{";
+        if (from->baton[0] != '\0')
+                (void) snprintf(start, sizeof start, "{\"baton\":\"%s\",", from->baton);
+        rq_err r = spool_append(body, rq_bytes_text(start));
+        if (r >= 0 && baton_has_transaction(from->baton))
+                r = spool_append(body, rq_bytes_text("\"" RELAYED_RESUME "\":true,"));
+        if (r >= 0)
+                r = spool_append(body, members);
+        return r < 0 ? r : spool_append(body, rq_bytes_text("}"));
+}
+
+static rq_err put_target(rq_buf *target, const stream_scope *scope, bool is_cursor) {
+        rq_err r = rq_buf_append_bytes(target, rq_buf_bytes(&scope->prefix));
+        if (r >= 0)
+                r = rq_buf_append_text(target, is_cursor ? "/v3/cursor" : "/v3/pipeline");
+        if (r >= 0 && scope->query.size > 0)
+                r = rq_buf_append_text(target, "?");
+        return r < 0 ? r : rq_buf_append_bytes(target, rq_buf_bytes(&scope->query));
+}
+
+/* Any request of a transaction may contain its COMMIT, so all of them have a key. Another node then finds the outcome
+ * in the log. Changes to temporary tables are not in the log, and a retry on the same node would repeat them. */
+static void choose_route(const stream_call *c, call_request *request) {
+        const char *baton = c->from.baton;
+        request->pinned = c->scope->is_session_url || baton_has_temporary(baton);
+        request->mode = request->pinned ? RETRY_ONCE : RETRY_KEYED;
+        if (c->scope->is_session_url)
+                request->node = sessions_node(c->hrana->proxy, rq_buf_bytes(&c->scope->prefix));
+        else
+                request->node = baton_is_portable(baton) ? NODE_ANY : c->from.node;
+}
+
+/* --- responses -------------------------------------------------------------------------- */
+
+static void free_large(proxy *p, large_response *large) {
+        if (large == NULL)
+                return;
+        p->buffers.used_bytes -= large->body.size;
+        rq_buf_done(&large->fields);
+        rq_buf_done(&large->body);
+        free(large);
+}
+
+/* response: NULL if there is a failure. */
+static void finish(stream_call *c, const call_response *response, const stream_failure *failure) {
+        proxy *p = c->hrana->proxy;
+        large_response *large = RQ_TAKE(c->large, NULL);
+        spool_done(&c->body);
+        if (baton_has_transaction(c->from.baton) && (response == NULL || response->node != c->from.node))
+                stream_call_discard(c->hrana, c->scope, &c->from, rq_bytes_text(STREAM_CLOSE_MEMBERS));
+        c->done(c->arg, response, failure);
+        free_large(p, large);
+}
+
+static void finish_given_up(stream_call *c, const call_response *response) {
+        char text[512];
+        const bool is_unknown = response->failure == ERROR_OUTCOME_UNKNOWN;
+        const char *prefix = is_unknown ? "" : "database is locked: ";
+        const char *suffix = "";
+        if (baton_has_temporary(c->from.baton))
+                suffix = ". The temporary tables of this stream are lost: open a new stream";
+        (void) snprintf(text, sizeof text, "%s%s%s", prefix, response->problem, suffix);
+        finish(c, NULL, &(stream_failure) { is_unknown ? 504 : 503, response->failure,
+                                            is_unknown ? "OUTCOME_UNKNOWN" : "SQLITE_BUSY", text });
+}
+
+static void finish_whole(stream_call *c, const call_response *response) {
+        /* A node of version 0.3 ends the stream with its transaction. */
+        static const stream_failure lost_transaction = {
+                503, ERROR_NOT_COMMITTED, "SQLITE_BUSY",
+                "database is locked: the transaction was lost with its node and rolled back. Run it again on a new "
+                "stream",
+        };
+        if (response->error == ERROR_SESSION_EXPIRED && baton_has_transaction(c->from.baton) &&
+            !c->scope->is_session_url)
+                finish(c, NULL, &lost_transaction);
+        else
+                finish(c, response, NULL);
+}
+
+static void on_piece(void *arg, rq_bytes piece) {
+        stream_call *c = arg;
+        spool_budget *budget = &c->hrana->proxy->buffers;
+        if (c->large != NULL && budget->used_bytes + piece.size <= SPOOL_BUDGET_BYTES &&
+            rq_buf_append_bytes(&c->large->body, piece) >= 0) {
+                budget->used_bytes += piece.size;
+                return;
+        }
+        c->call = call_cancel(c->call);
+        finish(c, NULL, &stream_response_lost);
+}
+
+static void on_end(void *arg, bool is_complete) {
+        stream_call *c = arg;
+        c->call = NULL;
+        if (!is_complete) {
+                finish(c, NULL, &stream_response_lost);
+                return;
+        }
+        call_response whole = c->large->head;
+        whole.fields = rq_buf_bytes(&c->large->fields);
+        whole.body = rq_buf_bytes(&c->large->body);
+        whole.spool = NULL;
+        whole.is_partial = false;
+        finish_whole(c, &whole);
+}
+
+static void begin_large(stream_call *c, const call_response *response) {
+        c->large = calloc(1, sizeof *c->large);
+        if (c->large != NULL && rq_buf_append_bytes(&c->large->fields, response->fields) >= 0)
+                c->large->head = *response;
+        else
+                free_large(c->hrana->proxy, RQ_TAKE(c->large, NULL));
+        on_piece(c, response->body);
+}
+
+static void on_response(void *arg, const call_response *response) {
+        stream_call *c = arg;
+        if (response->is_partial) {
+                begin_large(c, response);
+                return;
+        }
+        c->call = NULL;
+        if (response->failure != ERROR_NONE)
+                finish_given_up(c, response);
+        else
+                finish_whole(c, response);
+}
+
+rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cursor, rq_bytes members) {
+        static const call_handlers handlers = { .on_response = on_response, .on_piece = on_piece, .on_end = on_end };
+        RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
+        proxy *p = c->hrana->proxy;
+        c->from = *from;
+        c->body = (spool) { .budget = &p->buffers };
+        rq_err r = put_body(&c->body, from, members);
+        if (r >= 0)
+                r = put_target(&target, c->scope, is_cursor);
+        call_request request = { .method = "POST", .target = rq_buf_bytes(&target), .body = spool_bytes(&c->body),
+                                 .fields = rq_buf_bytes(&c->scope->fields), .timeout_us = c->scope->timeout_us };
+        choose_route(c, &request);
+        if (r >= 0)
+                r = call_start(p, &request, &handlers, c, &c->call);
+        if (r < 0)
+                spool_done(&c->body);
+        return r;
+}
+
+void stream_call_cancel(stream_call *c) {
+        if (c->call == NULL)
+                return;
+        c->call = call_cancel(c->call);
+        spool_done(&c->body);
+        free_large(c->hrana->proxy, RQ_TAKE(c->large, NULL));
+}
+
+/* --- streams without a client ----------------------------------------------------------- */
+
+typedef struct discard {
+        rq_list node;
+        call *call;
+        spool body;
+} discard;
+
+static void free_discard(discard *d) {
+        rq_list_remove(&d->node);
+        spool_done(&d->body);
+        free(d);
+}
+
+static void on_discarded(void *arg, const call_response *response) {
+        (void) response;
+        free_discard(arg);
+}
+
+void stream_call_discard(hrana_proxy *h, const stream_scope *scope, const stream_position *position, rq_bytes members) {
+        static const call_handlers handlers = { .on_response = on_discarded };
+        RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf fields = {0};
+        discard *d = calloc(1, sizeof *d);
+        if (d == NULL)
+                return;
+        d->body.budget = &h->proxy->buffers;
+        rq_list_append(&h->discards, &d->node);
+        if (put_body(&d->body, position, members) < 0 || put_target(&target, scope, false) < 0 ||
+            rq_buf_append_bytes(&fields, rq_buf_bytes(&scope->fields)) < 0) {
+                free_discard(d);
+                return;
+        }
+        header_remove(&fields, "idempotency-key");
+        const call_request request = {
+                .method = "POST", .target = rq_buf_bytes(&target), .fields = rq_buf_bytes(&fields),
+                .body = spool_bytes(&d->body), .mode = RETRY_ONCE, .node = position->node, .pinned = true,
+                .timeout_us = DISCARD_TIMEOUT_US,
+        };
+        if (call_start(h->proxy, &request, &handlers, d, &d->call) < 0)
+                free_discard(d);
+}
+
+void stream_call_cancel_discards(hrana_proxy *h) {
+        for (rq_list *node = h->discards.next, *next; node != &h->discards; node = next) {
+                discard *d = RQ_LIST_ENTRY(node, discard, node);
+                next = node->next;
+                (void) call_cancel(d->call);
+                free_discard(d);
+        }
+}
