@@ -101,7 +101,8 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
                 break;
         case RQ_ETOOBIG:
                 a.reason = REASON_INVALID;
-                a.text = "the request is larger than a log entry may be";
+                a.text = safety_refusal(c) != NULL ? safety_refusal(c)
+                                                   : "the request is larger than a log entry may be";
                 break;
         case RQ_EINVAL:
                 a.reason = REASON_INVALID;

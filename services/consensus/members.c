@@ -26,6 +26,7 @@
 #include "node/leader.h"
 #include "node/safety.h"
 #include "node/witness_log.h"
+#include "node/witness_memory.h"
 #include "peer/peer_seal.h"
 #include "probes.h"
 #include "relay.h"
@@ -349,9 +350,9 @@ static rq_err send_records(consensus *c, const raft_message *message, const rq_b
                         return RQ_EAGAIN;
                 if (rq_log_allowed(&c->members->limit, &(uint32_t) {0}))
                         rq_log_warning("A full node may lack the write at index %" PRIu64 ", so the witness gets it, "
-                                       "and needs %zu MiB of memory. If writes stay blocked, start that node, or give "
-                                       "the witness more memory",
-                                       message->append.previous_index + 1, (pieces[0].size >> 19) + 1);
+                                       "and needs up to %" PRIu64 " MiB of memory. If writes stay blocked, start that "
+                                       "node, or give the witness more memory",
+                                       message->append.previous_index + 1, witness_memory_needed_mib(pieces[0].size));
         }
         RQ_CLEANUP(rq_buf_done) rq_buf sealed = {0};
         rq_err r = RQ_OK;

@@ -382,6 +382,8 @@ static json_t *witness_object(const consensus *c, const member *witness) {
         (void) json_object_set_new(o, "away", json_boolean(s.witness_away));
         (void) json_object_set_new(o, "log_bytes", number(s.bytes));
         (void) json_object_set_new(o, "log_bytes_max", number(s.bytes_max));
+        if (s.write_mib > WRITE_MIB_UNHEARD)
+                (void) json_object_set_new(o, "write_bytes_max", number((uint64_t) s.write_mib << 20));
         (void) json_object_set_new(o, "when_full", json_string(s.stops ? "stop" : "go-on"));
         return o;
 }

@@ -10,8 +10,9 @@ enum { LOAD_END_BYTES_MAX = 1024 };
 rq_err write_check(consensus *c, uint8_t kind, size_t body_bytes) {
         if (store_stream_misfits(c))
                 return RQ_EDIVERGED;
-        if (driver_takes(kind) && kind != RECORD_ABORT_GROUP && safety_refuses(c, body_bytes))
-                return RQ_EBUSY;
+        const rq_err fit = driver_takes(kind) && kind != RECORD_ABORT_GROUP ? safety_admits(c, body_bytes) : RQ_OK;
+        if (fit < 0)
+                return fit;
         /* A node that doesn't lead forwards the write, and another node's log takes it. */
         const rq_err r = raft_role_of(driver_raft(c->driver)) == RAFT_LEADER ? storage_admits(c, body_bytes) : RQ_OK;
         /* The end of a load is small, and gives back the space that its pieces take: it may have what is kept for

@@ -5,7 +5,7 @@
 #include "node/consensus.h"
 
 /* Whether a write of this kind and size may be taken: by the store, and, if this node leads, by our disk.
- * Errors: RQ_EDIVERGED, RQ_ENOSPC, RQ_EIO: nothing has happened. */
+ * Errors: RQ_EDIVERGED, RQ_ENOSPC, RQ_EIO, those of safety_admits(): nothing has happened. */
 rq_err write_check(consensus *c, uint8_t kind, size_t body_bytes);
 
 #endif

@@ -9,6 +9,7 @@
 #include "log/log_fields.h"
 #include "node/log_release.h"
 #include "node/witness_log.h"
+#include "node/witness_memory.h"
 #include "peer/peer_seal.h"
 
 enum {
@@ -22,6 +23,9 @@ struct safety {
         peer_safety now;             /* as this leader judges, or as the leader has said at ... */
         uint64_t heard_us;           /* ... this time */
         peer_safety log;             /* what the witness has said last; on a witness: what it has told */
+        raft_id write_mib_of;        /* the witness whose limit is known, from itself or from any leader */
+        uint16_t write_mib;
+        witness_memory memory;       /* on a witness */
         raft_term term;              /* in which this node judged last */
         raft_index commits[LOOKS];   /* at the last looks, the oldest first */
         uint64_t look_us, tell_us;
@@ -122,6 +126,19 @@ static void find_other(const consensus *c, uint64_t now_us, peer_safety *s, raft
         }
 }
 
+static uint16_t known_write_mib(const consensus *c) {
+        const safety *s = c->safety;
+        return s->write_mib_of == membership_raft_id(&witness_of(c)->disk_uuid) ? s->write_mib : WRITE_MIB_UNHEARD;
+}
+
+static void note_write_mib(consensus *c, uint16_t write_mib) {
+        const member *witness = witness_of(c);
+        if (witness == NULL || write_mib == WRITE_MIB_UNHEARD)
+                return;
+        c->safety->write_mib_of = membership_raft_id(&witness->disk_uuid);
+        c->safety->write_mib = write_mib;
+}
+
 static peer_safety judge(const consensus *c, const member *witness, uint64_t now_us) {
         const safety *s = c->safety;
         const raft_id id = membership_raft_id(&witness->disk_uuid);
@@ -130,6 +147,7 @@ static peer_safety judge(const consensus *c, const member *witness, uint64_t now
         peer_safety now = {
                 .from = c->raft_id, .witness_away = !is_heard(c, id, now_us, &ignored), .full = log.full,
                 .stops = log.stops, .base_index = log.base_index, .bytes = log.bytes, .bytes_max = log.bytes_max,
+                .write_mib = known_write_mib(c),
         };
         find_other(c, now_us, &now, &other);
         /* Of a voter that hasn't answered in this term, only the witness knows whether it can be completed. */
@@ -155,7 +173,7 @@ static peer_safety judge(const consensus *c, const member *witness, uint64_t now
 
 static bool differ(const peer_safety *a, const peer_safety *b) {
         return a->from != b->from || a->level != b->level || a->other != b->other || a->other_away != b->other_away ||
-               a->witness_away != b->witness_away;
+               a->witness_away != b->witness_away || a->write_mib != b->write_mib;
 }
 
 static void lead(consensus *c, const member *witness, uint64_t now_us) {
@@ -192,7 +210,7 @@ static void report(consensus *c, uint64_t now_us) {
                 .from = c->raft_id, .to = raft_leader_of(r), .level = s->now.level, .since_us = s->now.since_us,
                 .full = witness_log_is_full(c), .stops = c->o.config.witness_stops,
                 .base_index = raft_trail_of(r)->base_index, .bytes = c->release->held_bytes,
-                .bytes_max = c->o.config.witness_bytes,
+                .bytes_max = c->o.config.witness_bytes, .write_mib = witness_memory_write_mib(&s->memory, now_us),
         };
         const bool is_new = log.to != s->log.to || log.full != s->log.full || log.bytes > s->log.bytes;
         if (log.to == 0 || log.to == c->raft_id || (!is_new && now_us < s->tell_us) ||
@@ -210,12 +228,15 @@ void safety_on_peer(void *arg, const peer_safety *said) {
         if (c->unformed)
                 return;
         if (membership_is_witness(driver_membership(c->driver, NULL), said->from)) {
-                if (members_find(c, said->from) == witness_of(c) && !c->o.config.witness)
+                if (members_find(c, said->from) == witness_of(c) && !c->o.config.witness) {
                         s->log = *said;
+                        note_write_mib(c, said->write_mib);
+                }
         } else if (said->from == raft_leader_of(driver_raft(c->driver)) && said->level != SAFETY_UNKNOWN) {
                 const safety_level before = s->now.level;
                 s->now = *said;
                 s->heard_us = rq_clock_mono_us();
+                note_write_mib(c, said->write_mib);
                 log_change(c, before);
         }
 }
@@ -246,11 +267,41 @@ static bool would_overflow(const consensus *c) {
                (log->full || log->bytes + coming + driver_staged_bytes(c->driver) >= log->bytes_max);
 }
 
-bool safety_refuses(consensus *c, size_t body_bytes) {
+/* A full node may fail while a write is not known to be committed. Then the witness must take the write, or nothing
+ * after it can be committed. So its limit applies even while both full nodes are up (docs/decisions/0156). */
+static rq_err check_size(consensus *c, const member *witness, uint16_t write_mib, size_t body_bytes) {
         safety *s = c->safety;
-        if (witness_of(c) == NULL)
-                return false;
+        if (body_bytes > RECORD_BODY_BYTES_MAX - PEER_SEAL_BYTES) {
+                (void) snprintf(s->refusal, sizeof s->refusal, "the write is too large to be sealed for the witness");
+                return RQ_ETOOBIG;
+        }
+        if (write_mib == WRITE_MIB_UNHEARD && body_bytes > WITNESS_WRITE_BYTES_MAX) {
+                (void) snprintf(s->refusal, sizeof s->refusal,
+                                "a write may have %d MiB until witness \"%.60s\" has reported its memory, and this one "
+                                "has %zu bytes: start the witness, or send the write in parts",
+                                WITNESS_WRITE_BYTES_MAX >> 20, witness->node_id, body_bytes);
+                return RQ_EBUSY;
+        }
+        if (write_mib > WRITE_MIB_UNHEARD && body_bytes > (uint64_t) write_mib << 20) {
+                (void) snprintf(s->refusal, sizeof s->refusal,
+                                "witness \"%.60s\" has memory for writes of %u MiB, and this one has %zu bytes: send "
+                                "it in parts, or give the witness %" PRIu64 " MiB",
+                                witness->node_id, (unsigned) write_mib, body_bytes,
+                                witness_memory_needed_mib(body_bytes));
+                return RQ_ETOOBIG;
+        }
+        return RQ_OK;
+}
+
+rq_err safety_admits(consensus *c, size_t body_bytes) {
+        safety *s = c->safety;
+        const member *witness = witness_of(c);
+        if (witness == NULL)
+                return RQ_OK;
         const peer_safety now = safety_of(c);
+        const rq_err r = check_size(c, witness, leads(c) ? known_write_mib(c) : now.write_mib, body_bytes);
+        if (r < 0)
+                return r;
         const bool relies = now.level != SAFETY_UNKNOWN && now.level != SAFETY_FULL_NODES;
         if (now.level == SAFETY_STOPPED || (now.level == SAFETY_WITNESS && would_overflow(c)))
                 (void) snprintf(s->refusal, sizeof s->refusal,
@@ -261,14 +312,12 @@ bool safety_refuses(consensus *c, size_t body_bytes) {
                                 "a write may have %d MiB while it needs the witness, and this one has %zu bytes: send "
                                 "it in parts, or when both full nodes are there", WITNESS_WRITE_BYTES_MAX >> 20,
                                 body_bytes);
-        else if (body_bytes > RECORD_BODY_BYTES_MAX - PEER_SEAL_BYTES)
-                (void) snprintf(s->refusal, sizeof s->refusal, "the write is too large to be sealed for the witness");
         else
-                return false;
-        return true;
+                return RQ_OK;
+        return RQ_EBUSY;
 }
 
-const char *safety_refusal(const consensus *c) { return c->safety->refusal; }
+const char *safety_refusal(const consensus *c) { return witness_of(c) != NULL ? c->safety->refusal : NULL; }
 
 void safety_note_seal(consensus *c, raft_index index, rq_err result) {
         c->safety->seal_failed = result < 0;

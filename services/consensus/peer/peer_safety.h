@@ -12,6 +12,12 @@
 
 enum { PEER_SAFETY_BYTES = 64 };
 
+/* Values of write_mib that are no size. */
+enum {
+        WRITE_MIB_ANY     = 0, /* version 0.3 reports no limit */
+        WRITE_MIB_UNHEARD = 1, /* from the leader: it has heard nothing of the witness since it started */
+};
+
 /* On the wire: numbers are never reused. */
 typedef enum safety_level {
         SAFETY_UNKNOWN    = 0,
@@ -32,6 +38,7 @@ typedef struct peer_safety {
         bool full, stops;
         raft_index base_index; /* its log begins behind this entry */
         uint64_t bytes, bytes_max; /* what it keeps for a full voter, and -witness-log-size */
+        uint16_t write_mib;    /* the largest write that fits into its memory */
 } peer_safety;
 
 void peer_safety_encode(const peer_safety *safety, uint8_t out[static PEER_SAFETY_BYTES]);

@@ -24,6 +24,7 @@ from cluster_nodes import PATIENT, Cluster, Refused, ask, document, execute, lau
 from durability.disks import build_stall
 from backup.moments import stored_index
 from rqnode import HttpFailure
+from replication.snapshots import node_rss
 from replication.upgrade import RELEASED, build_released
 
 LONG = 60.0
@@ -57,7 +58,7 @@ class Case(cases.Case):
         def look():
             leader = led(full)
             state = state_of(leader)
-            there = state["witness"]["writes"] == "full_nodes" and not state["witness"]["away"]
+            there = state["witness"]["writes"] == "full_nodes" and not state["witness"]["away"] and "write_bytes_max" in state["witness"]
             voters = state["latest_configuration"].count("Suffrage:Voter") == len(state["progress"]) + 1 == 3
             return there and voters and all(p["state"] == "stream" for p in state["progress"]) and leader
         leader = wait_for("both full nodes and the witness", LONG, look, 0.05)
@@ -255,6 +256,46 @@ def a_large_write_that_it_needs_is_announced(c):
     witness.start()
     c.has_all(other)
     c.check("give the witness more memory" in other.log() or witness.log_says("The log begins anew"), "it was sent without a warning")
+
+
+def writes_fit_its_memory(c):
+    """Under a real limit, the largest accepted write passes through the witness both ways. A larger one would block the log."""
+    def start_limited(witness):
+        witness.command[:0] = ["prlimit", "--data=%d" % (c.args.witness_mib << 20)]
+        witness.start()
+
+    def insert(size):
+        return ["INSERT OR REPLACE INTO t(id, v) VALUES(1000, '%s')" % ("x" * size)]
+    leader, other, witness = c.three(flags=PATIENT, start_witness=start_limited)
+    limit = writes_of(leader)["write_bytes_max"]
+    c.need(4 << 20 < limit < c.args.witness_mib << 18, "writes may have %d bytes" % limit)
+    wait_for("the other node knows the limit", LONG, lambda: writes_of(other).get("write_bytes_max") == limit, 0.05)
+    for node in (leader, other):
+        response = ask(node, "POST", "/db/execute", insert(limit), timeout=LONG)
+        c.check(response.status == 400 and b"or give the witness" in response.body, "a larger write: %d %s" % (response.status, response.body[:200]))
+    ask(other, "POST", "/db/execute?queue", insert(limit), timeout=LONG)
+    execute(other, "DELETE FROM t WHERE 0", params="queue&wait", timeout=LONG)      # the queue isn't blocked
+
+    # The other node gets no part of the write, so only the witness can commit it, and then has to pass it on.
+    signal_all(launcher_first(other), signal.SIGSTOP)
+    execute(leader, *insert(limit - 1024), timeout=LONG)
+    other.kill_tree()
+    c.write(leader)
+    leader.kill_tree()
+    other.start()
+    c.has_all(other)
+    c.check(query(other, "SELECT length(v) FROM t WHERE id = 1000") == [(limit - 1024,)], "the survivor has the large write")
+    c.check(witness.log().count("Leader of term") > 0 and "emory" not in witness.log().replace("MiB of memory", ""), "the witness led, and had enough memory")
+    print("  writes of %d MiB: the witness used at most %d MiB" % (limit >> 20, node_rss(witness.find("rq-consensus")[0])))
+
+    # After a restart without the witness, the full nodes don't know its limit.
+    witness.kill_tree()
+    other.kill_tree()
+    for node in (leader, other):
+        node.start()
+    c.write(led([leader, other]))
+    response = ask(led([leader, other]), "POST", "/db/execute", insert(5 << 20), timeout=LONG)
+    c.check(response.status == 503 and b"start the witness" in response.body, "without its report: %d %s" % (response.status, response.body[:200]))
 
 
 def the_witness_is_full(c):
@@ -630,7 +671,7 @@ def the_disk_of_the_witness_is_full(c):
 
 ROOT_TESTS = [the_full_nodes_lose_each_other, the_disk_of_the_witness_is_full]
 TESTS = [each_one_dies, the_witness_completes_the_survivor, a_new_leader_spares_it_a_large_write,
-         a_large_write_that_it_needs_is_announced, the_witness_is_full, a_full_witness_stops_writes,
+         a_large_write_that_it_needs_is_announced, writes_fit_its_memory, the_witness_is_full, a_full_witness_stops_writes,
          the_witness_loses_its_disk, a_witness_joins_and_members_change, both_full_nodes_are_lost, it_joins_a_restored_cluster,
          it_votes_once_all_have_its_key, a_clock_of_1970, the_disk_of_the_witness_stalls, it_stays_small_and_quiet,
          the_seal_needs_no_chacha_of_openssl, a_failed_seal_raises_an_alarm, an_older_member_refuses_it, *ROOT_TESTS]
@@ -640,6 +681,7 @@ def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--kills", type=int, default=1, help="how often each node dies in each way")
     parser.add_argument("--megabytes", type=int, default=48, help="that are written while a full node is away")
+    parser.add_argument("--witness-mib", type=int, default=100, help="RLIMIT_DATA of a small witness")
     args = parser.parse_args()
     why = None if cluster_net.inside() else cluster_net.missing() or cluster_net.enter()
     network = cluster_net.Network(3) if why is None else None
@@ -649,6 +691,8 @@ def main():
             return "this clone doesn't have version 0.2"
         if test is a_failed_seal_raises_an_alarm and b"libsodium" not in subprocess.check_output(["ldd", os.path.join(os.path.dirname(args.rqd), "rq-consensus")]):
             return "libsodium is linked in, so its cipher can't be made to fail"
+        if test is writes_fit_its_memory and b"libasan" in subprocess.check_output(["ldd", os.path.join(os.path.dirname(args.rqd), "rq-consensus")]):
+            return "a sanitized program can't start under a memory limit"
         return why if test in ROOT_TESTS else None
     return cases.main(TESTS, lambda *more: Case(*more, network), args, skip)
 
