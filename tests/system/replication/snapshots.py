@@ -31,8 +31,8 @@ class Case(cases.Case):
         execute(cluster[0], TABLE)
         return cluster
 
-    def node(self, name, *flags):
-        return super().node(name, *SMALL, *flags)
+    def node(self, name, *flags, **more):
+        return super().node(name, *SMALL, *flags, **more)
 
     def same_everywhere(self, nodes, at_least=0):
         """Counts and sums are equal; returns the count."""
