@@ -72,6 +72,12 @@ func serve(stopped context.Context, s *settings.Settings) error {
 		}
 		scheme, options = "https", append(options, grpc.Creds(credentials.NewTLS(config)))
 	}
+	// The port opens before rq is asked, so a client's connection waits in the backlog during an election.
+	// Each refused connection would lengthen gRPC's backoff (decision 0130).
+	listener, err := net.Listen("tcp", s.Listen)
+	if err != nil {
+		return fmt.Errorf("%w. Stop the program that has the port, or choose another one with -listen", err)
+	}
 	keys, err := table.Open(stopped, client.New(s.Cluster))
 	if err != nil {
 		return err
@@ -85,10 +91,6 @@ func serve(stopped context.Context, s *settings.Settings) error {
 	driver := &backend{table: keys, vacuumLimit: s.VacuumLimit}
 	if err := driver.Start(stopped); err != nil {
 		return err
-	}
-	listener, err := net.Listen("tcp", s.Listen)
-	if err != nil {
-		return fmt.Errorf("%w. Stop the program that has the port, or choose another one with -listen", err)
 	}
 	etcd := grpc.NewServer(options...)
 	server.New(driver, scheme, s.ProgressInterval, etcdVersion).Register(etcd)

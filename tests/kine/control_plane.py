@@ -7,15 +7,17 @@ Each full node has an rq-kine and an API server. Kubernetes comes from conda-for
 import json
 import os
 import secrets
+import signal
 import ssl
 import subprocess
 import sys
 import time
 
-from kine_programs import Case, Kine, Program, build, cases, free_port, go_missing, whole
+from kine_programs import LONG, Case, Kine, Program, build, cases, free_port, go_missing, wait_for, whole
 from cluster_nodes import launcher_first, query, signal_all
 from conda_programs import find_program
 from kubernetes_load import Api, Round, controllers_work
+from slow_writes import UNEXPLAINED, Causes
 
 
 def api_server():
@@ -50,11 +52,27 @@ def start_kubernetes(c, folder, kines):
     return apis
 
 
+def the_port_opens_while_rq_has_no_leader(c):
+    """Otherwise the API server's connections are refused, and its backoff outlasts the election."""
+    full, _ = c.two_and_a_witness()
+    kine = Kine(build(), full)
+    c.programs.append(kine)
+    stopped = [process for node in full for process in launcher_first(node)]
+    signal_all(stopped, signal.SIGSTOP)
+    Program.start(kine)
+    wait_for("rq-kine listens or gives up", LONG, lambda: kine.process.poll() is not None or kine.is_listening(), 0.02)
+    signal_all(stopped, signal.SIGCONT)
+    c.need(kine.process.poll() is None, "rq-kine gave up without opening its port")
+    wait_for("rq-kine is ready", LONG, lambda: " is ready at " in kine.log(), 0.05)
+
+
 def kubernetes_while_leaders_and_kines_die(c):
     program = build()
     full, _ = c.two_and_a_witness()
     kines = [c.run(Kine(program, nodes)) for nodes in (full, full[::-1])]
     apis = start_kubernetes(c, full[0].work_dir, kines)
+    servers = [p for p in c.programs if p.command[0] == api_server()[0]]
+    causes = Causes(full, list(zip(servers, kines)))
 
     for number in range(c.args.rounds):
         begin, name = time.monotonic(), "round-%d" % number
@@ -68,8 +86,7 @@ def kubernetes_while_leaders_and_kines_die(c):
             if fault != "kine":
                 signal_all(launcher_first(leader), 9)
             if fault != "leader":
-                kine.stop()
-                kine.start()
+                causes.restart(kines.index(kine), kine)
             load.reach((third + 0.7) / 3)
             if fault != "kine":
                 leader.kill_tree()
@@ -78,6 +95,11 @@ def kubernetes_while_leaders_and_kines_die(c):
         controllers_work(c, apis[number % 2], name)
         print("       round %d: %.0f s, %d events at each server, %d lists, %d writes were sent again, the longest took %.1f s"
               % (number + 1, time.monotonic() - begin, len(load.watches[0].events), load.lists, load.repeated, load.longest), flush=True)
+        for write in load.slow:
+            rest, text = causes.explain(*write)
+            print("         " + text)
+            c.check(rest <= UNEXPLAINED, "unexplained: " + text)
+    causes.stop()
     for each in c.programs:
         c.check(each.process.poll() is None, "%s still runs" % each.command[0])
     print("       revision %d, compacted up to %d" % query(whole(full), "SELECT (SELECT max(id) FROM kine), prev_revision FROM kine WHERE name = 'compact_rev_key'")[0])
@@ -87,4 +109,4 @@ if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--objects", type=int, default=1000)
-    sys.exit(cases.main([kubernetes_while_leaders_and_kines_die], Case, parser.parse_args(), lambda _: go_missing() or api_server()[1]))
+    sys.exit(cases.main([the_port_opens_while_rq_has_no_leader, kubernetes_while_leaders_and_kines_die], Case, parser.parse_args(), lambda _: go_missing() or api_server()[1]))

@@ -4,8 +4,10 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
+import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
@@ -69,16 +71,22 @@ class Program:
 
 class Kine(Program):
     def __init__(self, program, nodes, flags=()):
-        self.address, self.starts = "127.0.0.1:%d" % free_port(), 0
+        self.address, self.starts, self.listening_at = "127.0.0.1:%d" % free_port(), 0, None
         self.folder = os.path.join(nodes[0].work_dir, "kine-" + self.address.split(":")[1])
         self.certificate, self.key = os.path.join(self.folder, "cert.pem"), os.path.join(self.folder, "key.pem")
         self.url = ("http://" if "-plain" in flags else "https://") + self.address
         super().__init__(self.folder + ".log", [program, "-nodes", ",".join(n.address() for n in nodes), "-listen", self.address,
                                                 "-cert-dir", self.folder, *flags])
 
+    def is_listening(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", int(self.address.split(":")[1]))) == 0
+
     def start(self):
         super().start()
         self.starts += 1
+        wait_for("rq-kine listens", LONG, lambda: self.process.poll() is not None or self.is_listening(), 0.02)
+        self.listening_at = time.monotonic()
         wait_for("rq-kine is ready", LONG, lambda: self.process.poll() is not None or self.log().count(" is ready at ") == self.starts, 0.02)
         if self.process.poll() is not None:
             raise NodeError("rq-kine ended: " + self.log()[-1000:])

@@ -7,6 +7,7 @@ import threading
 import time
 
 from kine_programs import LONG, NodeError, wait_for
+from slow_writes import SLOW
 
 FAILURES = (OSError, http.client.HTTPException)
 STEPS = ("ADDED", "MODIFIED", "DELETED")
@@ -85,7 +86,7 @@ class Round:
         self.c, self.apis, self.count = c, apis, count
         self.path = "/api/v1/namespaces/%s/configmaps" % name
         self.done, self.repeated, self.lists, self.acknowledged, self.stale = 0, 0, 0, set(), []
-        self.longest = 0.0
+        self.longest, self.slow = 0.0, []   # side, begin and end of each slow write
         apis[0].insist("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
         begin = version(apis[0].insist("GET", self.path)[1])
         self.watches = [Watch(api, self.path, begin, 3 * count + 1) for api in apis]
@@ -116,7 +117,10 @@ class Round:
                                  "DELETED": ("DELETE", self.path + "/" + name, 404)}[step]
         begin = time.monotonic()
         status, answer, repeated = api.insist(method, path, None if step == "DELETED" else thing)
-        self.longest = max(self.longest, time.monotonic() - begin)
+        end = time.monotonic()
+        self.longest = max(self.longest, end - begin)
+        if end - begin > SLOW:
+            self.slow.append((self.apis.index(api), begin, end))
         self.repeated += repeated
         if status < 300 and step != "DELETED":
             self.acknowledged.add((version(answer), step, name, step))
