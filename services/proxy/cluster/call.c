@@ -23,6 +23,7 @@ enum {
 typedef struct calls {
         proxy *p;
         rq_list list;
+        rq_list review_end; /* in the list during a review */
         rq_task review;
         rq_timer tick;
         bool is_ticking;
@@ -48,6 +49,7 @@ struct call {
         uint64_t paused_until_us, paused_at_changes;
         char *last_problem;
         error_code last_error;
+        bool had_response;
 
         /* The attempt in progress, or the last one. */
         upstream *upstream;
@@ -157,11 +159,9 @@ static rq_bytes next_slice(call *c) {
         return size > 0 ? rq_bytes_of(all.data + c->passed_bytes - size, size) : rq_bytes_text("");
 }
 
-/* Passes on what is buffered, and then either reads on or ends the call. */
+/* Passes on what is buffered, and then either reads on or ends the call. The next review continues a long backlog. */
 static void pump(call *c) {
-        for (int i = 0; has_backlog(c) && !c->is_throttled; i++) {
-                if (i == SLICES_MAX)
-                        return; /* continues at the next review */
+        for (int i = 0; i < SLICES_MAX && has_backlog(c) && !c->is_throttled; i++) {
                 if (c->passed_bytes < c->body.size) {
                         if (!pass_piece(c, next_slice(c)))
                                 return;
@@ -226,6 +226,7 @@ static void conclude(call *c, const attempt_result *result, rq_bytes problem) {
         note_problem(c, problem);
         node_suspect(node_of(c));
         c->last_error = result->error;
+        c->had_response = result->end == ATTEMPT_RESPONDED;
         c->status = 0;
         spool_done(&c->body);
         if (verdict == RETRY_AGAIN && c->attempts < ATTEMPTS_MAX)
@@ -268,6 +269,9 @@ static void on_head(void *arg, unsigned status, rq_bytes lines) {
                 abandon(c, rq_err_text(RQ_ENOMEM));
                 return;
         }
+        /* A node refuses a change stream with a complete 200 response, which has no error code before version 0.4. */
+        if (c->request.flow == CALL_CHANGES && status == 200 && header_value(lines, "content-length").size > 0)
+                c->error = ERROR_UNAVAILABLE;
         for (header_line line; header_next(&lines, &line);) {
                 if (header_is(&line, "x-rq-token"))
                         lineage_note_token(&c->p->nodes->lineage, line.value);
@@ -390,7 +394,11 @@ static int try_send(call *c, uint64_t now_us) {
         if (now_us < c->paused_until_us && c->paused_at_changes == all->changes)
                 return ROSTER_WAIT;
         const slot_set excluded = c->retry.tried | c->retry.refused;
-        const int slot = roster_choose(&all->roster, c->request.node, c->request.pinned, excluded);
+        /* A broken connection is no reason to leave the preferred node: a commit would fail at any other. */
+        const bool insists = c->request.pinned || !c->had_response;
+        int slot = roster_choose(&all->roster, c->request.node, insists, excluded);
+        if (slot == ROSTER_LOST && !c->request.pinned)
+                slot = roster_choose(&all->roster, NODE_ANY, false, excluded);
         if (slot >= 0) {
                 c->slot = slot;
                 c->node = all->roster.nodes[slot].id;
@@ -427,13 +435,18 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
         const roster *r = &c->p->nodes->roster;
         const roster_node *n = &r->nodes[c->slot];
         const bool is_gone = n->state == NODE_SILENT || n->state == NODE_DOWN || n->state == NODE_REJECTED;
-        if (c->request.flow != CALL_CHANGES && (c->is_partial || c->request.is_patient) &&
-            upstream_was_sent(c->upstream))
-                return is_gone && now_us - n->since_us > c->p->config->timeout_us;
-        if (c->node == c->request.node || c->request.mode == RETRY_ONCE || c->request.mode == RETRY_LOOKUP)
-                return roster_is_lost(r, c->slot) && (is_gone || c->request.mode != RETRY_LOOKUP);
-        return n->state == NODE_REJECTED || roster_is_superseded(r, c->slot) ||
-               (c->status != 0 && is_gone && now_us - n->since_us > c->p->config->timeout_us);
+        const bool is_irreplaceable = c->is_partial ? c->request.flow != CALL_CHANGES
+                                                    : c->request.is_patient && c->request.mode == RETRY_ONCE &&
+                                                              upstream_was_sent(c->upstream);
+        if (is_gone && now_us - n->since_us > c->p->config->timeout_us)
+                return true;
+        if (is_irreplaceable)
+                return false;
+        if (c->request.mode == RETRY_LOOKUP) /* an unready node's response is as good as any */
+                return is_gone && roster_is_lost(r, c->slot);
+        if (c->node == c->request.node || c->request.mode == RETRY_ONCE)
+                return roster_is_lost(r, c->slot);
+        return n->state == NODE_REJECTED || roster_is_superseded(r, c->slot);
 }
 
 static void review(call *c, uint64_t now_us) {
@@ -459,15 +472,14 @@ static void keep_ticking(calls *all) {
 static void on_review(void *arg) {
         calls *all = arg;
         const uint64_t now_us = rq_clock_mono_us();
-        rq_list end;
-        rq_list_append(&all->list, &end);
-        while (all->list.next != &end) {
+        rq_list_append(&all->list, &all->review_end);
+        while (all->list.next != &all->review_end) {
                 call *c = RQ_LIST_ENTRY(all->list.next, call, entry);
                 rq_list_remove(&c->entry);
                 rq_list_append(&all->list, &c->entry);
                 review(c, now_us);
         }
-        rq_list_remove(&end);
+        rq_list_remove(&all->review_end);
         keep_ticking(all);
 }
 

@@ -23,7 +23,7 @@ typedef struct call_request {
         uint64_t timeout_us;  /* no attempt starts after this time; 0: the proxy's -timeout */
         bool has_no_position; /* the endpoint takes no min_index */
         bool searches;        /* it refers to state on a node that is not known, so 404 leads to the next node */
-        bool is_patient;      /* once sent, it has no time limit, and outlasts failed probes for -timeout */
+        bool is_patient;      /* once sent, it has no time limit. With RETRY_ONCE it outlasts failed probes, too */
         enum {
                 CALL_BUFFERED,
                 CALL_DOWNLOAD, /* a successful response is partial from its head on */
