@@ -247,7 +247,10 @@ static void on_result(session_work *work, const session_result *result) {
                 run->error = result->call->fields.error;
                 run->has_written |= result->call->via_log;
         }
-        if (result->code == ERROR_SQLITE_ABORT && !rq_uuid_is_zero(&run->lost) &&
+        if (run->request->kind == HRANA_SEQUENCE && run->memory != NULL && hrana_memory_skips_write(run->memory))
+                step_refused(run, "an earlier attempt has applied a part of this text, and the rest is unknown",
+                             ERROR_OUTCOME_UNKNOWN, ERROR_OUTCOME_UNKNOWN);
+        else if (result->code == ERROR_SQLITE_ABORT && !rq_uuid_is_zero(&run->lost) &&
             rq_uuid_equal(&run->lost, &work->session->transaction))
                 step_refused(run,
                              "database is locked: the transaction was lost with the connection to its node, and none "
@@ -279,7 +282,9 @@ static int before_call(session_work *work, call *c, call_result *ret_result) {
         hrana_run *run = (hrana_run *) work;
         if (run->memory == NULL || c->kind == CALL_RESOLVE)
                 return 0;
-        const int r = hrana_memory_replay(run->memory, run->step, session_in_transaction(work->session), c, ret_result);
+        /* A sequence has one step, and each of its parts may be a write. No other request has parts. */
+        const int r = hrana_memory_replay(run->memory, run->step + work->part, session_in_transaction(work->session), c,
+                                          ret_result);
         if (r == 0 && run->has_replayed && run->is_retried)
                 disown_temporary(work->session, c);
         run->has_replayed = r > 0;
@@ -294,10 +299,11 @@ static bool is_transient(const call_result *result) {
                                                              error == ERROR_RESULT_LOST || error == ERROR_WRONG_EPOCH));
 }
 
-/* The call's own code stands for the whole request only if that has written nothing. */
+/* The call's own code stands for the whole request only if no attempt is known to have written. */
 static void stop(hrana_run *run, const call_result *result) {
         const error_code error = result->fields.error;
-        const bool did_nothing = !run->has_written && !result->unknown &&
+        const bool has_written = run->has_written || (run->memory != NULL && !hrana_memory_is_empty(run->memory)),
+                   did_nothing = !has_written && !result->unknown &&
                                  (error_code_effect(error) == EFFECT_RETRY || error == ERROR_WRONG_EPOCH),
                    is_exact = did_nothing || idempotency_is_refusal(error);
         char cause[FAILURE_TEXT_BYTES] = "the result of a commit was lost";

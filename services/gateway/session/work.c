@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "clash.h"
 #include "messages/statement.h"
+#include "routing_hint.h"
 #include "session/cut.h"
 #include "session/savepoints.h"
 
@@ -58,14 +59,23 @@ static bool is_conflict(const session_work *w, const call_result *done) {
         return (w->kind == CALL_COMMIT || w->kind == CALL_RESOLVE) && done->fields.error == ERROR_TRANSACTION_CONFLICT;
 }
 
+/* A node puts a transaction that it does not know in doubt. Running it again fails in the same way, if the cause is a
+ * load balancer. */
+static bool may_be_misrouted(const session_work *w, session_action action, const call_result *done) {
+        return (action == DO_FAIL_ABORTED && w->session->phase == PHASE_IN_DOUBT) ||
+               (action == DO_FAIL_NOT_COMMITTED && done != NULL);
+}
+
 static void run(session_work *w, rq_bytes sql, bool may_cut);
 
 /* done: NULL if the action follows a command, and is not DO_REPORT. */
 static void respond(session_work *w, session_action action, const call_result *done) {
-        session_result result = { .call = done, .is_partial = w->is_partial };
+        session_result result = { .call = done, .is_partial = w->part > 0 };
         char text[512];
         if (action > DO_REPORT) {
-                result.refusal = failures[action].text;
+                (void) snprintf(text, sizeof text, "%s%s", failures[action].text,
+                                may_be_misrouted(w, action, done) ? ". " ROUTING_HINT_WITH_URL : "");
+                result.refusal = text;
                 result.code = failures[action].code;
                 result.error = failures[action].error;
                 result.status = action == DO_FAIL_UNKNOWN ? 504 : 0;
@@ -80,7 +90,7 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.error = ERROR_TRANSACTION_CONFLICT;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {
                 w->text = RQ_TAKE(w->rest, (rq_bytes) {0});
-                w->is_partial = true;
+                w->part++;
                 run(w, w->text, true);
                 return;
         } else if (action == DO_REPORT) {
@@ -425,7 +435,7 @@ static void run(session_work *w, rq_bytes sql, bool may_cut) {
 static void begin_statement(session_work *w) {
         w->text = w->rest = (rq_bytes) {0};
         w->move = SQL_STAYS;
-        w->is_partial = false;
+        w->part = 0;
         w->sequel = w->sequel == SEQUEL_TRANSACTION ? SEQUEL_NONE : w->sequel;
 }
 
