@@ -12,6 +12,9 @@ info:
     Every response with a status from 400 on has an `X-Rq-Error` header, whose value is an `ErrorCode`.
 servers:
   - url: http://localhost:4001
+  - url: http://localhost:4001/databases/{database}
+    description: A named database. It has the paths for SQL, sessions, Hrana and data, and refuses unknown parameters
+    variables: {database: {default: default}}
 paths:
   /db/execute:
     post:
@@ -445,6 +448,371 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'Nothing was done: the text says what stands against it'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /databases:
+    get:
+      operationId: listDatabases
+      summary: List the databases
+      security: [{basic: [query]}, {token: [query]}]
+      parameters:
+        - {$ref: '#/components/parameters/level'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The live databases, and those that are dropped or still being loaded
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Databases'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /databases/{database}:
+    get:
+      operationId: getDatabase
+      summary: Describe a database
+      security: [{basic: [query]}, {token: [query]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/level'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The database
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Database'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    put:
+      operationId: createDatabase
+      summary: Create a database
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                foreign_keys: {type: boolean, default: true}
+                size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
+      responses:
+        '201':
+          description: The new database
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Database'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    delete:
+      operationId: dropDatabase
+      summary: Drop a database. It can be restored for 24 hours
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                id: {type: integer, minimum: 1, description: Only the database with this id}
+      responses:
+        '200':
+          description: The dropped database
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Database'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /databases/{database}/fork/{fork}:
+    post:
+      operationId: forkDatabase
+      summary: Copy a database, optionally as of a point in time
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/path_fork'}
+        - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
+      responses:
+        '201':
+          description: The new database
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Database'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '410': {description: This node no longer has that state}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+        '507': {description: That state is larger than the size limit}
+  /databases/{database}/undrop:
+    post:
+      operationId: undropDatabase
+      summary: Restore the database of this name that was dropped last
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                id: {type: integer, minimum: 1, description: Only the database with this id}
+      responses:
+        '200':
+          description: The restored database
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Database'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /databases/{database}/purge:
+    post:
+      operationId: purgeDatabase
+      summary: Delete the dropped databases of this name for good
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                id: {type: integer, minimum: 1, description: Only the database with this id}
+      responses:
+        '200':
+          description: An empty object
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /databases/{database}/size-limit:
+    put:
+      operationId: setSizeLimit
+      summary: Set the size limit of a database
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [size_limit]
+              properties:
+                size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
+      responses:
+        '200':
+          description: The database
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Database'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /v1/namespaces/{database}/create:
+    post:
+      operationId: createNamespace
+      summary: Create a database, as in libSQL's admin API
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                max_db_size: {type: [integer, string], examples: [10 MiB]}
+      responses:
+        '200':
+          description: It is created
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /v1/namespaces/{database}/fork/{fork}:
+    post:
+      operationId: forkNamespace
+      summary: Copy a database, as in libSQL's admin API
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/path_fork'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                timestamp: {type: string, description: A time in UTC, examples: ['2026-12-20T16:05:00']}
+      responses:
+        '200':
+          description: It is copied
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '410': {description: This node no longer has that state}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+        '507': {description: That state is larger than the size limit}
+  /v1/namespaces/{database}:
+    delete:
+      operationId: deleteNamespace
+      summary: Drop a database, as in libSQL's admin API
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_database'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                keep_backup: {type: boolean, description: No effect. A drop never deletes backups}
+      responses:
+        '200':
+          description: It is dropped
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {$ref: '#/components/responses/NoDatabase'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2041,6 +2409,17 @@ components:
       in: header
       description: The `id` of the last event that the client has
       schema: {type: string, pattern: '^[0-9]{1,18}(\.[0-9]{1,9})?$'}
+    path_database:
+      name: database
+      in: path
+      required: true
+      schema: {type: string, pattern: '^[a-z0-9][a-z0-9_-]{0,62}$'}
+    path_fork:
+      name: fork
+      in: path
+      required: true
+      description: The name of the new database
+      schema: {type: string, pattern: '^[a-z0-9][a-z0-9_-]{0,62}$'}
     path_session:
       name: session
       in: path
@@ -2118,6 +2497,8 @@ components:
         Www-Authenticate: {schema: {type: string}}
     Foreign:
       description: A web page of another site may not write here
+    NoDatabase:
+      description: There is no such database
     Late:
       description: The request did not arrive in time, or a queued write wasn't made in time
     TooLarge:
@@ -2262,6 +2643,26 @@ components:
         state: {enum: [none, running, done, failed]}
         problem: {type: string}
         differences: {type: array, items: {type: object}}
+    Database:
+      type: object
+      description: The default database has only name, id and state
+      required: [name, id, state]
+      properties:
+        name: {type: string}
+        id: {type: integer, description: Never reused; 0 for the default database}
+        state: {enum: [live, dropped, staged]}
+        bytes: {type: integer, description: 'Its size on this node, without free pages'}
+        size_limit: {type: integer, description: 'Bytes; 0 for no limit'}
+        created: {type: string, format: date-time}
+        forked_from: {type: integer, description: The id of its source. Absent for a fork of a past state}
+        dropped: {type: string, format: date-time}
+        expires: {type: string, format: date-time, description: When it is deleted for good}
+    Databases:
+      type: object
+      required: [databases, dropped]
+      properties:
+        databases: {type: array, items: {$ref: '#/components/schemas/Database'}}
+        dropped: {type: array, items: {$ref: '#/components/schemas/Database'}}
     ForeignKeys:
       type: object
       description: Only a check has the fields after index. Each list has at most 100 items, and names are cut at 256 bytes

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/hex.h"
+#include "database_mark.h"
 
 /* Its numbers, in hexadecimal digits, with a minus before each. The last one is left out if it is 0. */
 enum { EPOCH, INDEX, LAST_ID, CHANGES, TOTAL, SAID, ON, UNKNOWN, TEMPORARY, NUMBERS };
@@ -13,6 +14,7 @@ enum { EPOCH, INDEX, LAST_ID, CHANGES, TOTAL, SAID, ON, UNKNOWN, TEMPORARY, NUMB
 
 bool session_notes_read(rq_bytes text, session_notes *ret_notes) {
         uint64_t numbers[NUMBERS] = {0};
+        const uint64_t database = database_mark_take(&text);
         size_t at = 0;
         for (size_t i = 0; i < NUMBERS; i++) {
                 size_t digits = 0;
@@ -39,6 +41,7 @@ bool session_notes_read(rq_bytes text, session_notes *ret_notes) {
                 .on = (uint32_t) numbers[ON],
                 .unknown = (uint32_t) numbers[UNKNOWN],
                 .temporary = numbers[TEMPORARY],
+                .database = database,
         };
         return at == text.size && numbers[SAID] <= UINT16_MAX && numbers[ON] <= UINT16_MAX &&
                numbers[UNKNOWN] <= SESSION_LOST_ALL && numbers[TOTAL] <= CHANGES_MAX;
@@ -52,6 +55,8 @@ void session_notes_write(const session_notes *n, char text[static SESSION_NOTES_
                                   (uint64_t) n->total_changes, n->said, n->on, n->unknown);
         if (n->temporary != 0 && size > 0)
                 (void) snprintf(text + size, SESSION_NOTES_BYTES - (size_t) size, "-%" PRIx64, n->temporary);
+        if (n->database != 0)
+                database_mark_append(n->database, text, SESSION_NOTES_BYTES);
 }
 
 bool session_has_temporary(rq_bytes text) {

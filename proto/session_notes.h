@@ -15,6 +15,7 @@ typedef struct session_notes {
         uint32_t said, on;       /* settings, as bits of 1 << request_setting */
         uint32_t unknown;        /* a write or its answer was lost, and with it these numbers: SESSION_LOST_... */
         uint64_t temporary;      /* by this number a store keeps its temporary tables; 0: it has none */
+        uint64_t database;       /* the number of its database (database_mark.h) */
 } session_notes;
 
 enum {

@@ -15,6 +15,7 @@ enum {
 static const char *reason_of(unsigned status) {
         switch (status) {
         case 200: return "OK";
+        case 201: return "Created";
         case 204: return "No Content";
         case 301: return "Moved Permanently";
         case 302: return "Found";
@@ -35,6 +36,7 @@ static const char *reason_of(unsigned status) {
         case 501: return "Not Implemented";
         case 503: return "Service Unavailable";
         case 504: return "Gateway Timeout";
+        case 507: return "Insufficient Storage";
         default: return "Unknown";
         }
 }

@@ -24,6 +24,7 @@ typedef struct http_request {
         rq_bytes accept;           /* empty: none; only the beginning, if it is long */
         rq_bytes idempotency_key;  /* empty: none; HTTP_KEY_BYTES_MAX + 1 bytes, if it is longer than allowed */
         rq_bytes attempt, deadline; /* X-Rq-Attempt and X-Rq-Deadline, unchecked; empty: none */
+        rq_bytes namespaces;       /* the values of all X-Namespace fields, each after a comma; empty: none */
         rq_bytes last_event_id;    /* of an event stream that goes on; empty: none */
         rq_bytes request_id;       /* X-Request-Id, which the answer has, too; empty: none, or not fit to be shown */
         rq_bytes authorization;    /* only with http_limits.credentials; empty: none, or too long to be valid */

@@ -14,7 +14,7 @@ static http_conn *conn_of(llhttp_t *parser) { return parser->data; }
 
 /* Fields that take no memory where they don't come. Of a longer value only the beginning counts. */
 enum { RARE_KEY, RARE_EVENT_ID, RARE_REQUEST_ID, RARE_WEBSOCKET_KEY, RARE_WEBSOCKET_PROTOCOLS, RARE_FETCH_SITE,
-       RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_COUNT };
+       RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_NAMESPACE, RARE_COUNT };
 
 enum { HOST_BYTES_MAX = 300 }; /* more than a scheme, the longest DNS name and a port */
 
@@ -30,6 +30,7 @@ static const struct { const char *name; uint8_t name_size; uint16_t room; bool i
         [RARE_FORWARDED_HOST] = { NAME("x-forwarded-host"), HOST_BYTES_MAX, false },
         [RARE_ATTEMPT] = { NAME("x-rq-attempt"), 24, true },
         [RARE_DEADLINE] = { NAME("x-rq-deadline"), 24, true },
+        [RARE_NAMESPACE] = { NAME("x-namespace"), 128, true }, /* the request would reach another database */
 };
 #undef NAME
 
@@ -137,8 +138,10 @@ static bool keep_rare(http_conn *conn, const char *at, size_t size, bool begins)
         if (conn->in.rare == NULL && (conn->in.rare = calloc(RARE_COUNT, sizeof *conn->in.rare)) == NULL)
                 return !rare_fields[i].is_needed;
         rq_buf *value = &conn->in.rare[i];
-        if (begins)
+        if (begins && i != RARE_NAMESPACE)
                 value->size = 0;
+        else if (begins && value->size < rare_fields[i].room && rq_buf_append(value, ",", 1) < 0)
+                return false;
         const size_t left = rare_fields[i].room - value->size;
         return rq_buf_append(value, at, size < left ? size : left) >= 0 || !rare_fields[i].is_needed;
 }
@@ -260,6 +263,7 @@ static int on_headers_complete(llhttp_t *parser) {
                 .idempotency_key = rare_of(conn, RARE_KEY),
                 .attempt = rare_of(conn, RARE_ATTEMPT),
                 .deadline = rare_of(conn, RARE_DEADLINE),
+                .namespaces = rare_of(conn, RARE_NAMESPACE),
                 .last_event_id = rare_of(conn, RARE_EVENT_ID),
                 .request_id = request_id_of(conn),
                 .authorization = rq_buf_bytes(&conn->in.authorization),

@@ -3,16 +3,19 @@
 #include <strings.h>
 
 #include "api/changes.h"
+#include "api/database_request.h"
 #include "api/drain.h"
 #include "api/endpoints.h"
 #include "api/hrana_socket.h"
 #include "api/past_request.h"
 #include "base/cleanup.h"
 #include "cluster/backend.h"
+#include "cluster/catalog_requests.h"
 #include "cluster/documents.h"
 #include "cluster/idempotency.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
+#include "database_mark.h"
 #include "server/origin.h"
 #include "request/answers.h"
 #include "request/audit.h"
@@ -139,14 +142,55 @@ static void on_param_warning(void *arg, const char *text) {
         warnings_add(ex->gw, ex->conn, text);
 }
 
-static void begin(exchange *ex) {
+static void begin_endpoint(exchange *ex) {
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);
         const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
+        if (ex->params.session.size > 0 && database_mark_of(ex->params.session) != ex->params.database)
+                problem = DATABASE_TOKEN_IS_FOREIGN("session");
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
         else if (ex->endpoint->functions->begin != NULL)
                 ex->endpoint->functions->begin(ex);
+}
+
+/* Whether the connection stays held: until its database is known, or until there is a leader to send the client to. A
+ * load holds it itself. */
+static bool stays_held(const http_conn *conn) {
+        const exchange *ex = http_conn_data(conn);
+        return ex != NULL && (leader_is_waited_for(ex) || ex->awaits_database);
+}
+
+static void on_database_known(exchange *ex, const failure_answer *refusal) {
+        http_conn *conn = ex->conn;
+        const bool was_held = RQ_TAKE(ex->awaits_database, false);
+        if (refusal == NULL) {
+                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE)
+                        ex->params.database = DEFAULT_DATABASE;
+                begin_endpoint(ex);
+        } else if (refusal->status == 503 && ex->endpoint->functions == &changes_endpoint &&
+                   changes_wants_events(http_conn_request(conn), &ex->params)) {
+                exchange_free(ex);
+                changes_send_back(conn, refusal->error);
+        } else {
+                api_refuse_failed(ex, refusal);
+        }
+        if (was_held && !stays_held(conn))
+                http_conn_release(conn);
+}
+
+/* Nothing of the body is read until the database is known. */
+static void begin(exchange *ex) {
+        http_conn *conn = ex->conn;
+        if (ex->params.database_name.size == 0) {
+                begin_endpoint(ex);
+                return;
+        }
+        database_request_resolve(ex, on_database_known);
+        if (http_conn_data(conn) == ex && catalog_is_waited_for(ex)) {
+                ex->awaits_database = true;
+                http_conn_hold(conn);
+        }
 }
 
 /* Gathers a small body, which the endpoint reads when it is complete. */
@@ -211,13 +255,6 @@ static void go_on(exchange *ex) {
         begin(ex);
 }
 
-/* Whether the connection is held until there is a leader to send the client to. A load holds it
- * itself. */
-static bool is_held_for_leader(const http_conn *conn) {
-        const exchange *ex = http_conn_data(conn);
-        return ex != NULL && leader_is_waited_for(ex);
-}
-
 void gateway_on_access(void *arg, uint64_t check, rq_permissions may) {
         gateway *gw = arg;
         exchange *ex;
@@ -231,13 +268,13 @@ void gateway_on_access(void *arg, uint64_t check, rq_permissions may) {
                 if (rq_permissions_cover(may, past_request_route(e, &ex->params).needs)) {
                         gw->metrics.http.auth_ok++;
                         exchange_permit(ex, access_user(gw->access, conn), may);
-                        audit_begin(conn, e, ((access_request *) exchange_own(ex))->path);
+                        audit_begin(conn, e, ex->params.database_name, ((access_request *) exchange_own(ex))->path);
                         go_on(ex);
                 } else {
                         exchange_free(ex);
                         answer_denied(gw, conn, e);
                 }
-                if (!is_held_for_leader(conn))
+                if (!stays_held(conn))
                         http_conn_release(conn);
         }
 }
@@ -248,7 +285,7 @@ static void admit(gateway *gw, http_conn *conn, const endpoint *e, const params 
         exchange *ex;
         switch (answer.verdict) {
         case ACCESS_GRANTED:
-                audit_begin(conn, e, path);
+                audit_begin(conn, e, p->database_name, path);
                 if (!answer_at_once(gw, conn, e, path) && new_exchange(gw, conn, e, p, target, &ex)) {
                         exchange_permit(ex, access_user(gw->access, conn), answer.may);
                         begin(ex);
@@ -328,6 +365,9 @@ static void on_headers(void *arg, http_conn *conn) {
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
                 return;
         }
+        if (database_request_is_possible(request, path, path_size) &&
+            !database_request_take(conn, &path, &path_size, &p, &location))
+                return;
         if (request->method != METHOD_DELETE) /* which ends the session */
                 p.named = named_take_from_path(&path, &path_size);
         if (hrana_socket_is_offered(request)) {
@@ -336,10 +376,12 @@ static void on_headers(void *arg, http_conn *conn) {
         }
         const endpoint *e = endpoint_find(rq_bytes_of(path, path_size), request->method);
         if (e == NULL) {
-                http_refuse(conn, 404, ERROR_NOT_FOUND, "");
+                http_refuse(conn, 404, ERROR_NOT_FOUND, p.base_bytes > 0 ? DATABASE_REQUEST_NO_PATH : "");
                 return;
         }
         http_conn_count_as(conn, (unsigned) endpoint_index(e) + 1);
+        if (p.database_name.size > 0 && !database_request_check(conn, e, &p))
+                return;
         if (is_foreign(gw, e, request)) {
                 http_refuse(conn, 403, ERROR_FORBIDDEN,
                             "a web page of another site may not do this: name it in -http-allow-origin, or send "
@@ -391,7 +433,7 @@ static void on_gone(void *arg, http_conn *conn) {
         (void) arg;
         if (ex == NULL)
                 return;
-        if (exchange_waits_for(ex, &for_access))
+        if (exchange_waits_for(ex, &for_access) || ex->awaits_database)
                 exchange_free(ex); /* the endpoint doesn't know of it yet */
         else if (ex->endpoint->functions->gone != NULL)
                 ex->endpoint->functions->gone(ex);

@@ -52,6 +52,11 @@ static rq_err on_result(void *arg, ipc_link *link, const ipc_frame *frame) {
         return RQ_OK;
 }
 
+static failure_reason reason_of(unsigned reason) {
+        const bool is_known = reason <= FAILED_GONE || reason == FAILED_NO_DATABASE || reason == FAILED_DATABASE_FULL;
+        return is_known ? (failure_reason) reason : FAILED_OTHER;
+}
+
 static rq_err on_request_failed(void *arg, ipc_link *link, const ipc_frame *frame) {
         gateway *gw = arg;
         Rq__RequestFailed *message = rq__request_failed__unpack(NULL, frame->body.size, frame->body.data);
@@ -67,8 +72,7 @@ static rq_err on_request_failed(void *arg, ipc_link *link, const ipc_frame *fram
                         /* An outcome that only a newer version knows gets the careful reading. */
                         .outcome = (unsigned) message->outcome <= FAILED_COMMITTED ? (failure_outcome) message->outcome
                                                                                    : FAILED_UNKNOWN,
-                        .reason = (unsigned) message->reason <= FAILED_GONE ? (failure_reason) message->reason
-                                                                            : FAILED_OTHER,
+                        .reason = reason_of(message->reason),
                         .index = message->index,
                         .text = rq_bytes_text(message->text),
                 };

@@ -11,6 +11,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/backend.h"
+#include "cluster/database_names.h"
 #include "cluster/join_users.h"
 #include "cluster/queue.h"
 #include "cluster/restore_wait.h"
@@ -26,8 +27,8 @@
 /* One allocation for the gateway and the state that it only points to. */
 typedef struct service {
         gateway gw; /* first: freeing it frees all */
-        queue_state queue;
-        write_turn turn;
+        write_queues queues;
+        write_turns turns;
         rq_timer stop_timer;
         void (*on_stopped)(void *arg);
         void *on_stopped_arg;
@@ -128,8 +129,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         if (s == NULL)
                 return RQ_ENOMEM;
         gateway *gw = &s->gw;
-        gw->queue = &s->queue;
-        gw->turn = &s->turn;
+        gw->queues = &s->queues;
+        gw->turns = &s->turns;
         gw->loop = loop;
         gw->config = config;
         gw->run_dir_fd = run_dir_fd;
@@ -142,6 +143,7 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         rq_list_init(&gw->node_waits);
         gw->leaderless_since_us = gw->started_mono_us;
         endpoints_name_metrics(&gw->metrics);
+        rq_list_init(&s->turns.all);
 
         rq_err r = queue_init(gw);
         if (r >= 0)
@@ -151,6 +153,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         if (r >= 0)
                 r = drain_init(gw);
         if (r >= 0 && (gw->hrana = hrana_streams_new()) == NULL)
+                r = RQ_ENOMEM;
+        if (r >= 0 && (gw->names = database_names_new()) == NULL)
                 r = RQ_ENOMEM;
         if (r >= 0)
                 r = named_sessions_new(loop, &gw->named);
@@ -199,6 +203,7 @@ gateway *gateway_free(gateway *gw) {
         (void) ipc_connector_free(gw->store);
         (void) ipc_connector_free(gw->backup);
         exchange_pool_done(&gw->exchanges);
+        gw->names = database_names_free(gw->names);
         while (gw->body_count > 0)
                 (void) json_body_free(gw->bodies[--gw->body_count]);
         rq_timer_done(&service_of(gw)->stop_timer);
@@ -216,7 +221,7 @@ void gateway_reload(gateway *gw) {
  * it was made has been made. */
 static void look_stopped(gateway *gw) {
         service *s = service_of(gw);
-        if (!gw->stopping || s->stopped || !s->http_stopped || !write_queue_empty(&gw->queue->writes))
+        if (!gw->stopping || s->stopped || !s->http_stopped || queue_total(gw).count > 0)
                 return;
         s->stopped = true;
         s->on_stopped(s->on_stopped_arg);

@@ -96,7 +96,7 @@ static uint32_t drain_in_work(const gateway *gw) {
         const exchange *ex;
         while ((ex = exchange_next(&gw->exchanges, &cursor)) != NULL)
                 count += ex->conn != NULL && ex->endpoint != NULL && has_data(ex->endpoint);
-        return count + !write_queue_empty(&gw->queue->writes);
+        return count + (queue_total(gw).count > 0);
 }
 
 void drain_note(gateway *gw) {

@@ -65,6 +65,10 @@
         ROW(load,         "/db/load",    PREFIX, POST | PUT, MAY(LOAD),                 TEXT,    BODY_ANY,  NOTHING)  \
         ROW(stats,        "/db/stats",   EXACT,  GET,        MAY(STATUS),               JSON,    BODY_NONE, COSTS)    \
         ROW(stats_reset,  "/db/stats",   EXACT,  DELETE,     MAY(ALL),                  JSON,    BODY_NONE, RESET)    \
+        ROW(database_list, "/databases", EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
+        ROW(database_show, "/databases/", PREFIX, GET,       MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
+        ROW(database_change, "/databases/", PREFIX, PUT | POST | DELETE, MAY(ALL),      TEXT,    4096,      NOTHING)  \
+        ROW(namespaces, "/v1/namespaces/", PREFIX, POST | DELETE, MAY(ALL),             TEXT,    16384,     NOTHING)  \
         ROW(remove,       "/remove",     PREFIX, DELETE,     MAY(REMOVE),               TEXT,    4096,      NOTHING)  \
         ROW(promote,      "/promote",    EXACT,  POST,       MAY(JOIN),                TEXT,    4096,      NOTHING)  \
         ROW(status,       "/status",     PREFIX, GET | HEAD, MAY(STATUS),               JSON,    BODY_NONE, SERVICES) \
@@ -142,12 +146,50 @@ const endpoint *endpoint_find(rq_bytes path, unsigned method) {
         return &endpoints[i];
 }
 
+/* An endpoint that isn't listed here is refused for a named database. Before you add one, make sure that all of its
+ * messages carry params.database. */
+static const struct {
+        const endpoint_functions *functions;
+        endpoint_scope scope;
+} scopes[] = {
+#define SCOPE(name, scope) { &name##_endpoint, SCOPE_##scope }
+        SCOPE(execute, STATEMENTS),       SCOPE(query, STATEMENTS),
+        SCOPE(request, STATEMENTS),       SCOPE(tx, STATEMENTS),
+        SCOPE(hrana_pipeline, STATEMENTS), SCOPE(hrana_protobuf_pipeline, STATEMENTS),
+        SCOPE(hrana_cursor, STATEMENTS),  SCOPE(hrana_protobuf_cursor, STATEMENTS),
+        SCOPE(hrana_execute, STATEMENTS), SCOPE(hrana_batch, STATEMENTS),
+        SCOPE(hrana_statements, STATEMENTS), SCOPE(hrana_socket, DATABASE),
+        SCOPE(session, DATABASE),         SCOPE(session_end, DATABASE),
+        SCOPE(history, DATABASE),         SCOPE(forget, DATABASE),
+        SCOPE(foreign_keys, DATABASE),    SCOPE(foreign_keys_switch, DATABASE),
+        SCOPE(foreign_keys_check, DATABASE), SCOPE(changes_switch, DATABASE),
+        SCOPE(branch, DATABASE),          SCOPE(branch_end, DATABASE),
+        SCOPE(backup, DATABASE),          SCOPE(pages, DATABASE),
+        SCOPE(load, DATABASE),            SCOPE(boot, DATABASE),
+        SCOPE(sql, NODE),                 SCOPE(status, NODE),
+        SCOPE(nodes, NODE),               SCOPE(readyz, NODE),
+        SCOPE(leader, NODE),              SCOPE(hrana_version, NODE),
+        SCOPE(server_version, NODE),      SCOPE(embedded_info, NODE),
+        SCOPE(embedded_export, NODE),     SCOPE(database_list, CATALOG),
+        SCOPE(database_show, CATALOG),    SCOPE(database_change, CATALOG),
+        SCOPE(namespaces, CATALOG),
+#undef SCOPE
+};
+
+endpoint_scope endpoint_scope_of(const endpoint *e) {
+        for (size_t i = 0; i < sizeof scopes / sizeof scopes[0]; i++)
+                if (scopes[i].functions == e->functions)
+                        return scopes[i].scope;
+        return SCOPE_CLUSTER;
+}
+
 bool endpoint_only_reads(const endpoint *e) {
         return e->functions == &query_endpoint || e->functions == &sql_endpoint;
 }
 
 bool endpoint_reads_past(const endpoint *e) {
-        return e->functions == &query_endpoint || e->functions == &backup_endpoint || e->functions == &branch_endpoint;
+        return e->functions == &query_endpoint || e->functions == &backup_endpoint ||
+               e->functions == &branch_endpoint || e->functions == &database_change_endpoint;
 }
 
 bool endpoint_takes_branch(const endpoint *e) {

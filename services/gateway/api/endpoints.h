@@ -10,6 +10,17 @@ extern const endpoint_functions backup_endpoint;
  * knows the allowed methods. NULL: there is no such path. path: percent-decoded. */
 const endpoint *endpoint_find(rq_bytes path, unsigned method);
 
+/* What an endpoint does with a request that names a database. */
+typedef enum endpoint_scope {
+        SCOPE_CLUSTER,    /* refuses it */
+        SCOPE_CATALOG,    /* finds the names in its own path */
+        SCOPE_NODE,       /* touches no data, and responds as without the name if the database exists */
+        SCOPE_DATABASE,   /* gets a confirmed number in params.database */
+        SCOPE_STATEMENTS, /* may get a hint (cluster/database_names.h) */
+} endpoint_scope;
+
+endpoint_scope endpoint_scope_of(const endpoint *e);
+
 /* Whether it only reads, whatever the method. */
 bool endpoint_only_reads(const endpoint *e);
 

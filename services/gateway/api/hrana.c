@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "cluster/database_names.h"
 #include "hrana/before_hrana.h"
 #include "hrana/fingerprint.h"
 #include "hrana/http_body.h"
@@ -39,6 +40,7 @@ typedef struct pipeline {
         hrana_body body;
         hrana_request request;
         rq_buf results;
+        rq_buf base_url;         /* of a named database */
         rq_err err;              /* of putting results together */
         bool closed, inside;
         bool again;              /* a request is done, and the next has not started */
@@ -110,7 +112,12 @@ static rq_err keep_stream(exchange *ex, pipeline *p, stream_name *ret_name) {
                 return RQ_ENOMEM;
         ret_name->baton = p->closed ? NULL : ret_name->room;
         ret_name->base_url = is_bound && url[0] != '\0' ? url : NULL;
-        return p->closed ? RQ_OK : hrana_streams_keep(ex->gw, &p->stream, ret_name->room);
+        if (ret_name->base_url != NULL && ex->params.database_name.size > 0) {
+                if (exchange_put_base_url(ex, &p->base_url) < 0 || rq_buf_append(&p->base_url, "", 1) < 0)
+                        return RQ_ENOMEM;
+                ret_name->base_url = (const char *) p->base_url.data;
+        }
+        return p->closed ? RQ_OK : hrana_streams_keep(ex, &p->stream, ret_name->room);
 }
 
 /* first, second: the answer, which is then taken from them. */
@@ -125,6 +132,10 @@ static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_seco
                 (void) snprintf(both, sizeof both, "%s%s", head.fields != NULL ? head.fields : "",
                                 socket_report_line(p->report, report));
                 head.fields = both;
+        }
+        if (ex->op->failed_for == FAILED_NO_DATABASE && ex->op->done_index == 0) { /* no call has done anything */
+                answer_error(ex, 404, FAILURE_DROPPED_TEXT, "SQLITE_ERROR", ERROR_NO_DATABASE);
+                return;
         }
         if (r < 0 || p->run.work.no_memory) {
                 answer_error(ex, 500,
@@ -271,6 +282,7 @@ static void on_free(exchange *ex) {
         hrana_run_done(&p->run);
         hrana_memory_done(&p->memory);
         rq_buf_done(&p->results);
+        rq_buf_done(&p->base_url);
         (void) rq_arena_free(p->arena);
         free(p);
 }
@@ -552,7 +564,7 @@ static void start_on_session(exchange *ex) {
         p->memory.deadline_us = ex->op->has_deadline && !p->memory.for_0_3 ? ex->op->key_deadline_us : 0;
         p->memory.keeps_order = p->run.is_retried = attempt != 0 && !p->memory.for_0_3;
         p->run.memory = has_key ? &p->memory : NULL;
-        bool is_open = hrana_streams_take(ex->gw, p->body.baton, &p->stream);
+        bool is_open = hrana_streams_take(ex, p->body.baton, &p->stream);
         if (p->run.lock.named != NULL)
                 named_resume_stream(&p->run.lock, &p->stream.session);
         if (has_key && p->stream.session.phase == PHASE_IN_DOUBT) { /* an earlier attempt may have left its answers */
@@ -620,6 +632,33 @@ static void start(exchange *ex) {
                 on_granted(&p->run.work, &refusal);
 }
 
+static void on_settled(exchange *ex, const failure_answer *refusal) {
+        const rq_bytes baton = pipeline_of(ex)->body.baton;
+        if (refusal != NULL)
+                answer_error(ex, refusal->status, refusal->text,
+                             refusal->status == 503 ? "SQLITE_BUSY" : "SQLITE_ERROR", refusal->error);
+        else if (baton.size > 0 && database_mark_of(baton) != ex->params.database)
+                answer_invalid(ex, DATABASE_TOKEN_IS_FOREIGN("baton"));
+        else
+                start(ex);
+}
+
+static bool leaves_open(const hrana_request *request, void *arg) {
+        (void) arg;
+        return request->kind != HRANA_CLOSE;
+}
+
+/* A baton names its database, so a request that has or gets one cannot begin with a hint. */
+static void settle_database(exchange *ex) {
+        const pipeline *p = pipeline_of(ex);
+        const bool is_stream = p->form == FORM_PIPELINE || p->form == FORM_CURSOR;
+        if (ex->params.database_is_hint && is_stream &&
+            (p->body.baton.size > 0 || visit_requests(p, leaves_open, NULL)))
+                database_settle(ex, database_mark_of(p->body.baton), on_settled);
+        else
+                on_settled(ex, NULL);
+}
+
 /* --- requests over HTTP --------------------------------------------------------------- */
 
 /* kind: that of the request of FORM_SINGLE. */
@@ -644,7 +683,7 @@ static void complete(exchange *ex, body_form form, hrana_kind kind) {
                 p->request.kind = kind;
                 if (form == FORM_SINGLE || form == FORM_STATEMENTS)
                         p->body.baton = (rq_bytes) {0};
-                start(ex);
+                settle_database(ex);
         }
 }
 

@@ -41,7 +41,7 @@ static void greet(hrana_socket *s, rq_permissions may) {
         const bool allowed = rq_permissions_cover(may, needs);
         set_permissions(s, may);
         if (allowed && s->name[0] != '\0' && s->named == NULL) {
-                s->named = named_find(s->ex->gw, rq_bytes_text(s->name), s->owner, &refusal);
+                s->named = named_find(s->ex, rq_bytes_text(s->name), s->owner, &refusal);
                 if (s->named != NULL)
                         named_hold(s->named);
         }

@@ -38,6 +38,9 @@ static json_t *describe(const exchange *ex, uint64_t now_ns) {
         (void) snprintf(id, sizeof id, "%llu", (unsigned long long) ex->id);
         (void) json_object_set_new(o, "id", json_string(id));
         (void) json_object_set_new(o, "path", json_string(ex->endpoint->route.path));
+        if (ex->params.database_name.size > 0)
+                (void) json_object_set_new(o, "database", json_stringn((const char *) ex->params.database_name.data,
+                                                                       ex->params.database_name.size));
         (void) json_object_set_new(o, "client", json_string(peer.text));
         (void) json_object_set_new(o, "seconds", json_real((double) (now_ns - ex->started_ns) / 1e9));
         (void) json_object_set_new(o, "state", json_string(state_of(worker)));

@@ -23,7 +23,9 @@ static void begin_one(exchange *ex) {
         json_writer w = json_writer_of(&document, ex->params.pretty);
         writer_open(&w, NULL, '{');
         writer_text(&w, "session", name);
-        const rq_err r = rq_buf_printf(&whole, "%s" NAMED_PATH "%s/", url, name);
+        rq_err r = exchange_put_base_url(ex, &whole);
+        if (r >= 0)
+                r = rq_buf_printf(&whole, "%s%s/", &NAMED_PATH[1], name);
         writer_string(&w, url[0] != '\0' ? "url" : "path", rq_buf_bytes(&whole));
         writer_close(&w, '}');
         rq_buf_done(&whole);

@@ -228,12 +228,11 @@ static rq_err put_session(exchange *ex, session_request *r, json_writer *w) {
         if (r->lock.named != NULL)
                 return RQ_OK;
         if (!session_in_transaction(s)) {
-                if (s->state[0] == '\0')
-                        (void) session_restore_state(s, (rq_bytes) {0});
+                session_mark_state(s, ex->params.database);
                 writer_string(w, "session", rq_bytes_text(s->state));
                 return RQ_OK;
         }
-        const rq_err e = hrana_streams_keep(ex->gw, &r->stream, text);
+        const rq_err e = hrana_streams_keep(ex, &r->stream, text);
         if (e >= 0)
                 writer_string(w, "session", rq_bytes_text(text));
         return e;
@@ -268,7 +267,7 @@ static void respond(session_request *r) {
         if (r->status != 0 && e >= 0 && rq_buf_append(&r->refusal, "", 1) >= 0) {
                 RQ_CLEANUP(rq_buf_done) rq_buf refusal = RQ_TAKE(r->refusal, (rq_buf) {0});
                 if (session_in_transaction(&r->stream.session)) /* a refusal doesn't end it */
-                        hrana_streams_put_back(ex->gw, &r->stream);
+                        hrana_streams_put_back(ex, &r->stream);
                 api_refuse(ex, r->status, r->code, (const char *) refusal.data);
                 return;
         }
@@ -359,7 +358,7 @@ static void enter(exchange *ex, session_request *r) {
                 else
                         on_granted(&r->work, &refusal);
         } else if (text.size == 0 || session_restore_state(&r->stream.session, text) ||
-                   hrana_streams_take(ex->gw, text, &r->stream)) {
+                   hrana_streams_take(ex, text, &r->stream)) {
                 resume(&r->work);
         } else {
                 api_refuse_invalid(ex, API_BAD_SESSION);

@@ -13,6 +13,8 @@
 #include "api/sql_body.h"
 #include "base/cleanup.h"
 #include "base/hex.h"
+#include "cluster/database_names.h"
+#include "database_mark.h"
 #include "request/endpoint.h"
 #include "request/warnings.h"
 #include "routing_hint.h"
@@ -28,6 +30,7 @@ typedef struct tx_step {
 typedef struct tx_request {
         sql_body body;           /* the first member: sql_body.h */
         rq_uuid id;
+        uint64_t database;       /* in the mark of its name */
         session_event command;   /* ON_BEGIN, ON_STATEMENT, ON_COMMIT or ON_ROLLBACK */
         tx_step *step;
 } tx_request;
@@ -47,11 +50,12 @@ static bool understand(const exchange *ex, tx_request *request) {
         if (rest.data[0] != '/')
                 return false;
         rest = rq_bytes_of(rest.data + 1, rest.size - 1);
-        const bool commits = rest.size == SESSION_ID_DIGITS + sizeof commit - 1 &&
-                             memcmp(rest.data + SESSION_ID_DIGITS, commit, sizeof commit - 1) == 0;
+        const size_t suffix = sizeof commit - 1;
+        const bool commits = rest.size > suffix && memcmp(rest.data + rest.size - suffix, commit, suffix) == 0;
         request->command = http->method == METHOD_DELETE ? ON_ROLLBACK : commits ? ON_COMMIT : ON_STATEMENT;
         if (commits)
-                rest.size = SESSION_ID_DIGITS;
+                rest.size -= suffix;
+        request->database = database_mark_take(&rest);
         return !(commits && http->method == METHOD_DELETE) && session_id_parse(rest, &request->id);
 }
 
@@ -80,9 +84,10 @@ static rq_err put_end(exchange *ex, bool ended, rq_buf *document) {
         const tx_request *request = exchange_own(ex);
         const bool pretty = ex->params.pretty;
         const char *before = pretty ? ",\n    " : ",", *colon = pretty ? ": " : ":";
-        char name[SESSION_ID_DIGITS + 1];
+        char name[SESSION_ID_DIGITS + DATABASE_MARK_BYTES_MAX + 1];
         rq_err r = RQ_OK;
         rq_hex_write(request->id.bytes, RQ_UUID_BYTES, name);
+        database_mark_append(ex->params.database, name, sizeof name);
         if (request->command == ON_BEGIN && !ended)
                 r = rq_buf_printf(document, "%s\"transaction\"%s\"%s\"", before, colon, name);
         else if (has_statements(request) && ended)
@@ -150,7 +155,8 @@ static void start(exchange *ex, session_phase phase) {
                 return;
         }
         ex->on_free = on_free;
-        step->session = (session) { .gw = ex->gw, .phase = phase, .transaction = request->id };
+        step->session = (session) { .gw = ex->gw, .phase = phase, .database = ex->params.database,
+                                    .transaction = request->id };
         step->work = (session_work) { .protocol = &protocol, .session = &step->session, .client = ex };
         if (begins && ex->params.has_session && !session_restore_state(&step->session, ex->params.session)) {
                 api_refuse_invalid(ex, API_BAD_SESSION);
@@ -159,6 +165,16 @@ static void start(exchange *ex, session_phase phase) {
         session_command(&step->work, begins ? ON_STATEMENT : request->command);
         if (!step->work.waiting)
                 respond(&step->work);
+}
+
+static void on_settled(exchange *ex, const failure_answer *refusal) {
+        const tx_request *request = exchange_own(ex);
+        if (refusal != NULL)
+                api_refuse_failed(ex, refusal);
+        else if (request->database != ex->params.database)
+                api_refuse_invalid(ex, DATABASE_TOKEN_IS_FOREIGN("transaction"));
+        else
+                start(ex, PHASE_OPEN);
 }
 
 static void complete(exchange *ex) {
@@ -177,8 +193,10 @@ static void complete(exchange *ex) {
                            ROUTING_HINT);
         else if (begins && ex->params.has_session && node_view_lacks_sessions(&ex->gw->node))
                 api_refuse(ex, 503, ERROR_UPGRADE_PENDING, API_NO_SESSIONS);
+        else if (begins)
+                start(ex, writes ? PHASE_IMMEDIATE : PHASE_DEFERRED);
         else
-                start(ex, !begins ? PHASE_OPEN : writes ? PHASE_IMMEDIATE : PHASE_DEFERRED);
+                database_settle(ex, request->database, on_settled);
 }
 
 const endpoint_functions tx_endpoint = { .begin = begin, .body = sql_body_take, .complete = complete };

@@ -251,7 +251,7 @@ static void ask(exchange *ex) {
 static void end_plan(exchange *ex) {
         backend_cancel(ex->gw, ex->id);
         if (!rq_uuid_is_zero(&ex->op->interactive.id))
-                turn_give_back(ex->gw, &ex->op->interactive.id);
+                turn_give_back(ex->gw, ex->params.database, &ex->op->interactive.id);
 }
 
 /* Version 0.3 would execute the changes by its own rules, which can write to the wrong row. */

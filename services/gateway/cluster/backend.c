@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "cluster/database_names.h"
 #include "cluster/idempotency.h"
 #include "cluster/turn.h"
 #include "compat_0_3.h"
@@ -94,7 +95,18 @@ static bool restore_wait_holds(const exchange *ex) {
         return ex->gw->restore.holds && !is_load && !is_own_read;
 }
 
+static bool knows_databases(const ipc_connector *service) {
+        const ipc_link *link = ipc_connector_link(service);
+        return link != NULL && ipc_link_protocol_minor(link) >= DATABASES_MINOR;
+}
+
+static bool can_name_database(const exchange *ex) {
+        return knows_databases(ex->gw->store) && (ex->op->way == WAY_QUERY || knows_databases(ex->gw->consensus));
+}
+
 static ipc_link *link_of(const exchange *ex) {
+        if ((ex->params.database != 0 || ex->op->of_catalog) && !can_name_database(ex))
+                return NULL;
         if (ex->params.has_min_epoch && !ex->gw->node.known)
                 return NULL; /* it isn't known yet of which epoch this node is */
         if (restore_wait_holds(ex))
@@ -155,6 +167,7 @@ static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
         message_entry entry = {
                 .incarnation = gw->incarnation,
                 .request_id = ex->id,
+                .database = ex->params.database,
                 .node = rq_bytes_text(gw->node.node_id),
                 .disk_uuid = rq_bytes_of(gw->node.disk_uuid, gw->node.disk_uuid_size),
                 .timeout_us = before_ours_us(left_us),
@@ -166,7 +179,7 @@ static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .more = rq_buf_bytes(&ex->op->more),
                 .session = rq_bytes_text(ex->op->session),
         };
-        return message_send_propose(link, &entry);
+        return ex->op->of_catalog ? message_send_catalog_change(link, &entry) : message_send_propose(link, &entry);
 }
 
 static uint64_t positive_us(int64_t ns) { return ns > 0 ? ((uint64_t) ns + 999) / 1000 : 0; }
@@ -184,6 +197,8 @@ static message_wait wait_of(const exchange *ex) {
         const params *p = &ex->params;
         if (ex->op->checks_readiness)
                 return WAIT_READINESS;
+        if (ex->op->is_barrier && knows_databases(ex->gw->store))
+                return WAIT_EVERY_DATABASE;
         const bool is_current = p->as_of_index == 0 && p->as_of_us == 0 && p->branch.size == 0;
         const bool is_query = !is_own(ex) && !ex->op->is_file && !ex->op->needs_committed && is_current;
         return is_query && ex->op->level != READ_STRONG && !(may_be_stale(ex) && p->freshness_strict) ? WAIT_VISIBLE
@@ -204,7 +219,8 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .max_bytes = is_own(ex) ? 0 : ex->gw->config->max_answer_bytes,
                 .timeout_us = left_us,
                 .for_0_3 = ipc_link_protocol_minor(ipc_connector_link(ex->gw->store)) < COMPAT_REQUEST_MINOR,
-                .export = ex->op->is_file ? rq_buf_bytes(&ex->op->more) : (rq_bytes) {0},
+                .database = p->database, .of_catalog = ex->op->of_catalog,
+                .export = ex->op->is_file || ex->op->of_catalog ? rq_buf_bytes(&ex->op->more) : (rq_bytes) {0},
                 .interactive = ex->op->interactive,
                 .reads_only = ex->op->kind == EXCHANGE_CALL ? !ex->may_write : ex->op->as_query,
                 .as_query = ex->op->as_query,
@@ -259,7 +275,7 @@ static void wait_for_link(exchange *ex, uint64_t left_us) {
 
 static void try_send(exchange *ex) {
         ex->op->error = ERROR_NONE;
-        if (is_write(ex) && turn_wait(ex, try_send))
+        if (is_write(ex) && ((ex->params.database_is_hint && backend_confirms_name(ex)) || turn_wait(ex, try_send)))
                 return;
         uint64_t now = now_us();
         if (now >= ex->deadline_us || write_is_too_late(ex, now)) {
@@ -376,6 +392,40 @@ static void send_read_again(exchange *ex) {
         try_send(ex);
 }
 
+/* --- a database that is not live --------------------------------------------- */
+
+static void on_name_checked(exchange *ex, const failure_answer *refusal) {
+        if (refusal != NULL) {
+                ex->op->failed_for = refusal->error == ERROR_NO_DATABASE ? FAILED_NO_DATABASE : FAILED_OTHER;
+                ex->op->failed_how = FAILED_REFUSED;
+                finish_failed(ex, refusal);
+                return;
+        }
+        begin_anew(ex);
+        (ex->op->restart != NULL ? ex->op->restart : try_send)(ex);
+}
+
+bool backend_confirms_name(exchange *ex) {
+        if (!ex->params.database_is_hint || !turn_is_taken(ex->gw, ex->params.database))
+                return false;
+        rq_list_remove(&ex->waiting);
+        database_confirm(ex, on_name_checked);
+        return true;
+}
+
+/* Nothing was done. If the number was only a hint, the name may belong to a newer database. */
+static void on_no_database(exchange *ex) {
+        database_forget(ex->gw, ex->params.database);
+        if (!ex->params.database_is_hint || ex->state != EX_SENT) {
+                finish_with(ex, FAILED_REFUSED, FAILED_NO_DATABASE, "");
+                return;
+        }
+        ex->op->trip.link_lost = false;
+        turn_give_back(ex->gw, ex->params.database, &ex->op->interactive.id);
+        turn_look_soon(ex->gw);
+        database_confirm(ex, on_name_checked);
+}
+
 /* --- results ---------------------------------------------------------------- */
 
 /* Writes what follows "results" and "error": proto/README.md. */
@@ -438,6 +488,13 @@ static void collect(exchange *ex, const result_header *result, rq_bytes piece) {
                 ex->op->done(ex, 200, rq_buf_bytes(&ex->op->result));
 }
 
+static void hand_over(exchange *ex, const result_header *result, rq_bytes piece) {
+        ex->state = EX_STREAMING;
+        ex->op->trip.credit_due += piece.size;
+        exchange_set_deadline(ex, exchange_timeout_us(ex));
+        ex->op->on_chunk(ex, piece, result->last);
+}
+
 /* Ends with the beginning of the result: no more will come. */
 static void end_collected(exchange *ex) {
         ex->op->result_cut = true;
@@ -488,6 +545,10 @@ static void on_file_result(exchange *ex, const result_header *result, rq_bytes p
 }
 
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece) {
+        if (result->status.request_error == ERROR_NO_DATABASE && !ex->op->of_catalog) {
+                on_no_database(ex);
+                return;
+        }
         if (idempotency_is_refusal(result->status.request_error)) {
                 ex->op->failed_for = FAILED_TIMEOUT;
                 ex->op->failed_how = FAILED_REFUSED;
@@ -495,7 +556,7 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                 return;
         }
         if (ex->op->kind != EXCHANGE_ANSWERS) {
-                collect(ex, result, piece);
+                (ex->op->on_chunk != NULL ? hand_over : collect)(ex, result, piece);
                 return;
         }
         if (ex->op->is_file) {
@@ -523,13 +584,15 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
         pass_on(ex, piece.size, piece);
 }
 
-void backend_on_drained(exchange *ex) {
+void backend_give_credit(exchange *ex) {
         ipc_link *store = ipc_connector_link(ex->gw->store);
         if (ex->state != EX_STREAMING || ex->op->trip.credit_due < CREDIT_BYTES_MIN || store == NULL)
                 return;
         if (message_send_credit(store, ex->id, ex->op->trip.credit_due) >= 0)
                 ex->op->trip.credit_due = 0;
 }
+
+void backend_on_drained(exchange *ex) { backend_give_credit(ex); }
 
 /* Sends a request to the log that its first words had made a read. The store has seen that it holds
  * a write, and has run nothing of it. */
@@ -556,6 +619,10 @@ static void wait_for_restart(exchange *ex) {
 void backend_on_failed(exchange *ex, const failure *f) {
         if (can_wait_for_restart(ex, f)) {
                 wait_for_restart(ex);
+                return;
+        }
+        if (f->reason == FAILED_NO_DATABASE && f->outcome == FAILED_REFUSED) {
+                on_no_database(ex);
                 return;
         }
         if (f->reason == FAILED_NEEDS_LOG && !is_own(ex) && ex->op->interactive.step == STEP_NONE &&
@@ -631,6 +698,7 @@ static void send_barrier(gateway *gw) {
             (barrier = exchange_open_internal(gw, LOST_LINK_WAIT_MS * UINT64_C(1000))) == NULL)
                 return;
         gw->barriers = barrier->op->trip.lost_at = gw->breaks;
+        barrier->op->is_barrier = true;
         backend_start_internal(barrier, WAY_READ, READ_STRONG, "SELECT 1", on_barrier_passed);
 }
 
@@ -717,7 +785,7 @@ bool backend_end(exchange *ex) {
 static void on_deadline(exchange *ex) {
         gateway *gw = ex->gw;
         char text[96];
-        if (ex->state == EX_STREAMING && http_conn_queued(ex->conn) > 0) {
+        if (ex->state == EX_STREAMING && ex->conn != NULL && http_conn_queued(ex->conn) > 0) {
                 /* The client is what is slow: its connection has a limit of its own. */
                 exchange_set_deadline(ex, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
                 return;

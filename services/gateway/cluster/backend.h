@@ -7,7 +7,10 @@
 
 #include "cluster/operation.h"
 
-enum { PAST_MINOR = 15 }; /* an older store would read the database as it is */
+enum {
+        PAST_MINOR      = 15, /* an older store would read the database as it is */
+        DATABASES_MINOR = 17, /* an older service would use the default database */
+};
 
 extern const exchange_hooks backend_exchange_hooks;
 
@@ -29,6 +32,10 @@ void backend_start_write(exchange *ex, operation_done *done);
 /* As backend_start() for a client's request, but done gets the answer. */
 void backend_start_call(exchange *ex, operation_done *done);
 
+/* A hint must not make a request wait for the write lock of a database that was dropped. True: its name is being
+ * confirmed, and then it starts again (operation.restart). */
+bool backend_confirms_name(exchange *ex);
+
 /* Ends the document of an answer that was collected: what the client's parameters ask for, and the bracket. Errors:
  * RQ_ENOMEM. */
 rq_err backend_put_tail(const exchange *ex, uint64_t index, bool via_log, rq_buf *document);
@@ -43,6 +50,9 @@ void backend_consensus_stops(gateway *gw, uint64_t taken);
 void backend_store_up(gateway *gw);
 void backend_restored(gateway *gw);          /* restore_wait.h: those that wait may go on */
 void backend_store_down(gateway *gw);
+
+/* The chunks that op->on_chunk has got are consumed. */
+void backend_give_credit(exchange *ex);
 
 /* What the client's connection brings. */
 void backend_on_drained(exchange *ex);

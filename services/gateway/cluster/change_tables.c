@@ -1,5 +1,6 @@
 #include "cluster/change_tables.h"
 
+#include "cluster/backend.h"
 #include "server/fields.h"
 
 bool change_tables_fit(rq_bytes text) {
@@ -15,6 +16,9 @@ static ProtobufCBinaryData borrow(rq_bytes bytes) {
 
 rq_err change_tables_ask(const exchange *ex, ipc_link *store, Rq__ChangesRead question) {
         ProtobufCBinaryData tables[CHANGE_TABLES_MAX];
+        if (ex->params.database != DEFAULT_DATABASE && ipc_link_protocol_minor(store) < DATABASES_MINOR)
+                return RQ_EVERSION;
+        question.database = ex->params.database;
         question.branch = borrow(ex->params.branch);
         question.tables = tables;
         for (rq_bytes rest = ex->params.tables; rest.size > 0 && question.n_tables < CHANGE_TABLES_MAX;) {

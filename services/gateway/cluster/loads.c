@@ -40,6 +40,7 @@ struct load {
         size_t fed_taken_bytes; /* the part of text that gather_fed() has passed on */
         enum { FLUSH_NONE, FLUSH_WANTED, FLUSH_SENT } flush;
         const char *nothing_done;
+        void (*on_loaded)(exchange *ex); /* the feed gives a database file; NULL: it gives text */
         rq_buf text;          /* of `table` or `feed`, not looked at yet */
         rq_timer next_turn;   /* then more of it is looked at, or the store is asked again whether it has checked the
                                  file, */
@@ -53,6 +54,7 @@ struct load {
         uint32_t ask_ms;      /* until it is asked again */
         bool last_sent, aborting;
         rq_buf data, flying;  /* not sent yet; sent */
+        uint64_t database, size_limit; /* 0: none */
         uint64_t group, bytes;
         uint64_t expected;    /* of all pieces, as far as the first one can tell; 0: not known */
         uint32_t number, crc;
@@ -68,7 +70,12 @@ static void set_load(exchange *ex, load *l) { ((load_request *) exchange_own(ex)
 
 static void pump(load *l);
 
-static load_kind kind_of(const load *l) { return l->feed != NULL ? LOAD_TEXT : load_source_kind(l->source); }
+static load_kind kind_of(const load *l) {
+        if (l->feed == NULL)
+                return load_source_kind(l->source);
+        return l->on_loaded != NULL ? LOAD_DATABASE : LOAD_TEXT;
+}
+
 static const char *nothing_done(const load *l) { return l->feed != NULL ? l->nothing_done : "nothing was loaded"; }
 
 /* --- the end --------------------------------------------------------------------- */
@@ -147,6 +154,14 @@ static void answer_results(load *l, rq_bytes results) {
 }
 
 static void succeed(load *l, rq_bytes results) {
+        if (l->client != NULL && l->on_loaded != NULL) {
+                exchange *client = l->client;
+                void (*on_loaded)(exchange *ex) = l->on_loaded;
+                set_load(client, NULL);
+                load_free(l);
+                on_loaded(client);
+                return;
+        }
         if (l->client != NULL && key_use_requests_differ(l->first_request, fingerprint_value(&l->request)))
                 idempotency_warn_reused(l->gw, l->client->conn);
         if (l->client != NULL && l->is_boot)
@@ -162,6 +177,7 @@ static rq_err send_chunk(exchange *chunk, ipc_link *link, uint64_t timeout_us) {
         const load *l = load_of(chunk);
         message_chunk message = {
                 .request_id = chunk->id,
+                .database = l->database,
                 .timeout_us = timeout_us,
                 .step_budget = l->gw->config->write_step_budget,
                 .abort = l->aborting,
@@ -194,6 +210,7 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         exchange *ex = exchange_open_internal(l->gw, patience_us);
         if (ex == NULL)
                 return RQ_ENOMEM;
+        ex->params.database = l->database;
         ex->op->send = send_chunk;
         ex->on_free = on_piece_free;
         set_load(ex, l);
@@ -395,11 +412,9 @@ static uint64_t expected_bytes(const load *l) {
         enum { PAGE_BYTES_AT = 16, PAGES_AT = 28, HEADER_BYTES = 100 };
         const http_request *request = http_conn_request(l->client->conn);
         const uint8_t *p = l->data.data;
-        if (l->feed != NULL)
-                return 0;
-        if (!load_source_is_packed(l->source))
+        if (l->feed == NULL && !load_source_is_packed(l->source))
                 return request->has_length ? request->content_length : 0;
-        if (load_source_kind(l->source) != LOAD_DATABASE || l->data.size < HEADER_BYTES)
+        if (kind_of(l) != LOAD_DATABASE || l->data.size < HEADER_BYTES)
                 return 0;
         const uint64_t page_bytes = (uint64_t) p[PAGE_BYTES_AT] << 8 | p[PAGE_BYTES_AT + 1];
         uint64_t pages = 0;
@@ -415,8 +430,21 @@ static bool next_is_last(const load *l) {
         return l->gathered && (!waits_for_check || (l->is_checked_there && l->data.size == 0));
 }
 
+/* A file replaces the database, so its size is what the database will have. */
+static bool exceeds_limit(const load *l) {
+        return l->size_limit != 0 && kind_of(l) == LOAD_DATABASE &&
+               (l->expected > l->size_limit || l->bytes + l->data.size > l->size_limit);
+}
+
 static void send_next(load *l) {
         l->expected = l->number == 0 ? expected_bytes(l) : 0;
+        if (exceeds_limit(l)) {
+                char text[128];
+                (void) snprintf(text, sizeof text, "%.32s: the file is larger than the size limit of %llu bytes",
+                                nothing_done(l), (unsigned long long) l->size_limit);
+                fail(l, 507, ERROR_DATABASE_FULL, text);
+                return;
+        }
         l->last_sent = next_is_last(l);
         rq_buf empty = RQ_TAKE(l->flying, (rq_buf) {0});
         l->flying = RQ_TAKE(l->data, empty);
@@ -554,6 +582,8 @@ static load *new_load(exchange *ex, bool is_boot, load_feed feed) {
         }
         rq_uuid group = rq_uuid_random();
         l->client = ex;
+        l->database = ex->params.database;
+        l->size_limit = ex->op->size_limit;
         l->group = rq_get_u64(group.bytes);
         l->user = ex->op->key_use.user;
         const params *p = &ex->params;
@@ -609,6 +639,16 @@ void load_begin_fed(exchange *ex, rq_bytes begin, load_feed feed, const char *no
                 fail_busy(l, "out of memory, nothing was done");
         else
                 pump(l);
+}
+
+void load_begin_fed_file(exchange *ex, load_feed feed, const char *nothing_done, void (*on_loaded)(exchange *ex)) {
+        load *l = new_load(ex, false, feed);
+        if (l == NULL)
+                return;
+        l->nothing_done = nothing_done;
+        l->on_loaded = on_loaded;
+        l->key.size = 0;
+        pump(l);
 }
 
 rq_err load_fed(exchange *ex, rq_bytes data) { return rq_buf_append_bytes(&load_of(ex)->text, data); }

@@ -26,6 +26,9 @@ typedef void (*load_feed)(exchange *ex);
 /* From the gateway itself, in place of the client. begin: the first bytes of the data. nothing_done: a static text with
  * which error messages begin. */
 void load_begin_fed(exchange *ex, rq_bytes begin, load_feed feed, const char *nothing_done);
+/* The same for a database file. If it is loaded, on_loaded is called in place of a response. The request's
+ * Idempotency-Key is not the load's. */
+void load_begin_fed_file(exchange *ex, load_feed feed, const char *nothing_done, void (*on_loaded)(exchange *ex));
 rq_err load_fed(exchange *ex, rq_bytes data); /* copied. Errors: RQ_ENOMEM */
 
 typedef enum load_next {

@@ -69,6 +69,10 @@ void operation_settle_session(exchange *ex) {
                 ex->op->session[0] = '\0';
                 return;
         }
+        if (now.database != ex->params.database) { /* it has just begun: other databases' sessions are refused */
+                now.database = ex->params.database;
+                session_notes_write(&now, ex->op->session);
+        }
         if (node->known && now.epoch != node->epoch) {
                 if (now.epoch != 0) /* what it has written last may have been lost, and its ids be others' */
                         now.unknown = SESSION_LOST_ALL;

@@ -59,6 +59,8 @@ struct operation {
         bool as_query;          /* it is /db/query of a session, or a call for that */
         bool needs_committed;   /* its read must also see committed writes that no node has finished yet */
         bool checks_readiness;  /* its read is the check of /readyz */
+        bool is_barrier;        /* its read follows the results of all earlier writes, of any database */
+        bool of_catalog;        /* `more` is a CatalogQuery or a CatalogChange (catalog_requests.h) */
         key_use key_use;        /* of its Idempotency-Key (idempotency.h) */
         uint64_t key_deadline_us; /* cluster time after which it writes nothing under that key; 0: it has no key */
         uint16_t attempt;       /* X-Rq-Attempt; 0: none */
@@ -67,11 +69,17 @@ struct operation {
         char session[SESSION_NOTES_BYTES]; /* the session state that its statements begin with; empty: no session */
         /* Sends a write that isn't statements. NULL: it is statements. */
         rq_err (*send)(exchange *ex, ipc_link *link, uint64_t timeout_us);
+        /* Starts it again when its database's name has got another number. NULL: it is only sent again. */
+        void (*restart)(exchange *ex);
+        uint64_t size_limit;    /* of its database, if the catalog was read for this request; 0: none */
 
         /* A result that is a file, not JSON. */
         bool is_file;
         bool waits_for_news;    /* if no change arrives in time, that is no failure: 204 */
         const char *file_type;  /* its content type */
+        /* Of an internal request: takes its chunks, and owns the exchange after the last one. `done` gets failures
+         * only. The store sends more after backend_give_credit(). */
+        void (*on_chunk)(exchange *ex, rq_bytes chunk, bool is_last);
         gzip *gzip;             /* NULL: it is not compressed */
         ipc_window window;      /* where the store puts its chunks; without data: they come in messages */
 
@@ -87,12 +95,15 @@ struct operation {
         /* Private to the cluster client. */
         operation_trip trip;
         documents documents;
+        void (*on_resolved)(exchange *ex, const failure_answer *refusal); /* database_names.h */
+        uint32_t flushes_left;    /* queues that queue_flush_before() still waits for */
         uint64_t leader_until_us; /* monotonic: until when a leader is or was waited for; 0: it wasn't yet */
 
         /* Buffers come last: they keep their memory when the rest is zeroed. */
         rq_buf statements;      /* messages/statement.h */
         rq_buf more;            /* further encoded fields: of a write's entry, or the description of a file */
         rq_buf result;          /* collected for `done` */
+        database_name database_name; /* valid from database_resolve() on. A call may outlive its client's request */
 };
 
 /* For exchange_hooks. */

@@ -4,6 +4,7 @@
 #include "cluster/queue.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -22,14 +23,29 @@
  * have a key. One that had to wait for older members would hold up all behind it. */
 enum { KEYS_LEVEL = 3 };
 
-static void run(gateway *gw);
+enum { SWEEP_US = 1000 * 1000 };
+
+static void run(queue_state *q);
 static void on_timer(void *arg) {
-        gateway *gw = arg;
-        gw->queue->timer_set = false;
-        run(gw);
+        queue_state *q = arg;
+        q->timer_set = false;
+        run(q);
 }
 
-rq_err queue_init(gateway *gw) {
+/* --- the queues ------------------------------------------------------------- */
+
+/* NULL: nothing is queued for this database. */
+static queue_state *find(const gateway *gw, uint64_t database) {
+        return database == DEFAULT_DATABASE ? &gw->queues->of_default : rq_table_get(&gw->queues->named, database);
+}
+
+/* The queue after q, or the first one after NULL. NULL at the end. */
+static queue_state *next_queue(const gateway *gw, const queue_state *q) {
+        rq_list *node = q != NULL ? q->node.next : gw->queues->all.next;
+        return node != &gw->queues->all ? RQ_LIST_ENTRY(node, queue_state, node) : NULL;
+}
+
+static rq_err state_init(queue_state *q, gateway *gw, uint64_t database) {
         const gateway_config *config = gw->config;
         const write_queue_limits limits = {
                 .count_max = config->queue_capacity,
@@ -38,20 +54,81 @@ rq_err queue_init(gateway *gw) {
                 .batch_count = config->queue_batch_size,
                 .batch_wait_us = config->queue_timeout_us,
         };
-        write_queue_init(&gw->queue->writes, &limits, gw->started_wall_us * 1000);
-        rq_list_init(&gw->queue->parked);
-        return rq_timer_init(&gw->queue->timer, gw->loop, on_timer, gw);
+        q->gw = gw;
+        q->database = database;
+        write_queue_init(&q->writes, &limits, gw->queues->last_sequence);
+        q->writes.flushing = gw->stopping;
+        rq_list_init(&q->parked);
+        rq_list_init(&q->node);
+        rq_list_append(&gw->queues->all, &q->node);
+        return rq_timer_init(&q->timer, gw->loop, on_timer, q);
+}
+
+static void state_done(queue_state *q) {
+        write_queues *all = q->gw->queues;
+        if (q->writes.next_sequence - 1 > all->last_sequence)
+                all->last_sequence = q->writes.next_sequence - 1;
+        if (q->batch != NULL)
+                exchange_free(RQ_TAKE(q->batch, NULL));
+        write_queue_done(&q->writes);
+        rq_timer_done(&q->timer);
+        rq_list_remove(&q->node);
+        if (q->database == DEFAULT_DATABASE)
+                return;
+        (void) rq_table_remove(&all->named, q->database);
+        free(q);
+}
+
+static void sweep(void *arg) {
+        gateway *gw = arg;
+        for (queue_state *q = next_queue(gw, NULL), *next; q != NULL; q = next) {
+                next = next_queue(gw, q);
+                if (q->database != DEFAULT_DATABASE && write_queue_empty(&q->writes) && rq_list_empty(&q->parked))
+                        state_done(q);
+        }
+        if (gw->queues->named.count > 0)
+                rq_timer_set(&gw->queues->sweep, SWEEP_US);
+}
+
+/* NULL: out of memory. */
+static queue_state *find_or_add(gateway *gw, uint64_t database) {
+        queue_state *q = find(gw, database);
+        if (q != NULL || (q = calloc(1, sizeof *q)) == NULL)
+                return q;
+        if (state_init(q, gw, database) < 0 || rq_table_put(&gw->queues->named, database, q) < 0) {
+                state_done(q);
+                return NULL;
+        }
+        if (gw->queues->named.count == 1)
+                rq_timer_set(&gw->queues->sweep, SWEEP_US);
+        return q;
+}
+
+queue_sum queue_total(const gateway *gw) {
+        queue_sum sum = {0};
+        for (const queue_state *q = NULL; (q = next_queue(gw, q)) != NULL;) {
+                sum.count += q->writes.count;
+                sum.bytes += q->writes.bytes;
+        }
+        return sum;
+}
+
+rq_err queue_init(gateway *gw) {
+        write_queues *all = gw->queues;
+        rq_list_init(&all->all);
+        all->last_sequence = gw->started_wall_us * 1000;
+        const rq_err r = state_init(&all->of_default, gw, DEFAULT_DATABASE);
+        return r < 0 ? r : rq_timer_init(&all->sweep, gw->loop, sweep, gw);
 }
 
 void queue_done(gateway *gw) {
-        size_t left = gw->queue->writes.count;
+        const size_t left = queue_total(gw).count;
         if (left > 0)
                 rq_log_error(RQ_ECANCELED, "Stopped with %zu queued writes that were not made: they are lost", left);
-        if (gw->queue->batch != NULL)
-                exchange_free(gw->queue->batch);
-        gw->queue->batch = NULL;
-        write_queue_done(&gw->queue->writes);
-        rq_timer_done(&gw->queue->timer);
+        for (queue_state *q; (q = next_queue(gw, NULL)) != NULL;)
+                state_done(q);
+        rq_table_done(&gw->queues->named);
+        rq_timer_done(&gw->queues->sweep);
 }
 
 /* --- answers ---------------------------------------------------------------- */
@@ -126,7 +203,7 @@ static exchange *waiter_of(const gateway *gw, const queued_write *w) {
 typedef enum batch_end_kind {
         BATCH_DONE,              /* answer: of the store, a result for each write */
         BATCH_LOST,              /* in the log at index, and no result will come */
-        BATCH_REFUSED,           /* not made, for why, and never will be; one write */
+        BATCH_REFUSED,           /* not made, for why, and never will be */
         BATCH_UNKNOWN,
 } batch_end_kind;
 
@@ -142,7 +219,8 @@ typedef struct batch_end {
 /* Tells a waiting client that its write has ended. error: that of a statement; empty: none failed. */
 static void tell_waiter(exchange *ex, const queued_write *w, const batch_end *end, write_error error) {
         if (exchange_waits_for(ex, &flushed)) {
-                exchange_go_on(ex);
+                if (--ex->op->flushes_left == 0)
+                        exchange_go_on(ex);
                 return;
         }
         switch (end->kind) {
@@ -196,14 +274,15 @@ static void count_end(gateway *gw, const queued_write *w, batch_end_kind kind, w
 
 /* Ends the writes of a batch that has ended. Behind a result that can't be read none can be read:
  * those writes count as lost. */
-static void end_writes(gateway *gw, const batch_end *how) {
-        write_queue *q = &gw->queue->writes;
+static void end_writes(queue_state *q, const batch_end *how) {
+        gateway *gw = q->gw;
+        write_queue *writes = &q->writes;
         const batch_end done = { .kind = BATCH_DONE };
         batch_end end = *how;
         rq_bytes reused = write_queue_reused_list(how->answer);
         size_t at = 0, lost_count = 0, number = 0;
         uint64_t lost_from = 0;
-        for (queued_write *w; (w = write_queue_next_ended(q)) != NULL;) {
+        for (queued_write *w; (w = write_queue_next_ended(writes)) != NULL;) {
                 write_error error = {0};
                 exchange *waiter = waiter_of(gw, w);
                 bool mark = w->statement_count == 0;
@@ -224,37 +303,43 @@ static void end_writes(gateway *gw, const batch_end *how) {
                 log_lost_results(gw, lost_from, lost_count, end.index);
 }
 
-static void give_up(gateway *gw) {
+static void give_up(queue_state *q) {
+        gateway *gw = q->gw;
         char text[192];
         (void) snprintf(text, sizeof text,
                         "The outcome of %zu queued writes from %llu on is unknown: they are not sent again",
-                        gw->queue->writes.in_flight_count, (unsigned long long) gw->queue->writes.done_sequence + 1);
+                        q->writes.in_flight_count, (unsigned long long) q->writes.done_sequence + 1);
         gateway_log_error(gw, text);
-        end_writes(gw, &(batch_end) { .kind = BATCH_UNKNOWN });
+        end_writes(q, &(batch_end) { .kind = BATCH_UNKNOWN });
 }
 
-static void try_again(gateway *gw, bool alone) {
-        gw->metrics.http.queued_executions_retried += gw->queue->writes.in_flight_count;
-        write_queue_put_back(&gw->queue->writes, alone);
-        gw->queue->not_before_us = alone ? 0 : rq_clock_mono_us() + QUEUE_PAUSE_MS * 1000;
+static void try_again(queue_state *q, bool alone) {
+        gateway *gw = q->gw;
+        gw->metrics.http.queued_executions_retried += q->writes.in_flight_count;
+        write_queue_put_back(&q->writes, alone);
+        q->not_before_us = alone ? 0 : rq_clock_mono_us() + QUEUE_PAUSE_MS * 1000;
 }
 
-/* Drops a write that is refused even alone: no other node, and no later time, would take it. */
-static void drop_refused(gateway *gw, unsigned status, error_code error, rq_bytes why) {
+/* Drops a write that is refused even alone, or a batch whose database was dropped: no other node would take it. */
+static void drop_refused(queue_state *q, unsigned status, error_code error, rq_bytes why) {
+        gateway *gw = q->gw;
         char text[256];
         batch_end end = { .kind = BATCH_REFUSED, .status = status, .error = error };
-        (void) snprintf(text, sizeof text, "Queued write %llu is refused: %.*s",
-                        (unsigned long long) gw->queue->writes.done_sequence + 1, why.size > 160 ? 160 : (int) why.size,
-                        (const char *) why.data);
+        char others[48] = "";
+        if (q->writes.in_flight_count > 1)
+                (void) snprintf(others, sizeof others, ", with %zu more", q->writes.in_flight_count - 1);
+        (void) snprintf(text, sizeof text, "Queued write %llu is refused%s: %.*s",
+                        (unsigned long long) RQ_LIST_ENTRY(q->writes.in_flight.next, queued_write, node)->sequence,
+                        others, why.size > 140 ? 140 : (int) why.size, (const char *) why.data);
         gateway_log_error(gw, text);
         (void) snprintf(end.why, sizeof end.why, "%.*s",
                         why.size < sizeof end.why ? (int) why.size : (int) sizeof end.why - 1, (const char *) why.data);
-        end_writes(gw, &end);
+        end_writes(q, &end);
 }
 
 /* Such a batch may be sent again whatever became of it: what was done isn't done twice, and is answered. */
-static bool all_have_keys(const gateway *gw) {
-        const rq_list *list = &gw->queue->writes.in_flight;
+static bool all_have_keys(const queue_state *q) {
+        const rq_list *list = &q->writes.in_flight;
         for (const rq_list *at = list->next; at != list; at = at->next) {
                 const queued_write *w = RQ_LIST_ENTRY(at, queued_write, node);
                 if (w->key.size == 0 && w->statement_count > 0)
@@ -263,38 +348,39 @@ static bool all_have_keys(const gateway *gw) {
         return true;
 }
 
-static void try_again_in_doubt(gateway *gw) {
-        const rq_list *list = &gw->queue->writes.in_flight;
+static void try_again_in_doubt(queue_state *q) {
+        const rq_list *list = &q->writes.in_flight;
         for (rq_list *at = list->next; at != list; at = at->next)
                 RQ_LIST_ENTRY(at, queued_write, node)->in_doubt = true;
-        try_again(gw, false);
+        try_again(q, false);
 }
 
 static void on_batch_done(exchange *ex, unsigned status, rq_bytes result) {
         gateway *gw = ex->gw;
-        bool single = gw->queue->writes.in_flight_count == 1;
-        gw->queue->batch = NULL;
+        queue_state *q = find(gw, ex->params.database);
+        const bool is_invalid = ex->op->failed_for == FAILED_INVALID || ex->op->failed_for == FAILED_DATABASE_FULL;
+        q->batch = NULL;
         if (status == 200)
-                end_writes(gw, &(batch_end) { .kind = BATCH_DONE, .answer = result, .index = ex->op->done_index });
-        else if ((ex->op->failed_how == FAILED_COMMITTED || ex->op->failed_how == FAILED_UNKNOWN) && all_have_keys(gw))
-                try_again_in_doubt(gw);
+                end_writes(q, &(batch_end) { .kind = BATCH_DONE, .answer = result, .index = ex->op->done_index });
+        else if ((ex->op->failed_how == FAILED_COMMITTED || ex->op->failed_how == FAILED_UNKNOWN) && all_have_keys(q))
+                try_again_in_doubt(q);
         else if (ex->op->failed_how == FAILED_COMMITTED)
-                end_writes(gw, &(batch_end) { .kind = BATCH_LOST, .index = ex->op->done_index });
+                end_writes(q, &(batch_end) { .kind = BATCH_LOST, .index = ex->op->done_index });
         else if (ex->op->failed_how == FAILED_UNKNOWN)
-                give_up(gw);
-        else if (ex->op->failed_for == FAILED_INVALID && single)
-                drop_refused(gw, status, ex->op->error, result);
+                give_up(q);
+        else if (ex->op->failed_for == FAILED_NO_DATABASE || (is_invalid && q->writes.in_flight_count == 1))
+                drop_refused(q, status, ex->op->error, result);
         else
-                try_again(gw, ex->op->failed_for == FAILED_INVALID);
+                try_again(q, is_invalid);
         exchange_free(ex);
-        run(gw);
-        if (gw->queue->on_progress != NULL)
-                gw->queue->on_progress(gw);
+        run(q);
+        if (gw->queues->on_progress != NULL)
+                gw->queues->on_progress(gw);
 }
 
-static rq_err fill_batch(exchange *ex) {
+static rq_err fill_batch(const queue_state *q, exchange *ex) {
         rq_err r = RQ_OK;
-        const rq_list *list = &ex->gw->queue->writes.in_flight;
+        const rq_list *list = &q->writes.in_flight;
         for (rq_list *at = list->next; at != list && r >= 0; at = at->next) {
                 const queued_write *w = RQ_LIST_ENTRY(at, queued_write, node);
                 if (w->statement_count == 0)
@@ -307,31 +393,33 @@ static rq_err fill_batch(exchange *ex) {
         return r;
 }
 
-static void send_batch(gateway *gw) {
-        (void) write_queue_take(&gw->queue->writes);
+static void send_batch(queue_state *q) {
+        gateway *gw = q->gw;
+        (void) write_queue_take(&q->writes);
         exchange *ex = exchange_open_internal(gw, QUEUE_BATCH_WAIT_S * UINT64_C(1000000));
         if (ex == NULL) {
-                try_again(gw, false);
+                try_again(q, false);
                 return;
         }
-        const rq_err r = fill_batch(ex);
+        const rq_err r = fill_batch(q, ex);
         if (r < 0 || ex->op->more.size == 0) { /* there are only marks: all writes before them have ended */
                 exchange_free(ex);
                 if (r < 0)
-                        try_again(gw, false);
+                        try_again(q, false);
                 else
-                        end_writes(gw, &(batch_end) { .kind = BATCH_DONE });
+                        end_writes(q, &(batch_end) { .kind = BATCH_DONE });
                 return;
         }
-        gw->queue->batch = ex;
+        q->batch = ex;
         gw->metrics.queue.batches++;
+        ex->params.database = q->database;
         ex->op->kind = EXCHANGE_BATCH;
         backend_start_write(ex, on_batch_done);
 }
 
 /* --- into the queue ----------------------------------------------------------- */
 
-static rq_err admit(exchange *ex) {
+static rq_err admit(queue_state *q, exchange *ex) {
         gateway *gw = ex->gw;
         queued_write *w;
         /* In the queue it would hold up all behind it until the last member is upgraded. */
@@ -342,7 +430,7 @@ static rq_err admit(exchange *ex) {
                 return RQ_OK;
         }
         bool transaction = ex->params.transaction || gw->config->queue_tx;
-        rq_err r = write_queue_add(&gw->queue->writes, &ex->op->statements, ex->op->statement_count, transaction,
+        rq_err r = write_queue_add(&q->writes, &ex->op->statements, ex->op->statement_count, transaction,
                                    rq_clock_mono_us(), &w);
         if (r < 0)
                 return r;
@@ -365,59 +453,66 @@ static rq_err admit(exchange *ex) {
         return RQ_OK;
 }
 
-static void park(exchange *ex, uint64_t until_us) {
+static void park(queue_state *q, exchange *ex, uint64_t until_us) {
         gateway *gw = ex->gw;
         const uint64_t now_us = rq_clock_mono_us();
         if (until_us > ex->deadline_us)
                 until_us = ex->deadline_us;
         gw->metrics.queue.parked++;
-        rq_list_append(&gw->queue->parked, &ex->waiting);
+        rq_list_append(&q->parked, &ex->waiting);
         exchange_hold(ex, &parked, until_us > now_us ? until_us - now_us : 0);
 }
 
-static bool has_room_for(const exchange *ex) {
-        return ex->op->statement_count == 0 || write_queue_has_room(&ex->gw->queue->writes, ex->op->statements.size);
+static bool has_room_for(const queue_state *q, const exchange *ex) {
+        return ex->op->statement_count == 0 || write_queue_has_room(&q->writes, ex->op->statements.size);
 }
 
-static void admit_parked(gateway *gw) {
-        while (!rq_list_empty(&gw->queue->parked)) {
-                exchange *ex = RQ_LIST_ENTRY(gw->queue->parked.next, exchange, waiting);
-                if (!has_room_for(ex) || (!ex->params.noleader && !leader_is_known(gw)))
+static void admit_parked(queue_state *q) {
+        gateway *gw = q->gw;
+        while (!rq_list_empty(&q->parked)) {
+                exchange *ex = RQ_LIST_ENTRY(q->parked.next, exchange, waiting);
+                if (!has_room_for(q, ex) || (!ex->params.noleader && !leader_is_known(gw)))
                         return;
                 rq_list_remove(&ex->waiting);
-                if (admit(ex) < 0)
+                if (admit(q, ex) < 0)
                         answer_no_room(ex);
         }
 }
 
 /* Does what there is to do, and sets the timer for the next time. */
-static void run(gateway *gw) {
-        write_queue *q = &gw->queue->writes;
+static void run(queue_state *q) {
+        gateway *gw = q->gw;
+        write_queue *writes = &q->writes;
         while (!gw->gave_up) { /* clients were told that the remaining writes are not made */
-                admit_parked(gw);
-                uint64_t due_us = write_queue_due_us(q), now_us = rq_clock_mono_us();
+                admit_parked(q);
+                uint64_t due_us = write_queue_due_us(writes), now_us = rq_clock_mono_us();
                 if (due_us == UINT64_MAX)
                         return;
-                if (due_us < gw->queue->not_before_us)
-                        due_us = gw->queue->not_before_us;
+                if (due_us < q->not_before_us)
+                        due_us = q->not_before_us;
                 if (due_us > now_us) {
-                        if (!gw->queue->timer_set)
-                                rq_timer_set(&gw->queue->timer, due_us - now_us);
-                        gw->queue->timer_set = true;
+                        if (!q->timer_set)
+                                rq_timer_set(&q->timer, due_us - now_us);
+                        q->timer_set = true;
                         return;
                 }
-                if (q->flushing || q->flush_to > q->done_sequence)
+                if (writes->flushing || writes->flush_to > writes->done_sequence)
                         gw->metrics.queue.num_flush++;
                 else
                         gw->metrics.queue.num_timeout += due_us != 0;
-                send_batch(gw);
+                send_batch(q);
         }
 }
 
 void queue_accept(exchange *ex) {
         gateway *gw = ex->gw;
+        queue_state *q = find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
         gw->metrics.http.queued_executions_wait += ex->params.wait;
+        if (q == NULL || (q->database != DEFAULT_DATABASE && queue_total(gw).bytes > QUEUES_BYTES_MAX)) {
+                answer_no_room(ex);
+                return;
+        }
         if (gw->node.left_behind[0] != '\0') { /* it would wait for ever, and be lost with this process */
                 answer_no_leader(ex);
                 return;
@@ -426,68 +521,80 @@ void queue_accept(exchange *ex) {
                 if (rq_clock_mono_us() >= leader_expected_until_us(gw))
                         answer_no_leader(ex);
                 else
-                        park(ex, leader_expected_until_us(gw));
+                        park(q, ex, leader_expected_until_us(gw));
                 return;
         }
         /* A write that needs no leader doesn't stand behind those that wait for one. */
-        if (has_room_for(ex) && (rq_list_empty(&gw->queue->parked) || !leader_is_known(gw))) {
-                if (admit(ex) < 0)
+        if (has_room_for(q, ex) && (rq_list_empty(&q->parked) || !leader_is_known(gw))) {
+                if (admit(q, ex) < 0)
                         answer_no_room(ex);
         } else {
-                park(ex, ex->deadline_us);
+                park(q, ex, ex->deadline_us);
         }
-        run(gw);
+        run(q);
 }
 
 /* --- before something ends ------------------------------------------------------ */
 
 bool queue_flush_before(exchange *ex, uint64_t patience_us, void (*go_on)(exchange *ex)) {
         gateway *gw = ex->gw;
-        queued_write *w;
-        rq_buf nothing = {0};
-        if (write_queue_empty(&gw->queue->writes) ||
-            write_queue_add(&gw->queue->writes, &nothing, 0, false, rq_clock_mono_us(), &w) < 0)
-                return false;
         exchange_renew_id(ex); /* the mark of an earlier flush that timed out must not end this wait */
-        w->waiter = ex->id;
+        ex->op->flushes_left = 0;
+        for (queue_state *q = NULL; (q = next_queue(gw, q)) != NULL;) {
+                queued_write *w;
+                rq_buf nothing = {0};
+                if (write_queue_empty(&q->writes) ||
+                    write_queue_add(&q->writes, &nothing, 0, false, rq_clock_mono_us(), &w) < 0)
+                        continue;
+                w->waiter = ex->id;
+                ex->op->flushes_left++;
+        }
+        if (ex->op->flushes_left == 0)
+                return false;
         ex->go_on = go_on;
         exchange_hold(ex, &flushed, patience_us);
-        run(gw);
+        for (queue_state *q = NULL; (q = next_queue(gw, q)) != NULL;)
+                run(q);
         return true;
 }
 
 /* Gives the writes that wait for a leader what is left of their own time. */
-static void give_parked_time(gateway *gw) {
-        for (rq_list *at = gw->queue->parked.next; at != &gw->queue->parked; at = at->next) {
+static void give_parked_time(queue_state *q) {
+        for (rq_list *at = q->parked.next; at != &q->parked; at = at->next) {
                 exchange *ex = RQ_LIST_ENTRY(at, exchange, waiting);
                 exchange_set_deadline(ex, exchange_time_left_us(ex));
         }
 }
 
-void queue_on_node_state(gateway *gw, bool leader_found) {
-        if (!leader_is_known(gw))
-                return;
+static void on_leader_known(queue_state *q, bool leader_found) {
         if (leader_found) {
-                give_parked_time(gw);
-                if (gw->queue->not_before_us == 0) {
-                        run(gw);
+                give_parked_time(q);
+                if (q->not_before_us == 0) {
+                        run(q);
                         return;
                 }
         }
-        if (gw->queue->not_before_us == 0)
+        if (q->not_before_us == 0)
                 return;
-        gw->queue->not_before_us = 0;
-        rq_timer_cancel(&gw->queue->timer);
-        gw->queue->timer_set = false;
-        run(gw);
+        q->not_before_us = 0;
+        rq_timer_cancel(&q->timer);
+        q->timer_set = false;
+        run(q);
+}
+
+void queue_on_node_state(gateway *gw, bool leader_found) {
+        for (queue_state *q = NULL; leader_is_known(gw) && (q = next_queue(gw, q)) != NULL;)
+                on_leader_known(q, leader_found);
 }
 
 void queue_stop(gateway *gw, void (*on_progress)(gateway *gw)) {
-        gw->queue->on_progress = on_progress;
-        gw->queue->writes.flushing = true;
-        rq_timer_cancel(&gw->queue->timer);
-        gw->queue->timer_set = false;
-        run(gw);
+        gw->queues->on_progress = on_progress;
+        for (queue_state *q = NULL; (q = next_queue(gw, q)) != NULL;) {
+                q->writes.flushing = true;
+                rq_timer_cancel(&q->timer);
+                q->timer_set = false;
+                run(q);
+        }
         on_progress(gw);
 }
 
@@ -519,27 +626,30 @@ static bool give_up_waiters(gateway *gw, const rq_list *writes, bool in_flight) 
 /* Gives up the writes that are left. Those on their way may still be made; a later process knows of
  * none of them. */
 bool queue_give_up(gateway *gw) {
-        queue_state *q = gw->queue;
-        bool told = !rq_list_empty(&q->parked);
-        while (!rq_list_empty(&q->parked))
-                backend_on_failed(RQ_LIST_ENTRY(q->parked.next, exchange, waiting), &stopping);
-        told |= give_up_waiters(gw, &q->writes.in_flight, true);
-        told |= give_up_waiters(gw, &q->writes.waiting, false);
+        bool told = false;
+        for (queue_state *q = NULL; (q = next_queue(gw, q)) != NULL;) {
+                told |= !rq_list_empty(&q->parked);
+                while (!rq_list_empty(&q->parked))
+                        backend_on_failed(RQ_LIST_ENTRY(q->parked.next, exchange, waiting), &stopping);
+                told |= give_up_waiters(gw, &q->writes.in_flight, true);
+                told |= give_up_waiters(gw, &q->writes.waiting, false);
+        }
         return told;
 }
 
 /* --- for /status ------------------------------------------------------------------ */
 
 void queue_status(const gateway *gw, json_t *queue) {
+        const queue_state *q = &gw->queues->of_default;
         char text[32];
         (void) json_object_set_new(queue, "batch_size", json_integer(gw->config->queue_batch_size));
         (void) json_object_set_new(queue, "max_size", json_integer(gw->config->queue_capacity));
         (void) json_object_set_new(queue, "sequence_number",
-                                   json_integer((json_int_t) gw->queue->writes.done_sequence));
+                                   json_integer((json_int_t) q->writes.done_sequence));
         (void) json_object_set_new(queue, "timeout",
                                    json_string(rq_duration_text((int64_t) gw->config->queue_timeout_us * 1000, text,
                                                                 sizeof text)));
-        (void) json_object_set_new(queue, "length", json_integer((json_int_t) gw->queue->writes.count));
-        (void) json_object_set_new(queue, "bytes", json_integer((json_int_t) gw->queue->writes.bytes));
+        (void) json_object_set_new(queue, "length", json_integer((json_int_t) q->writes.count));
+        (void) json_object_set_new(queue, "bytes", json_integer((json_int_t) q->writes.bytes));
         (void) json_object_set_new(queue, "transaction", json_boolean(gw->config->queue_tx));
 }

@@ -1,22 +1,38 @@
 /* /db/execute?queue: the client gets its answer before the write is done. Accepted writes are done
- * in order, several requests in one entry of the log. */
+ * in order, several requests in one entry of the log. Each database has a queue of its own; that of a named database
+ * exists only while it has writes. */
 #ifndef RQ_GATEWAY_QUEUE_H
 #define RQ_GATEWAY_QUEUE_H
 
 #include <jansson.h>
 
+#include "base/table.h"
 #include "cluster/operation.h"
 #include "core/write_queue.h"
 
 typedef struct queue_state {
+        gateway *gw;
+        uint64_t database;
+        rq_list node;                 /* of write_queues.all */
         write_queue writes;
         rq_timer timer;
         bool timer_set;
         exchange *batch;              /* the batch on its way; NULL: there is none */
         rq_list parked;               /* exchanges that wait for room, or for a leader */
         uint64_t not_before_us;       /* the last batch was refused: nothing is sent sooner */
-        void (*on_progress)(gateway *gw); /* queue_stop() */
 } queue_state;
+
+typedef struct write_queues {
+        queue_state of_default;
+        rq_table named;               /* by the database's number */
+        rq_list all;
+        uint64_t last_sequence;       /* the highest of the queues that were freed */
+        rq_timer sweep;               /* frees the empty queues of named databases */
+        void (*on_progress)(gateway *gw); /* queue_stop() */
+} write_queues;
+
+typedef struct queue_sum { size_t count, bytes; } queue_sum;
+queue_sum queue_total(const gateway *gw); /* of all databases */
 
 rq_err queue_init(gateway *gw);
 void queue_done(gateway *gw);           /* writes that are still in it are lost, and the journal says so */
@@ -34,6 +50,6 @@ void queue_stop(gateway *gw, void (*on_progress)(gateway *gw));
 /* Tells the clients that wait for their write that the service ends before it is done. False: none
  * waited. */
 bool queue_give_up(gateway *gw);
-void queue_status(const gateway *gw, json_t *queue);
+void queue_status(const gateway *gw, json_t *queue); /* of the default database */
 
 #endif

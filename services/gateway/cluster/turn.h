@@ -1,5 +1,5 @@
 /* Transactions that begin with a write take turns (BEGIN IMMEDIATE). While a transaction has its
- * turn, all other writes of the cluster wait, so that it can't clash with them. That lasts no longer
+ * turn, all other writes to its database wait, so that it can't clash with them. That lasts no longer
  * than -transaction-turn-timeout; then the others go on, and it may clash. Exchanges that wait go on
  * in the order in which they came.
  *
@@ -13,15 +13,23 @@
  *
  * A silent process must not hold up writes. While the lock is in use, a timer ticks: the desk probes all gateways, each
  * gateway expects those probes, and probes its own store. Silence is counted in ticks, not in time, so a gateway that
- * was paused itself suspects nobody. */
+ * was paused itself suspects nobody.
+ *
+ * Each database has a lock of its own. That of a named database exists from its first use until it has been idle for a
+ * while. Without memory for it, a transaction runs without the lock. */
 #ifndef RQ_GATEWAY_TURN_H
 #define RQ_GATEWAY_TURN_H
 
+#include "base/table.h"
 #include "cluster/operation.h"
 #include "cluster/turn_desk.h"
 #include "loop/loop.h"
 
 typedef struct write_turn {
+        gateway *gw;
+        uint64_t database;
+        rq_list node;      /* of write_turns.all */
+        uint64_t used_us;  /* when it was last needed, or found busy */
         rq_uuid holder;    /* the transaction that has its turn, here or at another node; zero: none has */
         rq_uuid first;     /* the one that it was granted for, by which the desk knows the turn */
         uint64_t shared_until_us; /* until then others of this node may follow it */
@@ -30,18 +38,26 @@ typedef struct write_turn {
         bool owes_ready;   /* the desk waits to hear that no write is on its way from here */
         uint64_t desk_member; /* the member that has the desk; 0: it has sent nothing in this term */
         rq_timer timer;
-        rq_task look;      /* whether no write is on its way any more */
         rq_list waiting;   /* exchanges that wait: writes, and transactions that want a turn */
         rq_uuid asked;     /* the transaction that the desk was asked about; zero: none */
         rq_timer patience; /* for its answer */
         uint64_t alone_until_us; /* the desk isn't asked before */
-        uint64_t term;     /* whose leader has the desk; 0: there is none */
         turn_desk desk;    /* if this node leads */
+        uint32_t desk_ticks; /* ticks spent waiting for the desk since its last message */
+} write_turn;
+
+typedef struct write_turns {
+        write_turn of_default;
+        rq_table named;    /* by the database's number */
+        rq_list all;
+        uint64_t term;     /* whose leader has the desks; 0: there is none */
+        uint64_t last_number; /* of a turn at any desk */
+        bool owes_ready;   /* some lock may */
+        rq_task look;      /* whether no write is on its way any more */
         rq_timer tick;
         bool ticking;
-        uint32_t desk_ticks;  /* ticks spent waiting for the desk since its last message */
         uint32_t store_ticks; /* ticks since the store was probed; 0: it has replied */
-} write_turn;
+} write_turns;
 
 rq_err turn_init(gateway *gw);
 void turn_done(gateway *gw);
@@ -53,8 +69,10 @@ bool turn_take(exchange *ex, void (*again)(exchange *ex));
 /* For a write. False: it may go on. True: it waits, and `again` is called. */
 bool turn_wait(exchange *ex, void (*again)(exchange *ex));
 
+bool turn_is_taken(const gateway *gw, uint64_t database);
+
 /* Ends the turn of this transaction, if it has it, or wants it. */
-void turn_give_back(gateway *gw, const rq_uuid *transaction);
+void turn_give_back(gateway *gw, uint64_t database, const rq_uuid *transaction);
 /* The store is gone, and with it all transactions of this node. */
 void turn_store_gone(gateway *gw);
 /* The store has replied to a STATUS_GET with this request id, which no exchange has. */
@@ -68,6 +86,6 @@ rq_err turn_on_word(void *arg, ipc_link *link, const ipc_frame *frame); /* TURN;
 /* To be called when an exchange has ended: it may have been the last write on its way. */
 void turn_look_soon(gateway *gw);
 
-bool turn_writes_are_under_way(const gateway *gw); /* of this node */
+bool turn_writes_are_under_way(const gateway *gw, uint64_t database); /* of this node */
 
 #endif

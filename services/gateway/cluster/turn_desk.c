@@ -9,18 +9,23 @@ enum { READY_PART = 10 };
 
 static ipc_link *link_of(const turn_desk *desk) { return ipc_connector_link(desk->gw->consensus); }
 
-static void tell_all(turn_desk *desk, turn_word word) {
-        (void) turn_tell_all(link_of(desk), desk->number, word, &desk->asked[0].transaction);
+static void tell_all(const turn_desk *desk, uint64_t number, turn_word word) {
+        const turn_message message = { word, desk->asked[0].transaction, desk->database };
+        (void) turn_tell_all(link_of(desk), number, message);
+}
+
+static void tell(const turn_desk *desk, turn_asked to, turn_word word) {
+        (void) turn_tell_member(link_of(desk), to.member, (turn_message) { word, to.transaction, desk->database });
 }
 
 static void begin_next(turn_desk *desk) {
         rq_timer_cancel(&desk->timer);
         if (desk->count == 0)
                 return;
-        desk->number++;
+        desk->number = ++*desk->last_number;
         desk->granted = desk->told = false;
         desk->told_count = desk->ready_count = 0;
-        tell_all(desk, TURN_BEGINS);
+        tell_all(desk, desk->number, TURN_BEGINS);
         rq_timer_set(&desk->timer, desk->gw->config->turn_us / READY_PART);
 }
 
@@ -30,14 +35,14 @@ static void take_out(turn_desk *desk, uint32_t place) {
 }
 
 static void end(turn_desk *desk) {
-        tell_all(desk, TURN_ENDS);
+        tell_all(desk, desk->number, TURN_ENDS);
         take_out(desk, 0);
         begin_next(desk);
 }
 
 static void grant(turn_desk *desk) {
         desk->granted = true;
-        (void) turn_tell_member(link_of(desk), desk->asked[0].member, TURN_GRANTED, &desk->asked[0].transaction);
+        tell(desk, desk->asked[0], TURN_GRANTED);
         rq_timer_set(&desk->timer, desk->gw->config->turn_us);
 }
 
@@ -69,8 +74,10 @@ static void on_late(void *arg) {
                 grant(desk); /* what is still on its way somewhere may make the transaction clash */
 }
 
-rq_err turn_desk_init(turn_desk *desk, gateway *gw) {
+rq_err turn_desk_init(turn_desk *desk, gateway *gw, uint64_t database, uint64_t *last_number) {
         desk->gw = gw;
+        desk->database = database;
+        desk->last_number = last_number;
         return rq_timer_init(&desk->timer, gw->loop, on_late, desk);
 }
 
@@ -88,7 +95,7 @@ static void take_question(turn_desk *desk, uint64_t member, const rq_uuid *trans
                 if (desk->asked[i].member == member && rq_uuid_equal(&desk->asked[i].transaction, transaction))
                         return;
         if (desk->count == TURN_DESK_MAX) {
-                (void) turn_tell_member(link_of(desk), member, TURN_ALONE, transaction);
+                tell(desk, (turn_asked) { member, *transaction }, TURN_ALONE);
                 return;
         }
         desk->asked[desk->count++] = (turn_asked) { member, *transaction };
@@ -144,7 +151,7 @@ void turn_desk_told(turn_desk *desk, uint64_t number, uint32_t count, uint32_t o
                 grant_if_ready(desk);
                 return;
         }
-        (void) turn_tell_member(link_of(desk), desk->asked[0].member, TURN_ALONE, &desk->asked[0].transaction);
+        tell(desk, desk->asked[0], TURN_ALONE);
         end(desk);
 }
 
@@ -164,7 +171,7 @@ void turn_desk_gone(turn_desk *desk, uint64_t member) {
 void turn_desk_tick(turn_desk *desk, uint32_t limit) {
         if (desk->count == 0)
                 return;
-        (void) turn_tell_all(link_of(desk), PROBE_NUMBER, TURN_PROBE, &desk->asked[0].transaction);
+        tell_all(desk, PROBE_NUMBER, TURN_PROBE);
         desk->probe_count++;
         desk->knows_silent = desk->probe_count > limit;
         for (uint32_t i = desk->heard_count; i-- > 0;)

@@ -21,6 +21,8 @@ typedef struct turn_heard { uint64_t member, probe_count; } turn_heard; /* probe
 
 typedef struct turn_desk {
         gateway *gw;
+        uint64_t database;               /* each database has a desk of its own */
+        uint64_t *last_number;           /* shared by all desks of the gateway */
         turn_asked asked[TURN_DESK_MAX]; /* the first has its turn, or gets it */
         uint32_t count;
         uint64_t number;                 /* of this turn, to tell the answers about it */
@@ -35,7 +37,7 @@ typedef struct turn_desk {
         bool knows_silent;               /* enough probes were sent: a member that is not in heard is silent */
 } turn_desk;
 
-rq_err turn_desk_init(turn_desk *desk, gateway *gw);
+rq_err turn_desk_init(turn_desk *desk, gateway *gw, uint64_t database, uint64_t *last_number);
 void turn_desk_done(turn_desk *desk);
 
 void turn_desk_take(turn_desk *desk, uint64_t member, const turn_message *message); /* a word to the leader */

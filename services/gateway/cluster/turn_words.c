@@ -2,39 +2,41 @@
 
 #include "consensus.pb-c.h"
 
-enum { TURN_MINOR = 12, TURN_BODY_BYTES_MAX = 64 };
+enum { TURN_MINOR = 12, TURN_BODY_BYTES_MAX = 64, NAMED_BYTES = TURN_MESSAGE_BYTES + sizeof(uint64_t) };
 
 rq_err turn_message_read(rq_bytes text, turn_message *ret_message) {
-        if (text.size != TURN_MESSAGE_BYTES)
+        if (text.size != TURN_MESSAGE_BYTES && text.size != NAMED_BYTES)
                 return RQ_EPROTO;
         ret_message->word = (turn_word) text.data[0];
         memcpy(ret_message->transaction.bytes, text.data + 1, RQ_UUID_BYTES);
+        ret_message->database = text.size == NAMED_BYTES ? rq_get_u64(text.data + TURN_MESSAGE_BYTES) : 0;
         return RQ_OK;
 }
 
-static bool tell(ipc_link *link, uint64_t request_id, const Rq__Turn *to, turn_word word, const rq_uuid *transaction) {
-        uint8_t body[TURN_BODY_BYTES_MAX], text[TURN_MESSAGE_BYTES] = { (uint8_t) word };
+static bool tell(ipc_link *link, uint64_t request_id, const Rq__Turn *to, turn_message message) {
+        uint8_t body[TURN_BODY_BYTES_MAX], text[NAMED_BYTES] = { (uint8_t) message.word };
         if (link == NULL || ipc_link_protocol_minor(link) < TURN_MINOR)
                 return false;
-        memcpy(text + 1, transaction->bytes, RQ_UUID_BYTES);
+        memcpy(text + 1, message.transaction.bytes, RQ_UUID_BYTES);
+        rq_put_u64(text + TURN_MESSAGE_BYTES, message.database);
         return ipc_link_send(link, IPC_TURN, request_id, rq_bytes_of(body, rq__turn__pack(to, body)),
-                             rq_bytes_of(text, sizeof text)) >= 0;
+                             rq_bytes_of(text, message.database != 0 ? NAMED_BYTES : TURN_MESSAGE_BYTES)) >= 0;
 }
 
-bool turn_tell_leader(ipc_link *link, turn_word word, const rq_uuid *transaction) {
+bool turn_tell_leader(ipc_link *link, turn_message message) {
         const Rq__Turn to = RQ__TURN__INIT;
-        return tell(link, 0, &to, word, transaction);
+        return tell(link, 0, &to, message);
 }
 
-bool turn_tell_member(ipc_link *link, uint64_t member, turn_word word, const rq_uuid *transaction) {
+bool turn_tell_member(ipc_link *link, uint64_t member, turn_message message) {
         Rq__Turn to = RQ__TURN__INIT;
         to.to = RQ__TURN__TO__MEMBER;
         to.member = member;
-        return tell(link, 0, &to, word, transaction);
+        return tell(link, 0, &to, message);
 }
 
-bool turn_tell_all(ipc_link *link, uint64_t request_id, turn_word word, const rq_uuid *transaction) {
+bool turn_tell_all(ipc_link *link, uint64_t request_id, turn_message message) {
         Rq__Turn to = RQ__TURN__INIT;
         to.to = RQ__TURN__TO__ALL;
-        return tell(link, request_id, &to, word, transaction);
+        return tell(link, request_id, &to, message);
 }

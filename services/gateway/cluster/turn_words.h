@@ -25,10 +25,11 @@ typedef enum turn_word {
         TURN_ALIVE   = 9, /* the reply */
 } turn_word;
 
-typedef struct turn_message { turn_word word; rq_uuid transaction; } turn_message;
+/* The word, the transaction and, unless it is 0, the number of the database whose lock it is about. */
+typedef struct turn_message { turn_word word; rq_uuid transaction; uint64_t database; } turn_message;
 
 enum {
-        TURN_MESSAGE_BYTES  = 1 + RQ_UUID_BYTES,
+        TURN_MESSAGE_BYTES  = 1 + RQ_UUID_BYTES, /* without a database */
         TURN_WORD_BYTES_MAX = 64, /* of a later version; consensus passes on no more */
         TURN_TICK_MS        = 200,
 };
@@ -37,9 +38,9 @@ enum {
 rq_err turn_message_read(rq_bytes text, turn_message *ret_message);
 
 /* link: to consensus. NULL, or to one that doesn't know of this: false. */
-bool turn_tell_leader(ipc_link *link, turn_word word, const rq_uuid *transaction);
-bool turn_tell_member(ipc_link *link, uint64_t member, turn_word word, const rq_uuid *transaction);
+bool turn_tell_leader(ipc_link *link, turn_message message);
+bool turn_tell_member(ipc_link *link, uint64_t member, turn_message message);
 /* Consensus answers with request_id, and says how many were told. */
-bool turn_tell_all(ipc_link *link, uint64_t request_id, turn_word word, const rq_uuid *transaction);
+bool turn_tell_all(ipc_link *link, uint64_t request_id, turn_message message);
 
 #endif

@@ -44,6 +44,10 @@ static wording refused(const failure *f) {
                 return (wording) { 404, ERROR_NOT_FOUND, 0, "", WITH_DETAIL };
         case FAILED_GONE:
                 return (wording) { 410, ERROR_GONE, 0, "", WITH_DETAIL };
+        case FAILED_NO_DATABASE:
+                return (wording) { 404, ERROR_NO_DATABASE, 0, FAILURE_DROPPED_TEXT, ALONE };
+        case FAILED_DATABASE_FULL:
+                return (wording) { 507, ERROR_DATABASE_FULL, 0, "nothing was done", WITH_DETAIL };
         case FAILED_ENDED:
                 return (wording) { 500, ERROR_CANCELED, 0,
                                    "an administrator has ended this request, nothing was changed", ALONE };
@@ -113,11 +117,13 @@ unsigned failure_place(failure_outcome outcome, failure_reason reason) {
         case FAILED_NOT_LEADER: return 1;
         case FAILED_OVERLOADED: return 2;
         case FAILED_TIMEOUT: return 3;
+        case FAILED_DATABASE_FULL:
         case FAILED_DISK_FULL: return 4;
         case FAILED_STALE: return 5;
         case FAILED_STOPPING: return 6;
         case FAILED_NOT_FOUND:
         case FAILED_GONE:
+        case FAILED_NO_DATABASE:
         case FAILED_INVALID: return 7;
         case FAILED_NEEDS_LOG: return 8;
         case FAILED_STORE_FAILED: return 9;

@@ -20,6 +20,7 @@ typedef enum failure_reason {
         FAILED_OTHER = 0, FAILED_NO_LEADER = 1, FAILED_NOT_LEADER = 2, FAILED_OVERLOADED = 3, FAILED_TIMEOUT = 4,
         FAILED_DISK_FULL = 5, FAILED_STALE = 6, FAILED_STOPPING = 7, FAILED_NEEDS_LOG = 8, FAILED_INVALID = 9,
         FAILED_STORE_FAILED = 10, FAILED_NO_TRANSACTION = 11, FAILED_NOT_FOUND = 12, FAILED_GONE = 13,
+        FAILED_NO_DATABASE = 20, FAILED_DATABASE_FULL = 21,
         FAILED_ENDED = 1000, /* by an administrator, here: no other service says it */
 } failure_reason;
 
@@ -37,6 +38,7 @@ typedef struct failure {
 enum { FAILURE_TEXT_BYTES = 512 };
 
 #define FAILURE_BUSY_TEXT "too many requests are under way, nothing was done, try again"
+#define FAILURE_DROPPED_TEXT "the database was dropped, and nothing was done: GET /databases lists the databases"
 
 typedef struct failure_answer {
         unsigned status;

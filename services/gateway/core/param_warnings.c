@@ -88,7 +88,13 @@ static const char *hint_of(const suggestion *s, char out[static HINT_BYTES]) {
         return out;
 }
 
-static void check_name(rq_bytes name, param_warn *warn, void *arg) {
+typedef struct listener {
+        param_warn *warn;
+        void *arg;
+        bool refuses; /* the request is not served, so nothing "was ignored" */
+} listener;
+
+static void check_name(rq_bytes name, const listener *l) {
         char text[PARAM_WARNING_BYTES], shown[ESCAPED_BYTES], hint[HINT_BYTES];
         /* The status() call of rqlite-js sends its own options by mistake, as q[useLeader] and the like. */
         if (is_among(name, without_effect, false) || (name.size > 2 && memcmp(name.data, "q[", 2) == 0))
@@ -96,39 +102,59 @@ static void check_name(rq_bytes name, param_warn *warn, void *arg) {
         suggestion s = suggestion_for(name);
         for (size_t i = 0; params_name_at(i) != NULL; i++)
                 consider(&s, params_name_at(i));
-        (void) snprintf(text, sizeof text, "unknown parameter '%s' was ignored%s", escape(name, shown),
-                        hint_of(&s, hint));
-        warn(arg, text);
+        (void) snprintf(text, sizeof text, "unknown parameter '%s'%s%s", escape(name, shown),
+                        l->refuses ? "" : " was ignored", hint_of(&s, hint));
+        l->warn(l->arg, text);
 }
 
-static void check_choice(const choice *c, rq_bytes value, param_warn *warn, void *arg) {
-        char text[PARAM_WARNING_BYTES], shown[ESCAPED_BYTES], hint[HINT_BYTES];
-        if (value.size == 0 || is_among(value, c->values, c->any_case))
+static void check_choice(const choice *c, rq_bytes value, const listener *l) {
+        char text[PARAM_WARNING_BYTES], shown[ESCAPED_BYTES], hint[HINT_BYTES], effect[28] = "";
+        if (is_among(value, c->values, c->any_case))
                 return;
         suggestion s = suggestion_for(value);
         for (const char *const *known = c->values; *known != NULL; known++)
                 consider(&s, *known);
-        (void) snprintf(text, sizeof text, "unknown value '%s' of parameter '%.8s' was treated as '%.8s'%s",
-                        escape(value, shown), c->name, c->instead, hint_of(&s, hint));
-        warn(arg, text);
+        if (!l->refuses)
+                (void) snprintf(effect, sizeof effect, " was treated as '%.8s'", c->instead);
+        (void) snprintf(text, sizeof text, "unknown value '%s' of parameter '%.8s'%s%s", escape(value, shown), c->name,
+                        effect, hint_of(&s, hint));
+        l->warn(l->arg, text);
 }
 
-void param_warnings_find(const params *p, bool is_backup, param_warn *warn, void *arg) {
+static void find(const params *p, bool is_backup, const listener *l) {
         char text[PARAM_WARNING_BYTES];
-        check_choice(&level, p->level, warn, arg);
-        check_choice(&version, p->ver, warn, arg);
-        if (is_backup)
-                check_choice(&backup_format, p->fmt, warn, arg);
+        if (p->level.size > 0)
+                check_choice(&level, p->level, l);
+        if (p->ver.size > 0)
+                check_choice(&version, p->ver, l);
+        if (is_backup && p->fmt.size > 0)
+                check_choice(&backup_format, p->fmt, l);
         if (p->denied_flag != NULL) {
                 (void) snprintf(text, sizeof text, "parameter '%s' is on whatever its value; omit it to turn it off",
                                 p->denied_flag);
-                warn(arg, text);
+                l->warn(l->arg, text);
         }
         if (p->repeated != NULL) {
-                (void) snprintf(text, sizeof text, "parameter '%s' has several values; only the first was used",
-                                p->repeated);
-                warn(arg, text);
+                (void) snprintf(text, sizeof text, "parameter '%s' has several values%s", p->repeated,
+                                l->refuses ? "" : "; only the first was used");
+                l->warn(l->arg, text);
         }
         for (size_t i = 0; i < p->unknown_count; i++)
-                check_name(p->unknown[i], warn, arg);
+                check_name(p->unknown[i], l);
+}
+
+void param_warnings_find(const params *p, bool is_backup, param_warn *warn, void *arg) {
+        find(p, is_backup, &(listener) { .warn = warn, .arg = arg });
+}
+
+static void keep_first(void *arg, const char *text) {
+        char *first = arg;
+        if (first[0] == '\0')
+                (void) snprintf(first, PARAM_WARNING_BYTES, "%s", text);
+}
+
+bool param_warnings_refuse(const params *p, bool is_backup, char ret_text[static PARAM_WARNING_BYTES]) {
+        ret_text[0] = '\0';
+        find(p, is_backup, &(listener) { .warn = keep_first, .arg = ret_text, .refuses = true });
+        return ret_text[0] != '\0';
 }

@@ -12,4 +12,7 @@ typedef void param_warn(void *arg, const char *text);
 /* Calls warn once for each problem. is_backup: `fmt` names the format of a backup. */
 void param_warnings_find(const params *p, bool is_backup, param_warn *warn, void *arg);
 
+/* For routes that refuse such a request: describes the first problem. False: there is none. */
+bool param_warnings_refuse(const params *p, bool is_backup, char ret_text[static PARAM_WARNING_BYTES]);
+
 #endif

@@ -81,6 +81,17 @@ uint32_t params_key_seconds(const params *p) {
 
 const char *params_name_at(size_t index) { return index < TABLE_COUNT ? table[index].name : NULL; }
 
+const char *params_find_other(const params *p, const char *const *names) {
+        for (uint64_t rest = p->given; rest != 0; rest &= rest - 1) {
+                const char *given = table[__builtin_ctzll(rest)].name, *const *name = names;
+                while (*name != NULL && strcmp(*name, given) != 0)
+                        name++;
+                if (*name == NULL)
+                        return given;
+        }
+        return NULL;
+}
+
 static size_t find_param(rq_bytes name) {
         size_t i = 0;
         while (i < TABLE_COUNT && !rq_bytes_equal(name, rq_bytes_text(table[i].name)))
@@ -255,7 +266,7 @@ rq_err params_parse(char *query, size_t size, params *ret_params, char problem[s
                 (void) snprintf(problem, PARAMS_PROBLEM_BYTES, "freshness_strict requires freshness");
                 return RQ_EINVAL;
         }
-        for (; seen != 0; seen &= seen - 1)
+        for (out.given = seen; seen != 0; seen &= seen - 1)
                 if (!read_value(&table[__builtin_ctzll(seen)], values[__builtin_ctzll(seen)], &out, problem))
                         return RQ_EINVAL;
         if (out.has_q && out.q.size == 0) {

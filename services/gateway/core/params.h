@@ -21,12 +21,18 @@ typedef struct params {
         rq_bytes q, session, level, key, ver, fmt, tables, reader, from, to, as_of, branch;
         rq_bytes encoding, table, separator, header, decimal, escape, null, on_error, ask, preview; /* of a load */
         rq_bytes named;                      /* not of the query: of a path /session/NAME/... */
+        /* Not of the query either: the name in the base URL or in X-Namespace; empty: none. */
+        rq_bytes database_name;
+        uint64_t database;                   /* its number (cluster/database_names.h); 0: the default database */
+        uint64_t given;                      /* for params_find_other() */
         int64_t timeout_ns, freshness_ns, db_timeout_ns, linearizable_timeout_ns, key_timeout_ns;
         int64_t retries, trailing_logs;
         uint64_t min_index, min_epoch;
         uint64_t as_of_index, as_of_us;      /* not of the parser: what as_of means (past_request.h) */
         unsigned branch_step;                /* likewise: a message_branch_step */
         bool has_min_epoch;                  /* it was min_index=EPOCH.INDEX, as token tells it */
+        bool database_is_hint;               /* the number is from the cache, and nothing depends on it yet */
+        uint32_t base_bytes;                 /* the part of the request's target up to the end of the base URL */
         rq_bytes unknown[PARAMS_UNKNOWN_MAX]; /* the first keys that are not known */
         size_t unknown_count;
         const char *repeated;                /* a parameter that has different values; NULL: none */
@@ -35,6 +41,9 @@ typedef struct params {
 
 /* The names of all parameters; NULL after the last. */
 const char *params_name_at(size_t index);
+
+/* A known parameter that is given and is not among these names, which end with NULL. NULL: there is none. */
+const char *params_find_other(const params *p, const char *const *names);
 
 /* How long the Idempotency-Key is to be known, in seconds; 0: as long as others. */
 uint32_t params_key_seconds(const params *p);

@@ -192,8 +192,8 @@ static void put_node(const gateway *gw, figure_writer *w) {
         put(w, "rq_leader_known", "Whether this node knows a leader", node->known && node->leader_id[0] != '\0');
         if (node->members > 0)
                 put(w, "rq_members", "Members of the cluster", node->members);
-        put(w, "rq_queue_writes", "Queued writes that are not made yet", (double) gw->queue->writes.count);
-        put(w, "rq_queue_bytes", "Size of the queued writes that are not made yet", (double) gw->queue->writes.bytes);
+        put(w, "rq_queue_writes", "Queued writes that are not made yet", (double) queue_total(gw).count);
+        put(w, "rq_queue_bytes", "Size of the queued writes that are not made yet", (double) queue_total(gw).bytes);
         if (gw->last_backup_wall_us > 0)
                 put(w, "rq_last_backup_time_seconds", "When /db/backup was last sent whole, in Unix time",
                     (double) gw->last_backup_wall_us / 1e6);

@@ -72,9 +72,9 @@ static void look_through(hrana_streams *streams, uint64_t now_us) {
 }
 
 /* NULL: there is none of this name. */
-static kept_stream *find(const hrana_streams *streams, const rq_uuid *name) {
+static kept_stream *find(const hrana_streams *streams, uint64_t database, const rq_uuid *name) {
         kept_stream *k = rq_table_get(&streams->by_baton, place_of(name));
-        return k != NULL && rq_uuid_equal(&k->name, name) ? k : NULL;
+        return k != NULL && rq_uuid_equal(&k->name, name) && k->stream.session.database == database ? k : NULL;
 }
 
 /* "-SETTINGS-ON-COUNT", in hex digits, or "nNOTES.SETTINGS.ON.COUNT" if the session remembers something else. Versions
@@ -110,6 +110,7 @@ static const char *pending_mark(session_phase phase) {
 
 bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
         rq_bytes notes = baton;
+        (void) database_mark_take(&notes);
         const rq_bytes head = field_take(&notes, '.');
         static const session_phase phases[] = { PHASE_DEFERRED, PHASE_IMMEDIATE };
         session *s = &stream->session;
@@ -128,7 +129,7 @@ bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
 /* "tID-NUMBER-SETTINGS-ON.NOTES". If the transaction isn't here any more, or has gone on without its client, nobody
  * knows what became of it: the last request may have been its COMMIT. The session then goes on with the baton's notes.
  * Without them it would forget its temporary tables, and their names would mean tables of the database. */
-static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_stream *ret_stream) {
+static bool take_transaction(hrana_streams *streams, uint64_t database, rq_bytes baton, hrana_stream *ret_stream) {
         char text[HRANA_BATON_BYTES];
         unsigned number, said, on;
         rq_uuid id;
@@ -143,7 +144,7 @@ static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_strea
         session_notes notes = {0};
         if (dot != NULL && !session_notes_read(rq_bytes_text(dot + 1), &notes))
                 return false;
-        kept_stream *k = find(streams, &id);
+        kept_stream *k = find(streams, database, &id);
         if (k != NULL)
                 remove_kept(streams, k, ret_stream);
         if (k != NULL && ret_stream->batons == number)
@@ -151,6 +152,7 @@ static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_strea
         hrana_stream_end(ret_stream);
         session *s = &ret_stream->session;
         s->phase = PHASE_IN_DOUBT;
+        s->database = database;
         s->transaction = id;
         ret_stream->batons = number;
         session_notes_write(&notes, s->state);
@@ -159,19 +161,21 @@ static bool take_transaction(hrana_streams *streams, rq_bytes baton, hrana_strea
         return true;
 }
 
-bool hrana_streams_take(gateway *gw, rq_bytes baton, hrana_stream *ret_stream) {
+bool hrana_streams_take(const exchange *client, rq_bytes baton, hrana_stream *ret_stream) {
+        gateway *gw = client->gw;
+        const uint64_t database = database_mark_take(&baton);
         rq_uuid name;
-        *ret_stream = (hrana_stream) { .session = { .gw = gw } };
+        *ret_stream = (hrana_stream) { .session = { .gw = gw, .database = database } };
         if (take_idle(baton, ret_stream))
                 return true;
         look_through(gw->hrana, rq_clock_mono_us());
-        if (take_transaction(gw->hrana, baton, ret_stream))
+        if (take_transaction(gw->hrana, database, baton, ret_stream))
                 return true;
         /* "NAME", or "NAME." and the baton that the stream would have without its stored texts. */
         const bool has_state = baton.size > NAME_DIGITS && baton.data[NAME_DIGITS] == '.',
                    readable = (has_state || baton.size == NAME_DIGITS) &&
                               session_id_parse(rq_bytes_of(baton.data, NAME_DIGITS), &name);
-        kept_stream *k = readable ? find(gw->hrana, &name) : NULL;
+        kept_stream *k = readable ? find(gw->hrana, database, &name) : NULL;
         if (k != NULL && !session_in_transaction(&k->stream.session)) {
                 remove_kept(gw->hrana, k, ret_stream);
                 return true;
@@ -201,12 +205,16 @@ static void write_baton(const hrana_stream *stream, const rq_uuid *name, uint64_
                         (unsigned long long) count);
 }
 
-rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton[static HRANA_BATON_BYTES]) {
+rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
+                          char ret_baton[static HRANA_BATON_BYTES]) {
+        gateway *gw = client->gw;
         hrana_streams *streams = gw->hrana;
         const session *s = &take_stream->session;
         const rq_uuid name = session_in_transaction(s) ? s->transaction : rq_uuid_random();
         take_stream->batons++;
         write_baton(take_stream, &name, ++streams->count, ret_baton);
+        take_stream->session.database = client->params.database;
+        database_mark_append(client->params.database, ret_baton, HRANA_BATON_BYTES);
         if (hrana_stream_is_idle(take_stream)) {
                 hrana_stream_end(take_stream);
                 return RQ_OK;
@@ -226,8 +234,8 @@ rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton
         return RQ_OK;
 }
 
-void hrana_streams_put_back(gateway *gw, hrana_stream *take_stream) {
+void hrana_streams_put_back(const exchange *client, hrana_stream *take_stream) {
         char baton[HRANA_BATON_BYTES];
         take_stream->batons--;
-        (void) hrana_streams_keep(gw, take_stream, baton);
+        (void) hrana_streams_keep(client, take_stream, baton);
 }

@@ -8,7 +8,9 @@
 #include "base/bytes.h"
 #include "base/list.h"
 #include "base/table.h"
+#include "database_mark.h"
 #include "hrana/stream.h"
+#include "request/exchange.h"
 
 typedef struct hrana_streams {
         rq_table by_baton;
@@ -18,7 +20,7 @@ typedef struct hrana_streams {
 } hrana_streams;
 
 enum {
-        HRANA_BATON_BYTES  = 64 + SESSION_NOTES_BYTES,
+        HRANA_BATON_BYTES  = 64 + SESSION_NOTES_BYTES + DATABASE_MARK_BYTES_MAX,
         HRANA_STREAMS_MAX  = 10000,
         HRANA_KEPT_TEXT_BYTES_MAX = 256 * 1024 * 1024, /* then the longest unused is ended */
         HRANA_KEPT_S       = 600,
@@ -31,17 +33,18 @@ static inline bool hrana_baton_has_transaction(rq_bytes baton) { return baton.si
 
 /* Takes the stream out; baton: empty: a new one. A transaction that nobody knows here any more is in doubt.
  * false: there is no other stream of this baton (any more); *ret_stream then has the notes and settings that the
- * baton carries. */
-bool hrana_streams_take(gateway *gw, rq_bytes baton, hrana_stream *ret_stream);
+ * baton carries. The caller has checked that the baton's mark is that of the client's database. */
+bool hrana_streams_take(const exchange *client, rq_bytes baton, hrana_stream *ret_stream);
 
 /* For a stream whose transaction is certainly lost. If that had run no statement when the baton was given, begins a new
  * one in its place, and returns true. */
 bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton);
 
 /* Keeps *take_stream, which is empty then, for the client's next request. Errors: RQ_ENOMEM; the stream has ended. */
-rq_err hrana_streams_keep(gateway *gw, hrana_stream *take_stream, char ret_baton[static HRANA_BATON_BYTES]);
+rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
+                          char ret_baton[static HRANA_BATON_BYTES]);
 
 /* The same for a stream in a transaction whose client gets no new baton: the one that it has stays good. */
-void hrana_streams_put_back(gateway *gw, hrana_stream *take_stream);
+void hrana_streams_put_back(const exchange *client, hrana_stream *take_stream);
 
 #endif

@@ -125,7 +125,7 @@ rq_err message_put_key(rq_buf *out, const message_key *k) {
         return r < 0 ? r : wire_end(out, start);
 }
 
-/* Propose: kind 1, timeout_us 2, step_budget 3; the database is the default one, 0. SqlEntry: origin 1, statements 16,
+/* Propose: kind 1, timeout_us 2, step_budget 3, database 4. SqlEntry: origin 1, statements 16,
  * transaction 17, mode 18, render 19, session 23, error_codes 26. */
 rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         size_t room = FIXED_BYTES_MAX + origin_size(e) + statements_size(e->statements, STATEMENTS_OF_ENTRY) +
@@ -138,6 +138,7 @@ rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         uint8_t *p = wire_put_number(body, 1, RECORD_SQL);
         p = wire_put_number(p, 2, e->timeout_us);
         p = wire_put_number(p, 3, e->step_budget);
+        p = wire_put_number(p, 4, e->database);
         uint8_t *payload = p;
         const bool more_first = session_is_of(e->more);
         if (more_first)
@@ -155,6 +156,17 @@ rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         return RQ_OK;
 }
 
+rq_err message_send_catalog_change(ipc_link *link, const message_entry *e) {
+        uint8_t *body;
+        const rq_err r = reserve(link, FIXED_BYTES_MAX, FIXED_BYTES_MAX + origin_size(e) + e->more.size, &body);
+        if (r < 0)
+                return r;
+        uint8_t *payload = wire_put_number(wire_put_number(body, 1, RECORD_CATALOG), 2, e->timeout_us);
+        const uint8_t *end = (uint8_t *) memcpy(put_origin(payload, e), e->more.data, e->more.size) + e->more.size;
+        ipc_link_commit(link, IPC_PROPOSE, e->request_id, (size_t) (payload - body), (size_t) (end - payload));
+        return RQ_OK;
+}
+
 rq_err message_send_chunk(ipc_link *link, const message_chunk *c) {
         uint8_t *body;
         const size_t head = load_chunk_head_bytes(&c->chunk), size = head + c->data.size;
@@ -164,6 +176,7 @@ rq_err message_send_chunk(ipc_link *link, const message_chunk *c) {
         uint8_t *p = wire_put_number(body, 1, c->abort ? RECORD_ABORT_GROUP : RECORD_LOAD_CHUNK);
         p = wire_put_number(p, 2, c->timeout_us);
         p = wire_put_number(p, 3, c->step_budget);
+        p = wire_put_number(p, 4, c->database);
         load_chunk_encode(p, &c->chunk);
         if (c->data.size > 0)
                 memcpy(p + head, c->data.data, c->data.size);
@@ -226,6 +239,8 @@ rq_err message_put_export(rq_buf *out, Rq__Export__ContentCase what, const Proto
 }
 
 static Rq__Request__Kind kind_of(const message_query *q) {
+        if (q->of_catalog)
+                return RQ__REQUEST__KIND__CATALOG;
         if (q->interactive.step != STEP_NONE)
                 return RQ__REQUEST__KIND__TRANSACTION_STEP;
         if (q->branch.size > 0 && q->branch_step != BRANCH_READ)
@@ -233,7 +248,7 @@ static Rq__Request__Kind kind_of(const message_query *q) {
         return q->export.size > 0 ? RQ__REQUEST__KIND__EXPORT : RQ__REQUEST__KIND__READ;
 }
 
-/* The fields of store.proto, in the order of their numbers. The database is the default one, 0. */
+/* The fields of store.proto, in the order of their numbers. */
 static uint8_t *put_query(uint8_t *p, const message_query *q) {
         const Rq__Request__Kind kind = kind_of(q);
         p = statements_copy(p, q->statements, STATEMENTS_OF_QUERY);
@@ -256,9 +271,12 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
         p = wire_put_number(p, 18, q->wait);
         p = wire_put_number(p, 20, true);
         p = wire_put_number(p, 21, kind);
+        p = wire_put_number(p, 22, q->database);
         p = put_principal(p, q);
         if (kind == RQ__REQUEST__KIND__BRANCH_OPERATION)
                 p = put_pair(p, 24, q->branch_step, q->branch_step_budget);
+        if (kind == RQ__REQUEST__KIND__CATALOG)
+                return wire_put_message(p, 30, q->export);
         return kind == RQ__REQUEST__KIND__EXPORT ? wire_put_message(p, 25, q->export) : p;
 }
 

@@ -19,7 +19,7 @@ typedef struct message_render {
 
 typedef struct message_entry {     /* PROPOSE with a SqlEntry */
         rq_uuid incarnation;
-        uint64_t request_id;
+        uint64_t request_id, database;
         rq_bytes node, disk_uuid;
         uint64_t timeout_us, step_budget;
         rq_bytes statements;       /* a run of messages/statement.h */
@@ -32,7 +32,7 @@ typedef struct message_entry {     /* PROPOSE with a SqlEntry */
 } message_entry;
 
 typedef struct message_chunk {     /* PROPOSE with a piece of a load */
-        uint64_t request_id, timeout_us, step_budget;
+        uint64_t request_id, database, timeout_us, step_budget;
         bool abort;                /* ABORT_GROUP */
         load_chunk chunk;          /* has the same request_id */
         rq_bytes data;
@@ -66,7 +66,9 @@ typedef struct message_interactive {
 typedef enum message_branch_step { BRANCH_READ, BRANCH_WRITE, BRANCH_MAKE, BRANCH_END } message_branch_step;
 
 /* Request.Wait of store.proto. */
-typedef enum message_wait { WAIT_COMMITTED = 0, WAIT_VISIBLE = 1, WAIT_READINESS = 2 } message_wait;
+typedef enum message_wait {
+        WAIT_COMMITTED = 0, WAIT_VISIBLE = 1, WAIT_READINESS = 2, WAIT_EVERY_DATABASE = 3
+} message_wait;
 
 typedef struct message_query {     /* the Request of READ and QUERY */
         rq_bytes statements;
@@ -80,7 +82,9 @@ typedef struct message_query {     /* the Request of READ and QUERY */
         rq_bytes user;
         rq_bytes export;           /* from message_put_export(); empty: it is no export */
         message_interactive interactive;
+        uint64_t database;
         bool as_query;
+        bool of_catalog;           /* it reads the catalog; export is its CatalogQuery */
         bool for_0_3;              /* the store is of version 0.3 or earlier */
         uint64_t as_of_index, as_of_us; /* both 0: it reads the database as it is */
         rq_bytes branch;           /* its id; empty: none. It has interactive's clock_start_us */
@@ -98,6 +102,8 @@ rq_err message_put_key(rq_buf *out, const message_key *key);
 /* level: the number of a ReadLevel. Errors: as ipc_link_reserve(). RQ_ETOOBIG also comes above what
  * a record of the log holds. That is so for reads, too, since the receiver would refuse them. */
 rq_err message_send_propose(ipc_link *link, const message_entry *entry);
+/* Of the entry, only the origin and the timeout count. more: a CatalogChange without its origin. */
+rq_err message_send_catalog_change(ipc_link *link, const message_entry *entry);
 rq_err message_send_chunk(ipc_link *link, const message_chunk *chunk);
 rq_err message_send_read(ipc_link *link, uint64_t request_id, unsigned level, const message_query *query);
 rq_err message_send_query(ipc_link *link, uint64_t request_id, const message_query *query);

@@ -33,10 +33,14 @@ static bool is_told(const http_conn *conn, const route *r) {
                ((method & (METHOD_GET | METHOD_HEAD)) == 0 && (r->needs & ADMINISTERS) != 0);
 }
 
-void audit_begin(http_conn *conn, const endpoint *e, rq_bytes path) {
+void audit_begin(http_conn *conn, const endpoint *e, rq_bytes database, rq_bytes path) {
         if (!is_told(conn, &e->route))
                 return;
         http_conn_watch(conn, rq_bytes_text(method_of(conn)));
+        if (database.size > 0) {
+                http_conn_watch(conn, rq_bytes_text(DATABASES_PATH));
+                http_conn_watch(conn, database);
+        }
         http_conn_watch(conn, path.size > BODY_BYTES_SHOWN ? rq_bytes_of(path.data, BODY_BYTES_SHOWN) : path);
 }
 

@@ -6,7 +6,7 @@
 #include "request/exchange.h"
 
 /* The request may be served. If it is an administrator's, its answer is told to the journal. path: decoded. */
-void audit_begin(http_conn *conn, const endpoint *e, rq_bytes path);
+void audit_begin(http_conn *conn, const endpoint *e, rq_bytes database, rq_bytes path);
 
 /* The same request's body, where it says what is to be done (gathered in ex->body). */
 void audit_body(const exchange *ex);

@@ -214,12 +214,21 @@ exchange *exchange_next(const exchange_pool *pool, uint32_t *cursor) {
 
 rq_bytes exchange_path_after(const exchange *ex, const char *prefix) {
         const http_request *request = http_conn_request(ex->conn);
-        const char *at = memmem(request->target, request->target_size, prefix, strlen(prefix));
+        const size_t base = ex->params.base_bytes;
+        const char *at = memmem(request->target + base, request->target_size - base, prefix, strlen(prefix));
         if (at == NULL)
                 return (rq_bytes) {0};
         at += strlen(prefix);
         rq_bytes rest = rq_bytes_of(at, request->target_size - (size_t) (at - request->target));
         return field_take(&rest, '?');
+}
+
+rq_err exchange_put_base_url(const exchange *ex, rq_buf *out) {
+        const rq_bytes name = ex->params.database_name;
+        const char *url = ex->gw->config->self_url;
+        if (name.size == 0)
+                return rq_buf_printf(out, "%s/", url);
+        return rq_buf_printf(out, "%s" DATABASES_PATH "%.*s/", url, (int) name.size, (const char *) name.data);
 }
 
 bool exchange_charge(exchange *ex, uint64_t bytes) {

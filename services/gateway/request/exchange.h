@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/list.h"
+#include "core/database_path.h"
 #include "core/failure.h"
 #include "core/params.h"
 #include "server/http_conn.h"
@@ -51,6 +52,7 @@ struct exchange {
         params params;
         bool may_write;            /* its client has the permission execute */
         bool may_read_answers;     /* its client may read idempotency records, which a backup contains, too */
+        bool awaits_database;      /* its endpoint has not begun: the name of its database is being resolved */
         rq_buf user;               /* its client's verified name; empty: anonymous */
         rq_buf body;               /* unless the endpoint parses it as it arrives */
         uint64_t charged_bytes;    /* its part of gateway.body_bytes */
@@ -76,8 +78,13 @@ struct exchange {
  * declares a struct of at most EXCHANGE_OWN_BYTES for it. */
 static inline void *exchange_own(exchange *ex) { return ex->own; }
 
-/* The request's target after the first occurrence of prefix, without the query. Empty if it does not occur. */
+/* The request's target after the first occurrence of prefix that follows the base URL, without the query.
+ * Empty if it does not occur. */
 rq_bytes exchange_path_after(const exchange *ex, const char *prefix);
+
+/* The URL of the request's database at this node, with a final slash; only its path if the node has no URL of its own.
+ * Appends it. Errors: RQ_ENOMEM. */
+rq_err exchange_put_base_url(const exchange *ex, rq_buf *out);
 
 /* Sets how much memory the request's input takes now. False: all requests together take too much, and this one is
  * large enough to be refused for that. */

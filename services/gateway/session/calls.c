@@ -34,16 +34,20 @@ static void finish(exchange *ex, const call_result *result) {
         const caller own = *(caller *) exchange_own(ex);
         const rq_uuid *transaction = &ex->op->interactive.id;
         if (result->ended || own.kind == CALL_ROLLBACK || (own.kind == CALL_BEGIN && result->status != 200))
-                turn_give_back(ex->gw, transaction);
+                turn_give_back(ex->gw, ex->params.database, transaction);
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
         if (client != NULL && exchange_waits_for(client, &for_call)) {
                 exchange_end_wait(client);
+                client->params.database = ex->params.database;
+                client->params.database_is_hint = false;
+                if (result->fields.error == ERROR_NO_DATABASE)
+                        client->op->failed_for = FAILED_NO_DATABASE;
                 if (result->index > client->op->done_index)
                         client->op->done_index = result->index;
                 idempotency_check_replay(client, result->fields.first_request);
                 own.done(own.arg, result);
         } else if (own.client_id != 0 && own.kind == CALL_BEGIN && !result->ended) {
-                call_discard(ex->gw, transaction); /* nobody knows its id */
+                call_discard(ex->gw, ex->params.database, transaction); /* nobody knows its id */
         }
         exchange_free(ex); /* last: the result lies in it */
 }
@@ -82,6 +86,7 @@ static void propose(exchange *ex, operation_done *done) {
         }
         op->done_status = (result_status) {0};
         op->error = ERROR_NONE;
+        ex->params.database_is_hint = false; /* the fields were prepared on this database */
         op->interactive.step = STEP_NONE; /* the id stays: it holds the write lock */
         exchange_renew_id(ex);
         backend_start_write(ex, done);
@@ -97,7 +102,8 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
         char lost[96];
         call_result result = result_of(ex, status, document);
         result.ended |= kind != CALL_REQUEST &&
-                        (op->failed_for == FAILED_NO_TRANSACTION || op->failed_for == FAILED_ENDED);
+                        (op->failed_for == FAILED_NO_TRANSACTION || op->failed_for == FAILED_ENDED ||
+                         op->failed_for == FAILED_NO_DATABASE);
         result.unknown = kind == CALL_COMMIT && status == 504;
         if (status == 200 && op->result_cut && result.via_log) {
                 (void) snprintf(lost, sizeof lost,
@@ -105,7 +111,7 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
                                 (unsigned long long) result.index);
                 set_failure(&result, 500, ERROR_RESULT_LOST, lost);
         } else if (status == 200 && op->result_cut && call_is_step(kind)) {
-                call_discard(ex->gw, &op->interactive.id);
+                call_discard(ex->gw, ex->params.database, &op->interactive.id);
                 set_failure(&result, 413, ERROR_RESULT_TOO_LARGE,
                             "the answer is larger than 64 MiB, and the transaction was rolled back: use LIMIT");
                 result.ended = true;
@@ -179,6 +185,8 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         operation *op = ex->op;
         ex->params = client->params;
         ex->params.transaction = c->all_or_nothing;
+        if (ex->params.database_is_hint)
+                op->database_name = client->op->database_name;
         exchange_permit_as(ex, client);
         ex->may_read_answers |= c->reads_records;
         ex->may_write &= !c->reads_only;
@@ -212,9 +220,11 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
  * progress, it begins with a strong read, which is ordered after them. */
 static void begin_locked(exchange *ex) {
         ex->op->done = on_done; /* call_of() finds it by this: its client may leave while it waits */
-        if (!turn_take(ex, begin_locked))
+        ex->op->restart = begin_locked;
+        if (backend_confirms_name(ex) || !turn_take(ex, begin_locked))
                 return;
-        operation_read_committed(ex->op, turn_writes_are_under_way(ex->gw) ? READ_STRONG : READ_WEAK);
+        const bool is_contended = turn_writes_are_under_way(ex->gw, ex->params.database);
+        operation_read_committed(ex->op, is_contended ? READ_STRONG : READ_WEAK);
         backend_start_call(ex, on_done);
 }
 
@@ -254,12 +264,13 @@ void call_cancel(const exchange *client, bool steps) {
                 return;
         const call_kind kind = kind_of(ex);
         const rq_uuid transaction = ex->op->interactive.id;
+        const uint64_t database = ex->params.database;
         if (!call_is_step(kind) && ex->op->way != WAY_PROPOSE) {
                 backend_on_gone(ex);
         } else if (steps && (kind == CALL_BEGIN || kind == CALL_RUN)) {
                 backend_on_gone(ex);
-                call_discard(client->gw, &transaction);
-                turn_give_back(client->gw, &transaction);
+                call_discard(client->gw, database, &transaction);
+                turn_give_back(client->gw, database, &transaction);
         }
 }
 
@@ -270,17 +281,19 @@ bool call_end(const exchange *client) {
                 return false;
         const call_kind kind = kind_of(ex);
         const rq_uuid transaction = ex->op->interactive.id;
+        const uint64_t database = ex->params.database;
         if (kind == CALL_ROLLBACK || !backend_end(ex))
                 return false;
         if (call_is_step(kind))
-                call_discard(gw, &transaction); /* the step may not have begun, or may be over */
+                call_discard(gw, database, &transaction); /* the step may not have begun, or may be over */
         return true;
 }
 
-void call_discard(gateway *gw, const rq_uuid *transaction) {
+void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         exchange *ex = exchange_open_internal(gw, LINK_WAIT_MS * 1000);
         if (ex == NULL)
                 return; /* the store's idle timeout ends it */
+        ex->params.database = database;
         ex->op->kind = EXCHANGE_OWN;
         ex->op->way = WAY_QUERY;
         ex->op->interactive = (message_interactive) { .step = STEP_ROLLBACK, .id = *transaction };

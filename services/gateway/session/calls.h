@@ -72,6 +72,6 @@ bool call_end(const exchange *client);
 exchange *call_of(const exchange *client);
 
 /* Rolls back a transaction, without waiting for the outcome. */
-void call_discard(gateway *gw, const rq_uuid *transaction);
+void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction);
 
 #endif

@@ -13,6 +13,7 @@ struct named_session {
         rq_list node;            /* of all, the longest unused first */
         rq_uuid name;
         rq_hash128 owner;
+        uint64_t database;
         uint64_t used_us;
         session session;
         named_lock *holder;      /* NULL: the lock is free */
@@ -150,6 +151,7 @@ bool named_new(const exchange *ex, char ret_name[static NAMED_BYTES + 1]) {
                 return false;
         n->name = session_id_new(gw);
         n->owner = user_of(ex);
+        n->database = ex->params.database;
         n->session.gw = gw;
         rq_list_init(&n->waiting);
         rq_list_init(&n->node);
@@ -167,13 +169,28 @@ bool named_new(const exchange *ex, char ret_name[static NAMED_BYTES + 1]) {
         return true;
 }
 
-named_session *named_find(gateway *gw, rq_bytes text, rq_hash128 owner, named_refusal *ret_refusal) {
+static const named_session *find_any(const gateway *gw, rq_bytes text) {
+        rq_uuid name;
+        return session_id_parse(text, &name) ? rq_table_get(&gw->named->by_name, place_of(&name)) : NULL;
+}
+
+uint64_t named_database(const gateway *gw, rq_bytes name) {
+        const named_session *n = find_any(gw, name);
+        return n != NULL ? n->database : DEFAULT_DATABASE;
+}
+
+named_session *named_find(const exchange *ex, rq_bytes text, rq_hash128 owner, named_refusal *ret_refusal) {
+        gateway *gw = ex->gw;
         rq_uuid name;
         look_through(gw);
         const bool readable = session_id_parse(text, &name);
         named_session *n = readable ? rq_table_get(&gw->named->by_name, place_of(&name)) : NULL;
-        if (n != NULL && rq_uuid_equal(&n->name, &name) && memcmp(&n->owner, &owner, sizeof owner) == 0)
-                return n;
+        if (n != NULL && rq_uuid_equal(&n->name, &name) && memcmp(&n->owner, &owner, sizeof owner) == 0) {
+                if (n->database == ex->params.database)
+                        return n;
+                *ret_refusal = (named_refusal) { 404, ERROR_SESSION_EXPIRED, DATABASE_TOKEN_IS_FOREIGN("session") };
+                return NULL;
+        }
         const bool is_elsewhere = readable && session_id_is_foreign(gw, &name);
         *ret_refusal = (named_refusal) {
                 .status = is_elsewhere ? 421 : 404,
@@ -187,15 +204,13 @@ named_session *named_find(gateway *gw, rq_bytes text, rq_hash128 owner, named_re
 }
 
 named_session *named_find_for(const exchange *ex, rq_bytes name, named_refusal *ret_refusal) {
-        return named_find(ex->gw, name, user_of(ex), ret_refusal);
+        return named_find(ex, name, user_of(ex), ret_refusal);
 }
 
 bool named_in_transaction(const named_session *n) { return phase_is_active(n->session.phase); }
 
 bool named_goes_on(const gateway *gw, rq_bytes text) {
-        rq_uuid name;
-        const named_session *n = session_id_parse(text, &name) ? rq_table_get(&gw->named->by_name, place_of(&name))
-                                                               : NULL;
+        const named_session *n = find_any(gw, text);
         return n != NULL && named_in_transaction(n);
 }
 

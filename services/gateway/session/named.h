@@ -38,8 +38,11 @@ typedef struct named_refusal {
         const char *text;
 } named_refusal;
 
-/* NULL: there is none for this user, and *ret_refusal says why. */
-named_session *named_find(gateway *gw, rq_bytes name, rq_hash128 owner, named_refusal *ret_refusal);
+/* The number of its database; 0 also if there is no such session. */
+uint64_t named_database(const gateway *gw, rq_bytes name);
+
+/* NULL: there is none for this user and the request's database, and *ret_refusal says why. */
+named_session *named_find(const exchange *ex, rq_bytes name, rq_hash128 owner, named_refusal *ret_refusal);
 /* The same for the user of an HTTP request. */
 named_session *named_find_for(const exchange *ex, rq_bytes name, named_refusal *ret_refusal);
 bool named_in_transaction(const named_session *n);

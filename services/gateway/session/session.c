@@ -14,7 +14,7 @@ session_action session_fire(session *s, session_event event) {
                 rq_buf_done(&s->commit_key);
         }
         if (t.discards && !(event == ON_RESET && s->gw->stopping))
-                call_discard(s->gw, &s->transaction);
+                call_discard(s->gw, s->database, &s->transaction);
         return t.action;
 }
 
@@ -25,8 +25,8 @@ void session_end(session *s) {
 
 void session_copy_settings(session *to, const session *from) {
         session_end(to);
-        *to = (session) { .gw = from->gw, .settings = from->settings, .settings_on = from->settings_on,
-                          .keys_were_off = from->keys_were_off };
+        *to = (session) { .gw = from->gw, .database = from->database, .settings = from->settings,
+                          .settings_on = from->settings_on, .keys_were_off = from->keys_were_off };
         memcpy(to->state, from->state, sizeof to->state);
 }
 
@@ -108,6 +108,12 @@ void session_update_state(session *s, const char *text) {
         for (unsigned i = 0; i < SQL_SETTINGS; i++)
                 if ((state.said & state_bits[i]) != 0)
                         remember(s, i, (state.on & state_bits[i]) != 0);
+}
+
+void session_mark_state(session *s, uint64_t database) {
+        session_notes state = read_state(s);
+        state.database = database;
+        session_notes_write(&state, s->state);
 }
 
 void session_lose_counters(session *s) {

@@ -13,6 +13,7 @@ typedef struct gateway gateway;
 typedef struct session {
         gateway *gw;
         session_phase phase;     /* set it only to restore a session; afterwards session_fire() changes it */
+        uint64_t database;       /* the number of its database, from its first call on, or from its baton */
         rq_uuid transaction;
         rq_buf savepoints;       /* the open ones, if one of them began the transaction (savepoints.h) */
         rq_buf commit_key;       /* the idempotency key of its last COMMIT, for PHASE_IN_DOUBT */
@@ -45,6 +46,8 @@ bool session_differs(const session *s, sql_setting setting, bool on);
 bool session_restore_state(session *s, rq_bytes text);
 /* Takes the state that came with a result; an empty one changes nothing. */
 void session_update_state(session *s, const char *state);
+/* Makes the state a text for the client, which only this database accepts. */
+void session_mark_state(session *s, uint64_t database);
 /* A write has an unknown outcome, and so have last_insert_rowid() and the other counters. */
 void session_lose_counters(session *s);
 

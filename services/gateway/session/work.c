@@ -147,7 +147,7 @@ static bool needs_rerun(const session_work *w, const call_result *done, session_
 static void complete_step(session_work *w, const call_result *done, session_event outcome) {
         session *s = w->session;
         if (outcome == ON_NOT_FOUND && done->fields.error == ERROR_OUTCOME_UNKNOWN)
-                call_discard(s->gw, &s->transaction); /* the link broke, and the store may still have it */
+                call_discard(s->gw, s->database, &s->transaction); /* the link broke: the store may still have it */
         const session_action action = session_fire(s, outcome);
         if (!needs_rerun(w, done, outcome)) {
                 respond(w, action, done);
@@ -180,6 +180,7 @@ static void complete(session_work *w, const call_result *done) {
 
 static void on_call_done(void *arg, const call_result *done) {
         session_work *w = arg;
+        w->session->database = w->client->params.database;
         if (w->protocol->after_call != NULL)
                 check(w, w->protocol->after_call(w, done));
         w->waiting = false;
@@ -249,6 +250,7 @@ static void fill_call(session_work *w, call *c) {
 static void start_call(session_work *w, call_kind kind, call *c) {
         session *s = w->session;
         call_result supplied;
+        s->database = w->client->params.database;
         c->kind = kind;
         fill_call(w, c);
         w->kind = c->kind;

@@ -36,7 +36,8 @@ enum {
         ARRIVING_MS            = 1000,
         DRAIN_NOTICE_MS        = 10000, /* load balancers check every few seconds, and want several failures */
         TIMEOUT_DEFAULT_S      = 30,
-        QUEUE_BYTES_MAX        = 64 * 1024 * 1024, /* of all queued writes; */
+        QUEUE_BYTES_MAX        = 64 * 1024 * 1024, /* of the queued writes of a database; */
+        QUEUES_BYTES_MAX       = 4 * QUEUE_BYTES_MAX, /* of all databases, beyond which named ones take no more; */
         QUEUE_BATCH_BYTES_MAX  = 4 * 1024 * 1024,  /* of those in one entry; a single one may be larger */
         QUEUE_BATCH_WAIT_S     = 60,   /* how long the outcome of a batch is waited for */
         QUEUE_PAUSE_MS         = 250,  /* the pause before a refused batch is tried again */
@@ -150,8 +151,9 @@ typedef struct gateway {
         rq_list arriving;             /* requests with data whose body is coming, the oldest first */
         rq_list node_waits;           /* exchanges that wait for the node's state to change */
         uint64_t leaderless_since_us; /* monotonic; 0: a leader is known */
-        struct queue_state *queue;    /* cluster/queue.h */
-        struct write_turn *turn;      /* cluster/turn.h */
+        struct write_queues *queues;  /* cluster/queue.h */
+        struct write_turns *turns;    /* cluster/turn.h */
+        struct database_names *names; /* cluster/database_names.h */
         restore_wait restore;
         drain drain;
         hrana_streams *hrana;         /* libSQL's streams between two requests */

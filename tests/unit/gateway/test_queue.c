@@ -6,7 +6,7 @@
 
 static harness *h;
 
-static void job_length(harness *t, const void *arg) { *(size_t *) (uintptr_t) arg = t->gw->queue->writes.count; }
+static void job_length(harness *t, const void *arg) { *(size_t *) (uintptr_t) arg = queue_total(t->gw).count; }
 
 static void wait_for_length(size_t wanted) {
         size_t length = SIZE_MAX;

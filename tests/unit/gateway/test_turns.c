@@ -83,14 +83,15 @@ static uint64_t proposes(void) {
 }
 
 static void job_waits(harness *t, const void *ret_there) {
-        *(bool *) (uintptr_t) ret_there = !rq_list_empty(&t->gw->turn->waiting);
+        *(bool *) (uintptr_t) ret_there = !rq_list_empty(&t->gw->turns->of_default.waiting);
 }
 
 static int waiting_wanted;
 
 static void job_waiting(harness *t, const void *ret_there) {
         int count = 0;
-        for (const rq_list *node = t->gw->turn->waiting.next; node != &t->gw->turn->waiting; node = node->next)
+        const rq_list *waiting = &t->gw->turns->of_default.waiting;
+        for (const rq_list *node = waiting->next; node != waiting; node = node->next)
                 count++;
         *(bool *) (uintptr_t) ret_there = count == waiting_wanted;
 }
@@ -102,7 +103,7 @@ static void wait_for_waiting(int count) {
 
 static void job_others_have_waited(harness *t, const void *arg) {
         (void) arg;
-        t->gw->turn->shared_until_us = 0;
+        t->gw->turns->of_default.shared_until_us = 0;
 }
 
 /* --- clients --------------------------------------------------------------------------- */

@@ -1,0 +1,68 @@
+#include "api/database_request.h"
+
+#include "api/endpoints.h"
+#include "api/hrana_socket.h"
+#include "base/cleanup.h"
+#include "core/param_warnings.h"
+#include "database_mark.h"
+#include "session/named.h"
+
+/* A client need not send the header again when it follows a redirect. */
+static rq_err put_base_first(rq_buf *location, rq_bytes name) {
+        RQ_CLEANUP(rq_buf_done) rq_buf target = RQ_TAKE(*location, (rq_buf) {0});
+        const rq_err r = rq_buf_printf(location, DATABASES_PATH "%.*s", (int) name.size, (const char *) name.data);
+        return r < 0 ? r : rq_buf_append_bytes(location, rq_buf_bytes(&target));
+}
+
+bool database_request_take(http_conn *conn, char **path, size_t *size, params *p, rq_buf *location) {
+        const http_request *request = http_conn_request(conn);
+        database_path found;
+        const char *problem = database_path_read(rq_bytes_of(*path, *size), request->namespaces,
+                                                 hrana_socket_is_offered(request), &found);
+        if (problem != NULL) {
+                http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
+                return false;
+        }
+        const bool is_default = database_name_is_default(found.name);
+        if (found.is_catalog || (found.base_bytes == 0 && (found.name.size == 0 || is_default)))
+                return true;
+        if (found.base_bytes == 0 && location->size > 0 && put_base_first(location, found.name) < 0) {
+                http_refuse(conn, 503, ERROR_OVERLOADED, FAILURE_BUSY_TEXT);
+                return false;
+        }
+        *path += found.base_bytes;
+        *size -= found.base_bytes;
+        p->database_name = found.name;
+        p->base_bytes = found.base_bytes > 0 ? (uint32_t) (*path - request->target) : 0;
+        return true;
+}
+
+bool database_request_check(http_conn *conn, const endpoint *e, const params *p) {
+        const endpoint_scope scope = endpoint_scope_of(e);
+        char problem[PARAM_WARNING_BYTES];
+        if (scope == SCOPE_CLUSTER || (scope == SCOPE_CATALOG && p->base_bytes > 0))
+                http_refuse(conn, 404, ERROR_NOT_FOUND,
+                            "this path is not about one database: send it without /databases/NAME and X-Namespace");
+        else if (param_warnings_refuse(p, e->functions == &backup_endpoint, problem))
+                http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
+        else
+                return true;
+        return false;
+}
+
+void database_request_resolve(exchange *ex, database_resolved *done) {
+        const params *p = &ex->params;
+        const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
+        const bool has_state = p->has_session || p->named.size > 0;
+        if (scope == SCOPE_CATALOG || database_name_is_default(p->database_name))
+                done(ex, NULL);
+        else if (scope == SCOPE_NODE)
+                database_resolve(ex, LOOKUP_LOCAL, done);
+        else if (scope == SCOPE_DATABASE || p->queue) /* a queued write is acknowledged before the store sees it */
+                database_resolve(ex, LOOKUP_CONFIRMED, done);
+        else if (has_state)
+                database_resolve_for(ex, p->named.size > 0 ? named_database(ex->gw, p->named)
+                                                           : database_mark_of(p->session), done);
+        else
+                database_resolve(ex, LOOKUP_CACHED, done);
+}

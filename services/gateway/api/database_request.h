@@ -1,0 +1,27 @@
+/* A request that names a database, by its base URL or by X-Namespace: the checks before its endpoint begins. */
+#ifndef RQ_GATEWAY_DATABASE_REQUEST_H
+#define RQ_GATEWAY_DATABASE_REQUEST_H
+
+#include "cluster/database_names.h"
+#include "request/endpoint.h"
+
+#define DATABASE_REQUEST_NO_PATH \
+        "no such path below a database's base URL. A base URL is /databases/NAME/, with the final slash"
+
+/* Whether the request may name a database at all. */
+static inline bool database_request_is_possible(const http_request *request, const char *path, size_t size) {
+        return request->namespaces.size > 0 || request->websocket_key.size > 0 ||
+               (size > 2 && path[1] == 'd' && path[2] == 'a');
+}
+
+/* Sets p->database_name, and removes the base URL from the decoded path. location: the target as sent, or empty; it
+ * gets the base URL if only the header names the database. False: the request was refused. */
+bool database_request_take(http_conn *conn, char **path, size_t *size, params *p, rq_buf *location);
+
+/* For a request with p->database_name: whether the endpoint serves it, with these parameters. False: it was refused. */
+bool database_request_check(http_conn *conn, const endpoint *e, const params *p);
+
+/* Sets params.database, in the way that the endpoint and the parameters need. */
+void database_request_resolve(exchange *ex, database_resolved *done);
+
+#endif

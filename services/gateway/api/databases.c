@@ -1,0 +1,256 @@
+/* The catalog of databases.
+ *
+ *   GET    /databases                  lists them
+ *   GET    /databases/NAME             describes one
+ *   PUT    /databases/NAME             creates it
+ *   DELETE /databases/NAME             drops it
+ *   POST   /databases/NAME/fork/NEW    copies it, optionally as of a point in time
+ *   POST   /databases/NAME/undrop      restores a dropped one
+ *   POST   /databases/NAME/purge       deletes the dropped ones of this name for good
+ *   PUT    /databases/NAME/size-limit
+ */
+#include <jansson.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/cleanup.h"
+#include "cluster/lifecycle.h"
+#include "core/param_warnings.h"
+#include "request/endpoint.h"
+
+#define OPERATION(name) RQ__CATALOG_CHANGE__OPERATION__##name
+#define COMMON_PARAMS "timeout", "pretty", "min_index", "key_timeout", "redirect", "retries"
+
+enum { PROBLEM_BYTES = PARAM_WARNING_BYTES };
+
+/* --- responses ------------------------------------------------------------------------ */
+
+static void put_time(json_t *object, const char *name, uint64_t us) {
+        const time_t seconds = (time_t) (us / 1000000);
+        struct tm fields;
+        char text[32];
+        if (us != 0 && gmtime_r(&seconds, &fields) != NULL && strftime(text, sizeof text, "%FT%TZ", &fields) > 0)
+                (void) json_object_set_new(object, name, json_string(text));
+}
+
+static json_t *describe_default(void) {
+        return json_pack("{s:s,s:i,s:s}", "name", DEFAULT_DATABASE_NAME, "id", 0, "state", "live");
+}
+
+static json_t *describe(const catalog_entry *e) {
+        const char *state = e->state == DATABASE_LIVE ? "live" : e->state == DATABASE_DROPPED ? "dropped" : "staged";
+        json_t *object = json_pack("{s:s,s:I,s:s,s:I,s:I}", "name", e->name, "id", (json_int_t) e->number, "state",
+                                   state, "bytes", (json_int_t) e->bytes, "size_limit", (json_int_t) e->size_limit);
+        put_time(object, "created", e->created_us);
+        if (e->is_fork)
+                (void) json_object_set_new(object, "forked_from", json_integer((json_int_t) e->source));
+        put_time(object, "dropped", e->dropped_us);
+        put_time(object, "expires", e->expires_us);
+        return object;
+}
+
+static json_t *describe_result(const Rq__CatalogEntry *m) {
+        if (m == NULL)
+                return json_object();
+        catalog_entry e = { .number = m->number, .state = (database_state) m->state, .is_fork = m->is_fork,
+                            .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
+                            .expires_us = m->expires_us, .size_limit = m->size_limit, .bytes = m->bytes };
+        (void) snprintf(e.name, sizeof e.name, "%s", m->name);
+        return describe(&e);
+}
+
+static void respond(exchange *ex, unsigned status, uint64_t index, json_t *take_document) {
+        RQ_CLEANUP(rq_freep) char *text = json_dumps(take_document, ex->params.pretty ? JSON_INDENT(4) : JSON_COMPACT);
+        char token[OPERATION_TOKEN_BYTES];
+        const http_head head = { .status = status, .error = ERROR_NONE, .content_type = API_JSON, .served_by = true,
+                                 .fields = operation_token(ex, index, token) };
+        json_decref(take_document);
+        if (text != NULL)
+                api_respond(ex, &head, rq_bytes_text(text), rq_bytes_text("\n"));
+        else
+                api_refuse(ex, 500, ERROR_OUTCOME_UNKNOWN, "out of memory: what the request did is not known");
+}
+
+/* --- checks --------------------------------------------------------------------------- */
+
+/* False: the request was refused. */
+static bool check_params(exchange *ex, const char *const *allowed) {
+        const char *other = params_find_other(&ex->params, allowed);
+        char problem[PROBLEM_BYTES];
+        if (ex->params.named.size > 0)
+                (void) snprintf(problem, sizeof problem, "this path belongs to no session: send it without one");
+        else if (other != NULL)
+                (void) snprintf(problem, sizeof problem, "this request does not take the parameter '%s'", other);
+        else if (!param_warnings_refuse(&ex->params, false, problem))
+                return true;
+        api_refuse_invalid(ex, problem);
+        return false;
+}
+
+static void refuse_path(exchange *ex) {
+        api_refuse(ex, 404, ERROR_NOT_FOUND,
+                   "no such path. /databases/NAME takes GET, PUT and DELETE; below it are POST fork/NEW, undrop and "
+                   "purge, and PUT size-limit. As a base URL it needs the final slash");
+}
+
+/* --- reads ---------------------------------------------------------------------------- */
+
+static void read_catalog(exchange *ex, const char *name, catalog_read_done *done) {
+        static const char *const allowed[] = { COMMON_PARAMS, "level", NULL };
+        const rq_bytes level = ex->params.level;
+        if (check_params(ex, allowed))
+                catalog_read(ex, name,
+                             level.size > 0 ? read_level_resolve(read_level_of(level), false, ex->gw->node.role)
+                                            : READ_LINEARIZABLE, done);
+}
+
+static void on_listed(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        if (refusal != NULL) {
+                api_refuse_failed(ex, refusal);
+                return;
+        }
+        json_t *live = json_array(), *others = json_array();
+        bool is_whole = json_array_append_new(live, describe_default()) == 0;
+        for (size_t i = 0; i < catalog->count; i++) {
+                const catalog_entry *e = &catalog->entries[i];
+                is_whole &= json_array_append_new(e->state == DATABASE_LIVE ? live : others, describe(e)) == 0;
+        }
+        json_auto_t *document = json_pack("{s:o,s:o}", "databases", live, "dropped", others);
+        respond(ex, 200, catalog->index, is_whole ? json_incref(document) : NULL);
+}
+
+static void list(exchange *ex) { read_catalog(ex, "", on_listed); }
+
+static void on_found(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        const char *name = ex->op->database_name.text;
+        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, name) : NULL;
+        const failure_answer missing = catalog_refuse_missing(name);
+        if (entry != NULL)
+                respond(ex, 200, catalog->index, describe(entry));
+        else if (refusal == NULL && database_name_is_default(rq_bytes_text(name)))
+                respond(ex, 200, catalog->index, describe_default());
+        else
+                api_refuse_failed(ex, refusal != NULL ? refusal : &missing);
+}
+
+static void show(exchange *ex) {
+        if (database_name_read(exchange_path_after(ex, DATABASES_PATH), &ex->op->database_name))
+                read_catalog(ex, ex->op->database_name.text, on_found);
+        else
+                refuse_path(ex);
+}
+
+/* --- changes -------------------------------------------------------------------------- */
+
+enum { TAKES_FOREIGN_KEYS = 1, TAKES_SIZE_LIMIT = 2, TAKES_ID = 4 };
+
+typedef struct action {
+        unsigned method;
+        const char *path; /* after the name; one that ends in a slash is followed by a second name */
+        Rq__CatalogChange__Operation operation;
+        unsigned members;
+} action;
+
+static const action actions[] = {
+        { METHOD_PUT, "", OPERATION(CREATE), TAKES_FOREIGN_KEYS | TAKES_SIZE_LIMIT },
+        { METHOD_DELETE, "", OPERATION(DROP), TAKES_ID },
+        { METHOD_POST, "/fork/", OPERATION(FORK), TAKES_SIZE_LIMIT },
+        { METHOD_POST, "/undrop", OPERATION(UNDROP), TAKES_ID },
+        { METHOD_POST, "/purge", OPERATION(PURGE), TAKES_ID },
+        { METHOD_PUT, "/size-limit", OPERATION(SET_LIMIT), TAKES_SIZE_LIMIT },
+};
+
+/* NULL: there is no such action. Otherwise *rest keeps what follows its path. */
+static const action *find_action(unsigned method, rq_bytes *rest) {
+        for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+                const action *a = &actions[i];
+                const size_t size = strlen(a->path);
+                const bool fits = a->operation == OPERATION(FORK) ? rest->size >= size : rest->size == size;
+                if (a->method == method && fits && (size == 0 || memcmp(rest->data, a->path, size) == 0)) {
+                        *rest = size > 0 ? rq_bytes_of(rest->data + size, rest->size - size) : *rest;
+                        return a;
+                }
+        }
+        return NULL;
+}
+
+/* Returns the problem, or NULL; so does read_options(). */
+static const char *read_member(const action *a, const char *name, const json_t *value, lifecycle_order *order) {
+        const json_int_t number = json_is_integer(value) ? json_integer_value(value) : -1;
+        if (strcmp(name, "foreign_keys") == 0 && (a->members & TAKES_FOREIGN_KEYS) != 0) {
+                order->foreign_keys = json_is_true(value);
+                return json_is_boolean(value) ? NULL : "must be true or false";
+        }
+        if (strcmp(name, "size_limit") == 0 && (a->members & TAKES_SIZE_LIMIT) != 0) {
+                order->has_size_limit = true;
+                order->size_limit = (uint64_t) number;
+                return number >= 0 ? NULL : "must be a number of bytes, or 0 for no limit";
+        }
+        if (strcmp(name, "id") == 0 && (a->members & TAKES_ID) != 0) {
+                order->number = (uint64_t) number;
+                return number > 0 ? NULL : "must be an id that GET /databases lists";
+        }
+        return "is not an option of this request";
+}
+
+static const char *read_options(const action *a, rq_bytes body, lifecycle_order *order,
+                                char room[static PROBLEM_BYTES]) {
+        json_auto_t *options = body.size == 0 ? json_object()
+                                              : json_loadb((const char *) body.data, body.size, JSON_REJECT_DUPLICATES,
+                                                           NULL);
+        if (!json_is_object(options))
+                return "the body must be empty or a JSON object";
+        for (void *at = json_object_iter(options); at != NULL; at = json_object_iter_next(options, at)) {
+                const char *name = json_object_iter_key(at),
+                           *problem = read_member(a, name, json_object_iter_value(at), order);
+                if (problem != NULL) {
+                        (void) snprintf(room, PROBLEM_BYTES, "\"%.64s\" in the body %s", name, problem);
+                        return room;
+                }
+        }
+        if (a->operation == OPERATION(SET_LIMIT) && !order->has_size_limit)
+                return "the body must be {\"size_limit\":BYTES}, with 0 for no limit";
+        return NULL;
+}
+
+static void respond_to_change(exchange *ex, unsigned status, const failure_answer *refusal,
+                              const Rq__CatalogResult *result) {
+        if (refusal != NULL)
+                api_refuse_failed(ex, refusal);
+        else
+                respond(ex, status, ex->op->done_index, describe_result(result->database));
+}
+
+static void on_created(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        respond_to_change(ex, 201, refusal, result);
+}
+
+static void on_changed(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        respond_to_change(ex, 200, refusal, result);
+}
+
+static void change(exchange *ex) {
+        static const char *const allowed[] = { "as_of", COMMON_PARAMS, NULL };
+        rq_bytes rest = exchange_path_after(ex, DATABASES_PATH);
+        const rq_bytes name = database_path_take_name(&rest);
+        const action *a = find_action(http_conn_request(ex->conn)->method, &rest);
+        if (a == NULL) {
+                refuse_path(ex);
+                return;
+        }
+        const bool forks = a->operation == OPERATION(FORK), creates = a->operation == OPERATION(CREATE);
+        lifecycle_order order = { .operation = a->operation, .foreign_keys = creates,
+                                  .as_of_index = ex->params.as_of_index, .as_of_us = ex->params.as_of_us };
+        char room[PROBLEM_BYTES];
+        const char *problem = read_options(a, rq_buf_bytes(&ex->body), &order, room);
+        if (!database_name_read(forks ? rest : name, &order.name) ||
+            (forks && !database_name_read(name, &order.source)))
+                problem = DATABASE_NAME_RULE;
+        if (problem != NULL)
+                api_refuse_invalid(ex, problem);
+        else if (check_params(ex, forks ? allowed : allowed + 1))
+                lifecycle_start(ex, &order, forks || creates ? on_created : on_changed);
+}
+
+const endpoint_functions database_list_endpoint = { .complete = list }, database_show_endpoint = { .complete = show },
+                         database_change_endpoint = { .complete = change, .gone = lifecycle_gone };

@@ -1,0 +1,160 @@
+#include "cluster/catalog_requests.h"
+
+#include <stdio.h>
+
+#include "base/cleanup.h"
+#include "cluster/backend.h"
+
+/* The state of a step's exchange. */
+typedef struct step {
+        uint64_t client_id; /* 0: nobody waits */
+        catalog_read_done *on_read;
+        catalog_change_done *on_changed;
+} step;
+
+_Static_assert(sizeof(step) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
+
+#define HOLD_US (TIMEOUT_DEFAULT_S * UINT64_C(1000000))
+
+/* The step has the deadline. */
+static void on_late(exchange *client) { exchange_hold(client, client->wait, HOLD_US); }
+static const exchange_wait for_catalog = { .on_deadline = on_late };
+
+static const failure_answer busy = { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1,
+                                     .text = FAILURE_BUSY_TEXT };
+
+bool catalog_is_waited_for(const exchange *ex) { return exchange_waits_for(ex, &for_catalog); }
+
+failure_answer catalog_refuse_missing(const char *name) {
+        failure_answer answer = { .status = 404, .error = ERROR_NO_DATABASE };
+        (void) snprintf(answer.text, sizeof answer.text,
+                        "there is no database \"%.63s\": GET /databases lists them, and PUT /databases/NAME creates "
+                        "one", name);
+        return answer;
+}
+
+/* NULL: out of memory. */
+static exchange *open_step(gateway *gw, uint64_t timeout_us, const ProtobufCMessage *message, step own) {
+        exchange *ex = exchange_open_internal(gw, timeout_us);
+        if (ex == NULL)
+                return NULL;
+        operation *op = ex->op;
+        if (rq_buf_reserve(&op->more, protobuf_c_message_get_packed_size(message) + 1) < 0) {
+                exchange_free(ex);
+                return NULL;
+        }
+        op->more.size = protobuf_c_message_pack(message, op->more.data);
+        op->kind = EXCHANGE_OWN;
+        op->of_catalog = true;
+        *(step *) exchange_own(ex) = own;
+        return ex;
+}
+
+/* Ends the client's wait. NULL: it is gone. */
+static exchange *wake_client(exchange *ex) {
+        const step *own = exchange_own(ex);
+        exchange *client = own->client_id != 0 ? exchange_find(&ex->gw->exchanges, own->client_id) : NULL;
+        if (client == NULL || !catalog_is_waited_for(client))
+                return NULL;
+        exchange_end_wait(client);
+        return client;
+}
+
+static failure_answer answer_of(unsigned status, error_code error, rq_bytes text) {
+        failure_answer answer = { .status = status, .error = error, .retry_after_s = status == 503 };
+        (void) snprintf(answer.text, sizeof answer.text, "%.*s", (int) text.size, (const char *) text.data);
+        return answer;
+}
+
+static void on_read(exchange *ex, unsigned status, rq_bytes result) {
+        catalog_read_done *done = ((const step *) exchange_own(ex))->on_read;
+        RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
+        const bool is_read = status == 200 && !ex->op->result_cut && catalog_unpack(result, &catalog) >= 0;
+        const failure_answer refusal =
+                status != 200 ? answer_of(status, ex->op->error, result)
+                              : answer_of(503, ERROR_UNAVAILABLE, rq_bytes_text("the catalog could not be read"));
+        exchange *client = wake_client(ex);
+        exchange_free(ex);
+        if (client != NULL)
+                done(client, is_read ? NULL : &refusal, is_read ? &catalog : NULL);
+}
+
+void catalog_read(exchange *client, const char *name, read_level level, catalog_read_done *done) {
+        Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
+        query.name = (char *) name;
+        exchange *ex = open_step(client->gw, exchange_time_left_us(client), &query.base,
+                                 (step) { .client_id = client->id, .on_read = done });
+        if (ex == NULL) {
+                done(client, &busy, NULL);
+                return;
+        }
+        /* The minimum index of a mirror is an entry that may never come. */
+        if (client->params.has_min_epoch || level == READ_NONE) {
+                ex->params.min_index = client->params.min_index;
+                ex->params.min_epoch = client->params.min_epoch;
+                ex->params.has_min_epoch = client->params.has_min_epoch;
+        }
+        ex->op->level = level;
+        ex->op->way = level == READ_NONE ? WAY_QUERY : WAY_READ;
+        exchange_hold(client, &for_catalog, HOLD_US);
+        backend_start_call(ex, on_read);
+}
+
+static unsigned status_of(error_code error) {
+        if (error == ERROR_NO_DATABASE)
+                return 404;
+        return error == ERROR_DATABASE_EXISTS || error == ERROR_TOO_MANY_DATABASES ? 409 : 400;
+}
+
+/* Consensus names the older member in its text. */
+static bool waits_for_upgrade(const exchange *ex) {
+        const node_view *node = &ex->gw->node;
+        return ex->op->failed_how == FAILED_REFUSED && ex->op->failed_for == FAILED_OTHER && node->known &&
+               node->feature_level < DATABASES_LEVEL;
+}
+
+static failure_answer refusal_of(const exchange *ex, unsigned status, rq_bytes text, const Rq__CatalogResult *result) {
+        const error_code error = ex->op->done_status.request_error;
+        if (status != 200)
+                return answer_of(status, waits_for_upgrade(ex) ? ERROR_UPGRADE_PENDING : ex->op->error, text);
+        if (result == NULL)
+                return answer_of(504, ERROR_OUTCOME_UNKNOWN,
+                                 rq_bytes_text("the outcome is unknown: GET /databases shows it"));
+        return answer_of(status_of(error), error != ERROR_NONE ? error : ERROR_INVALID_REQUEST,
+                         rq_bytes_text(result->error));
+}
+
+static void on_changed(exchange *ex, unsigned status, rq_bytes bytes) {
+        catalog_change_done *done = ((const step *) exchange_own(ex))->on_changed;
+        Rq__CatalogResult *result = status == 200 && !ex->op->result_cut
+                                            ? rq__catalog_result__unpack(NULL, bytes.size, bytes.data)
+                                            : NULL;
+        const bool is_done = result != NULL && result->error[0] == '\0';
+        const failure_answer refusal = refusal_of(ex, status, bytes, result);
+        exchange *client = wake_client(ex);
+        if (client != NULL)
+                client->op->done_index = ex->op->done_index;
+        exchange_free(ex);
+        if (client != NULL)
+                done(client, is_done ? NULL : &refusal, is_done ? result : NULL);
+        rq__catalog_result__free_unpacked(result, NULL);
+}
+
+void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_change_done *done) {
+        exchange *ex = open_step(client->gw, exchange_time_left_us(client), &change->base,
+                                 (step) { .client_id = client->id, .on_changed = done });
+        if (ex == NULL) {
+                done(client, &busy, NULL);
+                return;
+        }
+        if (client->conn != NULL)
+                http_conn_keep_on_eof(client->conn);
+        exchange_hold(client, &for_catalog, HOLD_US);
+        backend_start_write(ex, on_changed);
+}
+
+void catalog_change_detached(gateway *gw, const Rq__CatalogChange *change) {
+        exchange *ex = open_step(gw, HOLD_US, &change->base, (step) {0});
+        if (ex != NULL)
+                backend_start_write(ex, on_changed);
+}

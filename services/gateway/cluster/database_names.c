@@ -1,0 +1,147 @@
+#include "cluster/database_names.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/cleanup.h"
+#include "base/keyed_hash.h"
+#include "base/table.h"
+#include "cluster/catalog_requests.h"
+
+/* Databases that were dropped through other nodes stay in the cache, so it is emptied at this size. */
+enum { CACHED_MAX = 2 * DATABASES_MAX };
+
+typedef struct cached {
+        database_name name;
+        uint64_t number;
+} cached;
+
+struct database_names {
+        rq_hash_key key;
+        rq_table by_hash; /* of two names with one hash, only the later one is cached */
+};
+
+database_names *database_names_new(void) {
+        database_names *names = calloc(1, sizeof *names);
+        if (names != NULL)
+                rq_random_bytes(&names->key, sizeof names->key);
+        return names;
+}
+
+static void clear(database_names *names) {
+        uint64_t hash;
+        cached *c;
+        for (size_t cursor = 0; (c = rq_table_next(&names->by_hash, &cursor, &hash)) != NULL;)
+                free(c);
+        rq_table_done(&names->by_hash);
+        names->by_hash = (rq_table) {0};
+}
+
+database_names *database_names_free(database_names *names) {
+        if (names != NULL)
+                clear(names);
+        free(names);
+        return NULL;
+}
+
+static uint64_t hash_of(const database_names *names, const database_name *name) {
+        return rq_keyed_hash(&names->key, rq_bytes_text(name->text)).low;
+}
+
+static void remember(database_names *names, const database_name *name, uint64_t number) {
+        if (names->by_hash.count >= CACHED_MAX)
+                clear(names);
+        const uint64_t hash = hash_of(names, name);
+        cached *c = rq_table_get(&names->by_hash, hash);
+        if (c == NULL && ((c = malloc(sizeof *c)) == NULL || rq_table_put(&names->by_hash, hash, c) < 0))
+                free(c);
+        else
+                *c = (cached) { .name = *name, .number = number };
+}
+
+void database_forget(gateway *gw, uint64_t number) {
+        uint64_t hash;
+        const cached *c;
+        for (size_t cursor = 0; (c = rq_table_next(&gw->names->by_hash, &cursor, &hash)) != NULL;) {
+                if (c->number == number) {
+                        free(rq_table_remove(&gw->names->by_hash, hash));
+                        return;
+                }
+        }
+}
+
+static void on_confirmed(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        const database_name *name = &ex->op->database_name;
+        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, name->text) : NULL;
+        failure_answer missing;
+        ex->params.database_is_hint = false;
+        if (entry != NULL) {
+                ex->params.database = entry->number;
+                ex->op->size_limit = entry->size_limit;
+                remember(ex->gw->names, name, entry->number);
+        } else if (refusal == NULL) {
+                free(rq_table_remove(&ex->gw->names->by_hash, hash_of(ex->gw->names, name)));
+                missing = catalog_refuse_missing(name->text);
+                refusal = &missing;
+        }
+        ex->op->on_resolved(ex, refusal);
+}
+
+static bool needs_no_leader(const exchange *ex) {
+        const params *p = &ex->params;
+        return p->noleader || read_level_of(p->level) == READ_NONE;
+}
+
+void database_confirm(exchange *ex, database_resolved *done) {
+        ex->op->on_resolved = done;
+        catalog_read(ex, ex->op->database_name.text, READ_LINEARIZABLE, on_confirmed);
+}
+
+/* This node may be behind. Only a request that needs no leader takes its word that a name is missing. */
+static void on_read_locally(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        if (refusal == NULL && catalog->count == 0 && (!needs_no_leader(ex) || leader_is_known(ex->gw)))
+                database_confirm(ex, ex->op->on_resolved);
+        else
+                on_confirmed(ex, refusal, catalog);
+}
+
+/* Takes the name from the request, and its number from the cache if it may. False: it has no number yet. */
+static bool take_hint(exchange *ex, bool may_use_cache) {
+        const database_names *names = ex->gw->names;
+        database_name *name = &ex->op->database_name;
+        const bool is_valid = database_name_read(ex->params.database_name, name);
+        rq_assert(is_valid);
+        const cached *c = may_use_cache ? rq_table_get(&names->by_hash, hash_of(names, name)) : NULL;
+        ex->params.database_is_hint = c != NULL && strcmp(c->name.text, name->text) == 0;
+        ex->params.database = ex->params.database_is_hint ? c->number : 0;
+        return ex->params.database_is_hint;
+}
+
+static void look_up(exchange *ex, bool locally, database_resolved *done) {
+        ex->op->on_resolved = done;
+        if (locally || (needs_no_leader(ex) && !leader_is_known(ex->gw)))
+                catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
+        else
+                database_confirm(ex, done);
+}
+
+void database_resolve(exchange *ex, database_lookup lookup, database_resolved *done) {
+        if (take_hint(ex, lookup == LOOKUP_CACHED))
+                done(ex, NULL);
+        else
+                look_up(ex, lookup == LOOKUP_LOCAL, done);
+}
+
+void database_settle(exchange *ex, uint64_t expected, database_resolved *done) {
+        if (RQ_TAKE(ex->params.database_is_hint, false) && ex->params.database != expected)
+                look_up(ex, false, done);
+        else
+                done(ex, NULL);
+}
+
+void database_resolve_for(exchange *ex, uint64_t expected, database_resolved *done) {
+        if (take_hint(ex, true))
+                database_settle(ex, expected, done);
+        else
+                look_up(ex, false, done);
+}

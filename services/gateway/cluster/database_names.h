@@ -1,0 +1,40 @@
+/* Turns the name of a request's database into its number, params.database (docs/internals/databases.md).
+ *
+ * A cached number is only a hint: the store refuses it once the database is dropped. The cluster client then confirms
+ * the name, and sends the request again. That is allowed only while params.database_is_hint is set, which ends with the
+ * request's first result. So one request never reaches two databases. */
+#ifndef RQ_GATEWAY_DATABASE_NAMES_H
+#define RQ_GATEWAY_DATABASE_NAMES_H
+
+#include "request/exchange.h"
+
+typedef struct database_names database_names;
+
+database_names *database_names_new(void);                   /* NULL: out of memory */
+database_names *database_names_free(database_names *names); /* accepts NULL, returns it */
+
+/* refusal: NULL if params.database is set. The call may come before the starting function returns. */
+typedef void database_resolved(exchange *ex, const failure_answer *refusal);
+
+typedef enum database_lookup {
+        LOOKUP_CACHED,    /* a hint will do */
+        LOOKUP_LOCAL,     /* this node's catalog will do if it has the name, so no leader is needed then */
+        LOOKUP_CONFIRMED, /* as database_confirm(); LOOKUP_LOCAL if there is no leader and the request needs none */
+} database_lookup;
+
+/* For a client's request whose params.database_name is a valid name other than "default". */
+void database_resolve(exchange *ex, database_lookup lookup, database_resolved *done);
+
+/* Reads the catalog again, after database_resolve(). The read is linearizable. */
+void database_confirm(exchange *ex, database_resolved *done);
+
+/* For a request whose session, baton or transaction has a number. If that is the cached one, it is no longer a hint.
+ * Otherwise the name is confirmed, and the caller compares the numbers. database_settle() follows database_resolve(),
+ * and database_resolve_for() replaces it. */
+void database_settle(exchange *ex, uint64_t expected, database_resolved *done);
+void database_resolve_for(exchange *ex, uint64_t expected, database_resolved *done);
+
+/* The database of this number is not live any more. */
+void database_forget(gateway *gw, uint64_t number);
+
+#endif

@@ -1,0 +1,309 @@
+/* Most orders are one entry. A fork first looks at its source and at the disk.
+ *
+ * A fork of a past state cannot be an entry, because each node's history differs. This node creates a staged database,
+ * loads an export of that state into it, and publishes it. A failure purges the staged database. */
+#include "cluster/lifecycle.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/keyed_hash.h"
+#include "cluster/backend.h"
+#include "cluster/documents.h"
+#include "cluster/idempotency.h"
+#include "cluster/loads.h"
+#include "request/answers.h"
+
+enum { SPARE_BYTES = 64 * 1024 * 1024 }; /* must stay free after a fork */
+#define COPY_PATIENCE_US (UINT64_C(3600) * 1000 * 1000) /* for each chunk of the export */
+#define NOT_FORKED "nothing was forked"
+
+/* Snapshots and backups do not cover named databases yet. */
+static const bool creation_is_enabled = false;
+
+typedef struct job {
+        lifecycle_order order;
+        catalog_change_done *done;
+        uint64_t key;
+        uint64_t source, source_bytes;
+        uint64_t staged;    /* the number of the database to purge if the request ends; 0: none */
+        exchange *export;   /* reads the past state; NULL: nothing does */
+        bool has_purged;
+} job;
+
+typedef struct own_state {
+        load_request load;
+        job *job;
+} own_state;
+
+_Static_assert(sizeof(own_state) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
+
+static job *job_of(exchange *ex) { return ((own_state *) exchange_own(ex))->job; }
+
+static void refuse(exchange *ex, unsigned status, error_code error, rq_bytes text) {
+        failure_answer answer = { .status = status, .error = error, .retry_after_s = status == 503 };
+        (void) snprintf(answer.text, sizeof answer.text, "%.*s", (int) text.size, (const char *) text.data);
+        job_of(ex)->done(ex, &answer, NULL);
+}
+
+static Rq__CatalogChange change_of(job *j, Rq__CatalogChange__Operation what, uint64_t number) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        change.operation = what;
+        change.name = j->order.name.text;
+        change.number = number;
+        return change;
+}
+
+static Rq__CatalogChange ordered_change(job *j) {
+        Rq__CatalogChange change = change_of(j, j->order.operation, j->order.number);
+        change.source = j->order.source.text;
+        change.foreign_keys = j->order.foreign_keys;
+        change.size_limit = j->order.size_limit;
+        change.key = j->key;
+        return change;
+}
+
+static void propose(exchange *ex) {
+        job *j = job_of(ex);
+        const Rq__CatalogChange change = ordered_change(j);
+        catalog_change(ex, &change, j->done);
+}
+
+/* --- a fork of a past state ---------------------------------------------------------- */
+
+static void on_published(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        job *j = job_of(ex);
+        if (refusal == NULL)
+                j->staged = 0;
+        j->done(ex, refusal, result);
+}
+
+static void publish(exchange *ex) {
+        job *j = job_of(ex);
+        const Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PUBLISH, j->staged);
+        ex->deadline_us = rq_clock_mono_us() + TIMEOUT_DEFAULT_S * UINT64_C(1000000);
+        catalog_change(ex, &change, on_published);
+}
+
+/* The client's exchange ends its export when it ends. */
+static exchange *client_of(exchange *export) { return *(exchange **) exchange_own(export); }
+
+static void on_chunk(exchange *export, rq_bytes chunk, bool is_last) {
+        exchange *ex = client_of(export);
+        const rq_err r = load_fed(ex, chunk);
+        if (is_last)
+                exchange_free(RQ_TAKE(job_of(ex)->export, NULL));
+        if (r < 0)
+                load_fail(ex, 503, ERROR_OVERLOADED, NOT_FORKED ": out of memory");
+        else
+                load_go_on(ex, is_last ? LOAD_COMPLETE : LOAD_MORE);
+}
+
+static void on_export_failed(exchange *export, unsigned status, rq_bytes why) {
+        exchange *ex = client_of(export);
+        const error_code error = export->op->error;
+        char text[FAILURE_TEXT_BYTES];
+        (void) snprintf(text, sizeof text, NOT_FORKED ": %.*s", (int) why.size, (const char *) why.data);
+        exchange_free(RQ_TAKE(job_of(ex)->export, NULL));
+        load_fail(ex, status, error, text);
+}
+
+static void feed(exchange *ex) {
+        exchange *export = job_of(ex)->export;
+        if (export != NULL)
+                backend_give_credit(export);
+}
+
+static void copy_past(exchange *ex) {
+        gateway *gw = ex->gw;
+        job *j = job_of(ex);
+        const uint64_t id = ex->id;
+        Rq__Backup backup = RQ__BACKUP__INIT;
+        backup.format = RQ__BACKUP__FORMAT__BINARY;
+        exchange *export = j->export = exchange_open_internal(gw, COPY_PATIENCE_US);
+        if (export == NULL || message_put_export(&export->op->more, RQ__EXPORT__CONTENT_BACKUP, &backup.base) < 0) {
+                refuse(ex, 503, ERROR_OVERLOADED, rq_bytes_text(FAILURE_BUSY_TEXT));
+                return;
+        }
+        *(exchange **) exchange_own(export) = ex;
+        export->params = (params) { .database = j->source, .has_as_of = true, .as_of_index = j->order.as_of_index,
+                                    .as_of_us = j->order.as_of_us };
+        export->op->kind = EXCHANGE_OWN;
+        export->op->is_file = true;
+        export->op->on_chunk = on_chunk;
+        operation_read_committed(export->op, READ_LINEARIZABLE);
+        ex->params.database = j->staged;
+        ex->op->size_limit = j->order.size_limit;
+        load_begin_fed_file(ex, feed, NOT_FORKED, publish);
+        if (exchange_find(&gw->exchanges, id) != NULL)
+                backend_start_call(export, on_export_failed);
+}
+
+static void stage(exchange *ex);
+
+static void on_purged(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        (void) result;
+        if (refusal != NULL && refusal->error != ERROR_NO_DATABASE)
+                job_of(ex)->done(ex, refusal, NULL);
+        else
+                stage(ex);
+}
+
+/* An earlier attempt with this key may still be loading. Its database is purged, not shared: a second load could
+ * overwrite what clients have written after the first one was published. */
+static void on_staged(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        job *j = job_of(ex);
+        const Rq__CatalogEntry *entry = refusal == NULL ? result->database : NULL;
+        if (entry == NULL || entry->state != RQ__CATALOG_ENTRY__STATE__STAGED) {
+                j->done(ex, refusal, result);
+        } else if (!result->repeated) {
+                j->staged = entry->number;
+                copy_past(ex);
+        } else if (!RQ_TAKE(j->has_purged, true)) {
+                const Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PURGE, entry->number);
+                catalog_change(ex, &change, on_purged);
+        } else {
+                refuse(ex, 409, ERROR_SUPERSEDED, rq_bytes_text("another attempt with this key is making the fork"));
+        }
+}
+
+static void stage(exchange *ex) {
+        Rq__CatalogChange change = ordered_change(job_of(ex));
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
+        change.staged = true;
+        catalog_change(ex, &change, on_staged);
+}
+
+static void on_setting_read(exchange *ex, unsigned status, rq_bytes result) {
+        json_auto_t *document = status == 200 ? json_loadb((const char *) result.data, result.size, 0, NULL) : NULL;
+        const json_t *enforced = json_object_get(document, "enforced");
+        exchange_end_wait(ex);
+        if (status != 200) {
+                refuse(ex, status, ex->op->error, result);
+        } else if (!json_is_boolean(enforced)) {
+                refuse(ex, 503, ERROR_UNAVAILABLE, rq_bytes_text(NOT_FORKED ": the source's settings are unreadable"));
+        } else {
+                job_of(ex)->order.foreign_keys = json_is_true(enforced);
+                stage(ex);
+        }
+}
+
+static void read_setting(exchange *ex) {
+        const Rq__ForeignKeys question = RQ__FOREIGN_KEYS__INIT;
+        if (message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_FOREIGN_KEYS, &question.base) < 0) {
+                refuse(ex, 503, ERROR_OVERLOADED, rq_bytes_text(FAILURE_BUSY_TEXT));
+                return;
+        }
+        exchange_renew_id(ex);
+        ex->params.database = job_of(ex)->source;
+        ex->op->kind = EXCHANGE_OWN;
+        ex->op->is_file = true;
+        operation_read_committed(ex->op, READ_LINEARIZABLE);
+        backend_start_call(ex, on_setting_read);
+}
+
+/* --- forks --------------------------------------------------------------------------- */
+
+/* Other nodes may have less space: they report a full disk as for any write. */
+static void on_disk_known(exchange *ex) {
+        const job *j = job_of(ex);
+        const json_t *sqlite = json_object_get(documents_of(ex, DOCUMENT_OF_STORE), "sqlite3"),
+                     *free_space = json_object_get(json_object_get(sqlite, "disk"), "free");
+        const uint64_t free_bytes = (uint64_t) json_integer_value(free_space),
+                       bytes = j->source != DEFAULT_DATABASE
+                                       ? j->source_bytes
+                                       : (uint64_t) json_integer_value(json_object_get(sqlite, "db_size"));
+        char text[160];
+        if (free_space != NULL && free_bytes < bytes + SPARE_BYTES) {
+                (void) snprintf(text, sizeof text, NOT_FORKED ": the copy needs %llu MiB, and this node has %llu MiB "
+                                "free", (unsigned long long) (bytes + SPARE_BYTES) >> 20,
+                                (unsigned long long) free_bytes >> 20);
+                refuse(ex, 503, ERROR_DISK_FULL, rq_bytes_text(text));
+        } else if (j->order.as_of_index != 0 || j->order.as_of_us != 0) {
+                read_setting(ex);
+        } else {
+                propose(ex);
+        }
+}
+
+/* An earlier attempt that has succeeded must be reported, whatever has become of the source or the disk since. */
+static bool was_forked(const job *j, const database_catalog *catalog) {
+        for (size_t i = 0; i < catalog->count && j->key != 0; i++) {
+                const catalog_entry *e = &catalog->entries[i];
+                if (e->create_key == j->key && e->state != DATABASE_STAGED && strcmp(e->name, j->order.name.text) == 0)
+                        return true;
+        }
+        return false;
+}
+
+static void on_catalog_read(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        job *j = job_of(ex);
+        if (refusal != NULL) {
+                j->done(ex, refusal, NULL);
+                return;
+        }
+        const catalog_entry *source = catalog_find_live(catalog, j->order.source.text);
+        if (was_forked(j, catalog)) {
+                propose(ex);
+        } else if (source == NULL && !database_name_is_default(rq_bytes_text(j->order.source.text))) {
+                const failure_answer missing = catalog_refuse_missing(j->order.source.text);
+                j->done(ex, &missing, NULL);
+        } else {
+                j->source = source != NULL ? source->number : DEFAULT_DATABASE;
+                j->source_bytes = source != NULL ? source->bytes : 0;
+                if (source != NULL && !j->order.has_size_limit)
+                        j->order.size_limit = source->size_limit;
+                documents_ask(ex, DOCUMENT_OF_STORE | DOCUMENT_FIGURES, on_disk_known);
+        }
+}
+
+/* --- the request --------------------------------------------------------------------- */
+
+static void on_free(exchange *ex) {
+        job *j = job_of(ex);
+        if (j->export != NULL)
+                backend_on_gone(j->export);
+        if (j->staged != 0 && !ex->gw->stopping) {
+                const Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PURGE, j->staged);
+                catalog_change_detached(ex->gw, &change);
+        }
+        free(j);
+}
+
+/* The same on every node, and never 0. */
+static uint64_t key_of(const exchange *ex, rq_bytes key) {
+        return key.size > 0 ? rq_keyed_hash(&(rq_hash_key) { .low = ex->op->key_use.user }, key).low | 1 : 0;
+}
+
+void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_done *done) {
+        const rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
+        job *j = malloc(sizeof *j);
+        if (j == NULL) {
+                api_refuse_busy(ex);
+                return;
+        }
+        *j = (job) { .order = *order, .done = done, .key = key_of(ex, key) };
+        ((own_state *) exchange_own(ex))->job = j;
+        ex->on_free = on_free;
+        ex->params.has_as_of = false; /* only the export reads the past */
+        ex->params.as_of_index = ex->params.as_of_us = 0;
+        if (!creation_is_enabled)
+                refuse(ex, 501, ERROR_UNSUPPORTED, rq_bytes_text("this version cannot create or drop databases"));
+        else if (key.size > HTTP_KEY_BYTES_MAX)
+                refuse(ex, 400, ERROR_INVALID_REQUEST, rq_bytes_text(API_KEY_TOO_LONG));
+        else if (key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)
+                done(ex, idempotency_refusal(ERROR_DEADLINE_PASSED), NULL);
+        else if (order->operation == RQ__CATALOG_CHANGE__OPERATION__FORK)
+                catalog_read(ex, "", READ_LINEARIZABLE, on_catalog_read);
+        else
+                propose(ex);
+}
+
+void lifecycle_gone(exchange *ex) {
+        if (((const own_state *) exchange_own(ex))->load.load != NULL)
+                load_gone(ex);
+        else
+                backend_on_gone(ex);
+}

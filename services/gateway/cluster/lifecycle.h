@@ -1,0 +1,23 @@
+/* Creates, forks, drops and restores databases, for any protocol (docs/internals/databases.md). */
+#ifndef RQ_GATEWAY_LIFECYCLE_H
+#define RQ_GATEWAY_LIFECYCLE_H
+
+#include "cluster/catalog_requests.h"
+
+typedef struct lifecycle_order {
+        Rq__CatalogChange__Operation operation;
+        database_name name, source;
+        bool foreign_keys;
+        bool has_size_limit;            /* otherwise a fork has that of its source */
+        uint64_t size_limit, number;    /* as in CatalogChange */
+        uint64_t as_of_index, as_of_us; /* of a fork; both 0: the current state */
+} lifecycle_order;
+
+/* Takes exchange_own() and ex->on_free. The request's Idempotency-Key applies. done responds to the client, except that
+ * a load which fails within a fork of a past state does so itself. */
+void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_done *done);
+
+/* For endpoint_functions.gone. */
+void lifecycle_gone(exchange *ex);
+
+#endif
