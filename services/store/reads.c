@@ -325,6 +325,11 @@ static bool advance_named(reads *r, read_request *q, uint64_t index, uint64_t de
                 wait_applied_add(&r->named, &q->wait, index, deadline_us);
                 return true;
         }
+        /* The log may continue beyond the database's last entry, and its state there is the same. */
+        Rq__Moment *as_of = q->job.query->as_of;
+        if (as_of != NULL && as_of->index > d->state.index && as_of->index <= router_catalog(r->router)->index &&
+            registry_is_applied(&q->use, as_of->index))
+                as_of->index = d->state.index;
         q->job.database = d;
         q->job.readers = registry_readers(&q->use);
         transactions_note_arrival(d->transactions, q->job.query);

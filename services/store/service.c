@@ -62,6 +62,9 @@ char *store_condition(store *s, char *text, size_t size) {
         else if (status.condition == APPLY_RETRYING)
                 (void) snprintf(text, size, "stopped: %s, at entry %llu; trying again",
                                 rq_err_text(status.error), next);
+        else if (s->named.stopped || s->named.damaged_count > 0)
+                (void) snprintf(text, size, "a named database is stopped or damaged, see the log; the others are at "
+                                            "entry %llu", index);
         else if (s->misfit[0] != '\0')
                 (void) snprintf(text, size, "serving nothing, at entry %llu: %.140s", index, s->misfit);
         else if (s->consensus == NULL)

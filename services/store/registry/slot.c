@@ -293,6 +293,7 @@ static void take_news(slot *s) {
 void slot_advance(slot *s) {
         if (s->phase == SLOT_DRAINING && s->durable_index >= s->submitted_index) {
                 set_phase(s, SLOT_CLOSING);
+                s->trims = s->registry->waiting_count == 0; /* else the next database uses the memory */
                 start_task(s, s->registry->openers, slot_close_task);
         } else if (s->phase == SLOT_LEAVING && s->evict_us != UINT64_MAX && s->entered_count == 0) {
                 (void) transactions_list(s->db.transactions, &s->lost); /* else clients get a general message */

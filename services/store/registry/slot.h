@@ -51,6 +51,7 @@ typedef struct slot {
         /* The task's, until it has set is_done. */
         pool_task task;
         atomic_bool is_done, lacks_space, stop;
+        bool trims;               /* it gives the allocator's free memory back after closing */
         rq_err result, logged;
         const char *damage;
         rq_buf lost;              /* the transactions that ended with the file before */

@@ -2,7 +2,7 @@
 #include "registry/slot.h"
 
 #include <fcntl.h>
-#include <inttypes.h>
+#include <malloc.h>
 
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
@@ -92,6 +92,8 @@ uint32_t slot_open_task(void *arg) {
 uint32_t slot_close_task(void *arg) {
         slot *s = arg;
         slot_close_files(s);
+        if (s->trims)
+                (void) malloc_trim(0);
         return finish(s, RQ_OK);
 }
 

@@ -610,8 +610,40 @@ static void test_compaction_keeps_what_is_needed(void **state) {
         assert_int_equal(compaction_count(lasts, 1, 1000), 0);
 }
 
+static proposal *append_to(proposals *p, uint64_t database, raft_index index) {
+        proposal *which;
+        const proposal what = { .from = { 1, index }, .deadline_us = UINT64_MAX };
+        assert_int_equal(proposals_add(p, &what, index, &which), RQ_OK);
+        which->database = database;
+        if (proposals_take_share(p, which, 10, 3, 1000) < 0) {
+                proposals_cancel(p, which);
+                return NULL;
+        }
+        proposals_append(p, which, index, 1);
+        return which;
+}
+
+static void test_proposals_end_by_database(void **state) {
+        static const uint64_t databases[] = { 7, 8, 7, 8, 7, PROPOSAL_OF_CATALOG, 8 };
+        static answers out;
+        proposals *p = proposals_new();
+        (void) state;
+        for (raft_index index = 1; index <= 7; index++)
+                assert_non_null(append_to(p, databases[index - 1], index));
+        assert_null(append_to(p, 7, 8));
+        proposals_commit(p, 7, 1, &out);
+        const applied_ranges ranges = { .until = 6, .skipped = 1, .count = 1, .v = { { .database = 7, .next = 3 } } };
+        proposals_applied_ranges(p, 2, &ranges, &out);
+        check_ended(&out, 1, OUTCOME_COMMITTED);
+        assert_int_equal(proposals_count(p), 3); /* 3, 5 and 7 */
+        assert_non_null(append_to(p, 7, 8));
+        assert_null(append_to(p, 7, 9));
+        assert_null(proposals_free(p));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_proposals_end_by_database),
                 cmocka_unit_test(test_entries_lie_behind_each_other),
                 cmocka_unit_test(test_entries_are_bounded_but_keep_what_is_not_durable),
                 cmocka_unit_test(test_received_records_and_own_ones_lie_side_by_side),

@@ -324,6 +324,7 @@ typedef struct node_read {
         Rq__Request__Kind kind;  /* 0: as version 0.3 sends it */
         uint64_t database;
         Rq__Request__Wait wait;
+        uint64_t as_of;          /* an index; 0: the current state */
         const char *catalog;     /* with the kind CATALOG: the name, or "" */
         bool at;               /* READ_AT from consensus, with index */
         uint64_t index;
@@ -343,6 +344,9 @@ static inline uint64_t node_ask(node *n, const node_read *in) {
         q.kind = in->kind;
         q.database = in->database;
         q.wait = in->wait;
+        Rq__Moment moment = RQ__MOMENT__INIT;
+        moment.index = in->as_of;
+        q.as_of = in->as_of != 0 ? &moment : NULL;
         Rq__CatalogQuery catalog = RQ__CATALOG_QUERY__INIT;
         if (in->catalog != NULL) {
                 catalog.name = (char *) (uintptr_t) in->catalog;

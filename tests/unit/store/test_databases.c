@@ -203,6 +203,24 @@ static void test_a_fork_has_its_source_as_of_its_entry(void **state) {
         checkpoint(n);
 }
 
+static void assert_begins(const node_answer *a, const char *text) {
+        assert_true(a->text.size >= strlen(text));
+        assert_memory_equal(a->text.data, text, strlen(text));
+}
+
+static void test_a_past_state_may_be_named_by_an_entry_of_another_database(void **state) {
+        node *n = *state;
+        const uint64_t a = create_with(n, "a", 1), between = create_with(n, "b", 7);
+        assert_int_equal(write_to(n, a, "UPDATE t SET v = 2"), ERROR_NONE);
+        const uint64_t after = create_with(n, "c", 8);
+        node_read past = { .sql = "SELECT v FROM t", .kind = RQ__REQUEST__KIND__READ, .database = a, .as_of = between };
+        assert_begins(node_wait(n, node_ask(n, &past)), VALUE_IS(1));
+        past.as_of = after;
+        assert_begins(node_wait(n, node_ask(n, &past)), VALUE_IS(2));
+        past.as_of = n->last_index + 1;
+        node_assert_refused(n, node_ask(n, &past), RQ__REQUEST_FAILED__REASON__INVALID);
+}
+
 static void leave_out(node *n, uint64_t index) {
         uint8_t body[32];
         Rq__LeaveOut m = RQ__LEAVE_OUT__INIT;
@@ -401,6 +419,7 @@ int main(void) {
                 NODE_TEST(test_foreign_keys_are_per_database),
                 NODE_TEST(test_a_dropped_database_is_refused_until_it_is_undropped),
                 NODE_TEST(test_a_fork_has_its_source_as_of_its_entry),
+                NODE_TEST(test_a_past_state_may_be_named_by_an_entry_of_another_database),
                 NODE_TEST(test_a_long_write_holds_up_only_its_database),
                 NODE_TEST(test_a_long_write_in_the_default_database_holds_up_no_other),
                 NODE_TEST(test_a_poison_entry_stops_only_its_database),

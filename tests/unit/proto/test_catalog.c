@@ -1,0 +1,192 @@
+/* The rules of the catalog, and the bytes of its file and records. */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <unistd.h>
+#include <cmocka.h>
+
+#include "base/cleanup.h"
+#include "catalog.h"
+
+#define OP(name) RQ__CATALOG_CHANGE__OPERATION__##name
+#define DAY_US (UINT64_C(86400) * 1000 * 1000)
+
+typedef struct change {
+        const char *name, *source;
+        uint64_t key, number;
+        uint32_t keep_s;
+        bool staged;
+} change;
+
+static catalog_outcome outcome;
+
+/* The clock of entry N is 100 N. */
+static error_code apply_bytes(database_catalog *c, rq_bytes body) {
+        c->index++;
+        const record_header header = { .kind = RECORD_CATALOG, .index = c->index, .clock_us = c->index * 100 };
+        assert_int_equal(catalog_apply(c, &header, body, &outcome), RQ_OK);
+        assert_true((outcome.error == ERROR_NONE) == (outcome.text[0] == '\0'));
+        return outcome.error;
+}
+
+static error_code apply_change(database_catalog *c, Rq__CatalogChange__Operation operation, const change *ch) {
+        uint8_t body[256];
+        Rq__CatalogChange m = RQ__CATALOG_CHANGE__INIT;
+        m.operation = operation;
+        m.name = (char *) (uintptr_t) ch->name;
+        m.source = (char *) (uintptr_t) (ch->source != NULL ? ch->source : "");
+        m.key = ch->key;
+        m.number = ch->number;
+        m.keep_s = ch->keep_s;
+        m.staged = ch->staged;
+        return apply_bytes(c, rq_bytes_of(body, rq__catalog_change__pack(&m, body)));
+}
+
+#define expect(error, operation, ...) \
+        assert_int_equal(apply_change(&c, OP(operation), &(change) { .name = __VA_ARGS__ }), ERROR_##error)
+
+static rq_bytes golden(const char *name) {
+        static uint8_t bytes[512];
+        char path[512];
+        (void) snprintf(path, sizeof path, RQ_GOLDEN_DIR "/%s", name);
+        RQ_CLEANUP(rq_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+        const ssize_t size = read(fd, bytes, sizeof bytes);
+        assert_true(size > 0);
+        return rq_bytes_of(bytes, (size_t) size);
+}
+
+static void test_names(void **state) {
+        static const char *const bad[] = {
+                "", "-a", "_a", "Shop", "a.b", "a/b", "a b", "\xc3\xa9",
+                "a234567890123456789012345678901234567890123456789012345678901234",
+        };
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        (void) state;
+        for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+                expect(INVALID_REQUEST, CREATE, bad[i]);
+        expect(NONE, CREATE, bad[8] + 1);
+        expect(NONE, CREATE, "0-a_b");
+        expect(DATABASE_EXISTS, CREATE, "default");
+        expect(INVALID_REQUEST, DROP, "default");
+        expect(INVALID_REQUEST, NONE, "a");
+        expect(NO_DATABASE, FORK, "a", .source = "missing");
+        expect(NONE, FORK, "a", .source = "default");
+        assert_int_equal(apply_bytes(&c, rq_bytes_text("\xff")), ERROR_INVALID_REQUEST);
+        assert_int_equal(c.count, 3);
+}
+
+static void test_a_repeated_change_does_nothing(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        (void) state;
+        expect(NONE, CREATE, "a", .key = 1);
+        expect(NONE, CREATE, "a", .key = 1);
+        assert_true(outcome.repeated && outcome.number == 1);
+        expect(DATABASE_EXISTS, CREATE, "a", .key = 2);
+        expect(NONE, DROP, "a", .key = 3);
+        expect(NONE, CREATE, "a", .key = 1);
+        assert_null(catalog_find_live(&c, "a"));
+        expect(NONE, CREATE, "a");
+        expect(NONE, DROP, "a", .key = 3);
+        assert_true(outcome.repeated && catalog_find_live(&c, "a")->number == 6);
+        expect(NO_DATABASE, DROP, "a", .number = 1);
+}
+
+static void test_dropped_and_staged_databases_expire(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        (void) state;
+        expect(NONE, CREATE, "a");
+        expect(NONE, DROP, "a");
+        expect(NONE, CREATE, "a");
+        expect(DATABASE_EXISTS, UNDROP, "a");
+        expect(NO_DATABASE, PURGE, "a", .number = 3);
+        expect(NONE, DROP, "a");
+        expect(NONE, UNDROP, "a");
+        assert_int_equal(outcome.number, 3);
+        expect(NONE, CREATE, "s", .staged = true, .keep_s = 1);
+        assert_true(catalog_entry_takes(catalog_find(&c, 8), RECORD_LOAD_CHUNK));
+        assert_false(catalog_entry_takes(catalog_find(&c, 8), RECORD_SQL));
+        assert_false(catalog_entry_takes(catalog_find(&c, 1), RECORD_LOAD_CHUNK));
+        expect(DATABASE_EXISTS, CREATE, "s");
+        assert_false(catalog_expire(&c, 1000799));
+        assert_true(catalog_expire(&c, 1000800) && c.count == 2);
+        assert_false(catalog_expire(&c, DAY_US + 199));
+        assert_true(catalog_expire(&c, DAY_US + 200) && c.count == 1 && c.entries[0].number == 3);
+        assert_false(catalog_expire(&c, UINT64_MAX));
+}
+
+static void test_limits(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
+        char name[DATABASE_NAME_BYTES_MAX + 1];
+        (void) state;
+        c.index = UINT64_C(1) << 56;
+        for (int i = 0; i < CATALOG_ENTRIES_MAX; i++) {
+                (void) snprintf(name, sizeof name, "%063d", i);
+                expect(NONE, CREATE, name, .key = 1);
+                if (i < CATALOG_ENTRIES_MAX - DATABASES_MAX)
+                        expect(NONE, DROP, name, .key = 2);
+        }
+        for (size_t i = 0; i < c.count; i++)
+                c.entries[i].source = c.entries[i].size_limit = c.entries[i].durable_index = c.entries[i].bytes =
+                        UINT64_MAX;
+        assert_true(catalog_encode(&c, &file) == RQ_OK && file.size <= CATALOG_BYTES_MAX);
+        expect(TOO_MANY_DATABASES, UNDROP, c.entries[0].name);
+        expect(NONE, DROP, name);
+        expect(TOO_MANY_DATABASES, CREATE, "more");
+        expect(NONE, PURGE, "");
+        expect(NONE, CREATE, "more");
+        expect(TOO_MANY_DATABASES, FORK, "again", .source = "more");
+}
+
+static void test_golden_samples(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = { .index = 9 };
+        RQ_CLEANUP(catalog_done) database_catalog decoded = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        database_record inner;
+        (void) state;
+        assert_int_equal(apply_bytes(&c, golden("catalog-change-v1.bin")), ERROR_NONE);
+        c.index = 19;
+        expect(NONE, FORK, "test", .source = "shop");
+        c.index = 29;
+        expect(NONE, DROP, "shop", .key = 12);
+        c.index = 40;
+        c.term = 3;
+        c.entries[0].durable_index = 25;
+        c.entries[0].bytes = 8192;
+        const rq_bytes file = golden("catalog-v1.bin");
+        assert_true(catalog_encode(&c, &bytes) == RQ_OK && bytes.size == file.size);
+        assert_memory_equal(bytes.data, file.data, file.size);
+        assert_true(catalog_decode(file, &decoded) == RQ_OK && decoded.expires_us == 3000 + DAY_US);
+        bytes.size = 0;
+        assert_true(catalog_encode(&decoded, &bytes) == RQ_OK && bytes.size == file.size);
+        assert_memory_equal(bytes.data, file.data, file.size);
+        for (size_t i = 0; i < file.size; i++) {
+                bytes.data[i] ^= 2;
+                assert_true(catalog_decode(rq_buf_bytes(&bytes), &decoded) < 0);
+                bytes.data[i] ^= 2;
+                assert_true(catalog_decode(rq_bytes_of(bytes.data, i), &decoded) < 0);
+        }
+
+        const rq_bytes record = golden("database-record-v1.bin");
+        assert_int_equal(database_record_decode(record, &inner), RQ_OK);
+        assert_true(inner.database == 0x1122334455667788 && inner.kind == RECORD_SQL && inner.body.size == 4);
+        bytes.size = 0;
+        assert_true(database_record_encode(&inner, &bytes) == RQ_OK && bytes.size == record.size);
+        assert_memory_equal(bytes.data, record.data, record.size);
+        bytes.data[15] = 1;
+        assert_int_equal(database_record_decode(rq_buf_bytes(&bytes), &inner), RQ_EVERSION);
+        assert_int_equal(database_record_decode(rq_bytes_of(record.data, 15), &inner), RQ_EPROTO);
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_names),
+                cmocka_unit_test(test_a_repeated_change_does_nothing),
+                cmocka_unit_test(test_dropped_and_staged_databases_expire),
+                cmocka_unit_test(test_limits),
+                cmocka_unit_test(test_golden_samples),
+        };
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,566 @@
+/* The router and the registry with real databases, against a model: with few and many threads, across every crash
+ * point, and with 1,000 databases. RQ_TEST_SEED=N repeats a run. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <ftw.h>
+#include <inttypes.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+
+#include "base/checksum.h"
+#include "base/clock.h"
+#include "crash_tree.h"
+#include "disk/catalog_file.h"
+#include "log/log.h"
+#include "log_entry.pb-c.h"
+#include "registry/router.h"
+#include "seed.h"
+#include "sqlite/connection.h"
+
+#define OP(name) RQ__CATALOG_CHANGE__OPERATION__##name
+#define CHECK(condition) \
+        ((condition) ? (void) 0 : ((void) fprintf(stderr, "line %d: %s\n", __LINE__, #condition), abort()))
+
+enum { ENTRIES_MAX = 4096, MODULUS = 1000003, GIVE_UP_S = 600 };
+
+/* --- the log, and what it should come to ------------------------------------------------------ */
+
+typedef struct expected {
+        char name[16];
+        enum { ABSENT, LIVE, DROPPED } state;
+        uint64_t dropped_at;
+        int value; /* of its one row. It depends on the order and number of the writes */
+} expected;
+
+static struct {
+        rq_buf records;
+        size_t ends[ENTRIES_MAX];
+        error_code errors[ENTRIES_MAX];
+        uint64_t last;
+        expected databases[ENTRIES_MAX]; /* by number */
+} model;
+
+static Rq__Origin origin_of_next(void) {
+        static uint8_t incarnation[RQ_UUID_BYTES] = { 9 };
+        Rq__Origin origin = RQ__ORIGIN__INIT;
+        origin.incarnation = (ProtobufCBinaryData) { sizeof incarnation, incarnation };
+        origin.request_id = model.last + 1;
+        return origin;
+}
+
+static uint64_t term_of(uint64_t index) { return index == 0 ? 0 : 1 + index / 7; }
+
+static void append(uint8_t kind, rq_bytes body, error_code error) {
+        uint8_t bytes[RECORD_HEADER_BYTES];
+        const uint64_t index = ++model.last;
+        record_header header = {
+                .kind = kind, .flags = RECORD_CRITICAL, .feature_level = RECORD_FEATURE_LEVEL, .index = index,
+                .term = term_of(index), .clock_us = UINT64_C(1767225600000000) + index, .database_id = { { 1 } },
+        };
+        CHECK(index < ENTRIES_MAX);
+        record_header_encode(bytes, &header, body);
+        CHECK(rq_buf_append(&model.records, bytes, sizeof bytes) == RQ_OK);
+        CHECK(rq_buf_append_bytes(&model.records, body) == RQ_OK);
+        model.ends[index] = model.records.size;
+        model.errors[index] = error;
+}
+
+static void append_sql(uint64_t number, const char *sql) {
+        uint8_t packed[512];
+        rq_buf wrapped = {0};
+        Rq__Origin origin = origin_of_next();
+        Rq__Statement statement = RQ__STATEMENT__INIT, *statements[] = { &statement };
+        Rq__SqlEntry e = RQ__SQL_ENTRY__INIT;
+        statement.sql = (ProtobufCBinaryData) { strlen(sql), (uint8_t *) (uintptr_t) sql };
+        e.origin = &origin;
+        e.statements = statements;
+        e.n_statements = 1;
+        const rq_bytes body = rq_bytes_of(packed, rq__sql_entry__pack(&e, packed));
+        if (number == DEFAULT_DATABASE) {
+                append(RECORD_SQL, body, ERROR_NONE);
+                return;
+        }
+        CHECK(database_record_encode(&(database_record) { number, RECORD_SQL, body }, &wrapped) == RQ_OK);
+        append(RECORD_DATABASE, rq_buf_bytes(&wrapped),
+               model.databases[number].state == LIVE ? ERROR_NONE : ERROR_NO_DATABASE);
+        rq_buf_done(&wrapped);
+}
+
+static void append_change(Rq__CatalogChange__Operation operation, const char *name, const char *source,
+                          error_code error) {
+        uint8_t packed[256];
+        Rq__Origin origin = origin_of_next();
+        Rq__CatalogChange m = RQ__CATALOG_CHANGE__INIT;
+        m.origin = &origin;
+        m.operation = operation;
+        m.name = (char *) (uintptr_t) name;
+        m.source = (char *) (uintptr_t) source;
+        append(RECORD_CATALOG, rq_bytes_of(packed, rq__catalog_change__pack(&m, packed)), error);
+}
+
+static expected *named(const char *name, unsigned state) {
+        expected *found = NULL;
+        for (expected *e = model.databases; e <= model.databases + model.last; e++)
+                if (e->state == state && strcmp(e->name, name) == 0 &&
+                    (found == NULL || e->dropped_at > found->dropped_at))
+                        found = e;
+        return found;
+}
+
+static void write_to(uint64_t number) {
+        char sql[96];
+        expected *e = &model.databases[number];
+        const int step = (int) model.last;
+        (void) snprintf(sql, sizeof sql, "UPDATE t SET v = (v * 31 + %d) %% %d", step, MODULUS);
+        append_sql(number, sql);
+        if (e->state == LIVE)
+                e->value = (e->value * 31 + step) % MODULUS;
+}
+
+/* source NULL: an empty one. Returns its number. */
+static uint64_t create(const char *name, const char *source) {
+        const expected *from = source != NULL ? named(source, LIVE) : NULL;
+        const error_code error = named(name, LIVE) != NULL         ? ERROR_DATABASE_EXISTS
+                                 : source != NULL && from == NULL ? ERROR_NO_DATABASE
+                                                                  : ERROR_NONE;
+        append_change(source != NULL ? OP(FORK) : OP(CREATE), name, source != NULL ? source : "", error);
+        const uint64_t number = model.last;
+        if (error != ERROR_NONE)
+                return number;
+        model.databases[number] = (expected) { .state = LIVE, .value = from != NULL ? from->value : 0 };
+        (void) snprintf(model.databases[number].name, sizeof model.databases[number].name, "%s", name);
+        if (from == NULL)
+                append_sql(number, "CREATE TABLE t AS SELECT 0 AS v");
+        return number;
+}
+
+static void drop(const char *name) {
+        expected *e = named(name, LIVE);
+        append_change(OP(DROP), name, "", e != NULL ? ERROR_NONE : ERROR_NO_DATABASE);
+        if (e != NULL) {
+                e->state = DROPPED;
+                e->dropped_at = model.last;
+        }
+}
+
+static void undrop(const char *name) {
+        expected *e = named(name, DROPPED);
+        const error_code error = e == NULL ? ERROR_NO_DATABASE : named(name, LIVE) ? ERROR_DATABASE_EXISTS : ERROR_NONE;
+        append_change(OP(UNDROP), name, "", error);
+        if (error == ERROR_NONE)
+                e->state = LIVE;
+}
+
+static void purge(const char *name) {
+        append_change(OP(PURGE), name, "", named(name, DROPPED) != NULL ? ERROR_NONE : ERROR_NO_DATABASE);
+        for (expected *e; (e = named(name, DROPPED)) != NULL;)
+                e->state = ABSENT;
+}
+
+static void begin_log(void) {
+        rq_buf_done(&model.records);
+        memset(&model, 0, sizeof model);
+        model.databases[DEFAULT_DATABASE] = (expected) { .name = DEFAULT_DATABASE_NAME, .state = LIVE };
+        append_sql(DEFAULT_DATABASE, "CREATE TABLE t AS SELECT 0 AS v");
+}
+
+static void random_log(rq_rng *rng, uint64_t count) {
+        static const char *const names[] = { "a", "b", "c", "d", "e", "f", "g", "h", DEFAULT_DATABASE_NAME };
+        begin_log();
+        while (model.last < count) {
+                const char *name = names[rq_rng_below(rng, 8)], *other = names[rq_rng_below(rng, 9)];
+                const expected *live = named(other, LIVE), *dropped = named(name, DROPPED);
+                switch (rq_rng_below(rng, 40)) {
+                case 0: case 1: (void) create(name, NULL); break;
+                case 2: case 3: (void) create(name, other); break;
+                case 4: case 5: drop(name); break;
+                case 6: undrop(name); break;
+                case 7: purge(name); break;
+                case 8: write_to(dropped != NULL ? (uint64_t) (dropped - model.databases) : model.last); break;
+                default: write_to(live != NULL ? (uint64_t) (live - model.databases) : DEFAULT_DATABASE); break;
+                }
+        }
+}
+
+/* --- a store without its sockets -------------------------------------------------------------- */
+
+/* What a child tells its parent. */
+static struct told { uint64_t floor, hash; uint32_t most_open; } *told;
+
+typedef struct setup {
+        const char *path;
+        const files_io *io;
+        const char *boot_id;
+        uint32_t workers, open_max;
+} setup;
+
+typedef struct world {
+        rq_loop *loop;
+        rq_wake wake;
+        rq_timer tick;
+        database main;
+        router *router;
+        uint64_t results;
+} world;
+
+static void on_output(void *arg, apply_output *out) {
+        for (size_t i = 0; i < out->count; i++)
+                CHECK(out->results[i].status.error == model.errors[out->results[i].request_id]);
+        ((world *) arg)->results += out->count;
+}
+
+static void on_progress(void *arg) {
+        const world *w = arg;
+        registry_summary all;
+        router_progress(w->router);
+        registry_summarize(router_registry(w->router), &all);
+        if (told->floor < router_floor_index(w->router))
+                told->floor = router_floor_index(w->router);
+        if (told->most_open < all.open_count)
+                told->most_open = all.open_count;
+}
+
+static void on_damaged(void *arg, uint64_t number, const char *why) {
+        (void) arg;
+        (void) fprintf(stderr, "database %" PRIu64 ": %s\n", number, why);
+        abort();
+}
+
+static void on_broken(void *arg) { CHECK(arg == NULL); }
+
+static void on_main(void *arg) {
+        world *w = arg;
+        for (apply_output *out = apply_thread_take(w->main.writer), *next; out != NULL; out = next) {
+                next = out->next;
+                w->main.state = out->state;
+                if (out->forks)
+                        registry_fork_from(router_registry(w->router), &w->main, out);
+                on_output(w, out);
+                apply_thread_recycle(w->main.writer, out);
+        }
+        on_progress(w);
+}
+
+static void on_tick(void *arg) {
+        world *w = arg;
+        router_tick(w->router);
+        rq_timer_set(&w->tick, 10000);
+}
+
+#define UNTIL(w, condition) \
+        while (!(condition)) \
+                (void) event_base_loop(rq_loop_base((w)->loop), EVLOOP_ONCE)
+
+static void world_open(world *w, const setup *s) {
+        const int fd = open(s->path, O_RDONLY | O_DIRECTORY);
+        *w = (world) { .main.options = {
+                .folder_fd = fd, .folder_path = s->path, .run_dir_fd = fd, .applied = &w->wake,
+                .files = { .io = s->io, .boot_id = s->boot_id },
+                .applier = { .io = s->io, .spill_dir_fd = fd, .new_keeps_history = true },
+        } };
+        CHECK(rq_loop_new(&w->loop) == RQ_OK && rq_wake_init(&w->wake, w->loop, on_main, w) == RQ_OK &&
+              rq_timer_init(&w->tick, w->loop, on_tick, w) == RQ_OK);
+        CHECK(database_open(&w->main) == RQ_OK && database_start(&w->main) == RQ_OK);
+        const registry_options options = {
+                .loop = w->loop, .main = &w->main, .workers_max = s->workers, .open_max = s->open_max,
+                .events = { on_output, NULL, on_progress, on_damaged, on_broken, w },
+        };
+        CHECK(router_new(&options, &w->router) == RQ_OK && router_open(w->router) == RQ_OK);
+        const database_catalog *c = router_catalog(w->router);
+        CHECK(c->index >= told->floor && c->term == term_of(c->index)); /* the log has no more than that */
+        apply_thread_gateway(w->main.writer, &(rq_uuid) { { 9 } }, true);
+        registry_gateway(router_registry(w->router), &(rq_uuid) { { 9 } }, true);
+        on_tick(w);
+}
+
+static void world_close(world *w) {
+        (void) router_free(w->router);
+        database_stop(&w->main);
+        database_close(&w->main);
+        rq_timer_done(&w->tick);
+        rq_wake_done(&w->wake);
+        (void) rq_loop_free(w->loop);
+        (void) close(w->main.options.folder_fd);
+}
+
+static void feed(world *w, uint64_t until) {
+        const uint64_t from = router_catalog(w->router)->index;
+        if (until <= from)
+                return;
+        const size_t start = model.ends[from];
+        const rq_bytes records = rq_bytes_of(model.records.data + start, model.ends[until] - start);
+        uint64_t skipped = 0;
+        if (router_wants(w->router, records)) {
+                CHECK(router_take(w->router, records, &(rq_uuid) {0}) == RQ_OK);
+                return;
+        }
+        CHECK(database_submit(&w->main, records, &(rq_uuid) {0}, &skipped) == RQ_OK);
+        router_passed(w->router, until, term_of(until));
+}
+
+static void make_durable(world *w) {
+        const uint64_t index = router_catalog(w->router)->index;
+        UNTIL(w, router_applied_index(w->router) >= index);
+        apply_thread_checkpoint(w->main.writer);
+        router_checkpoint(w->router);
+        UNTIL(w, router_floor_index(w->router) >= index);
+}
+
+static void ignore_event(database_use *use, use_event event) { (void) use, (void) event; }
+
+static void check_database(world *w, uint64_t number) {
+        database_use use = { .on_event = ignore_event };
+        database *d = &w->main;
+        if (number != DEFAULT_DATABASE) {
+                CHECK(registry_use(router_registry(w->router), number, &use) == RQ_OK);
+                UNTIL(w, (d = registry_enter(&use)) != NULL);
+        }
+        CHECK(connection_get_number(d->status_db, "SELECT v FROM t") == model.databases[number].value);
+        told->hash = rq_hash_mix(told->hash, d->state.outcome_hash);
+        registry_release(&use);
+}
+
+static bool has_directory(const world *w, uint64_t number, const char *suffix) {
+        char name[DATABASE_DIRECTORY_BYTES];
+        database_directory_name(number, suffix, name);
+        return faccessat(registry_directory_fd(router_registry(w->router)), name, F_OK, 0) == 0;
+}
+
+static void check_all(world *w) {
+        told->hash = 0;
+        check_database(w, DEFAULT_DATABASE);
+        for (uint64_t number = 1; number <= model.last; number++) {
+                const expected *e = &model.databases[number];
+                const catalog_entry *entry = catalog_find(router_catalog(w->router), number);
+                CHECK((entry == NULL) == (e->state == ABSENT));
+                UNTIL(w, has_directory(w, number, "") == (entry != NULL) && !has_directory(w, number, ".new"));
+                if (entry == NULL)
+                        continue;
+                CHECK((entry->state == DATABASE_LIVE) == (e->state == LIVE) && strcmp(entry->name, e->name) == 0);
+                check_database(w, number);
+        }
+}
+
+/* --- children --------------------------------------------------------------------------------- */
+
+static char path[64], image_path[64];
+
+static int remove_one(const char *name, const struct stat *st, int flag, struct FTW *ftw) {
+        (void) st, (void) flag;
+        return ftw->level == 0 ? 0 : remove(name);
+}
+
+static void empty(const char *directory) { assert_int_equal(nftw(directory, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0); }
+
+static void begin_world(void) {
+        empty(path);
+        *told = (struct told) {0};
+}
+
+/* True in the child. */
+static bool in_child(int *ret_exit) {
+        int status;
+        (void) fflush(NULL);
+        const pid_t pid = fork();
+        if (pid == 0) {
+                (void) signal(SIGABRT, SIG_DFL);
+                (void) signal(SIGSEGV, SIG_DFL);
+                (void) alarm(GIVE_UP_S);
+                return true;
+        }
+        assert_int_equal(waitpid(pid, &status, 0), pid);
+        *ret_exit = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+        return false;
+}
+
+static int no_sync(void *context, int fd) {
+        (void) context, (void) fd;
+        return 0;
+}
+
+/* Where nothing crashes, syncs only take time. */
+static const files_io *quick_io(void) {
+        static files_io io;
+        io = files_io_kernel;
+        io.sync = io.sync_folder = no_sync;
+        io.write_out = NULL;
+        return &io;
+}
+
+static void run_randomly(const setup *s, uint64_t seed, bool restarts) {
+        rq_rng rng = rq_rng_seeded(seed);
+        world w;
+        world_open(&w, s);
+        for (uint64_t index = 0; index < model.last;) {
+                index += 1 + rq_rng_below(&rng, 40);
+                feed(&w, index < model.last ? index : model.last);
+                const uint64_t what = rq_rng_below(&rng, 8);
+                if (what == 0)
+                        router_checkpoint(w.router);
+                if (what <= 2)
+                        UNTIL(&w, router_applied_index(w.router) + 10 >= router_catalog(w.router)->index);
+                if (what == 3 && restarts) {
+                        world_close(&w);
+                        world_open(&w, s);
+                }
+        }
+        feed(&w, model.last);
+        make_durable(&w);
+        CHECK(restarts || w.results == model.last);
+        check_all(&w);
+        world_close(&w);
+}
+
+static void test_random_entries_come_to_the_same_with_any_threads(void **state) {
+        const setup setups[] = {
+                { path, quick_io(), NULL, 1, 0 }, { path, quick_io(), NULL, 8, 0 }, { path, quick_io(), NULL, 8, 2 },
+                { path, quick_io(), NULL, 3, 3 },
+        };
+        const uint64_t seed = test_seed();
+        rq_rng rng = rq_rng_seeded(seed);
+        uint64_t hash = 0;
+        (void) state;
+        random_log(&rng, 800);
+        for (size_t i = 0; i < sizeof setups / sizeof setups[0]; i++) {
+                begin_world();
+                run_randomly(&setups[i], seed + i, i == 3);
+                assert_true(i == 0 || told->hash == hash);
+                hash = told->hash;
+        }
+}
+
+/* Every operation, with sources that are written and checkpointed while their forks are copied. */
+static size_t crash_log(uint64_t ret_stops[static 4]) {
+        size_t count = 0;
+        begin_log();
+        const uint64_t a = create("a", NULL);
+        write_to(a);
+        ret_stops[count++] = model.last;
+        write_to(a);
+        const uint64_t b = create("b", "a");
+        write_to(a);
+        write_to(b);
+        write_to(DEFAULT_DATABASE);
+        (void) create("c", DEFAULT_DATABASE_NAME);
+        write_to(DEFAULT_DATABASE);
+        drop("a");
+        write_to(a);
+        ret_stops[count++] = model.last;
+        undrop("a");
+        write_to(a);
+        drop("b");
+        purge("b");
+        write_to(b);
+        ret_stops[count++] = model.last;
+        return count;
+}
+
+static void run_to_the_end(const setup *s, const uint64_t *stops, size_t count) {
+        world w;
+        world_open(&w, s);
+        for (size_t i = 0; i < count; i++) {
+                feed(&w, stops[i]);
+                UNTIL(&w, w.main.state.index >= stops[i]);
+                apply_thread_checkpoint(w.main.writer);
+                registry_checkpoint(router_registry(w.router), stops[i]);
+                make_durable(&w);
+        }
+        check_all(&w);
+        world_close(&w);
+}
+
+static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
+        const uint64_t seed = test_seed();
+        const uint64_t stride = getenv("RQ_TEST_SHORT") != NULL ? 5 : 1;
+        uint64_t stops[4], hash = 0, point = 1 + seed % stride;
+        const size_t count = crash_log(stops);
+        (void) state;
+        for (int code = TREE_CRASH_EXIT; code == TREE_CRASH_EXIT; point += stride) {
+                const tree_crash how = (tree_crash) ((seed + point) % TREE_CRASHES);
+                int recovered;
+                begin_world();
+                empty(image_path);
+                if (in_child(&code)) {
+                        static crash_tree tree;
+                        tree_init(&tree, seed + point, point, how, open(path, O_RDONLY), open(image_path, O_RDONLY));
+                        run_to_the_end(&(setup) { path, &tree.io, "first", 0, 0 }, stops, count);
+                        _exit(0);
+                }
+                const bool lost_power = code == TREE_CRASH_EXIT && how != TREE_KILL;
+                const setup again = { lost_power ? image_path : path, quick_io(), lost_power ? "next" : "first", 0, 0 };
+                if (in_child(&recovered)) {
+                        run_to_the_end(&again, &model.last, 1);
+                        _exit(0);
+                }
+                if ((code != 0 && code != TREE_CRASH_EXIT) || recovered != 0 || (hash != 0 && told->hash != hash))
+                        fail_msg("crash point %" PRIu64 " of kind %d: exit codes %d, %d", point, how, code, recovered);
+                hash = told->hash;
+        }
+        assert_true(point > 100);
+}
+
+static void test_a_thousand_databases(void **state) {
+        const setup s = { path, quick_io(), NULL, 0, 0 };
+        struct rlimit limit;
+        registry_summary all;
+        char name[16];
+        world w;
+        (void) state;
+        assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+        limit.rlim_cur = limit.rlim_max;
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+        begin_world();
+        begin_log();
+        for (int i = 0; i < DATABASES_MAX; i++) {
+                (void) snprintf(name, sizeof name, "d%d", i);
+                write_to(create(name, NULL));
+        }
+        append_change(OP(CREATE), "more", "", ERROR_TOO_MANY_DATABASES);
+        world_open(&w, &s);
+        feed(&w, model.last);
+        make_durable(&w);
+        assert_true(w.results == model.last && told->most_open == REGISTRY_OPEN_MAX);
+        world_close(&w);
+
+        world_open(&w, &s);
+        registry_summarize(router_registry(w.router), &all);
+        assert_true(router_applied_index(w.router) == model.last && all.open_count == 0);
+        check_all(&w);
+        assert_int_equal(told->most_open, REGISTRY_OPEN_MAX);
+        world_close(&w);
+}
+
+static int set_up(void **state) {
+        (void) state;
+        rq_log_open("test", RQ_LOG_PLAIN, LOG_WARNING);
+        files_prepare_process();
+        (void) alarm(GIVE_UP_S);
+        (void) snprintf(path, sizeof path, "/tmp/rq-test-router-XXXXXX");
+        (void) snprintf(image_path, sizeof image_path, "/tmp/rq-test-router-XXXXXX");
+        told = mmap(NULL, sizeof *told, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        return mkdtemp(path) != NULL && mkdtemp(image_path) != NULL && told != MAP_FAILED ? 0 : -1;
+}
+
+static int tear_down(void **state) {
+        (void) state;
+        empty(path);
+        empty(image_path);
+        rq_buf_done(&model.records);
+        return rmdir(path) == 0 && rmdir(image_path) == 0 ? 0 : -1;
+}
+
+int main(int argc, char **argv) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_random_entries_come_to_the_same_with_any_threads),
+                cmocka_unit_test(test_every_crash_point_of_create_fork_drop_and_purge),
+                cmocka_unit_test(test_a_thousand_databases),
+        };
+        if (argc > 1)
+                cmocka_set_test_filter(argv[1]);
+        return cmocka_run_group_tests(tests, set_up, tear_down);
+}
