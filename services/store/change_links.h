@@ -10,7 +10,7 @@ enum { CHANGES_ASK_BYTES_MAX = 64 * 1024 };
 rq_err change_links_new(store *s, change_links **ret_links);
 change_links *change_links_free(change_links *n); /* accepts NULL, returns NULL */
 
-/* The files are about to be opened anew. Whoever waits is answered that nothing has come. */
+/* The files of the default database are about to be reopened. Whoever waits is answered that nothing has come. */
 void change_links_close(change_links *n);
 rq_err change_links_open(change_links *n);
 

@@ -11,16 +11,14 @@ typedef struct plan {
         rq_list node;
         const ipc_link *link; /* NULL: it is cancelled */
         uint64_t request_id;
+        const database *database;
         change_log *branch;
         planner *planner;
         bool in_use, finishes;
         planner_state state;
 } plan;
 
-void change_plans_init(change_plans *plans, store *s) {
-        plans->store = s;
-        rq_list_init(&plans->all);
-}
+void change_plans_init(change_plans *plans) { rq_list_init(&plans->all); }
 
 static void plan_free(plan *p) {
         rq_list_remove(&p->node);
@@ -30,7 +28,8 @@ static void plan_free(plan *p) {
 }
 
 /* NULL: there are too many, or memory is short. */
-static plan *plan_new(change_plans *plans, const Rq__ChangesRead *m, uint64_t branch_base, change_log *branch) {
+static plan *plan_new(change_plans *plans, database *d, const Rq__ChangesRead *m, uint64_t branch_base,
+                      change_log *branch) {
         size_t count = 0;
         for (const rq_list *at = plans->all.next; at != &plans->all; at = at->next)
                 count++;
@@ -38,9 +37,10 @@ static plan *plan_new(change_plans *plans, const Rq__ChangesRead *m, uint64_t br
         if (p == NULL)
                 return NULL;
         rq_list_append(&plans->all, &p->node);
+        p->database = d;
         p->branch = branch != NULL ? change_log_hold(branch) : NULL;
         p->planner = planner_new(&(planner_request) {
-                .files = plans->store->db.files, .database = database_changes(&plans->store->db),
+                .files = d->files, .database = database_changes(d),
                 .branch = branch, .first = m->from_index,
                 .last = branch != NULL && m->last_index == 0 ? change_log_span_get(branch).newest : m->last_index,
                 .branch_id = rq_bytes_of(m->branch.data, m->branch.len), .branch_base = branch_base,
@@ -70,15 +70,15 @@ static bool step(change_ask *ask) {
         return p->state != PLANNER_WORKING || ask->lines.size > 0;
 }
 
-void change_plans_ask(change_plans *plans, const ipc_link *link, uint64_t request_id, const Rq__ChangesRead *message,
-                      uint64_t branch_base, change_ask *ask) {
+void change_plans_ask(change_plans *plans, database *d, const ipc_link *link, uint64_t request_id,
+                      const Rq__ChangesRead *message, uint64_t branch_base, change_ask *ask) {
         plan *p = find(plans, link, request_id);
         ask->form = CHANGES_BY_STEP;
         ask->step = step;
         if (p == NULL && message->form == RQ__CHANGES_READ__FORM__PLAN_BEGIN &&
             (!ask->of_branch || ask->branch != NULL))
-                p = plan_new(plans, message, branch_base, ask->branch);
-        if (p == NULL || p->in_use)
+                p = plan_new(plans, d, message, branch_base, ask->branch);
+        if (p == NULL || p->in_use || p->database != d)
                 return;
         p->link = link;
         p->request_id = request_id;
@@ -128,15 +128,21 @@ void change_plans_cancel(change_plans *plans, const ipc_link *link, uint64_t req
                 cancel(p);
 }
 
-/* link NULL: of all links. */
-static void cancel_those_of(change_plans *plans, const ipc_link *link) {
+static void cancel_those_of(change_plans *plans, const ipc_link *link, const database *d) {
         for (rq_list *at = plans->all.next, *next; at != &plans->all; at = next) {
                 plan *p = RQ_LIST_ENTRY(at, plan, node);
                 next = at->next;
-                if (link == NULL || p->link == link)
+                if (link != NULL ? p->link == link : p->database == d)
                         cancel(p);
         }
 }
 
-void change_plans_link_down(change_plans *plans, const ipc_link *link) { cancel_those_of(plans, link); }
-void change_plans_cancel_all(change_plans *plans) { cancel_those_of(plans, NULL); }
+void change_plans_link_down(change_plans *plans, const ipc_link *link) { cancel_those_of(plans, link, NULL); }
+void change_plans_cancel_all(change_plans *plans, const database *d) { cancel_those_of(plans, NULL, d); }
+
+bool change_plans_exist(const change_plans *plans, const database *d) {
+        for (rq_list *at = plans->all.next; at != &plans->all; at = at->next)
+                if (RQ_LIST_ENTRY(at, plan, node)->database == d)
+                        return true;
+        return false;
+}

@@ -9,6 +9,7 @@ import time
 import uuid
 
 PROPOSE, READ, REQUEST_FAILED, QUERY, RESULT = 16, 17, 18, 48, 51
+CHANGES_READ, CHANGES, CHANGES_NO_DATABASE = 96, 97, 11
 RECORD_SQL, RECORD_CATALOG = 2, 12
 CREATE, FORK, DROP, UNDROP, PURGE, SET_LIMIT, PUBLISH = range(1, 8)
 OVERLOADED, NO_DATABASE, DATABASE_FULL = 3, 20, 21
@@ -114,12 +115,15 @@ class Databases:
             stream.close()
 
     def take(self, kind, request, body, payload):
-        call = self.calls.get(request) if kind in (RESULT, REQUEST_FAILED) else None
+        call = self.calls.get(request) if kind in (RESULT, REQUEST_FAILED, CHANGES) else None
         if call is None or call.done.is_set():
             return
         fields = unpack(body)
         call.payload += payload
-        if kind == REQUEST_FAILED:
+        if kind == CHANGES:
+            call.outcome = first(fields, 1)
+            call.done.set()
+        elif kind == REQUEST_FAILED:
             call.failure = Failed(first(fields, 2), first(fields, 4, b"").decode())
         elif 10 in fields:
             call.failure = Failed(first(fields, 10).decode(), call.payload)
@@ -162,6 +166,16 @@ class Databases:
 
     def execute(self, database, *statements):
         return json.loads(self.begin_execute(database, *statements).wait() + b"}")["results"]
+
+    def entry(self, database, fields):
+        """Proposes a SqlEntry with these fields."""
+        return self.send(self.consensus, PROPOSE, pack(_1=RECORD_SQL, _4=database), lambda origin: pack(_1=origin) + fields).wait()
+
+    def switch_changes(self, database):
+        self.entry(database, pack(_22=pack(_1=True)))
+
+    def begin_changes(self, database, from_index=0, wait_seconds=0):
+        return self.send(self.store, CHANGES_READ, pack(_1=from_index, _4=wait_seconds * 1000000, _15=database), lambda _: b"")
 
     def request(self, fields, level, min_index):
         """Without a level, it sees the entry min_index; by default the last one whose result this object has got."""
