@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/checksum.h"
-#include "base/cleanup.h"
 
 enum { FILE_VERSION = 1, VERSION_AT = 8, CRC_AT = 12, HEAD_BYTES = 16 };
 static const uint8_t magic[8] = "RQCATLG";
@@ -99,7 +98,7 @@ rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) {
         Rq__Catalog *m = rq__catalog__unpack(NULL, bytes.size, bytes.data);
         if (m == NULL)
                 return RQ_ECORRUPT;
-        RQ_CLEANUP(catalog_done) database_catalog c = {
+        database_catalog c = {
                 .index = m->index, .term = m->term,
                 .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
         };
@@ -108,7 +107,9 @@ rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) {
                 r = take_entry(&c, m->databases[i]);
         rq__catalog__free_unpacked(m, NULL);
         if (r >= 0)
-                *ret_catalog = RQ_TAKE(c, (database_catalog) {0});
+                *ret_catalog = c;
+        else
+                free(c.entries);
         return r;
 }
 

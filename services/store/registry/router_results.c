@@ -25,6 +25,8 @@ static bool address(rq_bytes body, const rq_uuid *disk_uuid, apply_result *resul
         uint32_t field;
         uint64_t number = 0;
         size_t at = 0;
+        if (origin.data == NULL)
+                return false;
         for (rq_bytes bytes = {0}; wire_get_field(origin, &at, &field, &number, &bytes); bytes = (rq_bytes) {0}) {
                 if (field == REQUEST_ID_FIELD)
                         result->request_id = number;
