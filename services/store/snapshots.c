@@ -7,12 +7,14 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
+#include "core/set_format.h"
 #include "disk/free_room.h"
 #include "disk/swap.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "transfer/image_pump.h"
 #include "transfer/install.h"
+#include "transfer/set_stream.h"
 
 enum {
         RETRY_US          = 5 * 1000,             /* during a checkpoint no image can be opened */
@@ -27,9 +29,13 @@ enum {
 typedef struct outgoing {
         ipc_link *link;        /* to consensus, for another node, or to rq-backup */
         uint64_t session;      /* 0: the place is free */
-        uint64_t min_index;    /* the image must have this entry; used while pump is NULL */
+        uint64_t min_index;    /* the image must have this entry; of a set, the floor */
+        bool takes_parts, takes_stream; /* the forms of a set that the receiver understands */
+        bool is_open;          /* a head was sent, and its chunks may be read */
         uint64_t give_up_us;
-        image_pump *pump;
+        image_pump *pump;      /* of a store without a catalog */
+        set_source *set;       /* of one with a catalog */
+        set_stream *stream;    /* of that set, with takes_stream */
 } outgoing;
 
 struct snapshots {
@@ -98,38 +104,31 @@ static void describe_id(const image_id *id, Rq__ImageId *ret_id, rq_uuid *disk_i
         ret_id->digest = id->digest;
 }
 
-/* Encodes the state that travels with the image. It is *state*, without the part of this folder,
- * but with the facts that the file must have. */
-static rq_err encode_state(const state_file *state, rq_buf *ret_bytes) {
-        state_file shared = *state;
-        shared.disk_id = (rq_uuid) {0};
-        shared.generation = 0;
-        return state_file_encode(&shared, ret_bytes);
-}
-
-static rq_err send_head(const outgoing *o) {
+/* facts: NULL for the catalog. */
+static rq_err send_head(const outgoing *o, const image_facts *facts, const Rq__SnapshotHead *head) {
         RQ_CLEANUP(rq_buf_done) rq_buf state = {0};
-        const image_facts *facts = image_pump_facts(o->pump);
+        RQ_CLEANUP(rq_buf_done) rq_buf payload = {0};
         uint8_t packed[SMALL_BODY_BYTES];
-        Rq__SnapshotHead body = RQ__SNAPSHOT_HEAD__INIT;
+        Rq__SnapshotHead body = *head;
         Rq__ImageId id;
         rq_uuid disk_id;
-        const state_file shared = { .position = facts->position,
-                                    .settings = facts->settings,
-                                    .database = facts->database };
-        rq_err r = encode_state(&shared, &state);
+        rq_err r = o->stream != NULL ? rq_buf_append(&payload, SET_OFFER_MAGIC, SET_OFFER_MAGIC_BYTES) : RQ_OK;
+        if (r >= 0 && facts != NULL)
+                r = image_encode_state(facts, &state);
+        if (r >= 0)
+                r = rq_buf_append_bytes(&payload, rq_buf_bytes(&state));
         if (r < 0)
                 return r;
-        describe_id(&facts->id, &id, &disk_id);
         body.session = o->session;
-        body.id = &id;
-        body.bytes = facts->bytes;
-        body.clock_us = facts->position.clock_us;
-        body.database_id = (ProtobufCBinaryData) { .data = (uint8_t *) (uintptr_t) facts->position.database_id.bytes,
-                                                   .len = RQ_UUID_BYTES };
+        if (facts != NULL) {
+                describe_id(&facts->id, &id, &disk_id);
+                body.id = &id;
+                body.clock_us = facts->position.clock_us;
+                body.database_id.data = (uint8_t *) (uintptr_t) facts->position.database_id.bytes;
+                body.database_id.len = RQ_UUID_BYTES;
+        }
         size_t size = rq__snapshot_head__pack(&body, packed);
-        return ipc_link_send(o->link, IPC_SNAPSHOT_HEAD, 0, rq_bytes_of(packed, size),
-                             rq_buf_bytes(&state));
+        return ipc_link_send(o->link, IPC_SNAPSHOT_HEAD, 0, rq_bytes_of(packed, size), rq_buf_bytes(&payload));
 }
 
 static rq_err send_chunk(snapshots *n, const outgoing *o, const snapshot_chunk *c) {
@@ -149,7 +148,9 @@ static rq_err send_chunk(snapshots *n, const outgoing *o, const snapshot_chunk *
 /* --- out -------------------------------------------------------------------- */
 
 static void end_outgoing(outgoing *o) {
-        o->pump = image_pump_free(o->pump);
+        (void) image_pump_free(o->pump);
+        (void) set_stream_free(o->stream);
+        (void) set_source_free(o->set);
         *o = (outgoing) {0};
 }
 
@@ -171,22 +172,25 @@ static void fail_outgoing(outgoing *o, const char *text) {
         end_outgoing(o);
 }
 
-/* Opens the image. RQ_EAGAIN: not yet. */
-static rq_err try_open(snapshots *n, outgoing *o) {
+/* Another node can have a later snapshot soon. The first copy of a backup must come to its end, however busy the
+ * database is. */
+static uint64_t side_bytes_max(const outgoing *o) {
+        return ipc_link_role(o->link) == IPC_BACKUP ? UINT64_MAX : IMAGE_SIDE_BYTES_DEFAULT;
+}
+
+static void log_begun(const outgoing *o, uint64_t index, uint64_t bytes) {
+        rq_log_info("A snapshot for %s begins: index %" PRIu64 ", %" PRIu64 " bytes", purpose(o), index, bytes);
+}
+
+static rq_err open_image(snapshots *n, outgoing *o) {
         store *s = n->store;
+        Rq__SnapshotHead head = RQ__SNAPSHOT_HEAD__INIT;
         image *opened;
-        if (s->reopening)
-                return RQ_EAGAIN;
-        if (router_is_active(s->router)) /* since the session began */
-                return RQ_ECANCELED;
         if (files_checkpoint_index(s->db.files) < o->min_index) {
                 apply_thread_checkpoint(s->db.writer);
                 return RQ_EAGAIN;
         }
-        /* Another node can have a later snapshot soon. The first copy of a backup must come to its end, however busy
-         * the database is. */
-        const uint64_t side_bytes_max = ipc_link_role(o->link) == IPC_BACKUP ? UINT64_MAX : IMAGE_SIDE_BYTES_DEFAULT;
-        rq_err r = image_open(files_images(s->db.files), side_bytes_max, &opened);
+        rq_err r = image_open(files_images(s->db.files), side_bytes_max(o), &opened);
         if (r == RQ_OK)
                 r = image_pump_new(opened, &n->wake, &o->pump);
         if (r < 0)
@@ -196,69 +200,152 @@ static rq_err try_open(snapshots *n, outgoing *o) {
                 o->pump = image_pump_free(o->pump);
                 return RQ_EAGAIN;
         }
-        rq_log_info("A snapshot for %s begins: index %" PRIu64 ", %" PRIu64 " bytes", purpose(o), facts->id.index,
-                    facts->bytes);
-        return send_head(o);
+        log_begun(o, facts->id.index, facts->bytes);
+        head.bytes = facts->bytes;
+        head.is_last = o->takes_parts;
+        return send_head(o, facts, &head);
 }
 
-static void open_waiting(snapshots *n) {
-        bool again = false;
-        for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++) {
-                outgoing *o = &n->out[i];
-                if (o->session == 0 || o->pump != NULL)
-                        continue;
-                rq_err r = try_open(n, o);
-                if (r == RQ_EAGAIN && rq_clock_mono_us() < o->give_up_us)
-                        again = true;
-                else if (r < 0)
-                        fail_outgoing(o,
-                                      r == RQ_EAGAIN ? "the database didn't get as far as is wanted in time"
-                                                     : rq_err_text(r));
+/* The whole set passes for one image at the floor. No other set has its id: a transfer resumes only in its session. */
+static rq_err open_stream(outgoing *o) {
+        const database_catalog *catalog = set_source_catalog(o->set);
+        image_facts facts = set_source_part(o->set)->image;
+        Rq__SnapshotHead head = RQ__SNAPSHOT_HEAD__INIT;
+        const rq_err r = set_stream_new(o->set, &o->stream);
+        if (r < 0)
+                return r;
+        facts.id = (image_id) { .disk_id = rq_uuid_random(), .index = catalog->index, .term = catalog->term };
+        head.bytes = set_stream_estimate(o->stream);
+        log_begun(o, catalog->index, head.bytes);
+        return send_head(o, &facts, &head);
+}
+
+static rq_err open_part(snapshots *n, outgoing *o) {
+        const set_source_options options = {
+                .router = n->store->router, .main = &n->store->db, .min_index = o->min_index,
+                .side_bytes_max = side_bytes_max(o), .wake = &n->wake,
+        };
+        Rq__SnapshotHead head = RQ__SNAPSHOT_HEAD__INIT;
+        rq_err r = o->set != NULL ? RQ_OK : set_source_new(&options, &o->set);
+        if (r >= 0)
+                r = set_source_next(o->set);
+        if (r < 0 || o->takes_stream)
+                return r < 0 ? r : open_stream(o);
+        const set_part *part = set_source_part(o->set);
+        head.bytes = part->bytes;
+        head.database = part->database;
+        head.is_catalog = head.is_last = part->is_catalog;
+        head.floor_index = set_source_catalog(o->set)->index;
+        head.floor_term = set_source_catalog(o->set)->term;
+        if (!part->is_catalog && part->database == DEFAULT_DATABASE)
+                log_begun(o, head.floor_index, head.bytes);
+        return send_head(o, part->is_catalog ? NULL : &part->image, &head);
+}
+
+static const char *problem_of(outgoing *o) {
+        return o->set != NULL ? set_source_problem(o->set) : o->pump != NULL ? image_pump_problem(o->pump) : NULL;
+}
+
+static void try_open(snapshots *n, outgoing *o) {
+        const bool is_set = router_is_active(n->store->router);
+        if (is_set && !o->takes_parts && !o->takes_stream) {
+                fail_outgoing(o, "the service that asks for it is too old for named databases");
+                return;
         }
-        if (again)
+        const rq_err r = n->store->reopening ? RQ_EAGAIN : is_set ? open_part(n, o) : open_image(n, o);
+        if (r >= 0)
+                o->is_open = true;
+        else if (r != RQ_EAGAIN)
+                fail_outgoing(o, problem_of(o) ?: rq_err_text(r));
+        else if (rq_clock_mono_us() < o->give_up_us)
+                rq_timer_set(&n->retry, RETRY_US);
+        else
+                fail_outgoing(o, "the database didn't get as far as is wanted in time");
+}
+
+/* *ret_sent: there was a chunk. RQ_EAGAIN: the next part of a stream cannot be opened yet. */
+static rq_err send_next_chunk(snapshots *n, outgoing *o, bool *ret_sent) {
+        RQ_CLEANUP(rq_freep) snapshot_chunk *own = NULL;
+        const snapshot_chunk *c = NULL;
+        rq_err r = RQ_OK;
+        if (o->stream != NULL)
+                r = set_stream_take(o->stream, &c);
+        else
+                c = own = o->set != NULL ? set_source_take(o->set) : image_pump_take(o->pump);
+        *ret_sent = c != NULL;
+        return r < 0 || c == NULL ? r : send_chunk(n, o, c);
+}
+
+static void send_chunks(snapshots *n, outgoing *o) {
+        rq_err r = RQ_OK;
+        for (bool sent = true; r >= 0 && sent && ipc_link_queued_bytes(o->link) < LINK_BYTES_MAX;)
+                r = send_next_chunk(n, o, &sent);
+        if (problem_of(o) != NULL || (r < 0 && r != RQ_EAGAIN))
+                fail_outgoing(o, problem_of(o) ?: rq_err_text(r));
+        else if (r == RQ_EAGAIN)
                 rq_timer_set(&n->retry, RETRY_US);
 }
 
-static void on_retry(void *arg) { open_waiting(arg); }
+static void advance_outgoing(snapshots *n) {
+        for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++) {
+                outgoing *o = &n->out[i];
+                if (o->is_open)
+                        send_chunks(n, o);
+                else if (o->session != 0)
+                        try_open(n, o);
+        }
+}
+
+static void on_retry(void *arg) { advance_outgoing(arg); }
+
+/* A session that is unknown has failed, and its owner will hear that. */
+static rq_err open_next_part(snapshots *n, outgoing *o) {
+        if (o == NULL)
+                return RQ_OK;
+        const set_part *part = o->set != NULL ? set_source_part(o->set) : NULL;
+        if (!o->is_open || o->set == NULL || o->stream != NULL || (part != NULL && part->is_catalog))
+                return RQ_EPROTO;
+        o->is_open = false;
+        o->give_up_us = rq_clock_mono_us() + OPEN_WAIT_US;
+        try_open(n, o);
+        return RQ_OK;
+}
 
 rq_err snapshots_on_open(snapshots *n, ipc_link *link, const ipc_frame *frame) {
         Rq__SnapshotOpen *m = rq__snapshot_open__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        const uint64_t session = m->session, min_index = m->min_index;
+        const outgoing asked = {
+                .link = link, .session = m->session, .min_index = m->min_index, .takes_parts = m->databases,
+                .takes_stream = m->as_stream, .give_up_us = rq_clock_mono_us() + OPEN_WAIT_US,
+        };
+        const bool is_next = m->next;
         rq__snapshot_open__free_unpacked(m, NULL);
-        if (session == 0 || find_outgoing(n, link, session) != NULL)
+        outgoing *o = find_outgoing(n, link, asked.session);
+        if (asked.session == 0 || (o != NULL && !is_next))
                 return RQ_EPROTO;
-        if (router_is_active(n->store->router)) {
-                send_failed(link, session, "a snapshot cannot hold named databases yet");
-                return RQ_OK;
-        }
-        outgoing *o = find_outgoing(n, NULL, 0);
+        if (is_next)
+                return open_next_part(n, o);
+        o = find_outgoing(n, NULL, 0);
         if (o == NULL) {
-                send_failed(link, session, "too many snapshots at a time");
+                send_failed(link, asked.session, "too many snapshots at a time");
                 return RQ_OK;
         }
-        *o = (outgoing) { .link = link, .session = session, .min_index = min_index,
-                          .give_up_us = rq_clock_mono_us() + OPEN_WAIT_US };
-        open_waiting(n);
+        *o = asked;
+        try_open(n, o);
         return RQ_OK;
 }
 
-static void send_chunks(snapshots *n, outgoing *o) {
-        while (ipc_link_queued_bytes(o->link) < LINK_BYTES_MAX) {
-                snapshot_chunk *c = image_pump_take(o->pump);
-                if (c == NULL)
-                        break;
-                rq_err r = send_chunk(n, o, c);
-                free(c);
-                if (r < 0) {
-                        fail_outgoing(o, rq_err_text(r));
-                        return;
-                }
+static void read_outgoing(snapshots *n, outgoing *o, const Rq__SnapshotRead *m) {
+        if (o->pump != NULL) {
+                image_pump_read(o->pump, m->from, m->until, m->released);
+        } else if (o->stream == NULL) {
+                set_source_read(o->set, m->from, m->until, m->released);
+        } else if (set_stream_read(o->stream, m->from, m->until, m->released) < 0) {
+                fail_outgoing(o, "the receiver has lost what it had written");
+                return;
         }
-        const char *problem = image_pump_problem(o->pump);
-        if (problem != NULL)
-                fail_outgoing(o, problem);
+        send_chunks(n, o); /* also chunks that have waited for room on the link */
 }
 
 rq_err snapshots_on_read(snapshots *n, ipc_link *link, const ipc_frame *frame) {
@@ -266,10 +353,8 @@ rq_err snapshots_on_read(snapshots *n, ipc_link *link, const ipc_frame *frame) {
         if (m == NULL)
                 return RQ_EPROTO;
         outgoing *o = m->session != 0 ? find_outgoing(n, link, m->session) : NULL;
-        if (o != NULL && o->pump != NULL) {
-                image_pump_read(o->pump, m->from, m->until, m->released);
-                send_chunks(n, o); /* chunks that have waited for room on the link */
-        }
+        if (o != NULL && o->is_open)
+                read_outgoing(n, o, m);
         rq__snapshot_read__free_unpacked(m, NULL);
         return RQ_OK; /* there is none: it has failed, and consensus will hear that */
 }
@@ -492,16 +577,13 @@ void snapshots_applied(snapshots *n) {
                 end_install(n);
         }
         give_up_if_beyond(n);
-        open_waiting(n);
 }
 
 /* --- life ------------------------------------------------------------------- */
 
 static void on_wake(void *arg) {
         snapshots *n = arg;
-        for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++)
-                if (n->out[i].pump != NULL)
-                        send_chunks(n, &n->out[i]);
+        advance_outgoing(n);
         tell_install(n, false);
 }
 
@@ -511,9 +593,12 @@ void snapshots_link_down(snapshots *n, const ipc_link *link) {
                         end_outgoing(&n->out[i]);
 }
 
+/* A set that has passed the default database survives a load into that. */
+static bool needs_default(const outgoing *o) { return o->set == NULL || !set_source_has_passed_default(o->set); }
+
 void snapshots_files_close(snapshots *n) {
         for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++)
-                if (n->out[i].session != 0)
+                if (n->out[i].session != 0 && (n->committing || needs_default(&n->out[i])))
                         fail_outgoing(&n->out[i], "the database was replaced");
 }
 
@@ -567,7 +652,7 @@ snapshots *snapshots_free(snapshots *n) {
 void snapshots_stats_get(snapshots *n, snapshots_stats *ret_stats) {
         *ret_stats = n->stats;
         for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++)
-                ret_stats->sending += n->out[i].pump != NULL;
+                ret_stats->sending += n->out[i].is_open || n->out[i].set != NULL;
         ret_stats->staging = n->install != NULL;
         ret_stats->staging_bytes = n->install != NULL ? install_state(n->install)->database.bytes : 0;
 }

@@ -6,6 +6,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
+
+#include "base/bytes.h"
+#include "base/checksum.h"
 
 enum {
         SNAPSHOT_CHUNK_BYTES  = 256 * 1024,
@@ -22,5 +26,16 @@ typedef struct snapshot_chunk {
         size_t size;         /* of data */
         uint8_t data[];
 } snapshot_chunk;
+
+/* An unpacked chunk with a copy of data; free() ends it. NULL: no memory. */
+static inline snapshot_chunk *snapshot_chunk_of(uint64_t offset, rq_bytes data) {
+        snapshot_chunk *c = malloc(sizeof *c + data.size);
+        if (c == NULL)
+                return NULL;
+        *c = (snapshot_chunk) { .offset = offset, .raw_bytes = (uint32_t) data.size,
+                                .crc = rq_crc32c(0, data.data, data.size), .size = data.size };
+        memcpy(c->data, data.data, data.size);
+        return c;
+}
 
 #endif

@@ -89,6 +89,24 @@ bool database_directories_exist(int folder_fd) {
         return any;
 }
 
+rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret_number) {
+        DIR *listing = open_listing(databases_fd, ".");
+        uint64_t lowest = UINT64_MAX;
+        if (listing == NULL)
+                return RQ_EIO;
+        errno = 0;
+        for (const char *name; (name = next_name(listing)) != NULL; errno = 0) {
+                char *suffix;
+                const uint64_t found = strtoull(name, &suffix, 10);
+                if (suffix[0] == '\0' && found > number && found < lowest)
+                        lowest = found;
+        }
+        const rq_err r = errno != 0 ? RQ_EIO : lowest == UINT64_MAX ? RQ_ENOENT : RQ_OK;
+        (void) closedir(listing);
+        *ret_number = lowest;
+        return r;
+}
+
 /* A name that the store would not have made is never an orphan. */
 static bool is_orphan(const char *name, const database_catalog *durable) {
         char *suffix;

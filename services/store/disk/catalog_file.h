@@ -25,6 +25,8 @@ void database_directory_name(uint64_t number, const char *suffix, char ret_name[
 
 /* Whether the store's folder has the directory of any named database. */
 bool database_directories_exist(int folder_fd);
+/* The lowest number above `number` that has a directory. Errors: RQ_ENOENT (there is none), RQ_EIO. */
+rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret_number);
 /* Deletes the directories that belong to no database of the durable catalog, up to its index. Errors are logged. */
 void database_directories_sweep(int databases_fd, const database_catalog *durable);
 

@@ -386,3 +386,9 @@ void image_set_cut(image_set *set, uint64_t bytes) {
                 save_for_all(set, page, page_size);
         (void) pthread_mutex_unlock(&set->mutex);
 }
+
+rq_err image_encode_state(const image_facts *facts, rq_buf *ret_bytes) {
+        const state_file shared = { .position = facts->position, .settings = facts->settings,
+                                    .database = facts->database };
+        return state_file_encode(&shared, ret_bytes);
+}

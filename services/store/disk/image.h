@@ -70,6 +70,8 @@ rq_err image_put(image *i, uint32_t page, const void *data);
 rq_err image_settle(image *i);
 
 const image_facts *image_facts_of(const image *i);
+/* Encodes the state that travels with an image: *state* without what belongs to this directory. Errors: RQ_ENOMEM. */
+rq_err image_encode_state(const image_facts *facts, rq_buf *ret_bytes);
 
 /* Reads bytes from offset on. *ret_size is less than size at the end only. Errors: RQ_ECANCELED
  * (the image was given up and is worth nothing any more, because the side file's budget or the disk

@@ -90,9 +90,13 @@ static rq_err slot_for(registry *r, const catalog_entry *entry, slot **ret_slot)
 
 rq_err registry_use(registry *r, uint64_t number, database_use *use) {
         const catalog_entry *entry = r->directory_fd >= 0 ? catalog_find(r->catalog, number) : NULL;
+        return entry != NULL ? registry_use_entry(r, entry, use) : RQ_ENOENT;
+}
+
+rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use *use) {
         slot *s;
         rq_assert(use->slot == NULL);
-        const rq_err e = entry != NULL ? slot_for(r, entry, &s) : RQ_ENOENT;
+        const rq_err e = slot_for(r, catalog_find(r->catalog, entry->number) ?: entry, &s);
         if (e < 0)
                 return e;
         if (s->phase == SLOT_FAILED)
@@ -227,7 +231,8 @@ rq_err registry_create(registry *r, const catalog_entry *entry, const record_hea
         const bool exists = !entry->is_fork || faccessat(r->directory_fd, name, F_OK, 0) == 0;
         if (!exists && errno != ENOENT)
                 return RQ_EIO;
-        rq_err e = slot_new(r, entry, exists ? SLOT_WAITING : SLOT_FORKING, &s);
+        s = rq_table_get(&r->slots, entry->number); /* after a restart, a snapshot may have used its directory */
+        rq_err e = s != NULL ? RQ_OK : slot_new(r, entry, exists ? SLOT_WAITING : SLOT_FORKING, &s);
         if (e >= 0)
                 e = queue_marker(s, header, false);
         if (e >= 0 && entry->is_fork && entry->source != DEFAULT_DATABASE)

@@ -64,6 +64,8 @@ typedef struct database_use {
 /* Works for every database of the catalog, also a dropped one.
  * Errors: RQ_ENOENT, RQ_EFULL (it has too many uses), RQ_EIO (it is damaged), RQ_ENOMEM. */
 rq_err registry_use(registry *r, uint64_t number, database_use *use);
+/* Also for a database that isn't in the current catalog, while router_keep_directories() keeps its files. */
+rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use *use);
 /* The running database, until registry_leave() or registry_release(). NULL: wait for USE_NEWS. */
 database *registry_enter(database_use *use);
 reader_cache *registry_readers(const database_use *use); /* while it is entered */
