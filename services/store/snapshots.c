@@ -12,9 +12,9 @@
 #include "disk/swap.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "registry/set_stream.h"
 #include "transfer/image_pump.h"
 #include "transfer/install.h"
-#include "transfer/set_stream.h"
 
 enum {
         RETRY_US          = 5 * 1000,             /* during a checkpoint no image can be opened */

@@ -1,4 +1,4 @@
-#include "transfer/set_source.h"
+#include "registry/set_source.h"
 
 #include <inttypes.h>
 #include <stdio.h>

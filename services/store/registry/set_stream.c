@@ -1,4 +1,4 @@
-#include "transfer/set_stream.h"
+#include "registry/set_stream.h"
 
 #include <stdlib.h>
 

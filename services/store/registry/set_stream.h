@@ -4,7 +4,7 @@
 #ifndef RQ_STORE_SET_STREAM_H
 #define RQ_STORE_SET_STREAM_H
 
-#include "transfer/set_source.h"
+#include "registry/set_source.h"
 
 typedef struct set_stream set_stream;
 
