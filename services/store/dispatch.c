@@ -183,9 +183,10 @@ static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
         Rq__StatusGet *m = rq__status_get__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        char *json = m->statements ? statement_figures_json(s->figures) : status_json(s, m->figures);
+        statement_figures figures = statement_figures_of(s->figures, m->database);
+        char *json = m->statements ? statement_figures_json(&figures) : status_json(s, m->figures);
         if (m->statements && m->forget)
-                statement_figures_reset(s->figures);
+                statement_figures_reset(&figures);
         rq__status_get__free_unpacked(m, NULL);
         if (json == NULL)
                 return RQ_ENOMEM;

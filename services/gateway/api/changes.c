@@ -42,6 +42,7 @@ _Static_assert(sizeof(changes_request) <= EXCHANGE_OWN_BYTES, "it has its place 
 
 static void ask(exchange *ex);
 static void await_next_part(exchange *ex);
+static void wait_for_database(exchange *ex);
 
 /* --- the end ------------------------------------------------------------------------- */
 
@@ -70,7 +71,8 @@ typedef struct refusal {
 
 static const refusal off = { 404, ERROR_NOT_FOUND, "OFF" }, no_branch = { 404, ERROR_NOT_FOUND, "NO_BRANCH" },
                      dropped = { 410, ERROR_GONE, "GONE" }, old = { 501, ERROR_UPGRADE_PENDING, "OLD" },
-                     behind = { 503, ERROR_UNAVAILABLE, "BEHIND" }, no_store = { 503, ERROR_UNAVAILABLE, "NO_STORE" };
+                     behind = { 503, ERROR_UNAVAILABLE, "BEHIND" }, no_store = { 503, ERROR_UNAVAILABLE, "NO_STORE" },
+                     no_database = { 404, ERROR_NO_DATABASE, "NO_DATABASE" };
 
 static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest) {
         const changes_request *r = exchange_own(ex);
@@ -180,7 +182,11 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         (void) link;
         if (m == NULL)
                 return RQ_EPROTO;
-        if (m->outcome == RQ__CHANGES__OUTCOME__OFF && ex->params.has_branch)
+        if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE)
+                refuse(ex, no_database, "the database was dropped", 0);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__RETRY)
+                wait_for_database(ex);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__OFF && ex->params.has_branch)
                 refuse(ex, no_branch, "no such branch at this node. " ROUTING_HINT, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && ex->params.has_branch)
                 refuse(ex, dropped, "the branch has more changes than it keeps", m->oldest_index);
@@ -234,6 +240,15 @@ static void hold(exchange *ex, const exchange_wait *wait, uint64_t after_us) {
 }
 
 static void await_next_part(exchange *ex) { hold(ex, &for_changes, ANSWER_WAIT_US); }
+
+/* The store cannot open this database now. The client may find a node that can. */
+static void wait_for_database(exchange *ex) {
+        const changes_request *r = exchange_own(ex);
+        if (!r->begun && rq_clock_mono_us() >= ex->deadline_us)
+                refuse(ex, no_store, "this node cannot read the changes of this database now, try again", 0);
+        else if (!cut_line(ex))
+                hold(ex, &for_store, STORE_AGAIN_US);
+}
 
 /* The store restarts, or opens its files anew. The client needn't know. */
 static void on_link_down(exchange *ex, ipc_role role) {

@@ -132,6 +132,14 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
         const undo_request *r = exchange_own(ex);
         const bool of_plan = r->form != RQ__CHANGES_READ__FORM__SUMS;
         char words[WORDS_BYTES];
+        if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE) {
+                refuse(ex, 404, ERROR_NO_DATABASE, FAILURE_DROPPED_TEXT);
+                return true;
+        }
+        if (m->outcome == RQ__CHANGES__OUTCOME__RETRY && !of_plan) {
+                refuse(ex, 503, ERROR_UNAVAILABLE, "this node cannot read the changes of this database now, try again");
+                return true;
+        }
         unsigned status = ex->params.has_branch ? explain_for_branch(m, words) : explain_for_undo(m, words);
         if (status == 0 && of_plan && r->last_index > m->applied_index) {
                 (void) snprintf(words, sizeof words, "this node has no entry %llu yet: its last one is %llu",

@@ -1,5 +1,6 @@
 #include "cluster/documents.h"
 
+#include "cluster/backend.h"
 #include "consensus.pb-c.h"
 
 static json_t **place_of(documents *d, unsigned whose) {
@@ -54,7 +55,7 @@ static bool ask(const exchange *ex, const ipc_connector *service, rq_bytes body)
 void documents_ask(exchange *ex, unsigned whose, void (*then)(exchange *ex)) {
         gateway *gw = ex->gw;
         Rq__StatusGet get = RQ__STATUS_GET__INIT, of_store = RQ__STATUS_GET__INIT;
-        uint8_t packed[8], packed_of_store[8];
+        uint8_t packed[8], packed_of_store[24];
         const uint64_t limit_us = STATUS_WAIT_MS * 1000, patience_us = exchange_timeout_us(ex);
 
         operation_drop_documents(ex->op);
@@ -65,7 +66,11 @@ void documents_ask(exchange *ex, unsigned whose, void (*then)(exchange *ex)) {
                 ex->op->documents.asked |= DOCUMENT_OF_CONSENSUS;
         of_store.statements = (whose & DOCUMENT_STATEMENTS) != 0;
         of_store.forget = (whose & DOCUMENT_FORGET) != 0;
-        if ((whose & DOCUMENT_OF_STORE) != 0 &&
+        of_store.database = of_store.statements ? ex->params.database : 0;
+        const ipc_link *store = ipc_connector_link(gw->store);
+        const bool understands = of_store.database == 0 ||
+                                 (store != NULL && ipc_link_protocol_minor(store) >= DATABASES_MINOR);
+        if ((whose & DOCUMENT_OF_STORE) != 0 && understands &&
             ask(ex, gw->store, rq_bytes_of(packed_of_store, rq__status_get__pack(&of_store, packed_of_store))))
                 ex->op->documents.asked |= DOCUMENT_OF_STORE;
         if ((whose & DOCUMENT_OF_BACKUP) != 0 && gw->backup != NULL && ask(ex, gw->backup, (rq_bytes) {0}))

@@ -44,6 +44,7 @@ static const struct route {
         { "/db/backup",            GET,        TRAFFIC_DOWNLOAD,       DATA },
         { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT },
         { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
+        { "/v1/namespaces/",       POST | DELETE, TRAFFIC_CATALOG,     0 },
         { "/proxy/status",         GET | METHOD_HEAD, TRAFFIC_PROXY_STATUS, EXACT },
         { "/proxy/readyz",         GET | METHOD_HEAD, TRAFFIC_PROXY_READY,  EXACT },
         { "/proxy/livez",          GET | METHOD_HEAD, TRAFFIC_PROXY_LIVE,   EXACT },
@@ -91,6 +92,37 @@ static rq_bytes without_authority(rq_bytes target) {
         return rq_bytes_of(text + at, target.size - at);
 }
 
+/* Removes the bytes before the first slash, which may be encoded. */
+static void skip_name(rq_bytes *path) {
+        for (rq_bytes after = *path; path->size > 0 && !query_take_prefix(&after, "/"); after = *path)
+                *path = rq_bytes_of(path->data + 1, path->size - 1);
+}
+
+/* Removes /databases/NAME from *path. False: it doesn't begin with that. */
+static bool take_database(rq_bytes *path) {
+        if (!query_take_prefix(path, "/databases/"))
+                return false;
+        skip_name(path);
+        for (rq_bytes after = *path; query_take_prefix(&after, "//"); after = *path)
+                (void) query_take_prefix(path, "/");
+        return true;
+}
+
+/* rest: what follows /databases/NAME. Only these changes of the catalog honor an idempotency key. */
+static bool changes_catalog(unsigned method, rq_bytes rest) {
+        return method == POST ? query_take_prefix(&rest, "/fork/") : rest.size == 0 && (method & (PUT | DELETE)) != 0;
+}
+
+/* A WebSocket may have any path, but one that misplaces a database's name must not reach the default database. */
+static bool mentions_databases(rq_bytes path) {
+        for (; path.size > 0; path = rq_bytes_of(path.data + 1, path.size - 1)) {
+                rq_bytes rest = path;
+                if (query_take_prefix(&rest, "/databases"))
+                        return true;
+        }
+        return false;
+}
+
 /* Removes /session/NAME from *path, if a slash follows. */
 static void take_session_url(traffic *t, rq_bytes *path) {
         char plain[NAME_BYTES];
@@ -98,8 +130,7 @@ static void take_session_url(traffic *t, rq_bytes *path) {
         if (!query_take_prefix(&name, "/session/"))
                 return;
         rq_bytes rest = name;
-        for (rq_bytes after = rest; rest.size > 0 && !query_take_prefix(&after, "/"); after = rest)
-                rest = rq_bytes_of(rest.data + 1, rest.size - 1);
+        skip_name(&rest);
         if (rest.size == 0 || rest.size == name.size)
                 return;
         (void) set_state(t, STATE_SESSION_URL, rq_bytes_of(name.data, name.size - rest.size), plain);
@@ -110,6 +141,7 @@ static void take_session_url(traffic *t, rq_bytes *path) {
 uint64_t traffic_session_url_key(rq_bytes prefix) {
         char plain[NAME_BYTES];
         traffic t = {0};
+        (void) take_database(&prefix);
         if (query_take_prefix(&prefix, "/session/"))
                 (void) set_state(&t, STATE_SESSION_URL, prefix, plain);
         return t.state_key;
@@ -161,11 +193,14 @@ traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana) {
         rq_bytes path;
         query_split(t.target, &path, &t.query);
         const size_t path_size = path.size;
+        const bool is_catalog = take_database(&path) && changes_catalog(method, path);
         if (method != METHOD_DELETE)
                 take_session_url(&t, &path);
         t.prefix = rq_bytes_of(t.target.data, path_size - path.size);
         read_route(&t, method, path);
-        if (offers_hrana)
+        if (is_catalog)
+                t.kind = TRAFFIC_CATALOG;
+        if (offers_hrana && !mentions_databases(path))
                 t.kind = TRAFFIC_HRANA_SOCKET;
         if (t.query.size > 0)
                 read_query(&t);

@@ -17,6 +17,7 @@ typedef enum traffic_kind {
         TRAFFIC_CHANGES,
         TRAFFIC_UPLOAD,
         TRAFFIC_DOWNLOAD,
+        TRAFFIC_CATALOG,         /* creates, forks or drops a database */
         TRAFFIC_LOOKUP,          /* status, the console, preflight requests */
         TRAFFIC_ADMINISTRATION,  /* and everything unknown */
         TRAFFIC_HRANA_PIPELINE,
@@ -42,7 +43,7 @@ typedef enum traffic_state {
 typedef struct traffic {
         traffic_kind kind;
         rq_bytes target;      /* path and query, without scheme and host */
-        rq_bytes prefix;      /* the part of the path before the route, such as /session/NAME; often empty */
+        rq_bytes prefix;      /* what precedes the route: /databases/NAME, /session/NAME or both */
         rq_bytes query;       /* without the question mark */
         bool is_protobuf;
         bool is_session_url;  /* the state is on one node: use sessions_node() and pin the call */

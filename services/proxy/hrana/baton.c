@@ -1,6 +1,7 @@
 #include "hrana/baton.h"
 
 #include "base/hex.h"
+#include "database_mark.h"
 #include "session_notes.h"
 
 /* A sealed baton is 'p', the head in hexadecimal, and the node's baton. */
@@ -28,13 +29,15 @@ bool baton_copy(rq_bytes text, char ret_baton[static BATON_BYTES]) {
 
 bool baton_has_transaction(const char *baton) { return baton[0] == 't'; }
 
-/* The session state is in "nSTATE.…" and in "t….STATE". */
+/* The session state is in "nSTATE.…" and in "t….STATE". The mark of a named database follows either. */
 bool baton_has_temporary(const char *baton) {
         const char *dot = strchr(baton, '.');
         if (dot == NULL)
                 return false;
+        rq_bytes state = rq_bytes_text(dot + 1);
+        (void) database_mark_take(&state);
         if (baton_has_transaction(baton))
-                return session_has_temporary(rq_bytes_text(dot + 1));
+                return session_has_temporary(state);
         return baton[0] == 'n' && session_has_temporary(rq_bytes_of(baton + 1, (size_t) (dot - baton - 1)));
 }
 

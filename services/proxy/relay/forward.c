@@ -29,6 +29,7 @@ static const call_request plans[] = {
         [TRAFFIC_CHANGES]        = { .mode = RETRY_LOOKUP, .flow = CALL_DOWNLOAD }, /* with an unknown format */
         [TRAFFIC_UPLOAD]         = { .mode = RETRY_ONCE, .flow = CALL_UPLOAD, .is_patient = true },
         [TRAFFIC_DOWNLOAD]       = { .mode = RETRY_LOOKUP, .flow = CALL_DOWNLOAD, .is_patient = true },
+        [TRAFFIC_CATALOG]        = { .mode = RETRY_KEYED, .is_patient = true },
         [TRAFFIC_LOOKUP]         = { .mode = RETRY_LOOKUP, .is_patient = true },
         [TRAFFIC_ADMINISTRATION] = { .mode = RETRY_ONCE, .is_patient = true },
 };

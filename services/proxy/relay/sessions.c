@@ -117,10 +117,17 @@ void sessions_respond_lost(http_conn *conn, const traffic *t) {
 }
 
 bool sessions_rewrite(const traffic *t, const call_response *response, rq_buf *body) {
-        if (t->kind != TRAFFIC_SESSION_NEW || response->status != 200 ||
-            json_peek_member(response->body, "url").size == 0)
+        if (t->kind != TRAFFIC_SESSION_NEW || response->status != 200)
                 return false;
-        const rq_bytes name = json_peek_member(response->body, "session");
+        const rq_bytes url = json_peek_member(response->body, "url"),
+                       name = json_peek_member(response->body, "session");
+        if (url.size == 0)
+                return false;
+        /* The node's URL also has the database that X-Namespace has named. */
+        const uint8_t *base = memmem(url.data, url.size, "/databases/", strlen("/databases/"));
+        if (base != NULL)
+                return rq_buf_printf(body, "{\"session\":\"%.*s\",\"path\":\"%.*s\"}", (int) name.size, name.data,
+                                     (int) (url.data + url.size - base), base) >= 0;
         return rq_buf_printf(body, "{\"session\":\"%.*s\",\"path\":\"/session/%.*s/\"}", (int) name.size, name.data,
                              (int) name.size, name.data) >= 0;
 }

@@ -52,6 +52,10 @@ static database_options options_of(slot *s) {
         o.files.compressor_pool = r->compressor;
         o.files.writer_cache_pages = WRITER_CACHE_PAGES;
         o.applier.named = true;
+        if (o.applier.figures != NULL) {
+                s->figures = statement_figures_of(o.applier.figures, s->entry.number);
+                o.applier.figures = &s->figures;
+        }
         o.applier.after_crash = r->after_crash;
         return o;
 }

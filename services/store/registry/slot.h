@@ -12,6 +12,7 @@
 #include "base/table.h"
 #include "registry/fork_copy.h"
 #include "registry/registry.h"
+#include "sqlite/statement_figures.h"
 
 enum { REGISTRY_GATEWAYS_MAX = 64 };
 
@@ -29,6 +30,7 @@ typedef enum slot_phase {
 typedef struct slot {
         registry *registry;
         catalog_entry entry; /* as it was when the slot was made */
+        statement_figures figures;
         slot_phase phase;
         rq_list node;        /* in the registry's list for the phase */
         rq_list touched;     /* in its list of that name, or linked to itself */

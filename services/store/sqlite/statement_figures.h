@@ -15,7 +15,16 @@ enum {
         SLOW_STATEMENTS_MAX   = 50,  /* slow statements that are kept */
 };
 
-typedef struct statement_figures statement_figures;
+/* What one database counts in, and reads from. All databases share the table, its limits and the counts of errors. */
+typedef struct statement_figures {
+        struct statement_table *table;
+        uint64_t database;
+} statement_figures;
+
+/* Valid for as long as `all` is. */
+static inline statement_figures statement_figures_of(const statement_figures *all, uint64_t number) {
+        return (statement_figures) { .table = all->table, .database = number };
+}
 
 /* One shape. A prepared statement holds it, so that counting takes no lock and no search. */
 typedef struct statement_figure {
@@ -25,7 +34,7 @@ typedef struct statement_figure {
 } statement_figure;
 
 /* slow_us: from when on a statement counts as slow; 0: none does. show_values: what is told of slow ones has the
- * values of their parameters. */
+ * values of their parameters. *ret is that of the default database. */
 rq_err statement_figures_new(uint64_t slow_us, bool show_values, statement_figures **ret);
 statement_figures *statement_figures_free(statement_figures *all); /* nothing may be held any more */
 
@@ -68,7 +77,7 @@ void statement_figures_note_error(statement_figures *all, bool of_write, int cod
 const char *statement_figures_errors(const statement_figures *all, bool of_writes, error_kind kind,
                                      uint64_t *ret_count); /* returns the name of the kind */
 
-/* Forgets everything that was counted. */
+/* Forgets everything that was counted for this database. */
 void statement_figures_reset(statement_figures *all);
 
 /* {"since":..., "statements":[...], "slow":[...]}, by total time and by age. Freed by the caller; NULL: out of

@@ -47,7 +47,8 @@ class Base:
         return [row[0] for row in self.json("POST", "/db/query?level=linearizable", [sql])["results"][0].get("values", [])]
 
     def fill(self):
-        self.execute("CREATE TABLE who(name)", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", ["INSERT INTO who VALUES(?)", self.secret])
+        self.execute("CREATE TABLE who(name)", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", ["INSERT INTO who VALUES(?)", self.secret],
+                     'INSERT INTO t(v) SELECT 1 AS "%s" WHERE 0' % self.secret)  # for the statistics
         return self
 
     def pipeline(self, *statements, baton=None, close=False):
@@ -62,7 +63,8 @@ class Base:
         """All that a request could change. Any write would show in the database's last index."""
         keys = self.json("GET", "/db/foreign-keys?level=linearizable")
         return keys["enforced"], self.ask("GET", "/db/backup?fmt=sql").body, self.values("SELECT count(*) FROM t"), \
-            self.ask("GET", "/db/changes?once").status, keys["index"] if self.name != "default" else 0
+            self.ask("GET", "/db/changes?once").status, self.json("GET", "/db/stats")["since"], self.secret.encode() in self.ask("GET", "/db/stats").body, \
+            keys["index"] if self.name != "default" else 0
 
 
 def refusal(response):
@@ -198,13 +200,14 @@ SERVED = {
     "pages": (READS, plain("POST", "/db/pages", b"")),
     "load": (WRITES, plain("POST", "/db/load", WRITE + ";"), plain("POST", "/db/load?table=t&header=yes", "v\nwritten\n")),
     "boot": (NEITHER, lambda b: b.ask("POST", "/boot", b.ask("GET", "/db/backup").body)),
+    "stats": (READS, lambda b: b.values('SELECT 1 AS "%s"' % b.secret) and b.ask("GET", "/db/stats")),
+    "stats_reset": (NEITHER, plain("DELETE", "/db/stats")),
     "status": (NEITHER, plain("GET", "/status")),
     "nodes": (NEITHER, plain("GET", "/nodes?nonvoters&ver=2")),
     "readyz": (NEITHER, plain("GET", "/readyz"), plain("GET", "/readyz?sync")),
     "leader": (NEITHER, plain("GET", "/leader")),
 }
 PATH_ENDS = {"session_end": "/1", "branch_changes": "0" * 36 + "/changes", "branch_apply": "0" * 36 + "/apply", "branch_end": "0" * 36}
-NOT_YET = {"changes", "branch_changes", "branch_apply", "undo_look", "undo"}
 # They say which protocols the server speaks, before any database is looked up.
 CONSTANT = {"hrana_version", "server_version", "embedded_info", "embedded_export"}
 # With the header they are served, since their paths name their databases.
@@ -232,7 +235,7 @@ def every_endpoint(c):
     # These names are also parts of paths.
     for b in (Base(node, create(node, "session").name), Base(node, create(node, "db").name, by_header=True)):
         before = [other.state() for other in others]
-        for name, (effect, *uses) in ((name, uses) for name, uses in SERVED.items() if name not in NOT_YET):
+        for name, (effect, *uses) in SERVED.items():
             for i, use in enumerate(uses):
                 what, count = "%s %d of %s" % (name, i, b.name), b.values("SELECT count(*) FROM t")
                 status, body = outcome(use, b)
@@ -250,7 +253,7 @@ def every_endpoint(c):
                 what = "%s %s, %s" % (method, path, "by header" if by_header else "below the base URL")
                 if name in CONSTANT or (name in CATALOG and by_header) or path == "":
                     continue
-                if name in SERVED and name not in NOT_YET:
+                if name in SERVED:
                     found = refusal(missing.ask(method, path + PATH_ENDS.get(name, ""), [WRITE]))
                     c.check(found == (404, "NO_DATABASE"), "%s, of an unknown database: %s" % (what, found))
                 else:

@@ -65,6 +65,15 @@ static void test_paths_are_classified(void **state) {
         assert_text(t.prefix, "/session/" ID);
         assert_int_equal(t.timeout_us, 90 * 1000 * 1000);
         assert_int_equal(t.state_key, traffic_session_url_key(t.prefix));
+        const traffic named = traffic_classify(METHOD_GET, T("/databases/shop//session/" ID "/"), true);
+        assert_text(named.prefix, "/databases/shop//session/" ID);
+        assert_int_equal(t.state_key, traffic_session_url_key(named.prefix));
+        assert_text(traffic_classify(METHOD_GET, T("/databases/shop"), true).prefix, "/databases/shop");
+        assert_int_equal(traffic_classify(METHOD_GET, T("//%64atabases/shop/"), true).kind, TRAFFIC_LOOKUP);
+        assert_int_equal(traffic_classify(METHOD_POST, T("/databases/db/db/execute"), false).kind, TRAFFIC_WRITE);
+        assert_int_equal(traffic_classify(METHOD_PUT, T("/databases/shop?pretty"), false).kind, TRAFFIC_CATALOG);
+        assert_int_equal(traffic_classify(METHOD_POST, T("/databases/a/fork/b"), false).kind, TRAFFIC_CATALOG);
+        assert_int_equal(traffic_classify(METHOD_POST, T("/databases/a/undrop"), false).kind, TRAFFIC_ADMINISTRATION);
         /* A lost transaction must not be reached by another spelling of its name. */
         assert_int_equal(traffic_classify(METHOD_POST, T("/db/tx/%41b/commit"), false).state_key,
                          traffic_state_key(STATE_TRANSACTION, T("aB")));
