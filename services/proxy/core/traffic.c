@@ -10,7 +10,7 @@
 
 enum { NAME_BYTES = 256, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
 enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
-enum { EXACT = 1, DATA = 2, PROTOBUF = 4 };
+enum { EXACT = 1, DATA = 2, PROTOBUF = 4, NODES = 8 };
 
 /* The first match counts. As in a node, most paths match as prefixes. */
 static const struct route {
@@ -44,6 +44,7 @@ static const struct route {
         { "/db/backup",            GET,        TRAFFIC_DOWNLOAD,       DATA },
         { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT },
         { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
+        { "/nodes",                GET,        TRAFFIC_LOOKUP,         NODES },
         { "/v1/namespaces/",       POST | DELETE, TRAFFIC_CATALOG,     0 },
         { "/proxy/status",         GET | METHOD_HEAD, TRAFFIC_PROXY_STATUS, EXACT },
         { "/proxy/readyz",         GET | METHOD_HEAD, TRAFFIC_PROXY_READY,  EXACT },
@@ -158,6 +159,7 @@ static void read_route(traffic *t, unsigned method, rq_bytes path) {
         }
         t->kind = r->kind;
         t->is_data = (r->flags & DATA) != 0;
+        t->lists_nodes = (r->flags & NODES) != 0;
         t->is_protobuf = (r->flags & PROTOBUF) != 0;
         if (t->is_session_url)
                 return;

@@ -48,6 +48,7 @@ typedef struct traffic {
         bool is_protobuf;
         bool is_session_url;  /* the state is on one node: use sessions_node() and pin the call */
         bool has_session;     /* the parameter */
+        bool lists_nodes;     /* /nodes */
         bool is_data;         /* the node accepts min_index */
         traffic_state state;
         uint64_t state_key;   /* names that state; 0 with STATE_NONE */

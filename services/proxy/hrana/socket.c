@@ -242,7 +242,7 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         };
         rq_list_init(&s->streams);
         rq_list_append(&h->sockets, &s->node);
-        if (scope_init(&s->scope, conn, t) < 0) {
+        if (scope_init(&s->scope, h->proxy, conn, t) < 0) {
                 free_socket(s);
                 exchange_refuse(h->proxy, conn, RQ_ENOMEM);
                 return;

@@ -5,7 +5,7 @@
 
 enum { QUEUED_BYTES_MAX = 256 * 1024, FIELDS_BYTES = 2048 };
 
-rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields) {
+rq_err exchange_fields_keeping(const proxy *p, const http_conn *conn, const char *name, rq_buf *fields) {
         static const char *const dropped[] = { "accept-encoding", "content-encoding", "expect", "sec-websocket-key",
                                                "sec-websocket-protocol", "sec-websocket-version",
                                                "sec-websocket-extensions", "x-rq-attempt", "x-rq-deadline", NULL };
@@ -18,10 +18,17 @@ rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *
                     !(header_is_hop_by_hop(&line) || header_is_any(&line, dropped) || is_empty_key))
                         (void) rq_buf_append_bytes(fields, line.text);
         }
-        return r;
+        /* A client that names another database gets the node's refusal of two names. */
+        const char *database = p->config->database;
+        if (r < 0 || database[0] == '\0' ||
+            rq_bytes_equal(header_value(rq_buf_bytes(fields), "x-namespace"), rq_bytes_text(database)))
+                return r;
+        return rq_buf_printf(fields, "X-Namespace: %s\r\n", database);
 }
 
-rq_err exchange_fields(const http_conn *conn, rq_buf *fields) { return exchange_fields_keeping(conn, "", fields); }
+rq_err exchange_fields(const proxy *p, const http_conn *conn, rq_buf *fields) {
+        return exchange_fields_keeping(p, conn, "", fields);
+}
 
 /* --- large responses ---------------------------------------------------------- */
 

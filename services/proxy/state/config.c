@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "base/duration.h"
 #include "base/edit_distance.h"
+#include "catalog.h"
 #include "core/lineage.h"
 #include "core/query.h"
 #include "server/fields.h"
@@ -17,6 +18,7 @@ enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
 #define FLAGS(X)                                                                                                       \
         X(NODES, "nodes", "URL,...", "", "Nodes to start from; the proxy discovers the others (required)")             \
         X(LISTEN, "listen", "ADDRESS,...", "localhost:4000", "Where clients connect: host:port or unix:/path")         \
+        X(DATABASE, "database", "NAME", "", "Serve only this database, for clients that cannot use a base URL")        \
         X(USER, "user", "NAME", "", "The proxy's own user, with the permissions ready and status")                     \
         X(PASSWORD_FILE, "password-file", "FILE", "", "That user's password; or set RQ_PROXY_PASSWORD")                \
         X(CA_CERT, "ca-cert", "FILE", "", "CA of the nodes' certificates, instead of the system's CAs")                \
@@ -303,6 +305,9 @@ static rq_err read_values(reader *in) {
         if (is_given(in, FLAG_CLUSTER_ID) && !lineage_read_id(rq_bytes_text(v[FLAG_CLUSTER_ID]), &c->cluster_id))
                 return complain(in, "-cluster-id: \"%s\" is not 32 hexadecimal digits; /proxy/status shows the id",
                                 v[FLAG_CLUSTER_ID]);
+        c->database = v[FLAG_DATABASE];
+        if (is_given(in, FLAG_DATABASE) && !database_name_is_valid(c->database))
+                return complain(in, "-database: \"%s\" is not a database name; GET /databases lists them", c->database);
         rq_err r = read_nodes(in);
         if (r >= 0)
                 r = read_listeners(in);

@@ -23,6 +23,7 @@ typedef struct proxy_config {
         node_url nodes[CONFIG_NODES_MAX]; /* all with the same scheme */
         size_t node_count;
         rq_uuid cluster_id;        /* zero: that of the listed nodes */
+        const char *database;      /* the X-Namespace of all clients' requests */
         rq_tls_options node_tls;
         rq_buf authorization;      /* the header line for the proxy's own user; empty: none */
         uint64_t timeout_us, probe_timeout_us;
