@@ -122,6 +122,7 @@ static void copy_past(exchange *ex) {
         const uint64_t id = ex->id;
         Rq__Backup backup = RQ__BACKUP__INIT;
         backup.format = RQ__BACKUP__FORMAT__BINARY;
+        backup.without_records = true;
         exchange *export = j->export = exchange_open_internal(gw, COPY_PATIENCE_US);
         if (export == NULL || message_put_export(&export->op->more, RQ__EXPORT__CONTENT_BACKUP, &backup.base) < 0) {
                 refuse(ex, 503, ERROR_OVERLOADED, rq_bytes_text(FAILURE_BUSY_TEXT));
@@ -211,17 +212,18 @@ static void on_disk_known(exchange *ex) {
         const job *j = job_of(ex);
         const json_t *sqlite = json_object_get(documents_of(ex, DOCUMENT_OF_STORE), "sqlite3"),
                      *free_space = json_object_get(json_object_get(sqlite, "disk"), "free");
+        const bool is_past = j->order.as_of_index != 0 || j->order.as_of_us != 0;
         const uint64_t free_bytes = (uint64_t) json_integer_value(free_space),
-                       bytes = j->source != DEFAULT_DATABASE
-                                       ? j->source_bytes
-                                       : (uint64_t) json_integer_value(json_object_get(sqlite, "db_size"));
+                       default_bytes = (uint64_t) json_integer_value(json_object_get(sqlite, "db_size")),
+                       copies = is_past ? 2 : 1, /* an export is a temporary file */
+                       bytes = copies * (j->source != DEFAULT_DATABASE ? j->source_bytes : default_bytes);
         char text[160];
         if (free_space != NULL && free_bytes < bytes + SPARE_BYTES) {
                 (void) snprintf(text, sizeof text, NOT_FORKED ": the copy needs %llu MiB, and this node has %llu MiB "
                                 "free", (unsigned long long) (bytes + SPARE_BYTES) >> 20,
                                 (unsigned long long) free_bytes >> 20);
                 refuse(ex, 503, ERROR_DISK_FULL, rq_bytes_text(text));
-        } else if (j->order.as_of_index != 0 || j->order.as_of_us != 0) {
+        } else if (is_past) {
                 read_setting(ex);
         } else {
                 propose(ex);

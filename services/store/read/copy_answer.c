@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "disk/image.h"
 #include "disk/page_notes.h"
+#include "execute/kept_answers.h"
 #include "sqlite/connection.h"
 #include "request.h"
 #include "transfer/db_copy.h"
@@ -89,6 +90,15 @@ static rq_err copy_all(copy_answer *a, Rq__Backup__Format format, const db_copy_
         return db_copy_send_file(fd, journal, taker);
 }
 
+static rq_err copy_without_records(copy_answer *a, const db_copy_taker *taker) {
+        RQ_CLEANUP(rq_closep) int fd = -1;
+        const rq_err e = db_copy_out_without(a->db, KEPT_ANSWERS_TABLE, a->stop, &fd);
+        if (e < 0)
+                return e;
+        (void) sqlite3_reset(a->snapshot);
+        return db_copy_send_file(fd, DB_WAL, taker);
+}
+
 /* --- pages ------------------------------------------------------------------------ */
 
 static void finalize(sqlite3_stmt **stmt) { (void) sqlite3_finalize(*stmt); }
@@ -166,5 +176,7 @@ rq_err copy_answer_run(copy_answer *a, const Rq__Export *export) {
         if (export->content_case == RQ__EXPORT__CONTENT_PAGES)
                 return send_pages(a, export->pages);
         const Rq__Backup *backup = export->backup;
+        if (backup->without_records && backup->format == RQ__BACKUP__FORMAT__BINARY)
+                return copy_without_records(a, &taker);
         return backup->format == RQ__BACKUP__FORMAT__SQL ? dump_all(a, backup) : copy_all(a, backup->format, &taker);
 }

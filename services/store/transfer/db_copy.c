@@ -169,6 +169,19 @@ rq_err db_copy_to(sqlite3 *from, const char *path, const char *emptied, const at
         return r < 0 ? r : empty_table(to, emptied);
 }
 
+rq_err db_copy_out_without(sqlite3 *from, const char *emptied, const atomic_bool *stop, int *ret_fd) {
+        RQ_CLEANUP(free_text) char *path = NULL;
+        RQ_CLEANUP(rq_closep) int fd = -1;
+        rq_err r = make_file(sqlite3_db_filename(from, "main"), &path, &fd);
+        if (r < 0)
+                return r;
+        r = db_copy_to(from, path, emptied, stop);
+        (void) unlink(path);
+        if (r >= 0)
+                *ret_fd = RQ_TAKE(fd, -1);
+        return r;
+}
+
 /* --- into the database ---------------------------------------------------------- */
 
 static int get_number(sqlite3 *db, const char *sql) {

@@ -30,6 +30,9 @@ rq_err db_copy_out(sqlite3 *from, const struct extensions *e, bool vacuumed, con
 /* Likewise into the empty file at path, which is not synced. emptied: a table whose rows are left out, if it exists. */
 rq_err db_copy_to(sqlite3 *from, const char *path, const char *emptied, const atomic_bool *stop);
 
+/* Likewise into an unlinked file, as db_copy_out() makes it. */
+rq_err db_copy_out_without(sqlite3 *from, const char *emptied, const atomic_bool *stop, int *ret_fd);
+
 /* Who takes the bytes of a file, in pieces. Both functions may block. */
 typedef struct db_copy_taker {
         /* Gives the place where the next piece is put before it is sent, and how large it may be. NULL: it takes no

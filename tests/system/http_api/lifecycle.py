@@ -178,7 +178,7 @@ def through_the_proxy(c):
     cluster = c.started(3, ["-http-self-url", "http://node.example"])
     proxy, bound = (rqproxy.started(c, cluster, "-probe-timeout", "3s", *flags) for flags in ((), ("-database", "default")))
     root, other = Base(proxy).fill(), made(proxy, "other")
-    made(proxy, "db")
+    made(proxy, "db").json("PUT", "/db/changes")
     bound.stop()
     bound.command[-1] = "db"
     bound.start()
