@@ -174,6 +174,14 @@ static void catch_up(exchange *ex) {
         backend_start_internal(ex, WAY_READ, READ_LINEARIZABLE, "SELECT 1", on_caught_up);
 }
 
+static void on_min_index(exchange *ex, unsigned status, rq_bytes result) {
+        (void) result;
+        if (status == 200)
+                ask(ex);
+        else
+                refuse(ex, behind, "this node has not reached min_index, or is in another epoch: ask another one", 0);
+}
+
 static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         const changes_request *r = exchange_own(ex);
         Rq__Changes *m = rq__changes__unpack(NULL, frame->body.size, frame->body.data);
@@ -351,7 +359,11 @@ static void read_changes(exchange *ex) {
         ex->gw->changes_readers++;
         ex->gw->idle_exchanges++; /* it waits for most of its life, and keeps nobody out */
         ex->on_free = on_free;
-        ask(ex);
+        /* Otherwise `once` would end early on a node that lags. */
+        if (ex->params.min_index > 0 && !ex->params.has_branch)
+                backend_start_internal(ex, WAY_QUERY, READ_NONE, "SELECT 1", on_min_index);
+        else
+                ask(ex);
 }
 
 /* --- on and off -------------------------------------------------------------------------------- */

@@ -6,7 +6,7 @@
 #include "core/header_lines.h"
 #include "core/query.h"
 
-enum { RECONNECT_PAUSE_US = 50 * 1000 };
+enum { RECONNECT_PAUSE_US = 50 * 1000, FULL_PAUSE_US = 1000 * 1000 };
 
 #define NEW_EPOCH                                                                                                      \
         "{\"error\":\"the cluster was recovered by force, and may have lost changes: read the tables again\","         \
@@ -86,7 +86,7 @@ static void cut(stream *s) {
         if (s->has_begun)
                 http_answer_cut(detach(s));
         else
-                exchange_refuse(s->p, detach(s), RQ_EFULL);
+                exchange_refuse(s->p, detach(s), RQ_ENOMEM);
         destroy(s);
 }
 
@@ -134,6 +134,10 @@ static void on_piece(void *arg, rq_bytes piece) {
         s->is_writing = false;
         if (s->conn == NULL) {
                 destroy(s);
+        } else if (r == RQ_EFULL) {
+                s->call = call_cancel(s->call);
+                spool_done(&s->event);
+                rq_timer_set(&s->reconnect, FULL_PAUSE_US);
         } else if (r < 0) {
                 rq_log_warning("A change stream ends, because one of its lines cannot be buffered: %s", rq_err_text(r));
                 cut(s);
@@ -193,7 +197,7 @@ static void connect_to_node(void *arg) {
         }
         const call_request request = { .method = "GET", .target = rq_buf_bytes(&s->target),
                                        .fields = rq_buf_bytes(&s->fields), .mode = RETRY_READ, .flow = CALL_CHANGES,
-                                       .timeout_us = s->timeout_us, .has_no_position = true };
+                                       .timeout_us = s->timeout_us };
         if (r < 0 || call_start(s->p, &request, &handlers, s, &s->call) < 0)
                 cut(s);
 }
