@@ -140,6 +140,7 @@ ROOMS = {
     "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
     "store": ["read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
+    "proxy": ["hrana", "relay", "cluster", "upstream", "state", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",
                 "messages", "core"],
 }

@@ -6,8 +6,26 @@ cluster_nodes.py take it in place of a node. Append it to a Case's nodes to have
 
 import json
 import os
+import socket
 
-from rqnode import HOST, Node, free_port
+from rqnode import HOST, Client, HttpFailure, Node, free_port
+
+
+class UnixClient(Client):
+    """A Client on a Unix socket."""
+
+    def __init__(self, path, timeout=10.0):
+        super().__init__(80, timeout, "localhost")
+        self.path = path
+
+    def _connect(self, deadline):
+        if self._sock is None:
+            self._sock = socket.socket(socket.AF_UNIX)
+            try:
+                self._sock.connect(self.path)
+            except OSError as e:
+                self.close()
+                raise HttpFailure("not connected: %s" % e, sent=False) from None
 
 
 class Proxy(Node):

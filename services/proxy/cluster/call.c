@@ -421,7 +421,7 @@ static void advance(call *c, uint64_t now_us) {
                 return;
         }
         const int slot = try_send(c, now_us);
-        if (slot == ROSTER_LOST)
+        if (slot == ROSTER_LOST && c->handlers != NULL)
                 give_up(c, "the node that holds its state is lost");
         else if (slot == ROSTER_WAIT && (nodes_are_rejected(c->p->nodes) ||
                                          (c->request.mode == RETRY_LOOKUP && now_us - c->started_us > LOOKUP_WAIT_US)))

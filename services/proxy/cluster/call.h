@@ -60,7 +60,8 @@ typedef struct call_handlers {
         void (*on_drained)(void *arg);
 } call_handlers;
 
-/* handlers: static; NULL if nobody waits for the response. Errors: RQ_ENOMEM. */
+/* handlers: static. NULL: nobody waits for the response, so a pinned call waits for its node to come back.
+ * Errors: RQ_ENOMEM. */
 rq_err call_start(proxy *p, const call_request *request, const call_handlers *handlers, void *arg, call **ret_call);
 
 /* Ends a call; no handler follows. May be called from any handler. Accepts NULL, returns NULL. */

@@ -2,7 +2,7 @@
 #ifndef RQ_PROXY_HEADER_LINES_H
 #define RQ_PROXY_HEADER_LINES_H
 
-#include "base/bytes.h"
+#include "server/fields.h"
 
 typedef struct header_line {
         rq_bytes text;        /* with its end of line */
@@ -12,9 +12,10 @@ typedef struct header_line {
 /* Removes the next line from *lines. False: there is none. */
 bool header_next(rq_bytes *lines, header_line *ret_line);
 
-/* Ignores case. names: in lower case; the list ends with NULL. */
-bool header_is(const header_line *line, const char *name);
-bool header_is_any(const header_line *line, const char *const *names);
+/* Ignores case. name: in lower case. Inline, so that the length of a literal is a constant. */
+static inline bool header_is(const header_line *line, const char *name) {
+        return line->name.size == strlen(name) && field_equals_ignoring_case(line->name, rq_bytes_text(name));
+}
 
 /* The value of the last field of this name, which is the one that counts for a node. Empty: there is none. */
 rq_bytes header_value(rq_bytes lines, const char *name);

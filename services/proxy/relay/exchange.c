@@ -5,19 +5,22 @@
 
 enum { QUEUED_BYTES_MAX = 256 * 1024, FIELDS_BYTES = 2048 };
 
+static bool is_dropped(const header_line *line) {
+        if (header_is(line, "idempotency-key")) /* a node treats an empty key as none, and the request needs one */
+                return line->value.size == 0;
+        return header_is_hop_by_hop(line) || header_is(line, "accept-encoding") ||
+               header_is(line, "content-encoding") || header_is(line, "expect") ||
+               header_is(line, "sec-websocket-key") || header_is(line, "sec-websocket-protocol") ||
+               header_is(line, "sec-websocket-version") || header_is(line, "sec-websocket-extensions") ||
+               header_is(line, "x-rq-attempt") || header_is(line, "x-rq-deadline");
+}
+
 rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields) {
-        static const char *const dropped[] = { "accept-encoding", "content-encoding", "expect", "sec-websocket-key",
-                                               "sec-websocket-protocol", "sec-websocket-version",
-                                               "sec-websocket-extensions", "x-rq-attempt", "x-rq-deadline", NULL };
         rq_bytes lines = http_conn_header_lines(conn);
         const rq_err r = rq_buf_reserve(fields, lines.size);
-        for (header_line line; r >= 0 && header_next(&lines, &line);) {
-                /* A node treats an empty key as none, and the request must not go without one. */
-                const bool is_empty_key = line.value.size == 0 && header_is(&line, "idempotency-key");
-                if (header_is(&line, name) ||
-                    !(header_is_hop_by_hop(&line) || header_is_any(&line, dropped) || is_empty_key))
+        for (header_line line; r >= 0 && header_next(&lines, &line);)
+                if (!is_dropped(&line) || header_is(&line, name))
                         (void) rq_buf_append_bytes(fields, line.text);
-        }
         return r;
 }
 
@@ -85,12 +88,13 @@ static void respond_failure(http_conn *conn, const call_response *response) {
 
 bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, rq_bytes first, rq_bytes second) {
         char small[FIELDS_BYTES];
-        RQ_CLEANUP(rq_freep) char *large = NULL;
         if (response->failure != ERROR_NONE) {
                 respond_failure(conn, response);
                 return false;
         }
-        char *fields = response->fields.size < sizeof small ? small : (large = malloc(response->fields.size + 1));
+        const bool is_large = response->fields.size >= sizeof small;
+        RQ_CLEANUP(rq_freep) char *large = is_large ? malloc(response->fields.size + 1) : NULL;
+        char *fields = is_large ? large : small;
         if (fields == NULL) {
                 http_conn_set_data(conn, NULL);
                 http_answer_cut(conn);

@@ -69,7 +69,7 @@ static void learn_from_success(proxy *p, const traffic *t, const call_response *
                 (void) affinity_put(&p->owners, t->state_key, response->node, AFFINITY_OPEN);
 }
 
-/* If only the connection was lost, this releases the write lock without waiting for its timeout. */
+/* Releases the write lock without waiting for its timeout, if only the connection was lost or the node comes back. */
 static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
         call_request request = *failed;
         rq_bytes query;
@@ -77,6 +77,7 @@ static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
         query_split(t->target, &request.target, &query);
         request.method = "DELETE";
         request.body = (rq_bytes) {0};
+        request.mode = RETRY_READ;
         (void) call_start(p, &request, NULL, NULL, &c);
 }
 

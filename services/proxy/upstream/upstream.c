@@ -243,7 +243,7 @@ static rq_err open_connection(upstream_pool *pool, upstream **ret_upstream) {
                 return RQ_ENOMEM;
         const int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         if (fd < 0)
-                return rq_err_from_errno(errno);
+                return errno == EMFILE || errno == ENFILE ? RQ_EMFILE : RQ_EINVAL;
         set_options(fd);
         const bool has_failed = connect(fd, &a->any, a->any.sa_family == AF_INET ? sizeof a->v4 : sizeof a->v6) < 0 &&
                                 errno != EINPROGRESS;

@@ -53,7 +53,8 @@ typedef struct upstream_request {
         bool is_head;       /* the response has no body */
 } upstream_request;
 
-/* Sends a request on an idle or a new connection. Errors: RQ_ENOMEM, RQ_EMFILE. Others come through on_failed. */
+/* Sends a request on an idle or a new connection. Errors: RQ_ENOMEM, RQ_EMFILE, RQ_EINVAL (an unusable kind of
+ * address). Others come through on_failed. */
 rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const upstream_handlers *handlers, void *arg,
                      upstream **ret_upstream);
 
