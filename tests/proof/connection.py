@@ -31,6 +31,7 @@ class Connections:
     def __init__(self, is_rq, surprises):
         self.is_rq = is_rq
         self.surprises = surprises      # a Counter of answers that no fault explains
+        self.timeout = SERVER_TIMEOUT   # the parameter of each request
         self.clients = {}
 
     def text(self, node, method, target, body=None, headers=None, normal=()):

@@ -15,7 +15,7 @@ from check_bank import check_bank
 from check_lists import check_changes, check_lists, check_past, check_sets
 from check_registers import check_registers
 from check_transactions import check_transactions
-from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT, Connections, NoResult
+from connection import CLIENT_TIMEOUT, Connections, NoResult
 from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 ACCOUNTS, BALANCE = 8, 100
@@ -114,15 +114,16 @@ class Shared:
 class Worker:
     """One client, at one node or, if it roams, at changing ones. (If all roamed, all would soon wait for the one that is stopped.)"""
 
-    def __init__(self, number, shared, seed):
+    def __init__(self, number, shared, seed, nodes=None):
         self.number = number
+        self.nodes = nodes or shared.nodes
         self.shared = shared
         self.rng = random.Random("%d/%d" % (seed, number))
         self.connections = Connections(shared.is_rq, shared.surprises)
         self.history = []
         self.seq = 0
-        self.roams = number >= 2 * len(shared.nodes)
-        self.node = shared.nodes[number % len(shared.nodes)]
+        self.roams = number >= 2 * len(self.nodes)
+        self.node = self.nodes[number % len(self.nodes)]
         self.own = None                     # its last append to a list whose index it was told
         self.placed = []                    # its appends of the workload "past" whose indexes it was told
         self.session = None                 # (the session's text, the session's last append)
@@ -144,7 +145,7 @@ class Worker:
         return self.record(op, node, lambda op, node: self.send(op, node, timeout=timeout))
 
     def any_node(self):
-        return self.rng.choice(self.shared.nodes)
+        return self.rng.choice(self.nodes)
 
     def make(self, workload, kind):
         rng = self.rng
@@ -177,12 +178,15 @@ class Worker:
             self.shared.hints[op.key] = op.told if op.kind == READ else op.value
         return op
 
-    def send(self, op, node, params="", headers=None, more=(), timeout=SERVER_TIMEOUT):
+    def request(self, op, node, target, statements, headers):
+        return self.connections.post(node, target, statements, headers, NORMAL.get(op.kind, ()))
+
+    def send(self, op, node, params="", headers=None, more=(), timeout=None):
         """One request, which sets the outcome. more: statements behind op's. Returns the answer if it is a success."""
         op.node = node.node_id
         target = "/db/query?level=" + op.level if op.level else "/db/execute?raft_index" + "&transaction" * (op.kind == TRANSFER)
         try:
-            answer = self.connections.post(node, "%s&timeout=%s%s" % (target, timeout, params), [*statements(op), *more], headers, NORMAL.get(op.kind, ()))
+            answer = self.request(op, node, "%s&timeout=%s%s" % (target, timeout or self.connections.timeout, params), [*statements(op), *more], headers)
         except NoResult as e:
             # A lost result may have been that the swap wasn't done, or that the source couldn't pay.
             e.tell(op, FAILED if op.kind == PAST else UNKNOWN if e.outcome == ACKED and op.kind in (SWAP, TRANSFER) else None)
@@ -279,7 +283,7 @@ class Worker:
             e.tell(op, FAILED)
             oldest = re.search(r'"oldest": ?(\d+)', e.text)
             self.lacking |= {node} if oldest else set()
-            if len(self.lacking) == len(self.shared.nodes):
+            if len(self.lacking) == len(self.nodes):
                 self.place, self.lacking = int(oldest[1]), set()
             return
         lines = [line for line in map(json.loads, text.splitlines()) if "error" not in line]

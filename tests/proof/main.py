@@ -30,6 +30,7 @@ from nemesis import Clocks
 from replication.poor_links import tls_flags
 from report import write_report
 from rqnode import HttpFailure, NodeError, exit_on_sigterm
+from rqproxy import Proxy
 from trial import Trial
 
 BUILD = os.path.normpath(os.path.join(HERE, "../../build"))
@@ -47,6 +48,7 @@ def arguments():
     parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--clients", type=int, help="default: 3 a node")
+    parser.add_argument("--proxy", type=int, default=0, metavar="N", help="N more clients, which go through rq-proxy")
     parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
     parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all)")
     parser.add_argument("--only", action="append", default=[], help="only faults with this in their names")
@@ -63,7 +65,7 @@ def arguments():
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers, for example --flag=-raft-snap=100")
     args = parser.parse_args()
-    args.clients = args.clients or 3 * args.nodes
+    args.clients = (args.clients or 3 * args.nodes) + args.proxy
     possible = load.OF_RQLITE if args.rqlited else tuple(load.WORKLOADS)
     args.workloads = args.workloads or possible
     args.server = args.rqlited or args.rqd
@@ -71,6 +73,8 @@ def arguments():
         parser.error("rqlite has only these workloads: " + ", ".join(possible))
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
+    if args.proxy and (args.rqlited or args.witness):
+        parser.error("--proxy is for rq, without a witness")
     if args.long_writes and (args.rqlited or not bad_writes.has_compiler()):
         parser.error("--long-writes is for rq, and needs a C compiler")
     most_clients = 98 - args.nodes * args.long_writes
@@ -111,7 +115,10 @@ def set_up(args, stack, skipped):
         can("moving clocks", "a program in Go doesn't ask the C library for the time")
     for i, node in enumerate(cluster) if isinstance(disks, power.ForgetfulDisks) else ():
         node.command[:0] = disks.prefix(i)
-    return Trial(args, cluster, disks, clocks)
+    proxy = Proxy(args.rqd, cluster.nodes, args.dir) if args.proxy else None
+    if proxy:
+        stack.callback(proxy.kill_tree)
+    return Trial(args, cluster, disks, clocks, proxy)
 
 
 def conclude(args, trial, skipped):
@@ -129,7 +136,7 @@ def conclude(args, trial, skipped):
     command = shlex.join(["tests/prove", *sys.argv[1:], *(["--seed", str(args.seed)] if "--seed" not in sys.argv else [])])
     write_report(os.path.join(out, "report.html"), trial, " ".join(version.split()[:2]), command, verdicts, skipped)
     print("seed %d; the report and the histories: %s" % (args.seed, os.path.join(out, "report.html")))
-    for node in trial.cluster:
+    for node in filter(None, (*trial.cluster, trial.proxy)):
         shutil.copy(node.log_path, os.path.join(out, node.node_id + ".log"))
 
 
@@ -159,6 +166,8 @@ def main():
     if trial.load and trial.history():
         trial.summary()
         conclude(args, trial, skipped)
+    if trial.proxy:
+        trial.proxy.remove()
     if trial.tally.failed:
         trial.cluster.dump_logs()
         print("seed %d, data kept in %s" % (args.seed, " ".join(node.work_dir for node in trial.cluster)))

@@ -9,6 +9,7 @@ import time
 import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
+from check_availability import PROXY, check_availability, outages
 from check_bank import check_bank
 from check_lists import check_changes, check_lists, check_past, check_sets
 from check_registers import check_registers
@@ -424,6 +425,39 @@ class BankTest(CheckerTest):
 
     def test_account_missing(self):
         self.bad("bank", "torn", [], accounts={1: 200})
+
+
+class AvailabilityTest(unittest.TestCase):
+    def problems(self, faults, begin=10, end=11, text="503 no leader", kind=WRITE, how=""):
+        """A request through the proxy fails. The nodes serve requests at the times 5 and 20."""
+        failed = op(kind, begin, end, outcome=FAILED, level="")
+        failed.node, failed.text, failed.how = PROXY, text, how
+        history = [failed]
+        for node, at in itertools.product(("n1", "n2", "n3"), (5, 20)):
+            history.append(op(WRITE, at, at + 1, level=""))
+            history[-1].node = node
+        return check_availability(history, outages(faults, history), 1)[0]
+
+    def test_at_most_one_faulty_node(self):
+        self.assertTrue(self.problems([]))
+        self.assertTrue(self.problems([(["n1"], 9, 12), (["n1"], 10, 11)]))
+        self.assertTrue(self.problems([(["n1"], 9, 12), (["n2"], 1, 2), (["n3"], 12, 13)]))
+
+    def test_two_faulty_nodes(self):
+        self.assertFalse(self.problems([(["n1", "n2"], 9, 12)]))
+
+    def test_a_node_is_faulty_until_it_serves(self):
+        faults = [(["n1"], 9, 30), (["n2"], 6, 7)]
+        self.assertFalse(self.problems(faults))
+        self.assertTrue(self.problems(faults, 22, 23))
+
+    def test_only_autocommit(self):
+        self.assertFalse(self.problems([], kind=TRANSACTION, how="Hrana"))
+        self.assertTrue(self.problems([], kind=TRANSACTION, how="one request"))
+
+    def test_intended_errors(self):
+        self.assertFalse(self.problems([], text="200 CHECK constraint failed: bal >= 0"))
+        self.assertTrue(self.problems([], text="200 no such table: lst"))
 
 
 class DumpTest(unittest.TestCase):

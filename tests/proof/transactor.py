@@ -2,12 +2,12 @@
 
 import time
 
-from connection import SERVER_TIMEOUT, NoResult
+from connection import NoResult
 from history import ACKED, APPEND, FAILED, UNKNOWN
 
 TABLE = "CREATE TABLE txn(k INTEGER PRIMARY KEY, v TEXT NOT NULL)"
 # A transaction that only reads is as current as its level says.
-PARAMS = "level=linearizable&timeout=" + SERVER_TIMEOUT
+PARAMS = "level=linearizable&timeout="
 BREAKS = "INSERT INTO txn VALUES(-1, NULL)"
 ASK_AGAIN_SECONDS = 60.0
 
@@ -48,17 +48,17 @@ class Named:
         self.connections, self.node, self.path = connections, node, None
 
     def begin(self):
-        self.path = "/db/tx/" + self.connections.post(self.node, "/db/tx?" + PARAMS, None)["transaction"]
+        self.path = "/db/tx/" + self.connections.post(self.node, "/db/tx?" + PARAMS + self.connections.timeout, None)["transaction"]
 
     def run(self, sql):
-        return rows_of(self.connections.post(self.node, "%s?timeout=%s" % (self.path, SERVER_TIMEOUT), [sql], normal=(404,))["results"][0])
+        return rows_of(self.connections.post(self.node, "%s?timeout=%s" % (self.path, self.connections.timeout), [sql], normal=(404,))["results"][0])
 
     def commit(self):
         """It is sent again until the answer is definite, as the manual says."""
         deadline = time.monotonic() + ASK_AGAIN_SECONDS
         while True:
             try:
-                self.connections.post(self.node, "%s/commit?timeout=%s" % (self.path, SERVER_TIMEOUT), None, normal=(404, 409))
+                self.connections.post(self.node, "%s/commit?timeout=%s" % (self.path, self.connections.timeout), None, normal=(404, 409))
                 return
             except NoResult as e:
                 if e.status in (404, 409):
@@ -70,7 +70,7 @@ class Named:
 
     def roll_back(self):
         if self.path:
-            self.connections.text(self.node, "DELETE", "%s?timeout=%s" % (self.path, SERVER_TIMEOUT), normal=(404,))
+            self.connections.text(self.node, "DELETE", "%s?timeout=%s" % (self.path, self.connections.timeout), normal=(404,))
 
 
 class InSession:
@@ -81,7 +81,7 @@ class InSession:
 
     def run(self, sql):
         try:
-            answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS, "=" + self.state if self.state else ""), [sql], normal=(404,))
+            answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS + self.connections.timeout, "=" + self.state if self.state else ""), [sql], normal=(404,))
         except NoResult as e:
             if e.status == 404:     # the store has lost the transaction
                 raise Refusal(e.text, True) from None
@@ -105,7 +105,7 @@ class InStream(InSession):
 
     def run(self, sql):
         requests = [{"type": "execute", "stmt": {"sql": sql}}, *[{"type": "close"}] * (sql in ("COMMIT", "ROLLBACK"))]
-        answer = self.connections.post(self.node, "/v2/pipeline?" + PARAMS, {"baton": self.state, "requests": requests})
+        answer = self.connections.post(self.node, "/v2/pipeline?" + PARAMS + self.connections.timeout, {"baton": self.state, "requests": requests})
         self.state = answer.get("baton")
         result = answer["results"][0]
         if result["type"] != "ok":
@@ -146,7 +146,7 @@ def transact(connections, node, op, keeps):
 
 def _in_one_request(connections, node, op, keeps):
     try:
-        results = connections.post(node, "/db/request?transaction&" + PARAMS, [*map(statement, op.value), *[BREAKS] * (not keeps)])["results"]
+        results = connections.post(node, "/db/request?transaction&" + PARAMS + connections.timeout, [*map(statement, op.value), *[BREAKS] * (not keeps)])["results"]
         op.told = [answered(step, rows_of(results[n])) for n, step in enumerate(op.value)]
         rows_of(results[-1])
         op.outcome = ACKED

@@ -9,11 +9,13 @@ from collections import Counter
 from replication import bad_writes
 import differing
 import load
+from check_availability import PROXY, check_availability, outages
 from cluster_nodes import ask, dump, execute, query, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
 from history import ACKED, ADD, APPEND, FAILED, SWAP, TRANSFER, UNKNOWN, WRITE
 from nemesis import STOP_SECONDS_MAX, Nemesis
 from power import ForgetfulDisks
+from proxied import ProxiedWorker
 from rqnode import NodeError, Tally
 from uneven_writes import LongWrites, Reader
 
@@ -43,16 +45,18 @@ def compare_dumps(dumps):
 
 
 class Trial:
-    def __init__(self, args, cluster, disks, clocks):
+    def __init__(self, args, cluster, disks, clocks, proxy):
         self.args = args
         self.cluster = cluster
         self.full = cluster[:len(cluster) - args.witness]     # the nodes that have a database and take requests
         self.disks = disks
         self.clocks = clocks
+        self.proxy = proxy
         self.tally = Tally()
         self.rng = random.Random(args.seed)
         self.surprises = Counter()
         self.recovery = []
+        self.quiet = []             # the times at which all faults were over
         self.findings = {}          # workload: what its checker found
         self.failures = []          # all else that is wrong
         self.remarks = []
@@ -91,6 +95,11 @@ class Trial:
         *workers, self.prober = (load.Worker(i, shared, self.args.seed) for i in range(self.args.clients + 1))
         if self.args.long_writes:
             workers += [Reader(self.args.clients + 1 + i, shared, self.args.seed) for i in range(len(self.full))]
+        if self.proxy:
+            self.proxy.start()
+            self.proxy.wait_ready()
+            for worker in workers[self.args.clients - self.args.proxy:self.args.clients]:
+                workers[worker.number] = ProxiedWorker(worker.number, shared, self.args.seed, self.proxy)
         self.load = load.Load(workers, self.args.rate)
         self.begin = time.monotonic()
         self.load.start()
@@ -175,6 +184,7 @@ class Trial:
         for one in self.nemesis.differing[-1:]:
             self.check(one.over.is_set() or one.wait(HEALED_AFTER), "%s isn't healed %.0f s after all other faults have ended"
                        % (one.victim.node_id, HEALED_AFTER))
+        self.quiet.append(time.monotonic())
 
     # -- the end
 
@@ -219,6 +229,23 @@ class Trial:
                          % self.surprises.most_common(5))
         print("checked %d operations in %.1f s" % (len(history), time.monotonic() - begin))
 
+    def check_proxy(self):
+        def end_of(fault):
+            """A node whose content differs has its database replaced later."""
+            return next(at for at in self.quiet if at > fault.end) if fault.kind == "differing write" else fault.end
+        faults = [([node.node_id for node in fault.hit], fault.struck, end_of(fault)) for fault in self.nemesis.faults]
+        stalls = [(node.node_id, *times) for times in self.load.stalls for node in self.cluster]
+        history = self.history()
+        problems, judged = check_availability(history, outages(faults, history) + stalls, min(1, (len(self.cluster) - 1) // 2))
+        self.findings["availability"] = problems
+        self.tally.check(not problems, "availability: %d problems, first: %s" % (len(problems), "\n    ".join(problems[:5])))
+        count = Counter(op.outcome for op in history if op.node == PROXY)
+        print("through the proxy: %d acked, %d failed, %d unknown; %d autocommit requests while one node was faulty"
+              % (count[ACKED], count[FAILED], count[UNKNOWN], judged))
+        self.check(count[ACKED], "nothing was acknowledged through the proxy")
+        code = self.proxy.stop()
+        self.check(code == 0, "rq-proxy: exit code %s, last lines: %s" % (code, self.proxy.log()[-1000:]))
+
     def check_logs(self):
         differed = {one.victim for one in self.nemesis.differing}
         for node in self.cluster:
@@ -250,6 +277,8 @@ class Trial:
         rows = self.rows = self.same_content("in the end")
         if rows is not None:
             self.check_history(rows)
+        if self.proxy:
+            self.check_proxy()
         for one in self.nemesis.differing:
             self.check(not one.problems, "%d wrong values, first: %s" % (len(one.problems), one.problems[:1]))
         acked = sum(op.outcome == ACKED for op in self.history())

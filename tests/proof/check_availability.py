@@ -1,0 +1,50 @@
+"""rq-proxy's promise: no autocommit request fails while at most one node is faulty and a majority is up."""
+
+import bisect
+import math
+from collections import defaultdict
+
+from history import ACKED, CHANGES, CURRENT, PAST, TRANSACTION
+from transactor import ONE_REQUEST
+
+PROXY = "proxy"     # the `node` of an operation that went through it
+# Errors that the workloads cause themselves.
+INTENDED = ("CHECK constraint failed", "NOT NULL constraint failed")
+
+
+def outages(faults, history):
+    """(node, begin, end) for each fault, given as (nodes, begin, end). A node stays faulty until it has served a later request
+    that needs the leader."""
+    served = defaultdict(list)
+    for op in history:
+        if op.outcome == ACKED and op.kind != CHANGES and op.level in ("", *CURRENT):
+            served[op.node].append((op.begin, op.end))
+    for times in served.values():
+        times.sort()
+
+    def recovered(node, since):
+        at = bisect.bisect_left(served[node], (since,))
+        return min((end for _, end in served[node][at:at + 10]), default=math.inf)
+    return [(node, begin, recovered(node, end)) for nodes, begin, end in faults for node in nodes]
+
+
+def has_failed(op):
+    if op.kind in (PAST, CHANGES) and (op.text.startswith("410") or "no such table" in op.text):    # it is not kept
+        return False
+    return bool(op.text) and not any(text in op.text for text in INTENDED)
+
+
+def check_availability(history, faulty, tolerated):
+    """faulty: as outages() returns it. tolerated: 0 or 1 nodes. Returns the problems, and how many requests were judged while a
+    node was faulty."""
+    problems, judged = [], 0
+    for op in history:
+        if op.node != PROXY or (op.kind == TRANSACTION and op.how != ONE_REQUEST):
+            continue
+        nodes = {node for node, begin, end in faulty if begin < op.end and op.begin < end}
+        if len(nodes) > tolerated:
+            continue
+        judged += bool(nodes)
+        if has_failed(op):
+            problems.append("failed: %r (%s), with %s faulty: %s" % (op, op.how or op.workload, ", ".join(nodes) or "no node", op.text))
+    return problems, judged

@@ -1,0 +1,107 @@
+"""Clients that reach the cluster through rq-proxy, like an application with one address."""
+
+import copy
+import itertools
+
+import load
+from connection import CLIENT_TIMEOUT, Connections, NoResult
+from history import ACKED, APPEND, FAILED, LIST, TRANSFER, UNKNOWN
+from session.hrana_socket import Socket
+
+# The time that the proxy has for its retries. It is below the client's own limit.
+TIMEOUT = "15s"
+
+
+def hrana_statement(sql, *values):
+    args = [{"type": "integer" if isinstance(value, int) else "text", "value": str(value)} for value in values]
+    return {"stmt": {"sql": sql, "args": args}}
+
+
+def hrana_steps(statements):
+    """A transactional batch, as @libsql/client sends it."""
+    steps = [hrana_statement("BEGIN IMMEDIATE")]
+    for statement in (*statements, ["COMMIT"]):
+        steps.append({**hrana_statement(*statement), "condition": {"type": "ok", "step": len(steps) - 1}})
+    return [*steps, {**hrana_statement("ROLLBACK"), "condition": {"type": "not", "cond": {"type": "ok", "step": len(steps) - 1}}}]
+
+
+def api_result(result):
+    """A statement's result in the form of the HTTP API."""
+    values = [[int(cell["value"]) if cell["type"] == "integer" else cell["value"] for cell in row] for row in result["rows"]]
+    return {"values": values, "rows_affected": result["affected_row_count"], "last_insert_id": int(result.get("last_insert_rowid") or 0)}
+
+
+def api_error(error):
+    if error["code"].startswith("SQLITE_CONSTRAINT"):
+        return {"error": error["message"]}
+    raise NoResult(FAILED if error["code"] == "SQLITE_BUSY" else UNKNOWN, "%(code)s: %(message)s" % error)
+
+
+class SocketConnections(Connections):
+    """Runs Hrana's pipelines as streams of a WebSocket, which no fault of a node may close. A baton is a stream's id."""
+
+    def __init__(self, surprises):
+        super().__init__(True, surprises)
+        self.sockets, self.stream_ids = {}, itertools.count(1)
+
+    def post(self, node, target, body, headers=None, normal=()):
+        path, _, query = target.partition("?")
+        if path != "/v2/pipeline":
+            return super().post(node, target, body, headers, normal)
+        stream = body.get("baton") or next(self.stream_ids)
+        opening = [] if body.get("baton") else [{"type": "open_stream"}]
+        requests = [{"type": "close_stream"} if request["type"] == "close" else request for request in body["requests"]]
+        try:
+            if query not in self.sockets:
+                self.sockets[query] = Socket(node, timeout=CLIENT_TIMEOUT, path="/?" + query)
+                self.sockets[query].hello()
+            responses = self.sockets[query].ask(*({**request, "stream_id": stream} for request in opening + requests))[len(opening):]
+        except (OSError, ValueError) as e:
+            self.sockets.pop(query, None)
+            self.surprises["a WebSocket has ended: %r" % e] += 1
+            raise NoResult(UNKNOWN, repr(e)) from None
+        return {"baton": None if requests[-1]["type"] == "close_stream" else stream,
+                "results": [{"type": "error", "error": one} if "message" in one else {"type": "ok", "response": one} for one in responses]}
+
+
+class ProxiedWorker(load.Worker):
+    """Sends half of its plain requests in Hrana. Every other worker speaks Hrana over WebSockets."""
+
+    def __init__(self, number, shared, seed, proxy):
+        super().__init__(number, shared, seed, [proxy])
+        if number % 2:
+            self.connections = SocketConnections(shared.surprises)
+        self.connections.timeout = TIMEOUT
+        self.last_append = None
+
+    def request(self, op, node, target, statements, headers):
+        is_plain = op.workload in ("registers", "lists", "bank") and "min_index" not in target
+        if not is_plain or self.rng.random() < 0.5:
+            return super().request(op, node, target, statements, headers)
+        op.how = "Hrana through the proxy"
+        request = {"type": "batch", "batch": {"steps": hrana_steps(statements)}} if op.kind == TRANSFER else {"type": "execute", **hrana_statement(*statements[0])}
+        target = "/v2/pipeline?timeout=%s%s" % (TIMEOUT, "&level=" + op.level if op.level else "")
+        outcome = self.connections.post(node, target, {"requests": [request, {"type": "close"}]})["results"][0]
+        if outcome["type"] != "ok":
+            return {"results": [api_error(outcome["error"])]}
+        result = outcome["response"]["result"]
+        if op.kind != TRANSFER:
+            return {"results": [api_result(result)]}
+        errors = [error for error in result["step_errors"] if error]
+        return {"results": [api_error(errors[0])] if errors else [api_result(one) for one in result["step_results"][1:-2]]}
+
+    def record(self, op, node, run):
+        """After a retry, raft_index is the retry's. It is good for as_of, but the checkers would take it for the write's own."""
+        super().record(op, node, run)
+        if op.kind == APPEND:
+            self.placed[-1:] = map(copy.copy, self.placed[-1:])
+            op.index = None
+        return op
+
+    def _lists(self, op, node):
+        """At every level, a read finds the client's last write, although the client sends no min_index."""
+        if op.kind == LIST and self.last_append and self.rng.random() < 0.5:
+            op.key, op.expected, op.how = self.last_append.key, self.last_append.value, "the proxy"
+        self.send(op, node)
+        if op.kind == APPEND and op.outcome == ACKED:
+            self.last_append = op
