@@ -2,3 +2,6 @@
 if(CPACK_GENERATOR STREQUAL "RPM")
   set(CPACK_STRIP_FILES ON)
 endif()
+if(RQ_PACKAGE STREQUAL "proxy")
+  include(${CMAKE_CURRENT_LIST_DIR}/proxy/Pack.cmake)
+endif()

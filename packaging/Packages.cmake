@@ -1,4 +1,4 @@
-# The packages rq-server (deb with its debug symbols, rpm), from the one list of install() rules:
+# The packages rq-server and rq-proxy (deb with its debug symbols, rpm), from the one list of install() rules:
 # packaging/build-packages makes them. docs/decisions/0013 says why so.
 set(RQ_PACKAGE_VERSION "" CACHE STRING "Version of the packages; empty: the programs'")
 if(RQ_PACKAGE_VERSION)
@@ -28,6 +28,7 @@ install(FILES ${CMAKE_SOURCE_DIR}/packaging/load-balancers/haproxy.cfg ${CMAKE_S
         DESTINATION ${CMAKE_INSTALL_DATADIR}/rq-server/load-balancers)
 install(FILES ${CMAKE_SOURCE_DIR}/packaging/deb/lintian-overrides
         DESTINATION ${CMAKE_INSTALL_DATADIR}/lintian/overrides RENAME rq-server)
+include(${CMAKE_SOURCE_DIR}/packaging/proxy/Install.cmake)
 
 # Scripts know the version and since when the formats are readable.
 foreach(script deb/preinst deb/postinst deb/prerm deb/postrm deb/conffiles rpm/pre.sh rpm/post.sh rpm/preun.sh rpm/postun.sh)
@@ -35,6 +36,7 @@ foreach(script deb/preinst deb/postinst deb/prerm deb/postrm deb/conffiles rpm/p
 endforeach()
 
 set(CPACK_PACKAGE_NAME rq-server)
+set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};Unspecified;/") # all but the component "proxy"
 set(CPACK_PACKAGE_VERSION ${package_version})
 set(CPACK_PACKAGE_VENDOR "rq project")
 set(CPACK_PACKAGE_CONTACT "rq maintainers <rq@example.org>")

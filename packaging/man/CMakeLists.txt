@@ -23,7 +23,11 @@ foreach(page ${pages})
   # Without a time stamp: the same input gives the same bytes.
   add_custom_command(OUTPUT ${to}.gz COMMAND gzip -9nkf ${to} DEPENDS ${to} VERBATIM)
   list(APPEND made ${to}.gz)
-  install(FILES ${to}.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
+  set(component Unspecified)
+  if(program STREQUAL "rq-proxy")
+    set(component proxy)
+  endif()
+  install(FILES ${to}.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section} COMPONENT ${component})
 endforeach()
 
 set(completion ${CMAKE_BINARY_DIR}/completion)

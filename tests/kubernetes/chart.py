@@ -129,6 +129,23 @@ def check_rendering(t, chart):
         t.check(f.read() == plain(chart.render()[1]), "%s is what the chart makes: tests/kubernetes/chart.py --write" % os.path.relpath(MANIFESTS, ROOT))
 
 
+def check_sidecar(t, chart):
+    """The example for rq-proxy has Kubernetes' types, and fits the chart's image and addresses."""
+    with open(os.path.join(os.path.dirname(CHART), "proxy-sidecar.yaml"), encoding="utf-8") as f:
+        manifests, problem = chart.decode(f.read())
+    if not t.check(manifests and not problem, "the sidecar: %s" % problem):
+        return
+    pod = manifests[0]["spec"]["template"]["spec"]
+    proxy = pod["initContainers"][0]
+    nodes = next(m for m in chart.decode(chart.render()[1])[0] if m["kind"] == "StatefulSet")["spec"]
+    node = nodes["template"]["spec"]["containers"][0]
+    env = {e["name"]: e.get("value") for e in (*proxy["env"], *node["env"])}
+    urls = ["http://" + env["RQ_HTTP_ADV_ADDR"].replace("$(POD_NAME)", "rq-%d" % i) for i in range(nodes["replicas"])]
+    t.check(proxy["image"] == node["image"] and env["RQ_PROXY_NODES"].split(",") == urls, "the sidecar uses %s and %s" % (node["image"], urls))
+    mounts = {m["mountPath"]: m["name"] for m in proxy["volumeMounts"]}
+    t.check(mounts.get(env["RQ_PROXY_BUFFER_DIR"]) in {v["name"] for v in pod["volumes"]}, "the sidecar's buffers are on a volume")
+
+
 def check_monitor(t, chart):
     """The ServiceMonitor keeps rq's labels, can verify HTTPS, and yields a job that the alert rules match."""
     def monitor(*settings):
@@ -241,6 +258,7 @@ def main():
                 f.write(plain(chart.render()[1]))
             return 0
         check_rendering(t, chart)
+        check_sidecar(t, chart)
         check_monitor(t, chart)
         check_package(t, chart)
         check_fewer_nodes(t, chart)

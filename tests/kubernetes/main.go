@@ -27,6 +27,8 @@ func typeOf(version, kind string) any {
 	switch version + " " + kind {
 	case "apps/v1 StatefulSet":
 		return &appsv1.StatefulSet{}
+	case "apps/v1 Deployment":
+		return &appsv1.Deployment{}
 	case "rbac.authorization.k8s.io/v1 Role":
 		return &rbacv1.Role{}
 	case "rbac.authorization.k8s.io/v1 RoleBinding":

@@ -58,18 +58,21 @@ def digest(folder):
     return files
 
 
-def one(folder, ending):
-    names = [n for n in os.listdir(folder) if n.endswith(ending)]
+def files_in(folder, of_proxy=False):
+    return [name for name in sorted(os.listdir(folder)) if name.startswith("rq-proxy") == of_proxy]
+
+
+def one(folder, ending, of_proxy=False):
+    names = [n for n in files_in(folder, of_proxy) if n.endswith(ending)]
     if len(names) != 1:
         raise Failure("%s: not one %s: %s" % (folder, ending, names))
     return os.path.join(folder, names[0])
 
 
 def lint(new, tally):
-    deb = one(new, ".deb")
-    text = run("lintian", "--fail-on", "error,warning", "--pedantic", "--allow-root", deb, check=False)
+    text = run("lintian", "--fail-on", "error,warning", "--pedantic", "--allow-root", one(new, ".deb"), one(new, ".deb", True), check=False)
     tally.check(not [l for l in text.splitlines() if l[:2] in ("E:", "W:", "I:", "P:")], "lintian:\n%s" % text)
-    text = run("rpmlint", "-c", os.path.join(ROOT, "packaging/rpm/rpmlint.toml"), one(new, ".rpm"), check=False)
+    text = run("rpmlint", "-c", os.path.join(ROOT, "packaging/rpm/rpmlint.toml"), one(new, ".rpm"), one(new, ".rpm", True), check=False)
     tally.check("0 errors, 0 warnings" in text, "rpmlint:\n%s" % text[-2000:])
     tally.check("rq-server-dbgsym" in " ".join(os.listdir(new)), "no package of debug symbols")
     with tarfile.open(one(new, ".tar.gz")) as archive:
@@ -87,7 +90,7 @@ def reproduced(new, args, tally, work):
           env={"SOURCE_DATE_EPOCH": epoch, "RQ_COMMIT": run("git", "-C", ROOT, "rev-parse", "HEAD", check=False).strip()}) # the copy has no history
     shutil.rmtree(os.path.join(work, "again-build"))
     one, two = digest(new), digest(again)
-    tally.check(len(one) == 4 and any("dbgsym" in name for name in one), "packages: %s" % list(one))
+    tally.check(len(one) == 7 and any("dbgsym" in name for name in one), "packages: %s" % list(one))
     for name in sorted({*one, *two}):
         tally.check(one.get(name) == two.get(name), "not reproducible: %s: %s, %s" % (name, one.get(name), two.get(name)))
 
@@ -95,7 +98,7 @@ def reproduced(new, args, tally, work):
 def prepare_tree(args, packages, suite="", more=()):
     """The tree with what the packages depend on, and more: made once, then taken from the folder of an earlier run."""
     depends = ",".join(run("dpkg-deb", "-f", os.path.join(packages, name), "Depends").replace(" ", "").strip()
-                       for name in sorted(os.listdir(packages)) if name.endswith(".deb"))
+                       for name in files_in(packages) if name.endswith(".deb"))
     names = sorted({d.split("|")[0].split("(")[0] for d in depends.split(",")} - {"systemd"}) + ["rpm", "init-system-helpers", *more]
     key = hashlib.sha256(" ".join(["2", *names, suite]).encode()).hexdigest()[:12]
     tree = os.path.join(args.trees, key)
@@ -143,7 +146,7 @@ def build_old(args, out, work):
 
 def run_all(args, tally, work):
     new, old, both = os.path.join(args.build, "tested"), os.path.join(work, "old"), os.path.join(work, "both")
-    wanted = args.only.split(",") if args.only else ["lint", "node", "systems", "packages", "cluster"] + ["reproduced"] * args.long
+    wanted = args.only.split(",") if args.only else ["lint", "node", "proxy", "systems", "packages", "cluster"] + ["reproduced"] * args.long
     if not args.built:
         shutil.rmtree(new, ignore_errors=True)
         # Of a version that the one before can't read, for the test of a downgrade.
@@ -158,16 +161,16 @@ def run_all(args, tally, work):
         build_old(args, old, work)
     os.makedirs(both)
     for folder in (old, new):
-        for name in os.listdir(folder) if os.path.isdir(folder) else ():
+        for name in files_in(folder) if os.path.isdir(folder) else ():
             shutil.copy(os.path.join(folder, name), both)
     probe = os.path.join(work, "probe")
     run("gcc", "-O1", "-D_GNU_SOURCE", "-Wall", "-Werror", "-o", probe, os.path.join(HERE, "probe.c"))
-    import late_disk, one_node, package_cycles, systems, three_nodes
+    import late_disk, one_node, package_cycles, proxy_unit, systems, three_nodes
     if "systems" in wanted:
         for name, suite in OTHER_SYSTEMS.items():
             systems.test(name, bake(prepare_tree(args, new, suite), one(new, ".deb"), os.path.join(work, suite), tally), work, tally)
             shutil.rmtree(os.path.join(work, suite))
-    if not {"node", "packages", "cluster"} & set(wanted):
+    if not {"node", "proxy", "packages", "cluster"} & set(wanted):
         return
     for suite in [OTHER_SYSTEMS[args.system]] if args.system else ["", *OTHER_SYSTEMS.values()] if args.long else [""]:
         tree, place = prepare_tree(args, both, suite), tempfile.mkdtemp(prefix="", dir=work)
@@ -176,6 +179,8 @@ def run_all(args, tally, work):
             late_disk.test(baked, place, tally)
             one_node.test(baked, place, probe, tally, args.step)
             shutil.rmtree(baked)
+        if "proxy" in wanted:
+            proxy_unit.test(tree, place, new, tally)
         if "packages" in wanted:
             package_cycles.test(tree, place, both, tally)
         if "cluster" in wanted:
@@ -188,7 +193,7 @@ def main():
     parser.add_argument("--build", default=os.path.join(ROOT, "build-package"), help="build folder of the packages")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     parser.add_argument("--old", help="commit to build as the version before")
-    parser.add_argument("--only", help="of lint,node,systems,packages,cluster,reproduced")
+    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,reproduced")
     parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems, and check that a second build gives the same bytes")
     parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages and cluster on this system instead of the host's")
     parser.add_argument("--built", action="store_true", help="test the packages that --build-only has made")

@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from rqnode import Tally
 
 PROGRAMS = ("rqd", "rq-consensus", "rq-store", "rq-gateway", "rq-backup", "rq-discovery", "rq-cdc")
-PAGES = {"rqd.8", "rq-consensus.8", "rq-store.8", "rq-gateway.8", "rq-backup.8", "rq-discovery.8", "rq-cdc.8", "rqd-doctor.8", "rqsql.1", "rqctl.1", "rq.conf.5", "rq-auth.5"}
+PAGES = {"rqd.8", "rq-consensus.8", "rq-store.8", "rq-gateway.8", "rq-backup.8", "rq-discovery.8", "rq-cdc.8", "rqd-doctor.8", "rq-proxy.8", "rqsql.1", "rqctl.1", "rq.conf.5", "rq-auth.5"}
 
 
 def catalog(build):
@@ -97,6 +97,28 @@ def check_control(t, build):
     done = subprocess.run(["bash", "--norc", "-c", script], capture_output=True, text=True, check=False)
     t.check(done.stdout == "load logs\n" and not done.stderr, "bash completes a command: %r %r" % (done.stdout, done.stderr))
     t.check(subprocess.run(["zsh", "-n", os.path.join(root, "packaging/completion/_rqctl")], capture_output=True, check=False).returncode == 0, "zsh takes _rqctl")
+
+
+def check_proxy(t, build):
+    """rq-proxy: its page, completions and examples have the flags of --help."""
+    def read(*path):
+        with open(os.path.join(*path)) as f:
+            return f.read()
+    packaging = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../packaging")
+    shown = subprocess.run([os.path.join(build, "bin", "rq-proxy"), "--help"], capture_output=True, text=True, check=False).stdout
+    wanted = dict(re.findall(r"^  --?([a-z-]+).*\n.*?(?:\(default (\S+)\))?$", shown, re.M))
+    items = re.findall(r"^\.It Fl -?([a-z-]+)(.*?)(?=^\.It|^\.El)", read(build, "man/rq-proxy.8"), re.M | re.S)
+    listed = {name: "".join(re.findall(r"^Default: (\S+)\.$", text, re.M)) for name, text in items}
+    t.check(listed == wanted, "rq-proxy.8 and --help differ in %s" % sorted(listed.items() ^ wanted.items()))
+    bash_file, zsh_file, fish_file = (os.path.join(packaging, "completion", name) for name in ("rq-proxy.bash", "_rq-proxy", "rq-proxy.fish"))
+    for command in (["bash", "--norc", "-c", "source %s; COMP_WORDS=(rq-proxy -) COMP_CWORD=1; _rq_proxy; printf '%%s\\n' \"${COMPREPLY[@]}\"" % bash_file],
+                    ["zsh", "-f", "-c", "_arguments() { print -l -- $@ }; source " + zsh_file],
+                    ["fish", "--no-config", "-c", "source %s; complete -C 'rq-proxy -'" % fish_file]):
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        t.check(set(re.findall(r"^--?([a-z-]+)", done.stdout, re.M)) == set(wanted) and not done.stderr, "%s offers the flags of rq-proxy: %s" % (command[0], done))
+    for name in ("proxy/example.conf", "kubernetes/proxy-sidecar.yaml"):
+        used = {word.lower().replace("_", "-") for word in re.findall(r"RQ_PROXY_(\w+)", read(packaging, name))}
+        t.check(used <= {*wanted, "password"}, "%s sets only variables of rq-proxy: %s" % (name, sorted(used)))
 
 
 def check_fish(t, build):
@@ -232,6 +254,7 @@ def main():
     check_short_help(t, build)
     check_shell(t, build)
     check_control(t, build)
+    check_proxy(t, build)
     check_fish(t, build)
     check_form(t, build)
     with tempfile.TemporaryDirectory(prefix="rqtest-") as parent:

@@ -1,0 +1,16 @@
+# The files of the package rq-proxy. It is separate because it runs on applications' machines, which must not get a node.
+function(install_for_proxy source destination)
+  install(FILES ${source} DESTINATION ${destination} COMPONENT proxy ${ARGN})
+endfunction()
+
+install(TARGETS rq-proxy RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT proxy)
+install_for_proxy(systemd/rq-proxy@.service lib/systemd/system)
+install_for_proxy(systemd/rq-proxy@.socket lib/systemd/system)
+install_for_proxy(systemd/rq-proxy.sysusers lib/sysusers.d RENAME rq-proxy.conf)
+install_for_proxy(packaging/proxy/example.conf ${CMAKE_INSTALL_DATADIR}/rq-proxy)
+install_for_proxy(packaging/proxy/lintian-overrides ${CMAKE_INSTALL_DATADIR}/lintian/overrides RENAME rq-proxy)
+install_for_proxy(packaging/completion/rq-proxy.bash ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME rq-proxy)
+install_for_proxy(packaging/completion/rq-proxy.fish ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
+install_for_proxy(packaging/completion/_rq-proxy ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions)
+install_for_proxy(packaging/doc/copyright ${CMAKE_INSTALL_DATADIR}/doc/rq-proxy)
+install_for_proxy(${CMAKE_BINARY_DIR}/packaging/changelog.Debian.gz ${CMAKE_INSTALL_DATADIR}/doc/rq-proxy)
