@@ -446,7 +446,9 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
                 return is_gone && roster_is_lost(r, c->slot);
         if (c->node == c->request.node || c->request.mode == RETRY_ONCE)
                 return roster_is_lost(r, c->slot);
-        return n->state == NODE_REJECTED || roster_is_superseded(r, c->slot);
+        /* A request that has outlived one node already may be what overloads them, so it waits longer each time. */
+        const uint64_t wait_us = c->p->config->probe_timeout_us * 2 * c->retry.losses;
+        return n->state == NODE_REJECTED || (roster_is_superseded(r, c->slot) && now_us - n->since_us >= wait_us);
 }
 
 static void review(call *c, uint64_t now_us) {

@@ -144,13 +144,43 @@ static rq_bytes reason_of(const fetch *f) {
         return reason;
 }
 
+static bool reason_has(rq_bytes reason, const char *words) {
+        return memmem(reason.data, reason.size, words, strlen(words)) != NULL;
+}
+
+/* The readiness check is a read, which waits behind heavy queries. A hanging service looks the same, but a node that is
+ * cut off or lags names that as the reason. */
+static bool may_be_busy(rq_bytes reason) {
+        return reason_has(reason, "the read was not finished: timed out") ? !reason_has(reason, "waiting until")
+                                                                          : reason_has(reason, "too many reads");
+}
+
+static void start_request(node *n, int step);
+
+/* Reports the result of a verified node's readiness check, or starts the probe's next step. */
 static void report_readiness(node *n, bool leads) {
         const rq_bytes reason = reason_of(&n->probe);
-        if (n->vote.is_ready)
+        n->leads = leads;
+        if (n->vote.is_ready) {
                 report(n, NODE_HEALTHY, leads, "%s", "");
+        } else if (may_be_busy(reason)) {
+                if (!n->is_overdue)
+                        rq_timer_set(&n->timer, n->all->config->probe_timeout_us);
+                start_request(n, PROBE_SERVICES);
+        } else {
+                report(n, reason_has(reason, "being drained") ? NODE_DRAINING : NODE_UNREADY, false, "%.*s",
+                       (int) reason.size, reason.data);
+        }
+}
+
+/* A node whose consensus and store both tell their status is only busy. Its queries must not run on other nodes too. */
+static void report_services(node *n) {
+        json_t *store = json_loadb((const char *) n->probe.body.data, n->probe.body.size, 0, NULL);
+        if (json_object_get(json_object_get(store, "raft"), "term") != NULL && json_object_get(store, "queues") != NULL)
+                report(n, NODE_HEALTHY, n->leads, "%s", "");
         else
-                report(n, memmem(reason.data, reason.size, "being drained", 13) != NULL ? NODE_DRAINING : NODE_UNREADY,
-                       false, "%.*s", (int) reason.size, reason.data);
+                report(n, NODE_UNREADY, false, "its health check could not read the database in time");
+        json_decref(store);
 }
 
 /* --- probes ------------------------------------------------------------------- */
@@ -158,6 +188,8 @@ static void report_readiness(node *n, bool leads) {
 static void end_probe(node *n) {
         const node_state state = node_health(n)->state;
         const bool is_hurried = rq_clock_mono_us() < n->all->hurry_until_us && state != NODE_DOWN;
+        if (n->probe.upstream != NULL) /* its next step has started */
+                return;
         n->step = PROBE_IDLE;
         probe_soon(n, state == NODE_REJECTED && n->probe.status == 401 ? REJECTED_INTERVAL_US
                       : is_hurried                                     ? HURRIED_INTERVAL_US
@@ -183,7 +215,8 @@ static void forget_identity(node *n) {
 }
 
 static void start_request(node *n, int step) {
-        char target[64] = "/status?key=store.raft";
+        char target[64];
+        (void) snprintf(target, sizeof target, "/status?key=store%s", step == PROBE_IDENTITY ? ".raft" : "");
         /* The node gives up first, so that a gateway that waits for a leader does not count as silent. */
         if (step == PROBE_READINESS)
                 (void) snprintf(target, sizeof target, "/readyz?timeout=%" PRIu64 "ms",
@@ -314,10 +347,14 @@ static void on_probe_done(void *arg, const upstream_failure *failure) {
                 on_readiness(n);
                 return;
         }
-        n->has_vote = n->probe.status == 200 && read_identity_document(n);
-        n->is_anonymous = n->probe.status == 401;
-        elect(n);
-        judge_older_node(n);
+        if (n->step == PROBE_SERVICES) {
+                report_services(n);
+        } else {
+                n->has_vote = n->probe.status == 200 && read_identity_document(n);
+                n->is_anonymous = n->probe.status == 401;
+                elect(n);
+                judge_older_node(n);
+        }
         end_probe(n);
 }
 

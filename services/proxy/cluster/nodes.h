@@ -33,9 +33,10 @@ typedef struct node {
 
         fetch probe;
         rq_timer timer;
-        enum { PROBE_IDLE, PROBE_READINESS, PROBE_IDENTITY } step;
+        enum { PROBE_IDLE, PROBE_READINESS, PROBE_IDENTITY, PROBE_SERVICES } step;
         uint64_t probe_started_us;
         bool is_overdue;
+        bool leads;                   /* by the last readiness check */
         bool was_probed;              /* at all of its addresses */
         bool has_vote;                /* since it last failed to respond */
         bool is_anonymous;            /* an older version whose status the proxy may not read */

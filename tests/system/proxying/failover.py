@@ -255,6 +255,16 @@ def nodes_die_and_fall_silent(c):
     stops_cleanly(c, proxy)
 
 
+def a_busy_node_keeps_its_queries(c):
+    cluster, proxy = started(c, ("-probe-timeout", "3s"), [*PATIENT, "-db-max-ro-conns", "1"])
+    node = wait_for("the leader is used", LONG, lambda: proxy.current(cluster) is cluster.leader() and cluster.leader())
+    endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
+    c.at_once([(post, proxy, "/db/query?timeout=3s", endless)] * 2)
+    used = {entry["id"]: entry["requests"] for entry in proxy.status()["nodes"]}
+    c.check(proxy.status()["retries"] == 0, "%s is busy, and the requests went to %s: %s" % (node.node_id, used, proxy.log()))
+    stops_cleanly(c, proxy)
+
+
 def nodes_are_cut_off(c):
     network = cluster_net.Network(4)
     cluster = Cluster(c.args.rqd, 3, c.args.dir, network=network)
@@ -431,8 +441,8 @@ def rolling_upgrade_from_0_3(c):
 
 
 TESTS = [a_write_cut_at_every_byte, a_commit_cut_at_every_byte, a_late_copy_writes_nothing, a_lost_transaction_never_commits,
-         state_stays_with_its_node, nodes_die_and_fall_silent, nodes_are_cut_off, without_a_majority, members_are_replaced,
-         a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
+         state_stays_with_its_node, nodes_die_and_fall_silent, a_busy_node_keeps_its_queries, nodes_are_cut_off, without_a_majority,
+         members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
 
 
 def main():
