@@ -191,10 +191,16 @@ bool turn_take(exchange *ex, void (*again)(exchange *ex)) {
         return true;
 }
 
+/* A fence, or the question whether a commit happened. It can't conflict with the lock's holder, and often concerns that
+ * very transaction. */
+static bool has_only_key(const operation *op) {
+        return op->kind == EXCHANGE_CALL && op->statements.size == 0 && rq_uuid_is_zero(&op->interactive.id);
+}
+
 bool turn_wait(exchange *ex, void (*again)(exchange *ex)) {
         const write_turn *t = ex->gw->turn;
         if (!is_taken(t) || t->lets_go || rq_uuid_equal(&t->holder, &ex->op->interactive.id) ||
-            rq_clock_mono_us() >= ex->deadline_us || ex->gw->stopping)
+            rq_clock_mono_us() >= ex->deadline_us || ex->gw->stopping || has_only_key(ex->op))
                 return false;
         hold(ex, again);
         return true;
