@@ -321,6 +321,8 @@ static void put_entry(writer *w, uint32_t field) {
 /* --- answers --------------------------------------------------------------------------- */
 
 static writer writer_of(rq_buf *out, rq_bytes json) {
+        if (json.size == 0)
+                json = rq_bytes_text("");
         return (writer) { .out = out, .at = json.data, .end = json.data + json.size };
 }
 

@@ -28,13 +28,13 @@ bool baton_copy(rq_bytes text, char ret_baton[static BATON_BYTES]) {
 
 bool baton_has_transaction(const char *baton) { return baton[0] == 't'; }
 
-/* The session state is in "nSTATE.…" and in "t….STATE". */
+/* The session state is in "nSTATE.…" and in "t….STATE". It has only hexadecimal digits and minus signs. */
 bool baton_has_temporary(const char *baton) {
         const char *dot = strchr(baton, '.');
         if (dot == NULL)
                 return false;
         if (baton_has_transaction(baton))
-                return session_has_temporary(rq_bytes_text(dot + 1));
+                return session_has_temporary(rq_bytes_of(dot + 1, strspn(dot + 1, "-0123456789abcdefABCDEF")));
         return baton[0] == 'n' && session_has_temporary(rq_bytes_of(baton + 1, (size_t) (dot - baton - 1)));
 }
 

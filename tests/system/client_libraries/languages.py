@@ -371,6 +371,7 @@ console.log(await db.execute("SELECT 1"));
 
 def main():
     from client_libraries import connections    # which needs this file
+    from proxying.hrana_clients import clients_through_the_proxy
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", help="where packages and programs are kept (default: build/languages, build/setups)")
     parser.add_argument("--setups", action="store_true", help="the examples of ORMs and migration tools, and those for production, in place of the others")
@@ -382,8 +383,13 @@ def main():
         tests += (javascript_with_an_embedded_replica, javascript_when_a_node_dies, javascript_with_large_integers, javascript_with_an_authority,
                   python_with_an_authority, drizzle_kit)
     else:
-        tests += javascript_behind_a_load_balancer, *connections.TESTS
-    return cases.main(tests, cases.Case, args, lambda test: (connections.missing if test in connections.TESTS else missing)(test))
+        tests += javascript_behind_a_load_balancer, *connections.TESTS, clients_through_the_proxy
+
+    def skip(test):
+        if test is clients_through_the_proxy:
+            return connections.missing(connections.all_of_them)
+        return (connections.missing if test in connections.TESTS else missing)(test)
+    return cases.main(tests, cases.Case, args, skip)
 
 
 if __name__ == "__main__":

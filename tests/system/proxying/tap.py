@@ -14,15 +14,19 @@ class Faults:
         self.lock = threading.Lock()
         self.next = None        # ("request" or "response", the bytes that pass before the cut), or ("hold", 0)
         self.hit = False        # the message was longer than that
+        self.marker = b""
         self.held = None        # (node, request)
         self.requests = []
 
-    def arm(self, where, size=0):
-        self.next, self.hit = (where, size), False
+    def arm(self, where, size=0, marker=b""):
+        """Requests without the marker pass."""
+        self.marker, self.next, self.hit = marker, (where, size), False
 
     def take(self, request):
         with self.lock:
             self.requests.append(request)
+            if self.marker not in request:
+                return None, 0
             fault, self.next = self.next, None
         return fault or (None, 0)
 
