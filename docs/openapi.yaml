@@ -392,6 +392,7 @@ paths:
         - {$ref: '#/components/parameters/row_ids_only'}
         - {$ref: '#/components/parameters/once'}
         - {$ref: '#/components/parameters/changes_format'}
+        - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/Last-Event-ID'}
       responses:
         '200':
