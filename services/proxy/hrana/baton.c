@@ -1,7 +1,6 @@
 #include "hrana/baton.h"
 
 #include "base/hex.h"
-#include "database_mark.h"
 #include "session_notes.h"
 
 /* A sealed baton is 'p', the head in hexadecimal, and the node's baton. */
@@ -29,15 +28,14 @@ bool baton_copy(rq_bytes text, char ret_baton[static BATON_BYTES]) {
 
 bool baton_has_transaction(const char *baton) { return baton[0] == 't'; }
 
-/* The session state is in "nSTATE.…" and in "t….STATE". The mark of a named database follows either. */
+/* The session state is in "nSTATE.…" and in "t….STATE". It has only hexadecimal digits and minus signs, so it ends
+ * before the mark of a named database. */
 bool baton_has_temporary(const char *baton) {
         const char *dot = strchr(baton, '.');
         if (dot == NULL)
                 return false;
-        rq_bytes state = rq_bytes_text(dot + 1);
-        (void) database_mark_take(&state);
         if (baton_has_transaction(baton))
-                return session_has_temporary(state);
+                return session_has_temporary(rq_bytes_of(dot + 1, strspn(dot + 1, "-0123456789abcdefABCDEF")));
         return baton[0] == 'n' && session_has_temporary(rq_bytes_of(baton + 1, (size_t) (dot - baton - 1)));
 }
 
