@@ -84,6 +84,36 @@ def a_slow_database_gets_only_its_share(c):
         shutil.rmtree(directory)
 
 
+def a_crash_is_blamed_on_its_own_entry(c):
+    directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
+    try:
+        node = c.started(1, bad_writes.fragile(directory))[0]
+        client = sockets.connected(node)
+        slow, bad = client.create("slow"), client.create("bad")
+        execute(node, "CREATE TABLE t(v)")
+        release = "%s/release.%s" % (directory, node.mark)
+        for number in (slow, bad):
+            client.execute(number, "CREATE TABLE t(v)")
+        for number in (slow, 0):
+            client.begin_execute(number, "INSERT INTO t VALUES(fragile('hold %s/release'))" % directory)
+        wait_for("a write that is held", LONG, lambda: os.path.exists(release + ".running"))
+        for _ in range(2):
+            client.begin_execute(bad, "INSERT INTO t VALUES(fragile(13))")
+        client.begin_execute(bad, "INSERT INTO t VALUES('later')")
+        wait_for("the store to stop before the entry", LONG, lambda: "has ended this service twice" in node.log())
+        open(release, "w").close()
+        wait_for("the default database's write", LONG, lambda: query(node, "SELECT count(*) FROM t") == [(1,)])
+        wait_for("both entries to be left out", LONG, lambda: node.log().count("is left out, on all nodes") >= 2)
+        client.close()
+        client = sockets.connected(node)
+        client.execute(bad, "SELECT 1")
+        c.check(client.query(bad, "SELECT v FROM t") == [["later"]], "the database continues after its poison entries")
+        c.check(client.query(slow, "SELECT count(*) FROM t") == [[1]], "a write that ran during the crashes is applied")
+        client.close()
+    finally:
+        shutil.rmtree(directory)
+
+
 def a_full_database_takes_only_deletions(c):
     client = sockets.connected(c.started(1)[0])
     small, other = client.create("small", size_limit=100_000), client.create("other")
@@ -122,8 +152,8 @@ def writes_are_applied_once_across_kills_of_a_service(c):
     client.close()
 
 
-TESTS = [every_node_has_every_database_after_kills, a_slow_database_gets_only_its_share, a_full_database_takes_only_deletions,
-         writes_are_applied_once_across_kills_of_a_service]
+TESTS = [every_node_has_every_database_after_kills, a_slow_database_gets_only_its_share, a_crash_is_blamed_on_its_own_entry,
+         a_full_database_takes_only_deletions, writes_are_applied_once_across_kills_of_a_service]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
