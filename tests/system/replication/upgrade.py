@@ -26,6 +26,7 @@ from http_api import statement_codes
 from cluster_nodes import Cluster, Refused, ask, document, execute, led, query, raft_state, state_of, wait_for, wait_links
 from replication.graceful import Client
 from session.hrana import Stream, execute as step
+from http_api.lifecycle import is_gated
 from rqnode import Node, Tally, exit_on_sigterm, send_signal
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -414,6 +415,10 @@ def from_0_3(old, args, tally):
                 works_or_is_refused(one, tally)
                 keyed_failures(one, node.node_id)
                 if one is node:
+                    said = ask(node, "PUT", "/databases/shop", timeout=30.0)
+                    tally.check(is_gated(None) or (said.get("X-Rq-Error") == "UPGRADE_PENDING" and
+                                                   any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:])),
+                                "a new database is refused, and a member of version 0.3 is named: %d %r" % (said.status, said.body))
                     said = ask(node, "PUT", "/db/foreign-keys", timeout=30.0)
                     tally.check(said.status == 503 and any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:]),
                                 "a switch of foreign keys names a member of version 0.3: %d %r" % (said.status, said.body))
@@ -506,6 +511,9 @@ def services_of_0_3(old, args, tally):
                 node.start()
                 node.wait_ready(60.0)
                 found[outdated] = one_of_each_request(node)
+                said = ask(node, "POST", "/databases/shop/db/execute?timeout=200ms", ["CREATE TABLE stray(x)"], timeout=30.0)
+                tally.check(said.status != 200 and not query(node, "SELECT 1 FROM sqlite_schema WHERE name = 'stray'"),
+                            "with old %s, a write to a named database: %d %r" % (outdated, said.status, said.body))
             finally:
                 node.remove()
         for name, expected in found[()].items() if outdated else ():
