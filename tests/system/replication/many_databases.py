@@ -10,7 +10,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import database_sockets as sockets
-from cluster_nodes import execute, led, processes, query, signal_all, wait_for
+from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
 from replication import bad_writes
 
 LONG = 120.0
@@ -84,6 +84,38 @@ def a_slow_database_gets_only_its_share(c):
         shutil.rmtree(directory)
 
 
+def a_long_write_leaves_all_nodes_ready_and_other_databases_readable(c):
+    directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
+    try:
+        cluster = c.started(3, bad_writes.fragile(directory))
+        leader = led(cluster)
+        wait_for("a table", LONG, lambda: execute(leader, "CREATE TABLE IF NOT EXISTS t(v)"))
+        clients = [sockets.connected(node, "gateway") for node in cluster]
+        slow, other = clients[0].create("slow"), clients[0].create("other")
+        for number in (slow, other):
+            clients[0].execute(number, "CREATE TABLE t(v)")
+        releases = ["%s/release.%s" % (directory, node.mark) for node in cluster]
+        held = clients[0].begin_execute(slow, "INSERT INTO t VALUES(fragile('hold %s/release'))" % directory)
+        wait_for("the write to run on all nodes", LONG, lambda: all(os.path.exists(path + ".running") for path in releases))
+        for count, (node, client) in enumerate(zip(cluster, clients, strict=True), 1):
+            clients[-1].execute(other, "INSERT INTO t VALUES(1)")
+            execute(leader, "INSERT INTO t VALUES(1)")
+            c.check(ask(node, "GET", "/readyz?timeout=60s", timeout=LONG).status == 200, node.node_id + " is ready")
+            for name, level in (("weak", sockets.WEAK), ("linearizable", sockets.LINEARIZABLE), ("strong", sockets.STRONG)):
+                found = client.query(other, "SELECT count(*) FROM t", level)[0][0], query(node, "SELECT count(*) FROM t", name)[0][0]
+                c.check(found == (count, count), "%s reads on %s see %s rows" % (name, node.node_id, found))
+            c.check(client.query(slow, "SELECT count(*) FROM t", min_index=0) == [[0]], "level none reads the slow database")
+        c.check(not held.done.is_set(), "the write has been running all along")
+        for path in releases:
+            open(path, "w").close()
+        held.wait(LONG)
+        for client in clients:
+            c.check(client.query(slow, "SELECT count(*) FROM t", sockets.LINEARIZABLE) == [[1]], "each node has it in the end")
+            client.close()
+    finally:
+        shutil.rmtree(directory)
+
+
 def a_crash_is_blamed_on_its_own_entry(c):
     directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
     try:
@@ -153,7 +185,8 @@ def writes_are_applied_once_across_kills_of_a_service(c):
 
 
 TESTS = [every_node_has_every_database_after_kills, a_slow_database_gets_only_its_share, a_crash_is_blamed_on_its_own_entry,
-         a_full_database_takes_only_deletions, writes_are_applied_once_across_kills_of_a_service]
+         a_long_write_leaves_all_nodes_ready_and_other_databases_readable, a_full_database_takes_only_deletions,
+         writes_are_applied_once_across_kills_of_a_service]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
