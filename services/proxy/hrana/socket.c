@@ -27,7 +27,7 @@ static void refuse_hello(client_socket *s, const call_response *response, const 
         };
         RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
-        const bool is_transient = failure != NULL || error_code_effect(response->error) == EFFECT_RETRY;
+        const bool is_transient = failure != NULL || response->status == 503 || response->status == 429;
         if (failure == NULL && (response->status == 401 || response->status == 429))
                 failure = response->status == 401 ? &unauthorized : &slowed;
         rq_err r = socket_put_error(&error, response, failure);

@@ -78,7 +78,7 @@ rq_err socket_put_error(rq_buf *out, const call_response *response, const stream
                 return rq_buf_append_bytes(out, response->body);
         rq_bytes rest = response->body;
         const rq_bytes line = field_take(&rest, '\n');
-        const bool is_transient = error_code_effect(response->error) == EFFECT_RETRY;
+        const bool is_transient = response->status == 503 || response->status == 429;
         return hrana_error_append_text(out, line.size > 0 ? line : rq_bytes_text("the node refused the request"),
                                        is_transient ? "SQLITE_BUSY" : "SQLITE_ERROR", response->error);
 }

@@ -96,8 +96,9 @@ static void finish_whole(stream_call *c, const call_response *response) {
                 "database is locked: the transaction was lost with its node and rolled back. Run it again on a new "
                 "stream",
         };
-        if (response->error == ERROR_SESSION_EXPIRED && baton_has_transaction(c->from.baton) &&
-            !c->scope->is_session_url)
+        static const char expired[] = "\"code\":\"STREAM_EXPIRED\""; /* that version sends no X-Rq-Error */
+        if (response->status == 404 && baton_has_transaction(c->from.baton) && !c->scope->is_session_url &&
+            response->body.size > 0 && memmem(response->body.data, response->body.size, expired, strlen(expired)))
                 finish(c, NULL, &lost_transaction);
         else
                 finish(c, response, NULL);

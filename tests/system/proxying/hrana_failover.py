@@ -13,10 +13,11 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import PATIENT, execute as write, processes, query, signal_all, wait_for
+from cluster_nodes import PATIENT, Cluster, execute as write, processes, query, signal_all, wait_for, wait_links
 from proxying.failover import ALERT, CALM, LONG
 from proxying.hrana_case import Case, node_in_use
 from proxying.tap import Faults, Tap
+from replication.upgrade import RELEASED, build_released
 from session import hrana_protobuf, hrana_socket
 from session.hrana import Stream, batch, execute, value
 from session.hrana_socket import OPEN
@@ -318,10 +319,40 @@ def readers(c):
     c.check(codes(s.send(execute("ROLLBACK"), execute("SELECT 1"))) == [None] * 2, "the stream continues")
 
 
+def nodes_of_version_0_3(c):
+    """Streams move. A lost transaction ends its stream, and none of its statements runs in autocommit."""
+    cluster = Cluster(os.path.join(c.args.old or build_released(RELEASED["0.3"]), "rqd"), 3, c.args.dir, PATIENT)
+    c.nodes += cluster
+    cluster.start()
+    cluster.wait_ready()
+    wait_links(cluster)
+    front = c.front(list(cluster))
+    write(front, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
+    node, idle, lost = node_in_use(front, cluster), [kind(front) for kind in KINDS], [kind(front) for kind in KINDS]
+    for s in idle:
+        s.send({"type": "store_sql", "sql_id": 1, "sql": "INSERT INTO t(v) VALUES(?)"}, stored(1, "before"))
+    for s in lost:
+        s.send(execute("BEGIN"), execute("SELECT 1"), insert("lost"))
+    node.kill_tree()
+    for s in idle:
+        c.check(codes(s.send(stored(1, "after"))) == [None], "stored SQL")
+    for s, request in itertools.product(lost, (insert("lost"), execute("COMMIT"))):
+        said = s.encoding.error(s.answer(request).body) if isinstance(s, Stream) else s.send(request)[0]
+        c.check(said.get("code") == BUSY, "a lost transaction: %s" % said)
+    c.check(values(front) == ["before"] * len(KINDS) + ["after"] * len(KINDS), "the rows: %s" % values(front))
+
+
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--stride", type=int, default=29, help="bytes between two cuts of a connection")
-    return cases.main((streams_across_a_kill, streams_across_a_pause, cuts_of_autocommit, cuts_of_commit, retries_at_another_node, lost_responses, without_a_majority, readers), Case, parser.parse_args())
+    parser.add_argument("--old", help="the directory of version 0.3's programs (default: built from its commit)")
+    args = parser.parse_args()
+
+    def skip(test):
+        is_missing = test is nodes_of_version_0_3 and not args.old and build_released(RELEASED["0.3"]) is None
+        return "version 0.3 is not in this clone" if is_missing else None
+    return cases.main((streams_across_a_kill, streams_across_a_pause, cuts_of_autocommit, cuts_of_commit, retries_at_another_node, lost_responses,
+                       without_a_majority, readers, nodes_of_version_0_3), Case, args, skip)
 
 
 if __name__ == "__main__":
