@@ -32,6 +32,7 @@ class Connections:
         self.is_rq = is_rq
         self.surprises = surprises      # a Counter of answers that no fault explains
         self.timeout = SERVER_TIMEOUT   # the parameter of each request
+        self.lost = (404,)              # the statuses of a request whose transaction is gone
         self.clients = {}
 
     def text(self, node, method, target, body=None, headers=None, normal=()):

@@ -71,7 +71,7 @@ class ProxiedWorker(load.Worker):
         super().__init__(number, shared, seed, [proxy])
         if number % 2:
             self.connections = SocketConnections(shared.surprises)
-        self.connections.timeout = TIMEOUT
+        self.connections.timeout, self.connections.lost = TIMEOUT, (404, 409)
         self.last_append = None
 
     def request(self, op, node, target, statements, headers):

@@ -51,7 +51,7 @@ class Named:
         self.path = "/db/tx/" + self.connections.post(self.node, "/db/tx?" + PARAMS + self.connections.timeout, None)["transaction"]
 
     def run(self, sql):
-        return rows_of(self.connections.post(self.node, "%s?timeout=%s" % (self.path, self.connections.timeout), [sql], normal=(404,))["results"][0])
+        return rows_of(self.connections.post(self.node, "%s?timeout=%s" % (self.path, self.connections.timeout), [sql], normal=self.connections.lost)["results"][0])
 
     def commit(self):
         """It is sent again until the answer is definite, as the manual says."""
@@ -70,7 +70,7 @@ class Named:
 
     def roll_back(self):
         if self.path:
-            self.connections.text(self.node, "DELETE", "%s?timeout=%s" % (self.path, self.connections.timeout), normal=(404,))
+            self.connections.text(self.node, "DELETE", "%s?timeout=%s" % (self.path, self.connections.timeout), normal=self.connections.lost)
 
 
 class InSession:
@@ -81,9 +81,9 @@ class InSession:
 
     def run(self, sql):
         try:
-            answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS + self.connections.timeout, "=" + self.state if self.state else ""), [sql], normal=(404,))
+            answer = self.connections.post(self.node, "/db/request?%s&session%s" % (PARAMS + self.connections.timeout, "=" + self.state if self.state else ""), [sql], normal=self.connections.lost)
         except NoResult as e:
-            if e.status == 404:     # the store has lost the transaction
+            if e.status in self.connections.lost:
                 raise Refusal(e.text, True) from None
             raise
         self.state = answer["session"]
