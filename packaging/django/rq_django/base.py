@@ -6,7 +6,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from django.core.exceptions import ImproperlyConfigured
-from django.db.backends.sqlite3 import base, features
+from django.db.backends.sqlite3 import base, features, introspection
 from django.utils.asyncio import async_unsafe
 
 from . import dbapi
@@ -46,12 +46,19 @@ class DatabaseFeatures(features.DatabaseFeatures):
     supports_json_field = True
 
 
+class DatabaseIntrospection(introspection.DatabaseIntrospection):
+    def get_table_list(self, cursor: Any) -> Any:
+        """Leaves out internal tables, such as rq's idempotency records."""
+        return [table for table in super().get_table_list(cursor) if not table.name.startswith("sqlite_")]
+
+
 class DatabaseWrapper(base.DatabaseWrapper):
     # The vendor stays "sqlite", so that Django and other packages generate SQLite's SQL.
     display_name = "rq"
     client_class = DatabaseClient  # type: ignore[assignment]
     creation_class = DatabaseCreation  # type: ignore[assignment]
     features_class = DatabaseFeatures
+    introspection_class = DatabaseIntrospection
     ops_class = DatabaseOperations
 
     init_commands: list[str]

@@ -1,11 +1,13 @@
 """Tests of what rq_django adds to Django's SQLite backend, compared with that backend: python backend_tests.py URL [TEST...]."""
 
+import base64
 import datetime as dt
 import decimal
 import os
 import sqlite3
 import sys
 import unittest
+import urllib.request
 import zoneinfo
 
 import django
@@ -154,6 +156,12 @@ class Connections(WithTable):
         with self.assertRaisesRegex(ImproperlyConfigured, "left unchanged"):
             other().creation._destroy_test_db(URL, 0)
         self.assertEqual(Event.objects.count(), 1)
+
+    def test_idempotency_records_are_no_table(self):
+        credentials = base64.b64encode("{USER}:{PASSWORD}".format(**RQ).encode()).decode()
+        headers = {"Idempotency-Key": "one", "Authorization": "Basic " + credentials}
+        urllib.request.urlopen(urllib.request.Request(URL + "/db/execute", b'["DELETE FROM tests_event"]', headers)).close()
+        self.assertEqual(connection.introspection.table_names(), ["tests_event"])
 
     def test_dbshell(self):
         connection.client.runshell(["INSERT INTO tests_event(id) VALUES(3)"])

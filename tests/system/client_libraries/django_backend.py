@@ -10,17 +10,21 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import tarfile
 import tempfile
+import threading
 import tomllib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import rqproxy
 from client_libraries.clients import run
+from client_libraries.connections import PROGRAMS, Program
 from client_libraries.languages import Balancer
-from cluster_nodes import Cluster, query, wait_for
+from cluster_nodes import Cluster, execute, led, processes, query, signal_all, wait_for
 from http_api.http_tls import make_certificates
 from rqnode import NodeError
 
@@ -112,6 +116,52 @@ def behind_a_round_robin_balancer(c):
     c.check(not said and query(cluster[0], "SELECT count(*) FROM t") == [(3,)], said[-600:])
 
 
+def through_the_proxy(c):
+    """What one Django connection keeps and loses when its node is killed."""
+    cluster = c.started(3)
+    proxy = rqproxy.started(c, cluster, "-probe-timeout", "5s")
+    execute(proxy, "CREATE TABLE t(v)", "CREATE TABLE parent(id INTEGER PRIMARY KEY)", "CREATE TABLE child(id REFERENCES parent)")
+    django = Program("t", [sys.executable, os.path.join(PROGRAMS, "django_engine.py")], c.args.work, proxy.url)
+
+    def killed_during(line):
+        """The error of this statement, whose node dies before it responds."""
+        node, said = wait_for("a node in use", 60, lambda: proxy.current(cluster)), []
+        signal_all(processes(node, "rq-store"), signal.SIGSTOP)
+        asking = threading.Thread(target=lambda: said.append(django.ask(line)[1]))
+        asking.start()
+        wait_for("the request at the node", 60, lambda: said or b"/pipeline" in node.client().request("GET", "/requests").body)
+        node.kill_tree()
+        asking.join()
+        node.start()
+        cluster.wait_ready()
+        led(cluster)
+        return said[0]
+
+    def count(value):
+        return query(proxy, "SELECT count(*) FROM t WHERE v = '%s'" % value)[0][0]
+
+    try:
+        c.need(django.runs("SELECT 1"), django.refused)
+        said = killed_during(django.insert("autocommit"))
+        c.check(not said and count("autocommit") == 1, "a statement outside atomic() is applied once: " + said)
+        c.check("IntegrityError" in django.ask("INSERT INTO child VALUES(1)")[1], "the connection still enforces foreign keys")
+
+        c.need(django.runs(*django.begin, django.insert("lost")), django.refused)
+        said = killed_during(django.insert("lost"))
+        c.check("OperationalError database is locked" in said, "atomic() fails: " + said)
+        c.check(not django.runs(django.insert("lost")) and not django.runs("commit") and count("lost") == 0, "it leaves nothing, even if the error is ignored")
+
+        c.need(django.runs(*django.begin, django.insert("commit")), "the connection works again: " + django.refused)
+        said = killed_during("commit")
+        c.check(count("commit") == (0 if said else 1) and (not said or "database is locked" in said), "a commit reports its true outcome: " + said)
+
+        c.need(django.runs("CREATE TEMP TABLE scratch(a)", "INSERT INTO scratch VALUES(1)"), django.refused)
+        said = killed_during("SELECT * FROM scratch")
+        c.check("OperationalError" in said and not django.runs("SELECT 1"), "a connection with temporary tables is lost: " + said)
+    finally:
+        django.end()
+
+
 def django_tests():
     """The directory of Django's tests."""
     if not CACHE.exists():
@@ -143,7 +193,8 @@ def djangos_tests_as_on_sqlite(c):
         node.wait_ready()
     with open(os.path.join(SOURCES, "known_failures.toml"), "rb") as f:
         known = {test: group for group in tomllib.load(f)["failure"] for test in group["tests"]}
-    ours, theirs = outcomes(c, ["http://" + node.address() for node in nodes]), outcomes(c, [])
+    servers = [rqproxy.started(c, [node], "-probe-timeout", "30s") for node in nodes] if c.args.proxy else nodes
+    ours, theirs = outcomes(c, ["http://" + server.address() for server in servers]), outcomes(c, [])
     # SQLite skips some classes that need several connections. A skipped class has one entry, for its setUpClass.
     absent = [test for test in theirs if test not in ours and theirs[test][0] != "skipped"]
     c.check(not absent, "tests that didn't run on rq: %s" % absent)
@@ -164,13 +215,14 @@ def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/rq_django"), help="where the package is installed")
     parser.add_argument("--long", action="store_true", help="all of Django's migrations, admin and transaction tests, and those of dates and expressions")
+    parser.add_argument("--proxy", action="store_true", help="run Django's tests through rq-proxy")
     parser.add_argument("--label", action="append", help="run these of Django's tests instead")
     args = parser.parse_args()
     args.work = os.path.abspath(args.work)
     os.environ["PYTHONPATH"] = args.work + os.pathsep + SOURCES
     args.label = args.label or (LONG if args.long else SHORT)
     args.only = args.only and ["from_a_path", *args.only]
-    tests = [installs_from_a_path, installs_from_a_git_url, own_tests, with_a_private_ca, behind_a_round_robin_balancer, djangos_tests_as_on_sqlite]
+    tests = [installs_from_a_path, installs_from_a_git_url, own_tests, with_a_private_ca, behind_a_round_robin_balancer, through_the_proxy, djangos_tests_as_on_sqlite]
     return cases.main(tests, cases.Case, args)
 
 
