@@ -214,7 +214,7 @@ def djangos_tests_as_on_sqlite(c):
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/rq_django"), help="where the package is installed")
-    parser.add_argument("--long", action="store_true", help="all of Django's migrations, admin and transaction tests, and those of dates and expressions")
+    parser.add_argument("--long", action="store_true", help="all of Django's migrations, admin and transaction tests, those of dates and expressions, and more setups")
     parser.add_argument("--proxy", action="store_true", help="run Django's tests through rq-proxy")
     parser.add_argument("--label", action="append", help="run these of Django's tests instead")
     args = parser.parse_args()
@@ -222,7 +222,9 @@ def main():
     os.environ["PYTHONPATH"] = args.work + os.pathsep + SOURCES
     args.label = args.label or (LONG if args.long else SHORT)
     args.only = args.only and ["from_a_path", *args.only]
-    tests = [installs_from_a_path, installs_from_a_git_url, own_tests, with_a_private_ca, behind_a_round_robin_balancer, through_the_proxy, djangos_tests_as_on_sqlite]
+    tests = [installs_from_a_path, own_tests, through_the_proxy, djangos_tests_as_on_sqlite]
+    if args.long:
+        tests += [installs_from_a_git_url, with_a_private_ca, behind_a_round_robin_balancer]
     return cases.main(tests, cases.Case, args)
 
 
