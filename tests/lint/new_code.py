@@ -59,8 +59,12 @@ def without_cleanup_variables(output: str, source: str) -> str:
 
 
 def include_flags(path: pathlib.Path, commands: list[dict[str, str]]) -> list[str]:
-    """A header borrows the flags of a source with a similar name, which may belong to another service. Adds those of a source next to it."""
-    neighbor = next((c for c in commands if path.suffix == ".h" and pathlib.Path(c["file"]).parent == path.parent), {})
+    """A header borrows the flags of a source with a similar name, which may belong to another service. Adds those of a source next to it.
+    Fuzzers are not in this build either: fuzz_SERVICE_NAME.c gets the flags of that service."""
+    home = path.parent if path.suffix == ".h" else None
+    if path.parent.name == "fuzz" and path.name.startswith("fuzz_") and path.suffix == ".c":
+        home = path.parents[2] / "services" / path.stem.split("_")[1]
+    neighbor = next((c for c in commands if pathlib.Path(c["file"]).parent == home), {})
     return ["--extra-arg=" + word for word in shlex.split(neighbor.get("command", "")) if word.startswith("-I")]
 
 
