@@ -15,6 +15,7 @@ enum {
         SMALL_BODY_BYTES   = 16 * 1024,
         ANSWER_BYTES_MAX   = 1024 * 1024,
         TEXT_BYTES         = 512,
+        DATABASES_MINOR    = 17,
         STEP_BUDGET        = 1000000,       /* of a write: it is a small one */
 };
 #define READ_US  (UINT64_C(10) * 1000 * 1000)
@@ -28,6 +29,7 @@ struct node_requests {
         bool ready, leads;
         rq_uuid cluster_id;
         uint64_t request_id;      /* the last one */
+        uint64_t database;
         bool busy;
         rq_buf answer;
         rq_timer patience;
@@ -133,9 +135,11 @@ static rq_err begin(node_requests *n, ipc_dealer *to, ipc_type type, rq_bytes bo
 static rq_err propose(node_requests *n, record_kind kind, rq_bytes payload, uint64_t patience_us) {
         uint8_t packed[64];
         Rq__Propose body = RQ__PROPOSE__INIT;
-        if (!node_requests_is_ready(n))
+        if (!node_requests_is_ready(n) ||
+            ((kind == RECORD_CATALOG || n->database != 0) && !node_requests_knows_databases(n)))
                 return RQ_EAGAIN;
         body.kind = kind;
+        body.database = kind == RECORD_CATALOG ? 0 : n->database;
         body.timeout_us = patience_us / 2; /* consensus knows what became of it: it has the first word */
         body.step_budget = STEP_BUDGET;
         rq_assert(rq__propose__get_packed_size(&body) <= sizeof packed);
@@ -149,25 +153,61 @@ static Rq__Statement statement_of(const char *sql) {
         return statement;
 }
 
+static rq_err ask_store(node_requests *n, Rq__Request *query) {
+        query->credit_bytes = ANSWER_BYTES_MAX;
+        RQ_CLEANUP(rq_freep) uint8_t *packed = malloc(rq__request__get_packed_size(query));
+        if (packed == NULL)
+                return RQ_ENOMEM;
+        const size_t size = rq__request__pack(query, packed);
+        n->request_id++;
+        return begin(n, n->store, IPC_QUERY, (rq_bytes) {0}, rq_bytes_of(packed, size), READ_US);
+}
+
+void node_requests_use(node_requests *n, uint64_t database) { n->database = database; }
+
+bool node_requests_knows_databases(const node_requests *n) {
+        return ipc_dealer_protocol_minor(n->store) >= DATABASES_MINOR &&
+               ipc_dealer_protocol_minor(n->consensus) >= DATABASES_MINOR;
+}
+
+rq_err node_requests_catalog(node_requests *n, const char *name) {
+        Rq__CatalogQuery catalog = RQ__CATALOG_QUERY__INIT;
+        Rq__Request query = RQ__REQUEST__INIT;
+        if (name != NULL)
+                catalog.name = (char *) (uintptr_t) name;
+        query.kind = RQ__REQUEST__KIND__CATALOG;
+        query.catalog = &catalog;
+        return ask_store(n, &query);
+}
+
 rq_err node_requests_read(node_requests *n, const char *sql) {
         Rq__Statement statement = statement_of(sql), *statements = &statement;
         Rq__Request query = RQ__REQUEST__INIT;
         query.kind = RQ__REQUEST__KIND__READ; /* a store of version 0.3 reads this request alike */
         query.n_statements = 1;
         query.statements = &statements;
-        query.credit_bytes = ANSWER_BYTES_MAX;
-        RQ_CLEANUP(rq_freep) uint8_t *packed = malloc(rq__request__get_packed_size(&query));
-        if (packed == NULL)
-                return RQ_ENOMEM;
-        const size_t size = rq__request__pack(&query, packed);
-        n->request_id++;
-        return begin(n, n->store, IPC_QUERY, (rq_bytes) {0}, rq_bytes_of(packed, size), READ_US);
+        query.database = n->database;
+        return n->database == 0 || node_requests_knows_databases(n) ? ask_store(n, &query) : RQ_EAGAIN;
 }
 
-rq_err node_requests_entry(node_requests *n, Rq__SqlEntry *entry) {
+static Rq__Origin next_origin(node_requests *n) {
         Rq__Origin origin = RQ__ORIGIN__INIT;
         origin.incarnation = (ProtobufCBinaryData) { .data = n->incarnation.bytes, .len = RQ_UUID_BYTES };
         origin.request_id = ++n->request_id;
+        return origin;
+}
+
+rq_err node_requests_change(node_requests *n, Rq__CatalogChange *change) {
+        Rq__Origin origin = next_origin(n);
+        change->origin = &origin;
+        RQ_CLEANUP(rq_freep) uint8_t *packed = malloc(rq__catalog_change__get_packed_size(change));
+        const size_t size = packed != NULL ? rq__catalog_change__pack(change, packed) : 0;
+        change->origin = NULL;
+        return packed == NULL ? RQ_ENOMEM : propose(n, RECORD_CATALOG, rq_bytes_of(packed, size), WRITE_US);
+}
+
+rq_err node_requests_entry(node_requests *n, Rq__SqlEntry *entry) {
+        Rq__Origin origin = next_origin(n);
         entry->origin = &origin;
         RQ_CLEANUP(rq_freep) uint8_t *packed = malloc(rq__sql_entry__get_packed_size(entry));
         const size_t size = packed != NULL ? rq__sql_entry__pack(entry, packed) : 0;

@@ -3,6 +3,7 @@
 #ifndef RQ_NODE_REQUESTS_H
 #define RQ_NODE_REQUESTS_H
 
+#include "catalog.pb-c.h"
 #include "error_code.h"
 #include "ipc/ipc_frame.h"
 #include "load_chunk.h"
@@ -43,11 +44,20 @@ bool node_requests_leads(const node_requests *n);
 void node_requests_step_down(node_requests *n, const char *node_id);
 const rq_uuid *node_requests_cluster(const node_requests *n); /* once a leader is known */
 
+/* The number of the database that later reads, writes and loads are for; at first 0, the default database. */
+void node_requests_use(node_requests *n, uint64_t database);
+/* Whether both services know named databases. The store's version is known from its first answer on. */
+bool node_requests_knows_databases(const node_requests *n);
+
 /* Errors of all: RQ_EAGAIN (not ready), RQ_ENOMEM, RQ_EFULL: nothing was begun. */
 rq_err node_requests_read(node_requests *n, const char *sql);   /* of the node's own database, as it is */
 rq_err node_requests_status(node_requests *n); /* the document of rq-consensus */
 rq_err node_requests_write(node_requests *n, const char *sql);
 rq_err node_requests_entry(node_requests *n, Rq__SqlEntry *entry); /* its origin is filled in here */
+/* The answer is a Catalog: of all databases or, with a name, of that live one. It is the node's own, as it is.
+ * An older store gives something that catalog_unpack() refuses. */
+rq_err node_requests_catalog(node_requests *n, const char *name);
+rq_err node_requests_change(node_requests *n, Rq__CatalogChange *change); /* the answer is a CatalogResult */
 /* Incarnation and request id are filled in here. */
 rq_err node_requests_load(node_requests *n, const load_chunk *chunk, rq_bytes data);
 rq_err node_requests_abort_load(node_requests *n, uint64_t group);

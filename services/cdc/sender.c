@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "catalog.h"
 #include "feed/change_feed.h"
 #include "log/log.h"
 #include "log/log_fields.h"
@@ -34,7 +35,9 @@ typedef struct sent_body {
         uint64_t count, ms; /* lines, and when the oldest was committed */
 } sent_body;
 
-typedef enum request { ASKS_NOTHING, ASKS_PLACE, ASKS_SWITCH, ASKS_MARK, ASKS_MEMBERS, ASKS_HANDOVER } request;
+typedef enum request {
+        ASKS_NOTHING, ASKS_DATABASE, ASKS_PLACE, ASKS_SWITCH, ASKS_MARK, ASKS_MEMBERS, ASKS_HANDOVER,
+} request;
 
 struct sender {
         sender_options o;
@@ -45,6 +48,9 @@ struct sender {
         rq_timer again;       /* for what failed, and for a body that may still grow */
         rq_timer tick;        /* tells the view, and marks the place when that is due */
         uint64_t mark_due_us;
+        uint64_t database;    /* its number */
+        bool knows_database;  /* that number is current */
+        bool missed_database; /* the name had no database for a while, or another one */
         request asked;        /* of the node; one at a time */
         change_place from;    /* what the store is asked for next */
         change_place marked, asked_mark;
@@ -65,6 +71,7 @@ struct sender {
 };
 
 static void step(sender *s);
+static void stop_sending(sender *s);
 
 static bool has_body(const sender *s) {
         const size_t count = change_queue_count(&s->queue);
@@ -134,7 +141,7 @@ static void on_tick(void *arg) {
                 ask_place(s); /* whether it still stands there */
         }
         if (has_enough(s))
-                change_feed_ask(s->feed, s->from, FEED_LOOK); /* to know how far behind it is */
+                change_feed_ask(s->feed, s->database, s->from, FEED_LOOK); /* to know how far behind it is */
         s->o.on_change(s->o.arg);
 }
 
@@ -152,6 +159,8 @@ static void begin(sender *s, const noted_place *noted) {
         s->cluster = *cluster;
         s->noted = *noted;
         s->noted.place = place;
+        if (RQ_TAKE(s->missed_database, false) && place.index == 0)
+                s->noted.is_others = true; /* it may have had writes before its changes were switched on */
         s->handover_until_us = s->handovers = 0;
         s->from = s->view.delivered = place;
         s->marked = noted->place;
@@ -174,11 +183,45 @@ static void settle(sender *s) {
         s->o.on_change(s->o.arg);
 }
 
+static void ask_database(sender *s) {
+        if (s->asked != ASKS_NOTHING)
+                return;
+        if (node_requests_catalog(s->node, s->o.config->database) >= 0)
+                s->asked = ASKS_DATABASE;
+        else
+                rq_timer_set(&s->again, AGAIN_US);
+}
+
+/* The node doesn't wait for a database that is missing: it must be ready before that can be created. */
+static bool use_database(sender *s, const node_answer *answer) {
+        RQ_CLEANUP(catalog_done) database_catalog found = {0};
+        const bool is_read = answer->outcome == NODE_ANSWERED && catalog_unpack(answer->data, &found) >= 0;
+        if (is_read && found.count > 0) {
+                s->missed_database |= s->database != 0 && s->database != found.entries[0].number;
+                s->database = found.entries[0].number;
+                s->knows_database = true;
+                s->view.problem[0] = '\0';
+                node_requests_use(s->node, s->database);
+                return true;
+        }
+        if (is_read && s->view.problem[0] == '\0') {
+                (void) snprintf(s->view.problem, sizeof s->view.problem, "there is no database \"%s\"",
+                                s->o.config->database);
+                rq_log_event(LOG_WARNING, RQ_MSG_CDC_FAILED, "No changes are sent: %s. Create it, or correct "
+                                                             "-cdc-config", s->view.problem);
+                s->missed_database = s->view.settled = true;
+                s->o.on_change(s->o.arg);
+        }
+        rq_timer_set(&s->again, AGAIN_US);
+        return false;
+}
+
 /* True: it is time for the next step; else the timer is set. */
 static bool use_place(sender *s, const node_answer *answer) {
         noted_place noted;
         if (answer->outcome != NODE_ANSWERED ||
             !noted_place_read(answer->data, answer->error, node_requests_cluster(s->node), &noted)) {
+                s->knows_database = s->knows_database && s->view.sends;
                 rq_timer_set(&s->again, AGAIN_US);
                 return s->view.sends;
         }
@@ -237,7 +280,9 @@ static void on_node_answer(void *arg, const node_answer *answer) {
         const request was = s->asked;
         bool goes_on = true;
         s->asked = ASKS_NOTHING;
-        if (was == ASKS_PLACE)
+        if (was == ASKS_DATABASE)
+                goes_on = use_database(s, answer);
+        else if (was == ASKS_PLACE)
                 goes_on = use_place(s, answer);
         else if (was == ASKS_SWITCH)
                 goes_on = use_switch(s, answer);
@@ -276,7 +321,11 @@ static bool begins_anew(const sender *s) { return s->noted.is_others && s->from.
 static rq_err tell_gap(sender *s, uint64_t oldest) {
         RQ_CLEANUP(rq_buf_done) rq_buf line = {0};
         const uint64_t first = s->from.index, last = oldest > first ? oldest - 1 : first;
-        if (begins_anew(s))
+        if (begins_anew(s) && s->database != 0)
+                rq_log_event(LOG_ERR, RQ_MSG_CDC_GAP, "The database \"%s\" was created or restored, and its earlier "
+                                                      "changes cannot be sent: read the tables anew",
+                             s->o.config->database);
+        else if (begins_anew(s))
                 rq_log_event(LOG_ERR, RQ_MSG_CDC_GAP,
                              "This cluster was made from the database of another one, whose last changes may never "
                              "have been sent: read the tables anew");
@@ -308,6 +357,12 @@ static rq_err take(sender *s, const change_feed_answer *answer) {
 
 static void on_changes(void *arg, const change_feed_answer *answer) {
         sender *s = arg;
+        if (answer->outcome == FEED_NO_DATABASE || answer->outcome == FEED_RETRY) {
+                if (answer->outcome == FEED_NO_DATABASE)
+                        stop_sending(s);
+                rq_timer_set(&s->again, AGAIN_US);
+                return;
+        }
         s->view.applied = answer->applied;
         if (answer->outcome == FEED_LOOKED) {
                 step(s);
@@ -440,10 +495,8 @@ static void on_delivery(void *arg) {
 
 /* --- what to do now --------------------------------------------------------------------------------- */
 
-static void pause_sending(sender *s) {
-        if (!s->view.sends)
-                return;
-        s->view.sends = false;
+static void stop_sending(sender *s) {
+        s->view.sends = s->knows_database = false;
         rq_timer_cancel(&s->tick);
         change_feed_forget(s->feed);
         change_queue_done(&s->queue);
@@ -451,6 +504,12 @@ static void pause_sending(sender *s) {
                 delivery_cancel(s->delivery);
         s->is_stale = true;
         s->view.problem[0] = '\0';
+}
+
+static void pause_sending(sender *s) {
+        if (!s->view.sends)
+                return;
+        stop_sending(s);
         rq_log_notice(node_requests_leads(s->node) ? "No changes are sent while a service of this node restarts"
                                                    : "This node leads no more: another one sends the changes");
         s->o.on_change(s->o.arg);
@@ -462,12 +521,17 @@ static void step(sender *s) {
                 pause_sending(s);
                 return;
         }
+        if (s->o.config->database != NULL && !s->knows_database) {
+                ask_database(s);
+                return;
+        }
         if (!s->view.sends) {
                 ask_place(s);
                 return;
         }
         if (!has_enough(s))
-                change_feed_ask(s->feed, s->from, s->view.settled ? FEED_WAIT : FEED_NOW);
+                change_feed_ask(s->feed, s->database, s->from,
+                                s->view.settled && !begins_anew(s) ? FEED_WAIT : FEED_NOW);
         send_next(s);
 }
 

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "catalog.h"
 #include "config/pattern.h"
 #include "json/settings.h"
 
@@ -68,6 +69,18 @@ static rq_err read_filter(values *v, cdc_config *c) {
                                       (const char *) why.data);
         c->filters = r >= 0;
         return r;
+}
+
+static rq_err read_database(values *v, cdc_config *c) {
+        const rq_err r = value_text(v, "database", &c->database);
+        if (r < 0 || c->database == NULL)
+                return r;
+        if (!database_name_is_valid(c->database))
+                return value_complain(v, "database", "must have 1 to %d of the characters a-z, 0-9, - and _",
+                                      DATABASE_NAME_BYTES_MAX);
+        if (strcmp(c->database, DEFAULT_DATABASE_NAME) == 0)
+                free(RQ_TAKE(c->database, NULL));
+        return RQ_OK;
 }
 
 static rq_err read_tls(values *outer, cdc_config *c) {
@@ -143,6 +156,8 @@ static rq_err read_keys(values *v, cdc_config *c) {
         if (r >= 0)
                 r = value_text(v, "signature_key_file", &c->signature_key_file);
         if (r >= 0)
+                r = read_database(v, c);
+        if (r >= 0)
                 r = read_filter(v, c);
         if (r >= 0)
                 r = read_tls(v, c);
@@ -186,7 +201,7 @@ cdc_config *cdc_config_free(cdc_config *c) {
         if (c == NULL)
                 return NULL;
         char *const texts[] = { c->endpoint, c->shown, c->warning, c->service_id, c->ca_file, c->cert_file,
-                                c->key_file, c->server_name, c->signature_key_file };
+                                c->key_file, c->server_name, c->signature_key_file, c->database };
         for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
                 free(texts[i]);
         if (c->filters)

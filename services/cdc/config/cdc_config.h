@@ -17,6 +17,7 @@ typedef struct cdc_config {
         char *shown;                 /* the same without what is secret */
         char *warning;               /* for the log; NULL: none */
         char *service_id;
+        char *database;              /* its name; NULL: the default database */
         bool row_ids_only, all_events;
         bool filters;                /* only tables that table_filter matches */
         regex_t table_filter;

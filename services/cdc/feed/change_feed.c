@@ -22,6 +22,15 @@ struct change_feed {
         rq_buf lines;
 };
 
+static feed_outcome outcome_of(const change_feed *f, Rq__Changes__Outcome outcome) {
+        return outcome == RQ__CHANGES__OUTCOME__OFF           ? FEED_OFF
+               : outcome == RQ__CHANGES__OUTCOME__GONE        ? FEED_GONE
+               : outcome == RQ__CHANGES__OUTCOME__NO_DATABASE ? FEED_NO_DATABASE
+               : outcome == RQ__CHANGES__OUTCOME__RETRY       ? FEED_RETRY
+               : f->looks                                     ? FEED_LOOKED
+                                                              : FEED_READ;
+}
+
 static rq_err on_changes(void *arg, const ipc_frame *frame) {
         change_feed *f = arg;
         Rq__Changes *m = rq__changes__unpack(NULL, frame->body.size, frame->body.data);
@@ -29,10 +38,7 @@ static rq_err on_changes(void *arg, const ipc_frame *frame) {
                 return RQ_EPROTO;
         const bool is_last = !m->more, is_known = f->asked && frame->request_id == f->request_id;
         change_feed_answer answer = {
-                .outcome = m->outcome == RQ__CHANGES__OUTCOME__OFF    ? FEED_OFF
-                           : m->outcome == RQ__CHANGES__OUTCOME__GONE ? FEED_GONE
-                           : f->looks                                 ? FEED_LOOKED
-                                                                      : FEED_READ,
+                .outcome = outcome_of(f, m->outcome),
                 .next = { .index = m->next_index, .sequence = m->next_sequence },
                 .oldest = m->oldest_index, .applied = m->applied_index, .lines = frame->payload,
         };
@@ -71,11 +77,12 @@ static void on_down(void *arg, ipc_role peer) {
         tell_link(f);
 }
 
-void change_feed_ask(change_feed *f, change_place from, feed_question question) {
+void change_feed_ask(change_feed *f, uint64_t database, change_place from, feed_question question) {
         uint8_t packed[SMALL_BODY_BYTES];
         Rq__ChangesRead body = RQ__CHANGES_READ__INIT;
         if (f->asked || !ipc_dealer_is_up(f->store))
                 return;
+        body.database = database;
         body.from_index = from.index;
         body.from_sequence = from.sequence;
         body.max_bytes = ASKED_BYTES;

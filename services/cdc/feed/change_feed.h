@@ -8,8 +8,10 @@
 
 typedef struct change_feed change_feed;
 
+typedef enum feed_outcome { FEED_READ, FEED_OFF, FEED_GONE, FEED_LOOKED, FEED_NO_DATABASE, FEED_RETRY } feed_outcome;
+
 typedef struct change_feed_answer {
-        enum { FEED_READ, FEED_OFF, FEED_GONE, FEED_LOOKED } outcome;
+        feed_outcome outcome;
         rq_bytes lines;      /* borrowed */
         change_place next;   /* where to go on */
         uint64_t oldest;     /* the first entry whose changes are there */
@@ -36,7 +38,7 @@ typedef enum feed_question {
 } feed_question;
 
 /* Asks for changes from there on. No effect while a question is open or the store can't be asked. */
-void change_feed_ask(change_feed *f, change_place from, feed_question question);
+void change_feed_ask(change_feed *f, uint64_t database, change_place from, feed_question question);
 void change_feed_forget(change_feed *f); /* the answer to what was asked isn't wanted any more */
 
 #endif
