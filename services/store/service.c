@@ -135,6 +135,11 @@ static bool fetch_position(store *s, store_state *ret_from) {
         return true;
 }
 
+/* Of any database, since they share the log. */
+static uint64_t forgotten_us(const store *s) {
+        return s->db.forgotten_us > s->named_history.forgotten_us ? s->db.forgotten_us : s->named_history.forgotten_us;
+}
+
 static void fetch_if_wanted(store *s) {
         store_state from;
         if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->reopening || !fetch_position(s, &from))
@@ -144,7 +149,7 @@ static void fetch_if_wanted(store *s) {
         s->told_checkpoint_index = router_floor_index(s->router);
         s->told_disk_full = false; /* FETCH doesn't tell it */
         send_fetch(s->consensus, &from, s->told_checkpoint_index, s->db.wanted_index, s->out, &s->profile,
-                   s->db.forgotten_us);
+                   forgotten_us(s));
         if (s->is_moved) /* consensus responds with MISFIT if the database doesn't belong to its log */
                 reads_alone_soon(s->reads);
         s->is_moved = false;
@@ -299,7 +304,7 @@ static void tell_applied(void *arg) {
         router_position at;
         applied_report report = {
                 .state = &s->db.state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
-                .forgotten_us = s->db.forgotten_us, .profile = &s->profile,
+                .forgotten_us = forgotten_us(s), .profile = &s->profile,
         };
         s->tell_pending = false;
         s->told_checkpoint_index = report.checkpoint_index;
@@ -588,7 +593,7 @@ static void watch(void *arg, database *d) {
 static void forget_aside(const store *s) {
         if (s->consensus != NULL && s->commit_index > 0 && s->db.state.index >= s->commit_index &&
             s->db.wanted_index == 0 && s->misfit[0] == '\0')
-                aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), s->db.forgotten_us,
+                aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), forgotten_us(s),
                              s->db.state.history ? s->config.files.history_us : 0);
 }
 
@@ -598,6 +603,8 @@ static void on_tick(void *arg) {
                 watch(s, &s->db);
                 registry_visit(s->registry, watch, s);
                 router_tick(s->router);
+                if (!s->stopping && named_history_tick(&s->named_history, s->router, s->config.files.history_us))
+                        tell_applied_soon(s, true);
                 horizon_tick(s->horizon);
         }
         results_tick(s->results);

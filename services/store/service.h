@@ -10,6 +10,7 @@
 #include "gateways.h"
 #include "ipc/ipc_endpoint.h"
 #include "reads.h"
+#include "named_history.h"
 #include "registry/router.h"
 #include "results.h"
 #include "service/service.h"
@@ -31,6 +32,7 @@ typedef struct store {
         router *router;
         registry *registry;      /* the router's: the named databases */
         registry_summary named;  /* their conditions, as of the last APPLIED */
+        named_history named_history;
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         reads *reads;
         horizon *horizon;

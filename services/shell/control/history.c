@@ -1,6 +1,7 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
 #include "control/control.h"
+#include "core/answer_tree.h"
 #include "result_outline.h"
 
 static bool ask(control *c, const char *method, const char *path, const char *body) {
@@ -29,11 +30,40 @@ void control_history_off(control *c, int count, char **words) {
                 control_done(c, "History is off, and has been deleted.");
 }
 
+/* The list is 404 below a database's base URL, and on a node of an older version. */
+static bool vacuum_all(control *c) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        bool vacuumed = ask(c, "POST", "db/execute?timeout=24h", "[\"VACUUM\"]");
+        http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_bytes_text("databases") }, &answer);
+        if (answer.status != 200) {
+                if (answer.status != 404)
+                        session_refused(&c->s, &answer, true);
+                return vacuumed && answer.status == 404;
+        }
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *list = NULL;
+        (void) answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &list);
+        const json_value *live = json_member(list, "databases");
+        if (live == NULL || live->first == NULL)
+                return false;
+        for (const json_value *named = live->first->next; named != NULL && !http_cancelled; named = named->next) {
+                const json_value *name = json_member(named, "name");
+                char path[160];
+                if (name == NULL)
+                        return false;
+                (void) snprintf(path, sizeof path, "databases/%.*s/db/execute?timeout=24h", (int) name->text.size,
+                                (const char *) name->text.data);
+                c->s.failed = false;
+                vacuumed = ask(c, "POST", path, "[\"VACUUM\"]") && vacuumed;
+        }
+        return vacuumed;
+}
+
 /* Deleted rows stay in the free pages of the database until a VACUUM. The past is forgotten also if that fails. */
 void control_history_forget(control *c, int count, char **words) {
         (void) count;
         (void) words;
-        const bool vacuumed = ask(c, "POST", "db/execute?timeout=24h", "[\"VACUUM\"]");
+        const bool vacuumed = vacuum_all(c);
         c->s.failed = false;
         if (http_cancelled || !ask(c, "POST", "db/history/forget", ""))
                 c->s.failed = true;

@@ -355,7 +355,8 @@ static void advance(const applier *a, batch *b, const record *rec, const entry_o
         const uint64_t idle_entries = state->idle_entries + (rec->header.index - state->index);
         const bool marked = outcome_mark_is_due(rec->header.index, rec->header.clock_us, state->clock_us);
         if ((rec->header.kind == RECORD_SQL && outcome->changes != CHANGES_DELIVERED) ||
-            rec->header.kind == RECORD_LOAD_CHUNK)
+            rec->header.kind == RECORD_LOAD_CHUNK ||
+            (record_is_marker(&rec->header) && !a->options.named && marker_outcome(&rec->header) != MARKER_NO_CHANGE))
                 state->idle_entries = 0;
         else
                 state->idle_entries = idle_entries < UINT32_MAX ? (uint32_t) idle_entries : UINT32_MAX;

@@ -8,6 +8,9 @@
 static inline bool record_kind_is_marker(uint8_t kind) { return kind == RECORD_CATALOG || kind == RECORD_DATABASE; }
 static inline bool record_is_marker(const record_header *h) { return record_kind_is_marker(h->kind); }
 
+/* In place of an outcome: the record changes no content, so it makes no backup due. */
+enum { MARKER_NO_CHANGE = 1 };
+
 /* The hash of a catalog change's outcome. */
 static inline uint64_t marker_outcome(const record_header *h) { return h->chunk_hash; }
 /* The database is to be copied at this point, for the fork whose number is the marker's index. */

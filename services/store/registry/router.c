@@ -8,8 +8,12 @@
 #include "disk/catalog_file.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "log_entry.pb-c.h"
 #include "registry/durable_catalog.h"
 #include "registry/router_results.h"
+#include "wire.h"
+
+enum { STATEMENTS_FIELD = 16, HISTORY_FIELD = 25, ONLY_DEFAULT_FIELD = 50, OPERATION_FIELD = 2 };
 
 struct router {
         registry_events events; /* the service's */
@@ -201,7 +205,46 @@ static rq_err route_inner(router *r, const record_header *header, const database
         const rq_err e = catalog_entry_takes(entry, inner->kind)
                                  ? registry_queue(r->registry, entry, &unwrapped, inner->body)
                                  : router_result_no_database(&r->results, &r->disk_uuid, header->index, inner);
-        return e < 0 ? e : marker_append(&r->for_main, header, 0, false);
+        const uint64_t outcome = inner->kind == RECORD_DIGEST ? MARKER_NO_CHANGE : 0;
+        return e < 0 ? e : marker_append(&r->for_main, header, outcome, false);
+}
+
+/* Whether this SqlEntry of the default database erases the history of the whole cluster. */
+static bool forgets_everywhere(rq_bytes entry) {
+        bool forgets = false;
+        uint32_t field;
+        uint64_t number = 0;
+        rq_bytes bytes;
+        for (size_t at = 0; at < entry.size;) {
+                if (!wire_get_field(entry, &at, &field, &number, &bytes) || field == STATEMENTS_FIELD ||
+                    (field == ONLY_DEFAULT_FIELD && number != 0))
+                        return false;
+                if (field == HISTORY_FIELD)
+                        forgets = number == RQ__HISTORY_SWITCH__HISTORY_FORGET;
+        }
+        return forgets;
+}
+
+/* Acts as a PURGE without a name, followed by the same entry for each live database. Nobody gets their results. */
+static rq_err route_forgetting(router *r, const record_header *header) {
+        uint8_t purge[2 * WIRE_VARINT_BYTES_MAX], forget[2 * WIRE_VARINT_BYTES_MAX];
+        const uint8_t *purge_end = wire_put_number(purge, OPERATION_FIELD, RQ__CATALOG_CHANGE__OPERATION__PURGE),
+                      *forget_end = wire_put_number(forget, HISTORY_FIELD, RQ__HISTORY_SWITCH__HISTORY_FORGET);
+        const rq_bytes change = rq_bytes_of(purge, (size_t) (purge_end - purge));
+        record_header copy = *header;
+        catalog_outcome outcome;
+        copy.kind = RECORD_CATALOG;
+        rq_err e = durable_catalog_note_change(r->durable, &copy, change);
+        if (e >= 0)
+                e = catalog_apply(&r->catalog, &copy, change, &outcome);
+        for (size_t i = 0; i < r->catalog.count && e >= 0; i++) {
+                copy = *header;
+                if (r->catalog.entries[i].state == DATABASE_LIVE)
+                        e = registry_queue(r->registry, &r->catalog.entries[i], &copy,
+                                           rq_bytes_of(forget, (size_t) (forget_end - forget)));
+        }
+        r->wanted_floor = header->index;
+        return e;
 }
 
 static bool is_unknown(const router *r, const record_header *header) {
@@ -216,7 +259,9 @@ static rq_err route(router *r, rq_bytes record) {
         database_record inner = {0};
         rq_bytes body = {0};
         rq_err e = record_header_decode(record.data, &header);
-        if (e >= 0 && record_is_marker(&header)) /* the default database checks the bodies of its own records */
+        const bool forgets = e >= 0 && header.kind == RECORD_SQL &&
+                             forgets_everywhere(rq_bytes_of(record.data + RECORD_HEADER_BYTES, header.body_bytes));
+        if (e >= 0 && (forgets || record_is_marker(&header))) /* the default database checks the other bodies */
                 e = record_decode(record, &header, &body);
         if (e < 0)
                 return e;
@@ -235,8 +280,10 @@ static rq_err route(router *r, rq_bytes record) {
         router_passed(r, header.index, header.term);
         if (header.kind == RECORD_CATALOG)
                 return route_change(r, &header, body);
+        if (forgets)
+                e = route_forgetting(r, &header);
         if (header.kind != RECORD_DATABASE)
-                return rq_buf_append_bytes(&r->for_main, record);
+                return e < 0 ? e : rq_buf_append_bytes(&r->for_main, record);
         /* A malformed record is so on every node, and does nothing. */
         return decoded >= 0 ? route_inner(r, &header, &inner) : marker_append(&r->for_main, &header, 0, false);
 }

@@ -1,0 +1,103 @@
+#include "named_history.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "disk/catalog_file.h"
+#include "history/forgotten.h"
+
+enum {
+        PROMPT_US       = 30 * 1000 * 1000,
+        ROUNDS_PER_TIME = 24, /* of the sweep, within -history-time */
+        LOOKS_PER_TICK  = 32,
+};
+
+/* --- forgetting ------------------------------------------------------------------------------- */
+
+static void note_forgotten(named_history *h, uint64_t forgotten_us) {
+        if (forgotten_us > h->forgotten_us)
+                h->forgotten_us = forgotten_us;
+}
+
+static void note_running(void *arg, database *d) { note_forgotten(arg, d->forgotten_us); }
+
+/* The last run may have ended before consensus had deleted the log. */
+static void read_notes(named_history *h, router *r) {
+        const database_catalog *catalog = router_catalog(r);
+        for (size_t i = 0; i < catalog->count; i++) {
+                char name[DATABASE_DIRECTORY_BYTES];
+                database_directory_name(catalog->entries[i].number, "", name);
+                RQ_CLEANUP(rq_closep) int fd =
+                        openat(registry_directory_fd(router_registry(r)), name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+                if (fd >= 0)
+                        note_forgotten(h, forgotten_read(&files_io_kernel, fd).wall_us);
+        }
+}
+
+/* --- expiry ----------------------------------------------------------------------------------- */
+
+static bool has_expired_history(int databases_fd, uint64_t number, uint64_t history_us) {
+        char path[DATABASE_DIRECTORY_BYTES];
+        bool found = false;
+        database_directory_name(number, "/history", path);
+        const int fd = openat(databases_fd, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
+        if (directory == NULL) {
+                if (fd >= 0)
+                        (void) close(fd);
+                return false;
+        }
+        const uint64_t now_us = rq_clock_wall_us();
+        for (const struct dirent *entry; !found && (entry = readdir(directory)) != NULL;) {
+                struct stat st;
+                found = fstatat(fd, entry->d_name, &st, 0) == 0 && S_ISREG(st.st_mode) &&
+                        ((uint64_t) st.st_mtime + 1) * 1000000 + history_us < now_us;
+        }
+        (void) closedir(directory);
+        return found;
+}
+
+/* Its writer trims the history, and the registry closes the database again when it has been idle. */
+static void on_use_event(database_use *use, use_event event) {
+        (void) event;
+        registry_release(use);
+}
+
+/* Opens one database at a time. */
+static void sweep(named_history *h, router *r, uint64_t history_us) {
+        const database_catalog *catalog = router_catalog(r);
+        registry *databases = router_registry(r);
+        if (h->use.slot != NULL || history_us == 0 || (h->position == 0 && rq_clock_mono_us() < h->next_round_us))
+                return;
+        if (h->position == 0)
+                h->next_round_us = rq_clock_mono_us() + history_us / ROUNDS_PER_TIME;
+        h->use.on_event = on_use_event;
+        for (int looks = 0; looks < LOOKS_PER_TICK && h->use.slot == NULL && h->position < catalog->count; looks++) {
+                const uint64_t number = catalog->entries[h->position++].number;
+                if (has_expired_history(registry_directory_fd(databases), number, history_us) &&
+                    registry_use(databases, number, &h->use) >= 0 && registry_enter(&h->use) != NULL)
+                        registry_release(&h->use);
+        }
+        if (h->position >= catalog->count)
+                h->position = 0;
+}
+
+bool named_history_tick(named_history *h, router *r, uint64_t history_us) {
+        const uint64_t before_us = h->forgotten_us, now_us = rq_clock_mono_us();
+        if (!router_is_active(r))
+                return false;
+        if (!RQ_TAKE(h->has_read_notes, true))
+                read_notes(h, r);
+        registry_visit(router_registry(r), note_running, h);
+        if (h->forgotten_us != before_us)
+                h->prompt_until_us = now_us + PROMPT_US;
+        /* Consensus deletes a log segment only when the floor has passed its last entry. */
+        if (now_us < h->prompt_until_us)
+                router_checkpoint(r);
+        sweep(h, r, history_us);
+        return h->forgotten_us != before_us;
+}
