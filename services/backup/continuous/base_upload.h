@@ -22,6 +22,10 @@ base_upload *base_upload_free(base_upload *b); /* cancelled, and after its worke
 
 /* store: connected; chain: copied. The copy is of min_index or later. Errors: those of ipc_dealer_send(). */
 rq_err base_upload_begin(base_upload *b, ipc_dealer *store, const chain_id *chain, uint64_t min_index);
+/* The size of the named databases, which the object store needs before the first head tells of a set. */
+void base_upload_expect(base_upload *b, uint64_t named_bytes);
+/* Of the last copy: it can be restored once the log is stored up to this entry. */
+uint64_t base_upload_ceiling(const base_upload *b);
 bool base_upload_is_active(const base_upload *b);
 uint64_t base_upload_index(const base_upload *b); /* where the copy under way stands; 0: not known yet */
 void base_upload_progress(const base_upload *b, uint64_t *ret_bytes, uint64_t *ret_stored); /* of the database; or 0 */

@@ -1,6 +1,7 @@
 #include "continuous/continuous.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdlib.h>
 
 #include "base/cleanup.h"
@@ -22,6 +23,8 @@ enum {
         RETRY_US        = 5 * 1000 * 1000,
         BASE_RETRY_US   = 300 * 1000 * 1000,
         FOLLOW_US       = 60 * 1000 * 1000,       /* between two looks of a node that doesn't lead */
+        EXTENSIONS_ID   = 1,                      /* of the two requests for the store's status */
+        SIZES_ID        = 2,
         REMOVED_AT_ONCE = 200,                    /* objects */
         BASE_LOG_BYTES  = 64 * 1024 * 1024,       /* of log behind a base copy, or twice its size: then another one */
 };
@@ -57,6 +60,7 @@ struct continuous {
         uint64_t stored_index, stored_clock_us, stored_at_us; /* all up to here is stored */
         uint64_t clock_index; /* the entry that stored_clock_us belongs to */
         uint64_t taken_bytes, behind_base_bytes;
+        uint64_t base_ceiling;   /* the new base copy is usable once the log is stored up to here; 0: it is */
         uint64_t base_after_us;  /* a further base copy has failed: none before */
         uint64_t base_count, segment_count, gap_count, removed_count;
         rq_buf extensions;       /* that rq-store has loaded, one per line, */
@@ -130,7 +134,8 @@ static void begin_base(continuous *c) {
                 return; /* on_up() begins it */
         if (!ipc_dealer_is_up(c->store))
                 base_failed(c, "rq-store isn't there, or is of an older version");
-        else if (base_upload_begin(c->base, c->store, &c->id, c->commit_index) < 0)
+        else if (ipc_dealer_send(c->store, IPC_STATUS_GET, SIZES_ID, (rq_bytes) {0}, (rq_bytes) {0}) < 0 ||
+                 base_upload_begin(c->base, c->store, &c->id, c->commit_index) < 0)
                 base_failed(c, "rq-store doesn't listen");
 }
 
@@ -217,6 +222,8 @@ static void on_looked(work *w) {
         looking *l = (looking *) w;
         continuous *c = l->c;
         if (l->number == c->look && c->phase == PHASE_LOOKING) {
+                if (l->end.base.last != c->chain.base.last)
+                        c->base_ceiling = 0;
                 c->chain = l->end;
                 c->id = l->id;
                 if (w->err < 0)
@@ -347,6 +354,15 @@ static bool wants_base(const continuous *c) {
                 strcmp(c->chain.base.time, chain_time(rq_clock_wall_us() - BASE_AGE_US, oldest)) < 0);
 }
 
+/* Older copies are deleted only when the new one can be restored, and has been verified if that is configured. */
+static void adopt_base(continuous *c) {
+        c->base_ceiling = 0;
+        if (c->proof_worker != NULL)
+                prove(c);
+        else
+                remove_old(c, &c->chain.base);
+}
+
 static void on_stored(void *arg, uint64_t index, uint64_t clock_us, uint64_t taken_bytes) {
         continuous *c = arg;
         c->behind_base_bytes += taken_bytes - c->taken_bytes;
@@ -358,6 +374,8 @@ static void on_stored(void *arg, uint64_t index, uint64_t clock_us, uint64_t tak
         c->segment_count++;
         c->problem[0] = '\0';
         say_shipped(c, taken_bytes);
+        if (c->base_ceiling != 0 && index >= c->base_ceiling)
+                adopt_base(c);
         if (wants_base(c))
                 begin_base(c);
 }
@@ -383,10 +401,9 @@ static void on_base_end(void *arg, const chain_name *copy, uint64_t bytes, const
         c->problem[0] = '\0';
         if (c->phase == PHASE_BASE)
                 ship_behind(c, copy->last, copy->term);
-        if (c->proof_worker != NULL) /* what is older goes once this one is known to be good */
-                prove(c);
-        else
-                remove_old(c, copy);
+        c->base_ceiling = base_upload_ceiling(c->base) > copy->last ? base_upload_ceiling(c->base) : 0;
+        if (c->base_ceiling <= c->stored_index)
+                adopt_base(c);
 }
 
 /* --- frames ------------------------------------------------------------------------- */
@@ -480,8 +497,18 @@ static rq_err on_failed(void *arg, const ipc_frame *frame) {
         return base_upload_on_failed(((continuous *) arg)->base, frame);
 }
 
+static void take_sizes(continuous *c, rq_bytes document) {
+        json_auto_t *status = json_loadb((const char *) document.data, document.size, JSON_ALLOW_NUL, NULL);
+        const json_t *size = json_object_get(json_object_get(status, "databases"), "size");
+        base_upload_expect(c->base, (uint64_t) json_integer_value(size));
+}
+
 static rq_err on_status(void *arg, const ipc_frame *frame) {
         continuous *c = arg;
+        if (frame->request_id == SIZES_ID) {
+                take_sizes(c, frame->payload);
+                return RQ_OK;
+        }
         c->extensions.size = 0;
         const rq_err r = extension_list_of_status(frame->payload, &c->extensions);
         c->knows_extensions = r >= 0;
@@ -511,7 +538,7 @@ static const ipc_dealer_rule rules[] = {
 static void on_up(void *arg, ipc_role peer) {
         continuous *c = arg;
         if (peer == IPC_STORE) /* its extensions change only when it restarts */
-                (void) ipc_dealer_send(c->store, IPC_STATUS_GET, 1, (rq_bytes) {0}, (rq_bytes) {0});
+                (void) ipc_dealer_send(c->store, IPC_STATUS_GET, EXTENSIONS_ID, (rq_bytes) {0}, (rq_bytes) {0});
         if (peer == IPC_STORE && c->phase == PHASE_BASE && !base_upload_is_active(c->base))
                 begin_base(c);
 }

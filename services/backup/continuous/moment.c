@@ -11,6 +11,7 @@
 #include "continuous/extension_list.h"
 #include "continuous/folder_maker.h"
 #include "continuous/segment_file.h"
+#include "image_stream.h"
 #include "objects/sealed.h"
 #include "record.h"
 #include "restored_extensions.h"
@@ -24,6 +25,8 @@ typedef struct restoring {
         rq_buf *problem;
         folder_maker maker;
         told told;               /* who writes now */
+        const chain_name *unusable; /* this copy and later ones are passed over; NULL: none */
+        uint8_t tail[IMAGE_CEILING_BYTES]; /* the last bytes of the base copy */
         bool has_base;
         chain_name base;
         chain_name first;        /* the oldest copy, or for MOMENT_INDEX that of the lowest index; no time: none */
@@ -59,12 +62,15 @@ static rq_err on_base(void *arg, const char *key, const object_meta *meta) {
                 x->has_others = true;
                 return RQ_OK;
         }
+        if (x->unusable != NULL && strcmp(name.chain, x->unusable->chain) != 0)
+                return RQ_OK; /* another cluster's copy is no substitute */
         if (x->first.time[0] == '\0' || (t->kind == MOMENT_INDEX && name.last < x->first.last))
                 x->first = name;
         if ((t->kind == MOMENT_INDEX && name.last > t->index))
                 return RQ_OK;
         /* They come by time: the last one is the newest. */
-        if (t->kind == MOMENT_TIME && strcmp(name.time, chain_time(t->time_us, time)) > 0) {
+        if ((t->kind == MOMENT_TIME && strcmp(name.time, chain_time(t->time_us, time)) > 0) ||
+            (x->unusable != NULL && strcmp(name.time, x->unusable->time) >= 0)) {
                 if (x->has_base && x->next_base == 0 && strcmp(name.chain, x->base.chain) == 0)
                         x->next_base = name.last;
                 return RQ_OK;
@@ -98,6 +104,8 @@ static rq_err find_base(restoring *x) {
                 r = object_list(x->store, (const char *) prefix.data, on_base, x, x->problem);
         if (r < 0 || x->has_base)
                 return r;
+        if (x->unusable != NULL)
+                return RQ_ENOENT;
         const char *others = !x->has_others       ? ""
                              : x->key_file == NULL ? "; there is an encrypted one: \"encryption_key_file\" reads it"
                                                    : "; there is one without encryption, or with another key: "
@@ -135,6 +143,10 @@ static rq_err on_base_piece(void *arg, rq_bytes piece) {
                 if (r < 0)
                         return r;
         }
+        const size_t fresh = piece.size < sizeof x->tail ? piece.size : sizeof x->tail, kept = sizeof x->tail - fresh;
+        memmove(x->tail, x->tail + fresh, kept);
+        if (fresh > 0)
+                memcpy(x->tail + kept, piece.data + piece.size - fresh, fresh);
         return told_write(&x->told, piece);
 }
 
@@ -309,26 +321,54 @@ static rq_err write_extensions(restoring *x) {
                                                              rq_buf_bytes(&content), x->problem);
 }
 
+/* The databases of a set were copied one after the other, so only a log that reaches its ceiling makes them agree.
+ * *ret_ceiling is set, and nothing is restored, if the log or the target ends before that. */
+static rq_err restore_from_base(restoring *x, const char *data_dir, uint64_t *ret_ceiling) {
+        rq_err r = find_base(x);
+        if (r >= 0)
+                r = folder_maker_open(data_dir, &x->maker, x->problem);
+        if (r >= 0)
+                r = write_base(x);
+        if (r >= 0)
+                r = write_log(x);
+        if (r >= 0 && x->facts.is_set && x->index < rq_get_u64(x->tail)) {
+                *ret_ceiling = rq_get_u64(x->tail);
+                return RQ_EAGAIN;
+        }
+        if (r >= 0)
+                r = write_extensions(x);
+        return r < 0 ? r : folder_maker_finish(&x->maker, x->problem);
+}
+
+static rq_err tell_too_early(const moment_target *target, uint64_t ceiling, rq_buf *problem) {
+        (void) rq_buf_printf(problem, "the oldest base copy has all databases only from entry %" PRIu64 " on, %s",
+                             ceiling, target->kind == MOMENT_LATEST ? "and the stored log ends before that"
+                                                                    : "so choose a later point in time");
+        return target->kind == MOMENT_LATEST ? RQ_ECORRUPT : RQ_ENOENT;
+}
+
 rq_err moment_restore(object_store *store, const char *key, const char *key_file, const moment_target *target,
                       const char *data_dir, moment_found *ret_found, rq_buf *problem) {
-        RQ_CLEANUP(restoring_done) restoring x = {
-                .store = store, .key = key, .key_file = key_file, .target = target, .problem = problem,
-                .maker = { .data_fd = -1, .stage_fd = -1 }, .told = { .fd = -1 },
-        };
-        rq_err r = find_base(&x);
-        if (r >= 0)
-                r = folder_maker_open(data_dir, &x.maker, problem);
-        if (r >= 0)
-                r = write_base(&x);
-        if (r >= 0)
-                r = write_log(&x);
-        if (r >= 0)
-                r = write_extensions(&x);
-        if (r >= 0)
-                r = folder_maker_finish(&x.maker, problem);
-        if (r < 0) /* what has vanished of a backup doesn't mean that there is none */
-                return r == RQ_ENOENT && x.has_base && target->kind == MOMENT_LATEST ? RQ_ECORRUPT : r;
-        *ret_found = (moment_found) { .base = x.base, .index = x.index, .clock_us = x.clock_us,
-                                      .ends_early = target->kind == MOMENT_TIME && !x.reached };
-        return RQ_OK;
+        chain_name unusable = {0};
+        for (uint64_t last_ceiling = 0;;) {
+                RQ_CLEANUP(restoring_done) restoring x = {
+                        .store = store, .key = key, .key_file = key_file, .target = target, .problem = problem,
+                        .maker = { .data_fd = -1, .stage_fd = -1 }, .told = { .fd = -1 },
+                        .unusable = last_ceiling != 0 ? &unusable : NULL,
+                };
+                uint64_t ceiling = 0;
+                const rq_err r = restore_from_base(&x, data_dir, &ceiling);
+                if (ceiling != 0) {
+                        last_ceiling = ceiling;
+                        unusable = x.base;
+                        continue;
+                }
+                if (r == RQ_ENOENT && !x.has_base && last_ceiling != 0)
+                        return tell_too_early(target, last_ceiling, problem);
+                if (r < 0) /* what has vanished of a backup doesn't mean that there is none */
+                        return r == RQ_ENOENT && x.has_base && target->kind == MOMENT_LATEST ? RQ_ECORRUPT : r;
+                *ret_found = (moment_found) { .base = x.base, .index = x.index, .clock_us = x.clock_us,
+                                              .ends_early = target->kind == MOMENT_TIME && !x.reached };
+                return RQ_OK;
+        }
 }

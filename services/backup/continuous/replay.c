@@ -28,6 +28,9 @@ typedef struct replay {
         rq_loop *loop;
         rq_timer poll;
         node_link *node;
+        node_copy wanted;          /* the catalog, then a named database's settings, then the file */
+        rq_buf document;           /* of the first two */
+        database_settings settings;
         bool copying, written, finished;
         unsigned retries;
         rq_err result;
@@ -38,6 +41,7 @@ static void replay_done(replay *x) {
         if (x->poll.event != NULL)
                 rq_timer_done(&x->poll);
         (void) rq_loop_free(x->loop);
+        rq_buf_done(&x->document);
         rq_closep(&x->run_dir_fd);
         for (size_t i = 0; i < SERVICE_COUNT; i++)
                 if (x->pids[i] > 0)
@@ -129,7 +133,7 @@ static void finish(replay *x, rq_err result, const char *what, const char *why) 
                 return;
         x->finished = true;
         x->result = result;
-        if (result < 0)
+        if (result < 0 && what != NULL)
                 (void) rq_buf_printf(x->problem, "%s: %s", what, why);
         rq_loop_stop(x->loop);
 }
@@ -162,12 +166,54 @@ static void on_changed(void *arg, uint64_t changed_index, uint64_t applied_index
         if (node_link_store_fault(x->node) != NULL)
                 finish(x, RQ_EIO, "cannot replay the log", node_link_store_fault(x->node));
         else if (!x->copying && applied_index >= x->plan->index && node_link_is_maker(x->node))
-                x->copying = node_link_copy(x->node, false, CREDIT_BYTES);
+                x->copying = node_link_copy(x->node, &x->wanted);
+}
+
+static rq_err choose_database(replay *x) {
+        RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
+        size_t count = 0, position;
+        rq_err r = catalog_unpack(rq_buf_bytes(&x->document), &catalog);
+        RQ_CLEANUP(rq_freep) database_settings *live = calloc(catalog.count + 1, sizeof *live);
+        if (r < 0 || live == NULL)
+                return r < 0 ? r : RQ_ENOMEM;
+        for (size_t i = 0; i < catalog.count; i++) {
+                if (catalog.entries[i].state != DATABASE_LIVE)
+                        continue;
+                memcpy(live[count].name, catalog.entries[i].name, sizeof live->name);
+                live[count++].size_limit = catalog.entries[i].size_limit;
+        }
+        r = database_settings_choose(live, count, x->plan->database, &position, x->problem);
+        if (r < 0)
+                return r;
+        x->settings = live[position];
+        x->wanted.content = position < count ? COPY_FOREIGN_KEYS : COPY_FILE;
+        x->wanted.database = position < count ? catalog_find_live(&catalog, x->settings.name)->number : 0;
+        return RQ_OK;
+}
+
+static void take_document(replay *x, rq_bytes piece, bool last) {
+        rq_err r = rq_buf_append_bytes(&x->document, piece);
+        if (r >= 0 && !last)
+                return;
+        if (r >= 0 && x->wanted.content == COPY_CATALOG) {
+                r = choose_database(x);
+        } else if (r >= 0) {
+                r = database_settings_read_keys(&x->settings, rq_buf_bytes(&x->document));
+                x->wanted.content = COPY_FILE;
+        }
+        x->document.size = 0;
+        x->copying = r >= 0 && node_link_copy(x->node, &x->wanted);
+        if (r < 0)
+                finish(x, r, NULL, NULL);
 }
 
 static void on_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
         replay *x = arg;
         (void) index;
+        if (x->wanted.content != COPY_FILE) {
+                take_document(x, piece, last);
+                return;
+        }
         x->written = true;
         rq_err r = rq_write_whole(x->plan->fd, piece);
         if (r >= 0 && last && fsync(x->plan->fd) < 0)
@@ -178,15 +224,20 @@ static void on_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
                 node_link_credit(x->node, piece.size);
 }
 
-static void on_copy_failed(void *arg, const char *why) {
+static void on_copy_failed(void *arg, const char *why, bool is_gone) {
         replay *x = arg;
+        (void) is_gone;
+        x->document.size = 0;
         x->copying = false;
         if (x->written || ++x->retries == COPY_RETRIES_MAX)
                 finish(x, RQ_EIO, "cannot copy the restored database", why);
 }
 
-rq_err replay_to_file(const replay_plan *plan, rq_buf *problem) {
-        RQ_CLEANUP(replay_done) replay x = { .plan = plan, .problem = problem, .run_dir_fd = -1 };
+rq_err replay_to_file(const replay_plan *plan, database_settings *ret_settings, rq_buf *problem) {
+        RQ_CLEANUP(replay_done) replay x = {
+                .plan = plan, .problem = problem, .run_dir_fd = -1,
+                .wanted = { .content = COPY_CATALOG, .ahead_bytes = CREDIT_BYTES },
+        };
         const node_link_events events = {
                 .on_state = on_state, .on_changed = on_changed, .on_piece = on_piece, .on_copy_failed = on_copy_failed,
                 .arg = &x,
@@ -209,5 +260,7 @@ rq_err replay_to_file(const replay_plan *plan, rq_buf *problem) {
                 return r;
         rq_timer_set(&x.poll, POLL_US);
         rq_loop_run(x.loop);
+        if (x.result >= 0)
+                *ret_settings = x.settings;
         return x.result;
 }

@@ -3,17 +3,19 @@
 #ifndef RQ_BACKUP_REPLAY_H
 #define RQ_BACKUP_REPLAY_H
 
-#include "base/bytes.h"
+#include "restore/database_settings.h"
 
 typedef struct replay_plan {
         const char *data_dir;   /* is modified; the caller deletes it afterwards */
         uint64_t index;         /* of the last restored entry */
         const char *extensions; /* for -extensions-path; NULL: the flag is not passed */
+        const char *database;   /* as for database_settings_choose() */
         int fd;                 /* an empty file, which receives the database; borrowed */
 } replay_plan;
 
 /* The file is durable on success. The services have exited on return, and also exit if the caller is killed.
- * Errors, with a sentence in *problem: RQ_ECONFIG (an extension is missing), RQ_EIO, those of write(2). */
-rq_err replay_to_file(const replay_plan *plan, rq_buf *problem);
+ * Errors, with a sentence in *problem: RQ_ECONFIG (an extension is missing), RQ_EIO, those of write(2) and of
+ * database_settings_choose(). *ret_settings has no name for the default database. */
+rq_err replay_to_file(const replay_plan *plan, database_settings *ret_settings, rq_buf *problem);
 
 #endif

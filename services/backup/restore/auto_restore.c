@@ -29,11 +29,19 @@ enum {
 #define FILE_NAME "restore.part"
 /* Changes the schema and leaves nothing: from now on the database is no new one. */
 #define SETTLE_SQL "CREATE TABLE rq_is_settled(x); DROP TABLE rq_is_settled"
+/* Marks the named databases that a restore has created. Any other one means that the cluster has data. */
+#define RESTORE_KEY UINT64_C(0x65726f7473657271)
 
+/* Named databases come first, each staged until it is complete. The default one comes last, and ends the restore. */
 typedef enum step {
         LOOKING,     /* who leads, and is the database a new one? */
         ASKING,      /* the store was asked that */
+        LISTING,     /* the store was asked for its catalog */
         FETCHING,
+        PURGING,     /* a staged database of an earlier attempt */
+        CREATING,
+        PUBLISHING,
+        LIMITING,    /* last, since a database above its size limit takes no load */
         CLEARING,    /* what an earlier load has left */
         LOADING,
         GIVING_UP,   /* a load: nothing of it is to stay */
@@ -43,7 +51,8 @@ typedef enum step {
 
 static const char *const step_names[] = {
         [LOOKING] = "waiting", [ASKING] = "waiting", [FETCHING] = "fetching", [CLEARING] = "loading",
-        [LOADING] = "loading",
+        [LOADING] = "loading", [LISTING] = "waiting", [PURGING] = "loading", [CREATING] = "loading",
+        [PUBLISHING] = "loading", [LIMITING] = "loading",
         [GIVING_UP] = "loading", [SETTLING] = "deciding", [DECIDED] = "decided",
 };
 
@@ -57,6 +66,10 @@ struct auto_restore {
         atomic_uint_fast64_t came; /* bytes that it has got so far */
         int fd;                    /* of the fetched file; -1: none */
         fetched fetched;
+        archive all;               /* the databases in it */
+        size_t position;           /* of the named one that is next */
+        uint64_t number;           /* of that one, once it is created */
+        size_t restored_count;     /* of live named databases, as the catalog said last */
         char key[NAME_MAX + 1];    /* of the object that it is; for people */
         load_sender sender;
         bool looked;               /* the database was new when we came */
@@ -75,6 +88,8 @@ static void drop_file(auto_restore *a) {
         if (a->fd >= 0)
                 (void) unlink(a->path);
         rq_closep(&a->fd);
+        archive_done(&a->all);
+        a->position = 0;
 }
 
 static void decide(auto_restore *a, int priority, const char *event, const char *text) {
@@ -93,8 +108,15 @@ static void on_known_database(auto_restore *a) {
                                 "the database is that of %s now (%" PRIu64 " bytes, %" PRIu64 " ms)", a->key,
                                 a->fetched.content.bytes, (rq_clock_mono_us() - a->since_us) / MS_US);
                 decide(a, LOG_NOTICE, RQ_MSG_RESTORED, text);
+                if (a->fetched.named_count > 0)
+                        rq_log_notice("Automatic restore: %zu named databases were restored", a->fetched.named_count);
                 if (a->fetched.database.has_foreign_keys)
                         rq_log_notice(DATABASE_KEYS_ADVICE);
+        } else if (a->starts_empty && a->settled && a->restored_count > 0) {
+                (void) snprintf(text, sizeof text,
+                                "the restore is incomplete: the cluster starts with only %zu named databases and an "
+                                "empty default database, as continue_on_failure says", a->restored_count);
+                decide(a, LOG_ERR, RQ_MSG_RESTORE_FAILED, text);
         } else if (a->starts_empty && a->settled) {
                 decide(a, LOG_WARNING, RQ_MSG_RESTORE_FAILED,
                        "the cluster starts with an empty database, as continue_on_failure says");
@@ -143,12 +165,13 @@ static void fail(auto_restore *a, const char *problem) {
 
 static void on_fetched(void *arg, const fetch_result *result) {
         auto_restore *a = arg;
+        RQ_CLEANUP(rq_buf_done) rq_buf cause = {0};
         a->fd = result->error >= 0 ? open(a->path, O_RDONLY | O_CLOEXEC) : -1;
         a->fetched = result->fetched;
         (void) snprintf(a->key, sizeof a->key, "%s", result->key != NULL ? result->key : a->o.key);
         if (result->error < 0)
                 fail(a, result->problem);
-        else if (a->fd < 0)
+        else if (a->fd < 0 || archive_read(a->fd, &a->all, &cause) < 0)
                 fail(a, "its copy can't be read");
         else
                 look_later(a, 0); /* somebody else may lead by now */
@@ -185,12 +208,69 @@ static void send_piece(auto_restore *a) {
                 give_load_up(a);
 }
 
-static void load(auto_restore *a) {
+static void load(auto_restore *a, uint64_t database, archive_member member) {
+        node_requests_use(a->node, database);
         load_sender_done(&a->sender);
         a->step = CLEARING;
-        if (load_sender_init(&a->sender, a->node, a->fd, a->fetched.content.bytes) < 0 ||
+        if (load_sender_init(&a->sender, a->node, a->fd, member) < 0 ||
             load_sender_clear(a->node) < 0)
                 look_later(a, PAUSE_MIN_MS);
+}
+
+static void change_catalog(auto_restore *a, step next, Rq__CatalogChange__Operation operation) {
+        database_settings *settings = &a->all.settings[a->position];
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        change.operation = operation;
+        change.name = settings->name;
+        if (next == CREATING) {
+                change.foreign_keys = settings->foreign_keys;
+                change.staged = true;
+                change.key = RESTORE_KEY;
+        }
+        change.number = next == PUBLISHING || next == LIMITING ? a->number : 0;
+        change.size_limit = next == LIMITING ? settings->size_limit : 0;
+        a->step = next;
+        if (node_requests_change(a->node, &change) < 0)
+                look_later(a, PAUSE_MIN_MS);
+}
+
+static void load_next(auto_restore *a) {
+        if (a->position < a->all.count)
+                change_catalog(a, PURGING, RQ__CATALOG_CHANGE__OPERATION__PURGE);
+        else
+                load(a, DEFAULT_DATABASE, a->all.main);
+}
+
+static void on_created(auto_restore *a, const Rq__CatalogEntry *entry) {
+        a->number = entry->number;
+        if (entry->state == RQ__CATALOG_ENTRY__STATE__LIVE) /* an earlier attempt has completed it */
+                change_catalog(a, LIMITING, RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT);
+        else
+                load(a, a->number, a->all.members[a->position]);
+}
+
+/* PURGE is refused if nothing was left. */
+static void on_catalog_changed(auto_restore *a, const node_answer *answer) {
+        Rq__CatalogResult *result = answer->outcome == NODE_ANSWERED
+                                            ? rq__catalog_result__unpack(NULL, answer->data.size, answer->data.data)
+                                            : NULL;
+        if (result != NULL && a->step == PURGING) {
+                change_catalog(a, CREATING, RQ__CATALOG_CHANGE__OPERATION__CREATE);
+        } else if (result == NULL || result->error[0] != '\0' || result->database == NULL) {
+                (void) snprintf(a->problem, sizeof a->problem, "cannot restore the database \"%s\": %s",
+                                a->all.settings[a->position].name, result != NULL ? result->error : answer->text);
+                rq_log_notice("Automatic restore: %s. Trying again", a->problem);
+                look_later(a, PAUSE_MIN_MS);
+        } else if (a->step == CREATING) {
+                on_created(a, result->database);
+        } else if (a->step == PUBLISHING) {
+                change_catalog(a, LIMITING, RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT);
+        } else {
+                a->position++;
+                a->refusals = 0;
+                load_next(a);
+        }
+        rq__catalog_result__free_unpacked(result, NULL);
 }
 
 static void on_cleared(auto_restore *a, const node_answer *answer) {
@@ -208,6 +288,10 @@ static void on_piece_answered(auto_restore *a, const node_answer *answer) {
         case LOAD_STEP_NEXT: send_piece(a); return;
         case LOAD_STEP_LATER: rq_timer_set(&a->timer, CHECK_MS * MS_US); return;
         case LOAD_STEP_DONE:
+                if (a->position < a->all.count) {
+                        change_catalog(a, PUBLISHING, RQ__CATALOG_CHANGE__OPERATION__PUBLISH);
+                        return;
+                }
                 a->loaded = true;
                 look_later(a, 0);
                 return;
@@ -252,31 +336,63 @@ static bool read_number(rq_bytes answer, int64_t *ret_number) {
         return good;
 }
 
-static void on_looked(auto_restore *a, const node_answer *answer) {
-        int64_t changes;
-        if (answer->outcome != NODE_ANSWERED || !read_number(answer->data, &changes)) {
-                look_later(a, LOOK_MS);
-                return;
-        }
-        if (changes != 0) {
-                on_known_database(a);
-                return;
-        }
+static void on_new_cluster(auto_restore *a) {
         a->looked = true;
         if (!node_requests_leads(a->node))
                 look_later(a, LOOK_MS);
         else if (a->loaded || a->starts_empty)
                 settle(a);
         else if (a->fd >= 0)
-                load(a);
+                load_next(a);
         else
                 fetch(a);
+}
+
+static void on_listed(auto_restore *a, const node_answer *answer) {
+        RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
+        bool has_others = false;
+        if (answer->outcome != NODE_ANSWERED || catalog_unpack(answer->data, &catalog) < 0) {
+                look_later(a, LOOK_MS);
+                return;
+        }
+        a->restored_count = 0;
+        for (size_t i = 0; i < catalog.count; i++) {
+                const catalog_entry *e = &catalog.entries[i];
+                has_others |= e->create_key != RESTORE_KEY || e->state == DATABASE_DROPPED;
+                a->restored_count += e->state == DATABASE_LIVE;
+        }
+        if (!has_others)
+                on_new_cluster(a);
+        else if (node_requests_leads(a->node)) /* the gateways wait for the default database */
+                settle(a);
+        else
+                look_later(a, LOOK_MS);
+}
+
+static void on_looked(auto_restore *a, const node_answer *answer) {
+        int64_t changes;
+        if (answer->outcome != NODE_ANSWERED || !read_number(answer->data, &changes)) {
+                look_later(a, LOOK_MS);
+        } else if (changes != 0) {
+                on_known_database(a);
+        } else if (!node_requests_knows_databases(a->node)) {
+                on_new_cluster(a);
+        } else {
+                a->step = LISTING;
+                if (node_requests_catalog(a->node, NULL) < 0)
+                        look_later(a, LOOK_MS);
+        }
 }
 
 static void on_answer(void *arg, const node_answer *answer) {
         auto_restore *a = arg;
         switch (a->step) {
         case ASKING: on_looked(a, answer); return;
+        case LISTING: on_listed(a, answer); return;
+        case PURGING:
+        case CREATING:
+        case PUBLISHING:
+        case LIMITING: on_catalog_changed(a, answer); return;
         case CLEARING: on_cleared(a, answer); return;
         case LOADING: on_piece_answered(a, answer); return;
         case GIVING_UP:
@@ -300,6 +416,7 @@ static void on_timer(void *arg) {
         switch (a->step) {
         case LOOKING:
                 a->step = ASKING;
+                node_requests_use(a->node, DEFAULT_DATABASE);
                 if (!node_requests_is_ready(a->node) || node_requests_read(a->node, "PRAGMA schema_version") < 0)
                         look_later(a, LOOK_MS);
                 return;
@@ -310,6 +427,11 @@ static void on_timer(void *arg) {
                 a->o.on_decided(a->o.arg);
                 return;
         case ASKING:
+        case LISTING:
+        case PURGING:
+        case CREATING:
+        case PUBLISHING:
+        case LIMITING:
         case FETCHING:
         case CLEARING:
         case GIVING_UP:

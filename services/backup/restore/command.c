@@ -18,6 +18,7 @@
 #include "continuous/folder_maker.h"
 #include "continuous/moment_proof.h"
 #include "continuous/replay.h"
+#include "restore/archive.h"
 #include "restore/leftovers.h"
 #include "restore/node_folder.h"
 #include "restore/options.h"
@@ -54,12 +55,21 @@ static void say(const char *what, const fetch_source *source, const fetched *f, 
         (void) printf("%s %.*s of %s: %" PRIu64 " bytes, %u tables%s\n", what, (int) name.size,
                       (const char *) name.data, format_time(f->meta.modified_ms, when), f->content.bytes,
                       f->database.tables, more);
+        if (f->named_count > 0)
+                (void) printf("The backup has the default database and %zu named ones\n", f->named_count);
         if (f->database.missing[0] != '\0')
                 (void) printf("Not all of it could be checked (%s). A node needs the extension that has it: "
                               "-extensions-path\n", f->database.missing);
 }
 
 /* --- a database file ------------------------------------------------------------- */
+
+static void say_settings(const database_settings *settings) {
+        if (settings->name[0] != '\0')
+                (void) printf("The database \"%s\" had these settings, which are not in the file: "
+                              "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64 "}\n",
+                              settings->name, settings->foreign_keys ? "true" : "false", settings->size_limit);
+}
 
 /* A new file beside what is to be made, so that there is the room for it. */
 static rq_err make_part(const char *beside, size_t size, char part[static PATH_MAX], rq_buf *problem) {
@@ -93,7 +103,29 @@ static rq_err publish(const char *part, const char *to, rq_buf *problem) {
         return r;
 }
 
-static rq_err make_file(const fetch_source *source, const char *to, rq_buf *problem) {
+/* Replaces the fetched file at part by the chosen database. */
+static rq_err keep_chosen(const char *part, const char *wanted, rq_buf *problem) {
+        RQ_CLEANUP(archive_done) archive all = {0};
+        RQ_CLEANUP(rq_closep) int fd = open(part, O_RDONLY | O_CLOEXEC);
+        size_t at = 0;
+        rq_err r = fd < 0 ? rq_err_from_errno(errno) : archive_read(fd, &all, problem);
+        if (r >= 0)
+                r = database_settings_choose(all.settings, all.count, wanted, &at, problem);
+        if (r < 0 || all.main.offset == 0)
+                return r;
+        (void) unlink(part);
+        RQ_CLEANUP(rq_closep) int to_fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        r = to_fd < 0 ? rq_err_from_errno(errno)
+                      : archive_extract(fd, at < all.count ? all.members[at] : all.main, to_fd);
+        if (r >= 0 && fsync(to_fd) < 0)
+                r = rq_err_from_errno(errno);
+        if (r >= 0 && at < all.count)
+                say_settings(&all.settings[at]);
+        return r;
+}
+
+static rq_err make_file(const fetch_source *source, const restore_options *o, rq_buf *problem) {
+        const char *to = o->to;
         char part[PATH_MAX];
         fetched f;
         rq_err r = check_absent(to, problem);
@@ -101,6 +133,8 @@ static rq_err make_file(const fetch_source *source, const char *to, rq_buf *prob
                 r = make_part(to, strlen(to), part, problem);
         if (r >= 0)
                 r = fetch_database(source, part, NULL, &f, problem);
+        if (r >= 0 && (r = keep_chosen(part, o->database, problem)) < 0)
+                (void) unlink(part);
         if (r >= 0)
                 r = publish(part, to, problem);
         if (r >= 0)
@@ -109,22 +143,27 @@ static rq_err make_file(const fetch_source *source, const char *to, rq_buf *prob
 }
 
 /* part: an empty file, which receives the database. */
-static rq_err replay_into(const fetch_source *source, const moment_target *target, const char *extensions,
+static rq_err replay_into(const fetch_source *source, const moment_target *target, const restore_options *o,
                           const char *part, moment_found *ret_found, rq_buf *problem) {
         char data_dir[PATH_MAX + 2];
         database_facts facts;
+        database_settings settings = {0};
         RQ_CLEANUP(rq_closep) int fd = open(part, O_WRONLY | O_CLOEXEC);
         if (fd < 0)
                 return rq_err_from_errno(errno);
         (void) snprintf(data_dir, sizeof data_dir, "%s.d", part);
         rq_err r = moment_restore(source->store, source->key, source->key_file, target, data_dir, ret_found, problem);
         if (r >= 0) {
-                const replay_plan plan = { .data_dir = data_dir, .index = ret_found->index, .extensions = extensions,
-                                           .fd = fd };
-                r = replay_to_file(&plan, problem);
+                const replay_plan plan = { .data_dir = data_dir, .index = ret_found->index, .extensions = o->extensions,
+                                           .database = o->database, .fd = fd };
+                r = replay_to_file(&plan, &settings, problem);
         }
         folder_maker_remove(data_dir);
-        return r < 0 ? r : database_check(part, NULL, &facts, problem);
+        if (r >= 0)
+                r = database_check(part, NULL, &facts, problem);
+        if (r >= 0)
+                say_settings(&settings);
+        return r;
 }
 
 static rq_err make_moment_file(const restore_options *o, const fetch_source *source, const moment_target *target,
@@ -135,7 +174,7 @@ static rq_err make_moment_file(const restore_options *o, const fetch_source *sou
                 r = make_part(o->to, strlen(o->to), part, problem);
         if (r < 0)
                 return r;
-        r = replay_into(source, target, o->extensions, part, ret_found, problem);
+        r = replay_into(source, target, o, part, ret_found, problem);
         if (r >= 0)
                 return publish(part, o->to, problem);
         (void) unlink(part);
@@ -327,7 +366,7 @@ static rq_err run(const restore_options *o, const char *data_dir, rq_buf *proble
                 source.key = newest;
         }
         return o->verify         ? verify(&source, o->object == NULL ? config->target.key : NULL, problem)
-               : o->to != NULL ? make_file(&source, o->to, problem)
+               : o->to != NULL ? make_file(&source, o, problem)
                                : make_folder(&source, data_dir, problem);
 }
 

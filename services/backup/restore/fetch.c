@@ -2,10 +2,14 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "objects/sealed.h"
+#include "restore/archive.h"
+
+enum { SPARED_BYTES = 64 * 1024 * 1024 }; /* of the disk are left to the node */
 
 static void unpack_freep(unpack **u) { *u = unpack_free(*u); }
 
@@ -34,6 +38,52 @@ static rq_err receive(const fetch_source *source, int fd, fetched *f, rq_buf *ca
                 r = unpack_end(u, &f->content, cause);
         if (r >= 0 && ftruncate(fd, (off_t) f->content.bytes) != 0)
                 r = rq_err_from_errno(errno);
+        return r;
+}
+
+static rq_err check_room(int fd, uint64_t bytes, rq_buf *cause) {
+        struct statvfs fs;
+        if (fstatvfs(fd, &fs) != 0 || fs.f_blocks == 0 || (uint64_t) fs.f_bavail * fs.f_frsize >= bytes + SPARED_BYTES)
+                return RQ_OK;
+        (void) rq_buf_printf(cause, "checking it needs %llu MiB of free disk space",
+                             (unsigned long long) ((bytes + SPARED_BYTES) >> 20) + 1);
+        return RQ_ENOSPC;
+}
+
+/* SQLite needs a file of its own. */
+static rq_err check_member(int fd, archive_member member, const char *path, const atomic_bool *stop,
+                           database_facts *ret_facts, rq_buf *cause) {
+        char own[4096];
+        if ((size_t) snprintf(own, sizeof own, "%s.member", path) >= sizeof own)
+                return RQ_ETOOBIG;
+        (void) unlink(own); /* of a run that was killed */
+        RQ_CLEANUP(rq_closep) int own_fd = open(own, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        rq_err r = own_fd < 0 ? rq_err_from_errno(errno) : check_room(fd, member.bytes, cause);
+        if (r >= 0)
+                r = archive_extract(fd, member, own_fd);
+        if (r >= 0)
+                r = database_check(own, stop, ret_facts, cause);
+        (void) unlink(own);
+        return r;
+}
+
+static rq_err check_all(int fd, const char *path, const atomic_bool *stop, fetched *f, rq_buf *cause) {
+        RQ_CLEANUP(archive_done) archive all = {0};
+        rq_err r = archive_read(fd, &all, cause);
+        if (r < 0 || all.main.offset == 0)
+                return r < 0 ? r : database_check(path, stop, &f->database, cause);
+        r = check_member(fd, all.main, path, stop, &f->database, cause);
+        for (size_t i = 0; i < all.count && r >= 0; i++) {
+                database_facts facts = {0};
+                r = stop != NULL && atomic_load(stop) ? RQ_ECANCELED
+                                                      : check_member(fd, all.members[i], path, stop, &facts, cause);
+                if (r < 0 && cause->size > 0)
+                        (void) rq_buf_printf(cause, " (in the database \"%s\")", all.settings[i].name);
+                if (facts.missing[0] != '\0')
+                        memcpy(f->database.missing, facts.missing, sizeof facts.missing);
+                f->database.tables += facts.tables;
+        }
+        f->named_count = all.count;
         return r;
 }
 
@@ -70,7 +120,7 @@ rq_err fetch_database(const fetch_source *source, const char *path, const atomic
         }
         rq_err r = receive(source, fd, &f, &cause, problem);
         if (r >= 0)
-                r = database_check(path, stop, &f.database, &cause);
+                r = check_all(fd, path, stop, &f, &cause);
         if (r >= 0 && !source->scratch)
                 r = sync_with_folder(fd, path);
         if (r < 0) {

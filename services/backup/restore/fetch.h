@@ -21,7 +21,8 @@ typedef struct fetch_source {
 typedef struct fetched {
         object_meta meta;
         unpacked content;
-        database_facts database;
+        database_facts database; /* tables are those of all databases; has_foreign_keys is the default one's */
+        size_t named_count;      /* of the databases in an archive (archive.h) */
 } fetched;
 
 /* Which object is the newest: that of the name itself, or one with a time stamp before its last part, such as

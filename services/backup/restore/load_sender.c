@@ -11,8 +11,8 @@
 #define GROUP UINT64_C(0x65726f7473657271)
 
 
-rq_err load_sender_init(load_sender *l, node_requests *node, int fd, uint64_t bytes) {
-        *l = (load_sender) { .node = node, .fd = fd, .bytes = bytes };
+rq_err load_sender_init(load_sender *l, node_requests *node, int fd, archive_member member) {
+        *l = (load_sender) { .node = node, .fd = fd, .offset = member.offset, .bytes = member.bytes };
         l->piece = malloc(LOAD_CHUNK_DATA_BYTES);
         return l->piece != NULL ? RQ_OK : RQ_ENOMEM;
 }
@@ -27,7 +27,7 @@ rq_err load_sender_clear(node_requests *node) { return node_requests_abort_load(
 rq_err load_sender_send(load_sender *l) {
         const uint64_t left = l->bytes - l->sent;
         const size_t size = left < LOAD_CHUNK_DATA_BYTES ? (size_t) left : LOAD_CHUNK_DATA_BYTES;
-        if (rq_read_whole_at(l->fd, l->piece, size, l->sent) < 0)
+        if (rq_read_whole_at(l->fd, l->piece, size, l->offset + l->sent) < 0)
                 return RQ_EIO;
         l->asks = size == 0 && !l->is_checked;
         l->last = size == 0 && l->is_checked;

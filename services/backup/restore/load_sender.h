@@ -4,10 +4,12 @@
 #define RQ_BACKUP_LOAD_SENDER_H
 
 #include "asking/node_requests.h"
+#include "restore/archive.h"
 
 typedef struct load_sender {
         node_requests *node;
         int fd;                  /* borrowed */
+        uint64_t offset;         /* of the database in that file */
         uint64_t bytes, sent;
         uint32_t number, crc;
         bool asks, is_checked;   /* an empty piece asks whether the file that has come is checked; it is */
@@ -23,7 +25,7 @@ typedef enum load_step {
         LOAD_STEP_FAILED,        /* as far as is known nothing was loaded */
 } load_step;
 
-rq_err load_sender_init(load_sender *l, node_requests *node, int fd, uint64_t bytes);
+rq_err load_sender_init(load_sender *l, node_requests *node, int fd, archive_member member);
 void load_sender_done(load_sender *l);
 
 /* Gives up, on all nodes, the load of an earlier sender that was killed, maybe on another node. To be

@@ -12,13 +12,17 @@
 #include "continuous/folder_maker.h"
 #include "load_chunk.h"
 #include "record.h"
+#include "restore/archive.h"
 
 enum { HEAD_BYTES = 40, END_BYTES = 12 }; /* of what rq-consensus restore is told: membership/restored.h there */
 
 typedef struct writing {
         told told;
-        int fd;                /* of the database */
-        uint64_t bytes, sent;
+        int fd;                /* of the backup */
+        archive all;
+        uint64_t database;     /* these three are of the one that is being loaded */
+        archive_member member;
+        uint64_t sent;
         record_header header;  /* of the last record */
         load_chunk chunk;
         uint32_t crc;
@@ -28,31 +32,69 @@ typedef struct writing {
 static void writing_done(writing *w) {
         told_done(&w->told);
         rq_closep(&w->fd);
+        archive_done(&w->all);
         free(w->body);
+}
+
+static rq_err write_record(writing *w, record_kind kind, rq_bytes body) {
+        uint8_t head[RECORD_HEADER_BYTES];
+        w->header.kind = (uint8_t) kind;
+        w->header.index++;
+        w->header.clock_us++;
+        record_header_encode(head, &w->header, body);
+        const rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
+        return r < 0 ? r : told_write(&w->told, body);
 }
 
 /* The last piece is empty. */
 static rq_err write_piece(writing *w) {
-        const uint64_t left = w->bytes - w->sent;
+        const uint64_t left = w->member.bytes - w->sent;
         const size_t size = left < LOAD_CHUNK_DATA_BYTES ? (size_t) left : LOAD_CHUNK_DATA_BYTES;
-        uint8_t *data = w->body + LOAD_CHUNK_HEADER_BYTES, head[RECORD_HEADER_BYTES];
-        if (rq_read_whole_at(w->fd, data, size, w->sent) < 0)
+        uint8_t *data = w->body + LOAD_CHUNK_HEADER_BYTES;
+        if (rq_read_whole_at(w->fd, data, size, w->member.offset + w->sent) < 0)
                 return RQ_EIO;
         w->crc = rq_crc32c(w->crc, data, size);
         w->sent += size;
         w->chunk.last = size == 0;
         w->chunk.hash = size == 0 ? w->crc : 0;
-        w->chunk.bytes = size == 0 || w->chunk.number == 0 ? w->bytes : 0;
+        w->chunk.bytes = size == 0 || w->chunk.number == 0 ? w->member.bytes : 0;
         load_chunk_encode(w->body, &w->chunk);
-        w->header.index++;
-        w->header.clock_us++;
+        w->header.chunk_group = w->chunk.group;
         w->header.chunk_number = w->chunk.number++;
         w->header.chunk_last = w->chunk.last;
         w->header.chunk_hash = w->chunk.hash;
         const rq_bytes body = rq_bytes_of(w->body, LOAD_CHUNK_HEADER_BYTES + size);
-        record_header_encode(head, &w->header, body);
-        const rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
-        return r < 0 ? r : told_write(&w->told, body);
+        if (w->database == DEFAULT_DATABASE)
+                return write_record(w, RECORD_LOAD_CHUNK, body);
+        RQ_CLEANUP(rq_buf_done) rq_buf wrapped = {0};
+        const rq_err r = database_record_encode(&(database_record) { w->database, RECORD_LOAD_CHUNK, body }, &wrapped);
+        return r < 0 ? r : write_record(w, RECORD_DATABASE, rq_buf_bytes(&wrapped));
+}
+
+static rq_err write_load(writing *w, uint64_t database, archive_member member) {
+        const rq_uuid group = rq_uuid_random();
+        rq_err r = RQ_OK;
+        w->database = database;
+        w->member = member;
+        w->sent = w->crc = 0;
+        w->chunk = (load_chunk) { .group = rq_get_u64(group.bytes) };
+        while (r >= 0 && !w->chunk.last)
+                r = write_piece(w);
+        return r;
+}
+
+static rq_err write_named(writing *w, database_settings *settings, archive_member member) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
+        change.name = settings->name;
+        change.foreign_keys = settings->foreign_keys;
+        change.size_limit = settings->size_limit;
+        w->header.feature_level = record_kind_level(RECORD_CATALOG);
+        w->header.chunk_group = w->header.chunk_hash = w->header.chunk_number = 0;
+        w->header.chunk_last = false;
+        const size_t size = rq__catalog_change__pack(&change, w->body);
+        const rq_err r = write_record(w, RECORD_CATALOG, rq_bytes_of(w->body, size));
+        return r < 0 ? r : write_load(w, w->header.index, member);
 }
 
 static rq_err write_log(writing *w) {
@@ -60,8 +102,10 @@ static rq_err write_log(writing *w) {
         memcpy(head, w->header.database_id.bytes, RQ_UUID_BYTES);
         /* Behind nothing: index, term and clock are 0. */
         rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
-        while (r >= 0 && !w->chunk.last)
-                r = write_piece(w);
+        if (r >= 0)
+                r = write_load(w, DEFAULT_DATABASE, w->all.main);
+        for (size_t i = 0; i < w->all.count && r >= 0; i++)
+                r = write_named(w, &w->all.settings[i], w->all.members[i]);
         rq_put_u64(end + 4, w->header.index);
         return r < 0 ? r : told_write(&w->told, rq_bytes_of(end, sizeof end));
 }
@@ -75,24 +119,18 @@ static rq_err make_store(const folder_maker *m) {
 
 rq_err node_folder_make(const char *database, const char *data_dir, rq_buf *problem) {
         RQ_CLEANUP(folder_maker_done) folder_maker maker = { .data_fd = -1, .stage_fd = -1 };
-        const rq_uuid group = rq_uuid_random();
-        struct stat st;
         RQ_CLEANUP(writing_done) writing w = {
                 .told = { .fd = -1 }, .fd = open(database, O_RDONLY | O_CLOEXEC),
                 .body = malloc(LOAD_CHUNK_HEADER_BYTES + LOAD_CHUNK_DATA_BYTES),
-                .chunk = { .group = rq_get_u64(group.bytes) },
                 /* This level finds the database new, and so the cluster keeps a history. */
                 .header = { .kind = RECORD_LOAD_CHUNK, .flags = RECORD_CRITICAL, .feature_level = SQL_RULES_0_3,
                             .term = 1, .clock_us = rq_clock_wall_us(), .database_id = rq_uuid_random() },
         };
-        w.header.chunk_group = w.chunk.group;
         if (w.body == NULL)
                 return RQ_ENOMEM;
-        rq_err r = w.fd < 0 || fstat(w.fd, &st) != 0 ? rq_err_from_errno(errno) : RQ_OK;
-        if (r >= 0) {
-                w.bytes = (uint64_t) st.st_size;
+        rq_err r = w.fd < 0 ? rq_err_from_errno(errno) : archive_read(w.fd, &w.all, problem);
+        if (r >= 0)
                 r = folder_maker_open(data_dir, &maker, problem);
-        }
         if (r >= 0)
                 r = make_store(&maker);
         if (r >= 0)

@@ -1,5 +1,5 @@
-/* The folder of a node that doesn't run, from a database file: a log that begins with a load of it, which the node
- * applies at its first start, as any other. The node founds a cluster of its own. Blocks. */
+/* The folder of a node that doesn't run, from a backup file (archive.h): a log that creates and loads each of its
+ * databases, which the node applies at its first start. The node founds a cluster of its own. Blocks. */
 #ifndef RQ_BACKUP_NODE_FOLDER_H
 #define RQ_BACKUP_NODE_FOLDER_H
 

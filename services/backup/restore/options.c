@@ -4,7 +4,7 @@
 
 const char restore_usage[] =
         "Usage: rqd restore --from CONFIG [BACKUP] [--replace] DATA_DIR\n"
-        "       rqd restore --from CONFIG [BACKUP] --to FILE.db\n"
+        "       rqd restore --from CONFIG [BACKUP] [--database NAME] --to FILE.db\n"
         "\n"
         "Restores a backup to the data directory of a stopped node, or to a SQLite file.\n"
         "\n"
@@ -12,6 +12,8 @@ const char restore_usage[] =
         "  --replace        replace the node in DATA_DIR, and keep the old one in\n"
         "                   DATA_DIR/before-TIME\n"
         "  --to FILE.db     write a new SQLite file instead of a data directory\n"
+        "  --database NAME  with --to: the database that had this name at that point in\n"
+        "                   time. A data directory gets all databases\n"
         "  --extensions-path PATHS\n"
         "                   with --to: the cluster's SQLite extensions, which are needed\n"
         "                   to replay a continuous backup\n"
@@ -39,6 +41,7 @@ static const flag flags[] = {
         { "from", offsetof(restore_options, from) },
         { "object", offsetof(restore_options, object) },
         { "to", offsetof(restore_options, to) },
+        { "database", offsetof(restore_options, database) },
         { "to-time", offsetof(restore_options, to_time) },
         { "to-index", offsetof(restore_options, to_index) },
         { "extensions-path", offsetof(restore_options, extensions) },
@@ -93,6 +96,8 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
                 return complain(problem, "only one of --latest, --object, --to-time and --to-index is allowed");
         if (o->extensions != NULL && o->to == NULL)
                 return complain(problem, "--extensions-path requires --to. For a data directory, pass it to the node");
+        if (o->database != NULL && o->to == NULL)
+                return complain(problem, "--database requires --to. A data directory gets all databases");
         if (o->verify)
                 return o->to_time == NULL && o->to_index == NULL && o->to == NULL && o->data_dir == NULL && !o->replace
                                ? RQ_OK : complain(problem, "verify-backup takes one file, and --object");

@@ -13,6 +13,7 @@ typedef struct restore_options {
         const char *from;        /* the file with the configuration of backups */
         const char *object;      /* a name there; else the newest is taken */
         const char *to;          /* a database file to make */
+        const char *database;    /* which one goes into that file */
         const char *data_dir;    /* or the folder of a node */
         const char *to_time, *to_index; /* a moment of a continuous backup */
         const char *extensions;  /* for replaying it into a file; may be "" */

@@ -6,6 +6,7 @@
 #include <zlib.h>
 
 #include "base/whole_io.h"
+#include "restore/archive.h"
 #include "restore/seal.h"
 
 enum {
@@ -135,6 +136,8 @@ static rq_err take_head(unpack *u, rq_bytes data, rq_buf *problem) {
         u->head_size += size;
         if (u->head_size < HEAD_BYTES)
                 return RQ_OK;
+        if (memcmp(u->head, ARCHIVE_FIRST_MEMBER, sizeof ARCHIVE_FIRST_MEMBER) == 0)
+                return look_at_disk(u, problem);
         if (memcmp(u->head, magic, sizeof magic) != 0)
                 return refuse_foreign(u, problem);
         u->announced = announced_bytes(u->head);

@@ -1,5 +1,5 @@
-/* The bytes of a backup become a database file: gzip or plain, as its first bytes tell. A file that is no SQLite
- * database is refused at once, before the rest of it comes. Synchronous; holds half a MiB, whatever the size. */
+/* The bytes of a backup become a database file or an archive (archive.h): gzip or plain, as its first bytes tell.
+ * Any other file is refused at once, before the rest of it comes. Synchronous; holds half a MiB, whatever the size. */
 #ifndef RQ_BACKUP_UNPACK_H
 #define RQ_BACKUP_UNPACK_H
 

@@ -16,6 +16,7 @@ enum {
         PIECE_BYTES_MAX   = 4 * 1024 * 1024,
         INDEX_WAIT_US     = 30 * 1000 * 1000,
         STATE_MINOR       = 14, /* of a rq-consensus that wants to hear of backups */
+        DATABASES_MINOR   = 17,
         KEEP_BYTES        = 4096,
         CREDIT_BATCHES    = 4,  /* per ahead_bytes: each message wakes three threads */
 };
@@ -26,6 +27,7 @@ struct node_link {
         uint64_t last_id, copy_id; /* copy_id 0: none is under way */
         uint64_t ahead_bytes, unsent_credit; /* of that copy */
         uint64_t database_bytes;
+        bool has_catalog;
         const char *store_fault;
         uint64_t interval_us;
         bool is_maker, closing, comes; /* comes: a piece of the copy has */
@@ -33,11 +35,11 @@ struct node_link {
         char cluster[RQ_UUID_TEXT_BYTES];
 };
 
-static void copy_failed(node_link *n, const char *why) {
+static void copy_failed(node_link *n, const char *why, bool is_gone) {
         if (n->copy_id == 0)
                 return;
         n->copy_id = 0;
-        n->events.on_copy_failed(n->events.arg, why);
+        n->events.on_copy_failed(n->events.arg, why, is_gone);
 }
 
 static void cancel_copy(const node_link *n) {
@@ -83,7 +85,8 @@ static rq_err on_failed(void *arg, const ipc_frame *frame) {
         if (m == NULL)
                 return RQ_EPROTO;
         if (frame->request_id != 0 && frame->request_id == n->copy_id)
-                copy_failed(n, m->text[0] != '\0' ? m->text : "the node refused to copy its database");
+                copy_failed(n, m->text[0] != '\0' ? m->text : "the node refused to copy its database",
+                            m->reason == RQ__REQUEST_FAILED__REASON__NO_DATABASE);
         rq__request_failed__free_unpacked(m, NULL);
         return RQ_OK;
 }
@@ -122,9 +125,14 @@ static rq_err on_status(void *arg, const ipc_frame *frame) {
                      *applied = json_object_get(status, "applied_index"), *files = json_object_get(status, "sqlite3");
         if (!json_is_integer(applied))
                 return RQ_EPROTO;
-        n->database_bytes = (uint64_t) json_integer_value(json_object_get(files, "db_size")) +
+        const json_t *named = json_object_get(status, "databases");
+        n->has_catalog = named != NULL;
+        n->database_bytes = (uint64_t) json_integer_value(json_object_get(named, "size")) +
+                            (uint64_t) json_integer_value(json_object_get(files, "db_size")) +
                             (uint64_t) json_integer_value(json_object_get(files, "wal_size"));
-        n->store_fault = fault_of(json_object_get(status, "alarms"));
+        n->store_fault = json_integer_value(json_object_get(named, "damaged")) > 0
+                                 ? "a named database is damaged"
+                                 : fault_of(json_object_get(status, "alarms"));
         /* A store of an older version, while the node is upgraded: each entry may be a change. */
         n->events.on_changed(n->events.arg, (uint64_t) json_integer_value(json_is_integer(changed) ? changed : applied),
                              (uint64_t) json_integer_value(applied));
@@ -148,9 +156,9 @@ static void on_down(void *arg, ipc_role peer) {
                         return;
                 /* The node that had the request may have forgotten it. */
                 cancel_copy(n);
-                copy_failed(n, "rq-consensus went before the copy began");
+                copy_failed(n, "rq-consensus went before the copy began", false);
         } else {
-                copy_failed(n, "rq-store is gone");
+                copy_failed(n, "rq-store is gone", false);
         }
 }
 
@@ -164,6 +172,10 @@ const char *node_link_cluster(const node_link *n) { return n->cluster; }
 
 uint64_t node_link_database_bytes(const node_link *n) { return n->database_bytes; }
 
+bool node_link_has_catalog(const node_link *n) { return n->has_catalog; }
+
+bool node_link_knows_databases(const node_link *n) { return ipc_dealer_protocol_minor(n->store) >= DATABASES_MINOR; }
+
 const char *node_link_store_fault(const node_link *n) { return n->store_fault; }
 
 bool node_link_is_up(const node_link *n) {
@@ -174,20 +186,29 @@ bool node_link_ask_changed(node_link *n) {
         return ipc_dealer_send(n->store, IPC_STATUS_GET, ++n->last_id, (rq_bytes) {0}, (rq_bytes) {0}) >= 0;
 }
 
-bool node_link_copy(node_link *n, bool vacuum, uint64_t ahead_bytes) {
+bool node_link_copy(node_link *n, const node_copy *what) {
         uint8_t body[64], payload[64];
         Rq__Backup backup = RQ__BACKUP__INIT;
+        Rq__ForeignKeys keys = RQ__FOREIGN_KEYS__INIT;
+        Rq__CatalogQuery catalog = RQ__CATALOG_QUERY__INIT;
         Rq__Export export = RQ__EXPORT__INIT;
         Rq__Request query = RQ__REQUEST__INIT;
         Rq__Read read = RQ__READ__INIT;
-        if (!node_link_is_up(n))
+        const bool needs_catalog = what->database != DEFAULT_DATABASE || what->content == COPY_CATALOG;
+        if (!node_link_is_up(n) || (needs_catalog && !node_link_knows_databases(n)))
                 return false;
-        backup.format = vacuum ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__DELETE;
+        backup.format = what->content == COPY_VACUUMED ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__DELETE;
         export.content_case = RQ__EXPORT__CONTENT_BACKUP;
         export.backup = &backup;
-        query.kind = RQ__REQUEST__KIND__EXPORT;
-        query.exported = &export;
-        query.credit_bytes = ahead_bytes;
+        if (what->content == COPY_FOREIGN_KEYS) {
+                export.content_case = RQ__EXPORT__CONTENT_FOREIGN_KEYS;
+                export.foreign_keys = &keys;
+        }
+        query.kind = what->content == COPY_CATALOG ? RQ__REQUEST__KIND__CATALOG : RQ__REQUEST__KIND__EXPORT;
+        query.exported = what->content == COPY_CATALOG ? NULL : &export;
+        query.catalog = what->content == COPY_CATALOG ? &catalog : NULL;
+        query.database = what->database;
+        query.credit_bytes = what->ahead_bytes;
         read.level = RQ__READ_LEVEL__LEVEL_LINEARIZABLE;
         read.timeout_us = INDEX_WAIT_US;
         size_t body_bytes = rq__read__pack(&read, body), payload_bytes = rq__request__pack(&query, payload);
@@ -201,7 +222,7 @@ bool node_link_copy(node_link *n, bool vacuum, uint64_t ahead_bytes) {
                 return false;
         n->copy_id = id;
         n->comes = false;
-        n->ahead_bytes = ahead_bytes;
+        n->ahead_bytes = what->ahead_bytes;
         n->unsent_credit = 0;
         return true;
 }

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
+#include "database_record.h"
 #include "loop/loop.h"
 
 typedef struct node_link node_link;
@@ -15,7 +16,8 @@ typedef struct node_link_events {
         void (*on_changed)(void *arg, uint64_t changed_index, uint64_t applied_index);
         /* Of the copy that was asked for last. index: of the state that all of it is of. The piece is borrowed. */
         void (*on_piece)(void *arg, uint64_t index, rq_bytes piece, bool last);
-        void (*on_copy_failed)(void *arg, const char *why); /* on_piece isn't called any more */
+        /* on_piece isn't called any more. is_gone: the named database doesn't exist. */
+        void (*on_copy_failed)(void *arg, const char *why, bool is_gone);
         void *arg;
 } node_link_events;
 
@@ -36,14 +38,28 @@ bool node_link_is_up(const node_link *link); /* rq-consensus and rq-store are th
 /* on_changed follows, unless false: rq-store isn't there, or it breaks off. */
 bool node_link_ask_changed(node_link *link);
 
-/* The size of the database file and its WAL when on_changed was called last. */
+/* When on_changed was called last: the size of the databases, and whether the store had a catalog. */
 uint64_t node_link_database_bytes(const node_link *link);
+bool node_link_has_catalog(const node_link *link);
 
 /* Why rq-store applied no entries when on_changed was called last; NULL: it did. Static text. */
 const char *node_link_store_fault(const node_link *link);
 
-/* One at a time. False: a service isn't there. At most so many bytes come before node_link_credit(). */
-bool node_link_copy(node_link *link, bool vacuum, uint64_t ahead_bytes);
+typedef struct node_copy {
+        enum {
+                COPY_FILE,
+                COPY_VACUUMED,
+                COPY_FOREIGN_KEYS, /* the JSON report */
+                COPY_CATALOG,      /* a Catalog message; of no one database */
+        } content;
+        uint64_t database;
+        uint64_t ahead_bytes;      /* at most so many come before node_link_credit() */
+} node_copy;
+
+/* Whether rq-store understands COPY_CATALOG. False also until it has sent something on this connection. */
+bool node_link_knows_databases(const node_link *link);
+/* One at a time. False: a service isn't there. */
+bool node_link_copy(node_link *link, const node_copy *what);
 void node_link_credit(node_link *link, uint64_t bytes);
 void node_link_keep(node_link *link); /* no credit for now, but the copy is still wanted */
 void node_link_give_up(node_link *link); /* of that copy nothing more is told */

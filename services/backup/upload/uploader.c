@@ -113,7 +113,7 @@ static void stop_worker(uploader *u) {
 static void lost_task(uploader *u) {
         if (u->step == STEP_IDLE || u->step == STEP_STOPPING || u->forced)
                 return;
-        node_link_give_up(u->node);
+        full_copy_end(&u->copy);
         if (u->step == STEP_LOOKING || u->step == STEP_SENDING) {
                 stop_worker(u);
                 return;
@@ -141,7 +141,7 @@ static void copy(uploader *u) {
         u->begun_us = now_us();
         u->begun_wall_us = rq_clock_wall_us();
         transfer_prepare(u->transfer);
-        if (!node_link_copy(u->node, u->o.config->vacuum, WINDOW_BYTES)) {
+        if (!full_copy_begin(&u->copy)) {
                 failed(u, "rq-consensus or rq-store isn't there");
                 return;
         }
@@ -208,9 +208,16 @@ static void date(uploader *u) {
                 rq_timer_set(&u->again, DATE_AGAIN_US);
                 return;
         }
+        if (node_link_has_catalog(u->node) && u->copy.catalog_reads == 0) {
+                full_copy_end(&u->copy);
+                failed(u, "rq-store restarted, so the named databases were not listed");
+                return;
+        }
         rq_timer_set(&u->again, KEEP_US);
         /* One behind the copy: then nobody asks which was the one before it. */
         u->copy_id = u->changed_index <= u->copy_index ? u->changed_index : u->copy_index;
+        if (node_link_has_catalog(u->node) && u->copy.catalog_index < u->copy_id)
+                u->copy_id = u->copy.catalog_index; /* a database may have been created since */
         u->step = STEP_SENDING;
         begin_job(u, (transfer_job) { .kind = TRANSFER_UPLOAD, .id = u->copy_id, .index = u->copy_index,
                                       .bytes = node_link_database_bytes(u->node), .forced = u->forced });
@@ -238,10 +245,18 @@ static void copy_broke_off(uploader *u, const char *why) {
 
 static void on_copy_failed(void *arg, const char *why) { copy_broke_off(arg, why); }
 
+static void on_node_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
+        full_copy_on_piece(&((uploader *) arg)->copy, index, piece, last);
+}
+
+static void on_node_failed(void *arg, const char *why, bool is_gone) {
+        full_copy_on_failed(&((uploader *) arg)->copy, why, is_gone);
+}
+
 static void on_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
         uploader *u = arg;
         if (transfer_feed(u->transfer, piece) < 0) {
-                node_link_give_up(u->node);
+                full_copy_end(&u->copy);
                 copy_broke_off(u, rq_err_text(RQ_ENOMEM));
                 return;
         }
@@ -261,7 +276,7 @@ static void on_transfer(void *arg) {
         transfer_result result;
         const uint64_t taken = transfer_taken(u->transfer);
         if (taken > 0)
-                node_link_credit(u->node, taken);
+                full_copy_credit(&u->copy, taken);
         if (!transfer_ended(u->transfer, &result))
                 return;
         if (result.kept[0] != '\0')
@@ -274,7 +289,7 @@ static void on_transfer(void *arg) {
         } else if (result.err >= 0) {
                 succeeded(u, &result);
         } else {
-                node_link_give_up(u->node);
+                full_copy_end(&u->copy);
                 failed(u, u->copy_problem[0] != '\0' ? u->copy_problem : result.problem);
         }
 }
@@ -292,7 +307,7 @@ static void on_again(void *arg) {
                 node_link_keep(u->node);
                 return;
         }
-        node_link_give_up(u->node);
+        full_copy_end(&u->copy);
         failed(u, u->step == STEP_COMPARING ? "rq-store doesn't answer" : "rq-store sends no copy of the database");
 }
 
@@ -378,6 +393,7 @@ uploader *uploader_free(uploader *u) {
                 u->waiters[i].done(u->waiters[i].arg, u->waiters[i].waiter,
                                    "rq-backup was told to stop, or to read its configuration again", u->destination, 0);
         (void) transfer_free(u->transfer);
+        full_copy_end(&u->copy);
         (void) node_link_free(u->node);
         if (u->wake.event != NULL)
                 rq_wake_done(&u->wake);
@@ -405,8 +421,8 @@ rq_err uploader_new(const uploader_options *options, uploader **ret_uploader) {
         u->o = *options;
         u->schedule = schedule_begin(options->config->interval_us, now_us());
         const node_link_events events = {
-                .on_state = on_state, .on_changed = on_changed, .on_piece = on_piece,
-                .on_copy_failed = on_copy_failed, .arg = u,
+                .on_state = on_state, .on_changed = on_changed, .on_piece = on_node_piece,
+                .on_copy_failed = on_node_failed, .arg = u,
         };
         rq_err r = describe(u);
         if (r >= 0)
@@ -423,6 +439,8 @@ rq_err uploader_new(const uploader_options *options, uploader **ret_uploader) {
                 (void) uploader_free(u);
                 return r;
         }
+        u->copy = (full_copy) { .node = u->node, .events = { on_piece, on_copy_failed, u },
+                                .vacuum = options->config->vacuum, .ahead_bytes = WINDOW_BYTES };
         set_due(u);
         *ret_uploader = u;
         return RQ_OK;

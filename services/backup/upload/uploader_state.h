@@ -2,6 +2,7 @@
 #ifndef RQ_BACKUP_UPLOADER_STATE_H
 #define RQ_BACKUP_UPLOADER_STATE_H
 
+#include "upload/full_copy.h"
 #include "upload/node_link.h"
 #include "upload/schedule.h"
 #include "upload/transfer.h"
@@ -26,6 +27,7 @@ typedef struct upload_figures {
 struct uploader {
         uploader_options o;
         node_link *node;
+        full_copy copy;
         transfer *transfer;
         rq_wake wake;
         rq_timer due, again;       /* again: patience, or a question that is asked once more */

@@ -155,7 +155,7 @@ static void test_base_header(void **state) {
         (void) state;
         base_sample(bytes, &facts);
         assert_int_equal(base_file_decode(bytes, &found), RQ_OK);
-        assert_memory_equal(&facts, &found, sizeof facts);
+        assert_memory_equal(&facts, &found, offsetof(base_facts, is_set) + sizeof facts.is_set); /* no padding */
         for (size_t i = 0; i < sizeof bytes * 8; i++) {
                 bytes[i / 8] ^= (uint8_t) (1 << i % 8);
                 assert_int_equal(base_file_decode(bytes, &found), RQ_ECORRUPT);
@@ -204,6 +204,14 @@ static void test_golden_samples(void **state) {
         size = read_golden("base.v1", bytes, sizeof bytes);
         assert_int_equal(size, sizeof base);
         assert_memory_equal(bytes, base, sizeof base);
+        about.is_set = true;
+        base_file_encode(base, &about);
+        if (getenv("RQ_WRITE_GOLDEN") != NULL)
+                write_golden("base.v2", rq_bytes_of(base, sizeof base));
+        assert_int_equal(read_golden("base.v2", bytes, sizeof bytes), sizeof base);
+        assert_memory_equal(bytes, base, sizeof base);
+        assert_int_equal(base_file_decode(bytes, &about), RQ_OK);
+        assert_true(about.is_set);
         rq_buf_done(&records);
         rq_buf_done(&file);
         rq_buf_done(&out);
