@@ -12,9 +12,9 @@ typedef void catalog_read_done(exchange *ex, const failure_answer *refusal, cons
 typedef void catalog_change_done(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result);
 
 /* name: only the live database of this name; "": all, in any state. The request's min_index applies. */
-void catalog_read(exchange *ex, const char *name, read_level level, catalog_read_done *done);
+void catalog_read(exchange *client, const char *name, read_level level, catalog_read_done *done);
 
-void catalog_change(exchange *ex, const Rq__CatalogChange *change, catalog_change_done *done);
+void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_change_done *done);
 
 /* Proposes a change whose outcome nobody waits for. */
 void catalog_change_detached(gateway *gw, const Rq__CatalogChange *change);
