@@ -153,11 +153,10 @@ static void test_nothing_confirmed_is_lost_by_kills(void **state) {
                 confirmed = c->applied;
                 client_turn(c, 20);
         }
-        /* A fresh store gets all of it again. */
-        pid_t pid = start();
-        client *fresh = NULL;
+        /* A fresh store gets all of it again. The service is a fork, and would keep the old store's listener open. */
         c = client_free(c);
-        fresh = connect_client();
+        pid_t pid = start();
+        client *fresh = connect_client();
         assert_true(client_wait_number(fresh, &fresh->applied, confirmed));
         assert_int_equal(fresh->noops, 9);
         fresh = client_free(fresh);
