@@ -2643,7 +2643,8 @@ components:
       properties:
         state: {enum: [none, running, done, failed]}
         problem: {type: string}
-        differences: {type: array, items: {type: object}}
+        databases: {type: integer, description: How many were compared. Absent without named databases}
+        differences: {type: array, items: {type: object}, description: 'Each has table and nodes, and database unless it is the default one'}
     Database:
       type: object
       description: The default database has only name, id and state

@@ -65,7 +65,8 @@ catalog_entry *catalog_find_live(const database_catalog *c, const char *name) {
 
 bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind) {
         return entry != NULL &&
-               (entry->state == DATABASE_LIVE || (entry->state == DATABASE_STAGED && kind != RECORD_SQL));
+               (entry->state == DATABASE_LIVE || kind == RECORD_DIGEST || /* a dropped one may come back */
+                (entry->state == DATABASE_STAGED && kind != RECORD_SQL));
 }
 
 /* --- expiry ----------------------------------------------------------------------------------- */

@@ -105,14 +105,26 @@ rq_err rq_aside_end(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]) 
 /* The rename has set a file's time of change. */
 static bool is_to_go(DIR *place, const char *name, const rq_aside_limit *limit) {
         struct stat st;
-        if ((limit->spared != NULL && strcmp(name, limit->spared) == 0) ||
-            fstatat(dirfd(place), name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+        if (name[0] == '.' || (limit->spared != NULL && strcmp(name, limit->spared) == 0) ||
+            fstatat(dirfd(place), name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
                 return false;
         const uint64_t moved_us = (uint64_t) st.st_ctim.tv_sec * 1000000 + (uint64_t) st.st_ctim.tv_nsec / 1000;
         return moved_us < limit->forgotten_us || (limit->time_us > 0 && moved_us + limit->time_us < rq_clock_wall_us());
 }
 
+/* Directories stay, so that the one that was moved keeps the time of its move. */
+/* NOLINTNEXTLINE(misc-no-recursion): bounded by depth */
+static void delete_files(int parent_fd, const char *name, int depth, unsigned *count) {
+        RQ_CLEANUP(close_dirp) DIR *dir = depth > 0 ? open_dir(parent_fd, name) : NULL;
+        if (dir == NULL)
+                *count += unlinkat(parent_fd, name, 0) == 0;
+        for (const struct dirent *e; dir != NULL && *count < RQ_ASIDE_DELETES_MAX && (e = readdir(dir)) != NULL;)
+                if (e->d_name[0] != '.')
+                        delete_files(dirfd(dir), e->d_name, depth - 1, count);
+}
+
 unsigned rq_aside_delete(int folder_fd, const rq_aside_limit *limit) {
+        enum { DEPTH_MAX = 4 };
         const bool any = limit->forgotten_us > 0 || limit->time_us > 0;
         RQ_CLEANUP(close_dirp) DIR *all = any ? open_dir(folder_fd, RQ_ASIDE_NAME) : NULL;
         unsigned count = 0;
@@ -121,8 +133,8 @@ unsigned rq_aside_delete(int folder_fd, const rq_aside_limit *limit) {
                 DIR *place = number_of(one->d_name) > 0 ? open_dir(dirfd(all), one->d_name) : NULL;
                 for (const struct dirent *file;
                      place != NULL && count < RQ_ASIDE_DELETES_MAX && (file = readdir(place)) != NULL;)
-                        if (is_to_go(place, file->d_name, limit) && unlinkat(dirfd(place), file->d_name, 0) == 0)
-                                count++;
+                        if (is_to_go(place, file->d_name, limit))
+                                delete_files(dirfd(place), file->d_name, DEPTH_MAX, &count);
         }
         return count;
 }

@@ -347,6 +347,7 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
                 .wanted = body->wanted_index,
         };
         c->store_out = body->out;
+        c->store_damaged = false; /* APPLIED follows */
         purge_on_store(c, body->history, body->forgotten_us);
         bool valid = read_uuid(body->database_id, &fetch.database_id);
         const peer_profile profile = profile_of(body);
@@ -391,6 +392,11 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         applied_ranges ranges;
         read_ranges(body, &ranges);
         c->store_full = body->disk_full;
+        if (body->damaged && !c->store_damaged)
+                consensus_wake(c);
+        c->store_damaged = body->damaged;
+        if (c->store_damaged)
+                checkpoint = snapshot_receipt_limit_checkpoint(c->receipt, checkpoint);
         purge_on_store(c, body->history, body->forgotten_us);
         if (body->switched_profile != 0)
                 divergence_on_switch(c->divergence, body->switched_profile);
@@ -538,7 +544,7 @@ static void on_store_up(void *arg, ipc_link *link) {
 static void on_store_down(void *arg, ipc_link *link) {
         consensus *c = arg;
         (void) link;
-        c->store_full = false;
+        c->store_full = c->store_damaged = false;
         driver_store_gone(c->driver);
         c->last_fetch = (stream_fetch) {0};
         feed_try_again(c);

@@ -522,6 +522,7 @@ static json_t *alarms_object(const consensus *c) {
                 { "log_failed", c->log_failed },
                 { "log_slow", is_slow },
                 { "database_differs", c->store_out || c->store_refuted },
+                { "database_damaged", c->store_damaged },
                 { "database_unverified", c->origin != ORIGIN_NONE && !c->unformed },
                 { "no_leader", raft_leader_of(r) == 0 && !c->unformed && !c->removed },
                 { "backups_late", backups_late_us(c->backups, rq_clock_mono_us()) > 0 },

@@ -1,9 +1,12 @@
 #include "databases.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
+#include "disk/incoming.h"
+#include "disk/wanted.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "wire.h"
@@ -17,7 +20,7 @@ static void on_output(void *arg, apply_output *out) {
                 s->shortage = out->shortage;
 }
 
-static void on_digest(void *arg, database *d, digest_result *take_result) { store_digested(arg, d, take_result); }
+static void on_digest(void *arg, digest_result *take_result) { store_digested(arg, take_result); }
 
 static void on_progress(void *arg) {
         store *s = arg;
@@ -30,7 +33,7 @@ void store_database_damaged(store *s, uint64_t number, const char *why) {
         const catalog_entry *entry = catalog_find(router_catalog(s->router), number);
         rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
                      "Cannot use the database \"%s\" in %s/" DATABASES_DIRECTORY "/%" PRIu64 ": %s. This node refuses "
-                     "its requests. Replace the node, or restore a backup",
+                     "its requests until another node has sent a snapshot. Without one, restore a backup",
                      entry != NULL ? entry->name : "", rq_service_folder_path(s->service), number, why);
 }
 
@@ -52,7 +55,66 @@ rq_err store_databases_new(store *s) {
         return r;
 }
 
-rq_err store_open_databases(store *s) { return router_open(s->router); }
+rq_err store_finish_install(const store *s) {
+        const rq_err r = incoming_finish(&files_io_kernel, rq_service_folder_fd(s->service));
+        return r >= 0 ? r
+                      : rq_log_error(r, "Cannot install the snapshot in %s/" INSTALLING_DIRECTORY "; the next start "
+                                        "tries again", rq_service_folder_path(s->service));
+}
+
+void store_read_wanted(store *s) {
+        const int folder_fd = rq_service_folder_fd(s->service);
+        s->db.wanted_index = wanted_read(folder_fd, NULL);
+        if (s->db.wanted_index == 0 || router_applied_index(s->router) < s->db.wanted_index)
+                return;
+        wanted_remove(folder_fd);
+        s->db.wanted_index = 0;
+}
+
+rq_err store_open_databases(store *s) {
+        const rq_err r = router_open(s->router);
+        if (r < 0)
+                return r;
+        store_read_wanted(s);
+        s->furthest = (store_state) {0};
+        if (router_is_active(s->router)) {
+                s->furthest = s->db.state;
+                database_directories_raise(&files_io_kernel, registry_directory_fd(s->registry), &s->furthest);
+        }
+        return RQ_OK;
+}
+
+/* A log that has the furthest entry has all earlier ones of the databases, too. Terms and entry clocks never fall, so a
+ * higher one shows the difference before the log gets that far. An outdated copy of a log may reuse a term. */
+static bool contradicts(const store_state *furthest, const uint8_t *record) {
+        const uint64_t index = record_peek_index(record), term = record_peek_term(record),
+                       clock_us = record_peek_clock_us(record);
+        if (index < furthest->index)
+                return term > furthest->term || clock_us > furthest->clock_us;
+        return index == furthest->index && (term != furthest->term || clock_us != furthest->clock_us);
+}
+
+bool store_rejects_records(store *s, rq_bytes records) {
+        char reason[160];
+        size_t at = 0;
+        if (router_catalog(s->router)->index >= s->furthest.index)
+                return false;
+        while (at < records.size && !contradicts(&s->furthest, records.data + at))
+                at += record_peek_bytes(records.data + at);
+        if (at == records.size)
+                return false;
+        (void) snprintf(reason, sizeof reason,
+                        "a database has applied entries up to index %" PRIu64 ", which the log has lost. Recover "
+                        "another node, or restore a backup", s->furthest.index);
+        store_reseed(s, record_peek_index(records.data + at), rq_bytes_text(reason));
+        return true;
+}
+
+bool store_has_all_before(const store *s, uint64_t index) {
+        registry_summary named;
+        registry_summarize(s->registry, &named);
+        return s->db.state.index >= index - 1 && named.unstuck_index >= index - 1;
+}
 
 void store_close_databases(store *s) {
         reads_end_running(s->reads);

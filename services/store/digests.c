@@ -5,9 +5,17 @@
 #include "base/assert.h"
 #include "consensus.pb-c.h"
 
-void store_digested(store *s, database *d, digest_result *result) {
+static uint64_t number_after(const database_catalog *c, uint64_t number) {
+        for (size_t i = 0; i < c->count; i++)
+                if (c->entries[i].number > number)
+                        return c->entries[i].number;
+        return DEFAULT_DATABASE;
+}
+
+void store_digested(store *s, digest_result *result) {
         enum { DIGEST_MINOR = 7 };
-        uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + 110];
+        uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + DATABASE_NAME_BYTES_MAX + 140];
+        const catalog_entry *entry = catalog_find(router_catalog(s->router), result->database);
         const content_piece *piece = &result->piece;
         Rq__Digest body = RQ__DIGEST__INIT;
         body.index = result->index;
@@ -21,10 +29,14 @@ void store_digested(store *s, database *d, digest_result *result) {
         body.bytes = piece->bytes;
         if (result->tag != 0)
                 body.table = (char *) (uintptr_t) piece->table;
+        body.database = result->database;
+        body.next_database = number_after(router_catalog(s->router), result->database);
+        if (entry != NULL)
+                body.database_name = (char *) (uintptr_t) entry->name;
         rq_assert(rq__digest__get_packed_size(&body) <= sizeof packed);
         const size_t size = rq__digest__pack(&body, packed);
         if (piece->hash != 0)
-                outcome_marks_add(&d->digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
+                outcome_marks_add(&s->db.digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
         /* If a digest gets lost, nothing is concluded from that, and the next ones will arrive. */
         if (s->consensus != NULL && ipc_link_protocol_minor(s->consensus) >= DIGEST_MINOR)
                 (void) ipc_link_send(s->consensus, IPC_DIGEST, 0, rq_bytes_of(packed, size),

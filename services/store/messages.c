@@ -132,6 +132,7 @@ void send_applied(ipc_link *link, const applied_report *report, outcome_marks *m
         message.switched_profile = state->foreign_keys.switched ? report->profile->switched_digest : 0;
         message.outcome_hash = state->outcome_hash;
         message.disk_full = report->disk_full;
+        message.damaged = report->routed != NULL && report->routed->damaged_count > 0;
         message.short_group = shortage->group;
         message.short_database = shortage->database;
         message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "change_links.h"
+#include "databases.h"
 #include "execute/crash.h"
 #include "log/log.h"
 #include "log/log_fields.h"
@@ -19,15 +20,23 @@ static void close_all(store *s) {
         change_links_close(s->change_links);
         reads_close(s->reads, &s->db);
         snapshots_files_close(s->snapshots);
+        if (s->replacing)
+                store_close_databases(s);
         database_stop(&s->db);
         crash_watch(NULL);
         database_close(&s->db);
 }
 
 static rq_err open_all(store *s) {
-        rq_err r = store_open_database(s);
+        rq_err r = s->replacing ? store_finish_install(s) : RQ_OK;
+        if (r >= 0)
+                r = store_open_database(s);
         if (r >= 0)
                 r = database_start(&s->db);
+        if (r >= 0 && s->replacing)
+                r = store_open_databases(s);
+        else if (r >= 0)
+                store_read_wanted(s);
         if (r >= 0)
                 reads_open(s->reads, &s->db);
         if (r >= 0)
@@ -49,7 +58,8 @@ static void on_reopen(void *arg) {
         RQ_CLEANUP(rq_buf_done) rq_buf lost = {0};
         (void) transactions_list(s->db.transactions, &lost); /* without memory, their clients get a general message */
         RQ_CLEANUP(rq_buf_done) rq_buf queued = {0};
-        const bool is_routed = router_is_active(s->router); /* then the stream continues, for the other databases */
+        /* After a load, the stream continues for the other databases. */
+        const bool is_routed = router_is_active(s->router) && !s->replacing;
         rq_err r = is_routed ? apply_thread_take_queue(s->db.writer, &queued) : RQ_OK;
         close_all(s);
         if (r >= 0)
@@ -64,7 +74,7 @@ static void on_reopen(void *arg) {
         transactions_remember(s->db.transactions, rq_buf_bytes(&lost),
                               "it was rolled back because a load, or a snapshot from another node, replaced the "
                               "database");
-        s->reopening = false;
+        s->reopening = s->replacing = false;
         s->told_checkpoint_index = router_floor_index(s->router);
         char index[48];
         const char *fields[] = { RQ_MSG_DATABASE_REPLACED,
@@ -85,7 +95,7 @@ void store_reopen(store *s) {
                 return;
         s->reopening = true;
         s->reopen_by_us = rq_clock_mono_us() + READS_WAIT_US;
-        if (!router_is_active(s->router)) {
+        if (!router_is_active(s->router) || s->replacing) {
                 /* Batches of this stream may still be on their way when the next one is asked for. */
                 const rq_uuid id = s->stream.id;
                 commit_stream_reset(&s->stream);
@@ -93,4 +103,9 @@ void store_reopen(store *s) {
         }
         reads_pause(s->reads);
         rq_timer_set(&s->reopen, 0);
+}
+
+void store_replace_all(store *s) {
+        s->replacing = true;
+        store_reopen(s);
 }

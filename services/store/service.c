@@ -11,6 +11,7 @@
 #include "change_links.h"
 #include "databases.h"
 #include "disk/aside.h"
+#include "disk/incoming.h"
 #include "disk/place.h"
 #include "disk/wanted.h"
 #include "dispatch.h"
@@ -105,6 +106,8 @@ static void tell_stuck(store *s) {
                 status.stuck_index = s->named.stuck_index;
                 status.held = s->named.held;
         }
+        if (status.stuck_index != 0 && router_is_active(s->router) && !store_has_all_before(s, status.stuck_index))
+                status.stuck_index = 0;
         if (status.large_index != s->told_large_index && status.large_index != 0)
                 send_stuck(s->consensus, status.large_index, RQ__STUCK__WHY__LACKS_ROOM);
         s->told_large_index = status.large_index;
@@ -179,6 +182,11 @@ static void refetch_soon(store *s) {
 
 /* RQ_EAGAIN: nothing was taken. */
 static rq_err route(store *s, const committed_batch *batch, rq_bytes records) {
+        if (store_rejects_records(s, records)) {
+                if (s->reopening) /* no FETCH was sent */
+                        refetch_soon(s);
+                return RQ_EAGAIN;
+        }
         const rq_err r = router_take(s->router, records, &batch->disk_uuid);
         if (r == RQ_EAGAIN)
                 refetch_soon(s);
@@ -201,7 +209,7 @@ static rq_err submit(store *s, const committed_batch *batch, rq_bytes records, u
 }
 
 rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_index, rq_bytes records) {
-        if (s->stopping || (s->reopening && !router_is_active(s->router)))
+        if (s->stopping || s->replacing || (s->reopening && !router_is_active(s->router)))
                 return RQ_OK;
         switch (commit_stream_judge(&s->stream, batch)) {
         case STREAM_IGNORE:
@@ -435,7 +443,7 @@ void store_set_aside(store *s, uint64_t index, uint64_t own_hash, uint64_t major
 }
 
 void store_reseed(store *s, uint64_t index, rq_bytes reason) {
-        if (s->stopping || s->reopening || s->db.state.index >= index) /* the entries may have come meanwhile */
+        if (s->stopping || s->reopening || router_applied_index(s->router) >= index) /* they came meanwhile */
                 return;
         rq_err r = wanted_write(rq_service_folder_fd(s->service), index, reason);
         if (r < 0)
@@ -485,7 +493,7 @@ static void on_applied(void *arg) {
                 apply_thread_recycle(s->db.writer, out);
         }
         for (digest_result digest; apply_thread_digest(s->db.writer, &digest);)
-                store_digested(s, &s->db, &digest);
+                store_digested(s, &digest);
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         apply_thread_status(s->db.writer, &status);
         s->disk_full = lacks_space(s, &status);
@@ -591,7 +599,7 @@ static void watch(void *arg, database *d) {
 
 /* A database that was set aside may be the only copy, until this one has all that its cluster has committed. */
 static void forget_aside(const store *s) {
-        if (s->consensus != NULL && s->commit_index > 0 && s->db.state.index >= s->commit_index &&
+        if (s->consensus != NULL && s->commit_index > 0 && router_applied_index(s->router) >= s->commit_index &&
             s->db.wanted_index == 0 && s->misfit[0] == '\0')
                 aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), forgotten_us(s),
                              s->db.state.history ? s->config.files.history_us : 0);
@@ -758,6 +766,9 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         if (r >= 0)
                 r = open_extensions(s);
         s->db.options = options_of_database(s);
+        incoming_discard(rq_service_folder_fd(service));
+        if (r >= 0)
+                r = store_finish_install(s);
         if (r >= 0)
                 r = database_quarantine_if_marked(&s->db);
         if (r >= 0)

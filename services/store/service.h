@@ -33,6 +33,7 @@ typedef struct store {
         registry *registry;      /* the router's: the named databases */
         registry_summary named;  /* their conditions, as of the last APPLIED */
         named_history named_history;
+        store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         reads *reads;
         horizon *horizon;
@@ -48,6 +49,7 @@ typedef struct store {
         bool tell_pending;
         rq_timer reopen;         /* reopen.c */
         bool reopening;          /* the files are about to be opened anew: no new reads; no stream, unless routed */
+        bool replacing;          /* with reopening: a snapshot replaces all databases (disk/incoming.h) */
         uint64_t reopen_by_us;
         rq_task stopped;         /* runs when all is sent that the last turn had to send */
 
@@ -94,10 +96,12 @@ void store_gateway_down(store *s, ipc_link *link);
  * the writer's thread, the readers and the files are made again. Results of writes that are on
  * their way stay. */
 void store_reopen(store *s);
+/* Likewise after incoming_commit(), for all databases. The stream ends. The store must not be reopening. */
+void store_replace_all(store *s);
 rq_err store_reopen_init(store *s);
 
 /* For service.c: tells consensus the digest of a piece of the content. Takes what the result holds. */
-void store_digested(store *s, database *d, digest_result *result);
+void store_digested(store *s, digest_result *result);
 
 /* For databases.c: a named database, or the floor, has moved. */
 void store_progressed(store *s);

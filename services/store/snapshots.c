@@ -1,14 +1,18 @@
 #include "snapshots.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
 #include "core/set_format.h"
+#include "disk/catalog_file.h"
 #include "disk/free_room.h"
+#include "disk/incoming.h"
 #include "disk/swap.h"
 #include "log/log.h"
 #include "log/log_fields.h"
@@ -44,11 +48,11 @@ struct snapshots {
         rq_timer retry;
         outgoing out[SNAPSHOTS_OUT_MAX];
         install *install;      /* NULL: none */
-        uint64_t install_session;
+        uint64_t install_session, install_bytes;
         bool install_forward_only; /* entries that the database has aren't given up for it */
         install_phase told_phase;
         uint64_t told_offset;
-        bool committing;       /* the writer's thread is to swap the files, or has done so */
+        bool committing;       /* the files are about to be replaced, or have been */
         snapshots_stats stats;
 };
 
@@ -80,8 +84,8 @@ static void send_state(snapshots *n, Rq__InstallState__Phase phase, uint64_t off
         body.pause_s = pause_s;
         body.next = n->install != NULL ? install_next(n->install) : 0;
         if (phase == RQ__INSTALL_STATE__PHASE__DONE) {
-                body.index = n->store->db.state.index;
-                body.term = n->store->db.state.term;
+                body.index = install_id(n->install)->index;
+                body.term = install_id(n->install)->term;
         }
         size_t size = rq__install_state__pack(&body, packed);
         (void) ipc_link_send(n->store->consensus, IPC_INSTALL_STATE, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
@@ -375,8 +379,13 @@ rq_err snapshots_on_close(snapshots *n, ipc_link *link, const ipc_frame *frame) 
 static void end_install(snapshots *n) {
         if (n->install == NULL)
                 return;
+        const bool is_directory = install_is_directory(n->install);
         n->install = install_free(n->install);
         n->committing = false;
+        if (is_directory) {
+                incoming_discard(rq_service_folder_fd(n->store->service));
+                return;
+        }
         if (files_broken(n->store->db.files)) /* the disk may have the intent that names the file: a start decides */
                 return;
         swap_discard(&files_io_kernel, rq_service_folder_fd(n->store->service));
@@ -397,16 +406,17 @@ static bool read_id(const Rq__ImageId *from, image_id *ret_id) {
 }
 
 /* Why the snapshot may not become this store's database; NULL: it may. */
-static const char *objection(const store *s, const image_id *id, uint64_t bytes, const state_file *state) {
+static const char *objection(const store *s, const set_staging_options *what, uint64_t bytes) {
+        const state_file *state = &what->state;
         const store_state *position = &state->position;
-        if (position->index != id->index || position->term != id->term || state->database.bytes != bytes ||
-            bytes == 0 || rq_uuid_is_zero(&position->database_id))
+        const bool fits = what->is_set ? position->index >= what->index
+                                       : position->index == what->index && position->term == what->term &&
+                                                 state->database.bytes == bytes;
+        if (!fits || bytes == 0 || rq_uuid_is_zero(&position->database_id))
                 return "what is said of the snapshot doesn't fit together";
         if (!rq_uuid_is_zero(&s->db.state.database_id) &&
             !rq_uuid_equal(&s->db.state.database_id, &position->database_id))
                 return "it is the snapshot of another cluster";
-        if (router_is_active(s->router))
-                return "a snapshot cannot replace named databases yet";
         if (!position->foreign_keys.switched && state->settings.foreign_keys != files_foreign_keys(s->db.files))
                 return state->settings.foreign_keys ? "the cluster was created with -fk=true, this node with -fk=false"
                                                     : "the cluster was created with -fk=false, this node with -fk=true";
@@ -429,14 +439,28 @@ static bool has_room(const store *s, uint64_t bytes, char ret_text[static SMALL_
 
 static const char GONE_BEYOND[] = "the database has got as far by itself meanwhile";
 
-static bool is_beyond(const snapshots *n, const store_state *position) {
-        return n->install_forward_only && n->store->db.state.index >= position->index;
+/* With a catalog, any database may have applied the entries that were routed. */
+static bool is_beyond(const snapshots *n, uint64_t index) {
+        const router *r = n->store->router;
+        const uint64_t reached = router_is_active(r) ? router_catalog(r)->index : n->store->db.state.index;
+        return n->install_forward_only && reached >= index;
+}
+
+/* The file may be there while the router isn't active yet. */
+static bool has_catalog(const store *s) {
+        return router_is_active(s->router) ||
+               faccessat(rq_service_folder_fd(s->service), CATALOG_FILE_NAME, F_OK, 0) == 0;
 }
 
 static rq_err begin_install(snapshots *n, uint64_t session, const image_id *id, uint64_t bytes, rq_bytes state_bytes) {
-        state_file state;
+        set_staging_options what = {
+                .io = &files_io_kernel, .folder_fd = rq_service_folder_fd(n->store->service),
+                .is_set = set_offer_unwrap(&state_bytes), .index = id->index, .term = id->term,
+                .settings = { .foreign_keys = files_foreign_keys(n->store->db.files) },
+        };
+        const bool as_directory = what.is_set || has_catalog(n->store);
         size_t offset;
-        if (state_file_decode(state_bytes, &state, &offset) < 0)
+        if (state_file_decode(state_bytes, &what.state, &offset) < 0)
                 return RQ_EPROTO;
         if (n->install != NULL && id_equal(install_id(n->install), id)) {
                 n->install_session = session; /* it has the same bytes, so the transfer goes on where it is */
@@ -446,25 +470,25 @@ static rq_err begin_install(snapshots *n, uint64_t session, const image_id *id, 
         end_install(n);
         char shortage[SMALL_TEXT_BYTES];
         uint32_t pause_s = 0;
-        const char *text = objection(n->store, id, bytes, &state);
+        const char *text = objection(n->store, &what, bytes);
         if (text == NULL && !has_room(n->store, bytes, shortage)) {
                 text = shortage;
                 pause_s = ROOM_PAUSE_S;
         }
-        if (text == NULL && is_beyond(n, &state.position))
+        if (text == NULL && is_beyond(n, id->index))
                 text = GONE_BEYOND;
-        if (text == NULL && !files_claim_swap(n->store->db.files))
+        if (text == NULL && !as_directory && !files_claim_swap(n->store->db.files))
                 text = "a loaded file is about to take the place of the database";
         if (text != NULL) {
                 rq_log_event(LOG_WARNING, RQ_MSG_SEED_FAILED, "A snapshot from another node was refused: %s", text);
                 send_refused(n, text, pause_s);
                 return RQ_OK;
         }
-        rq_err r = install_new(&files_io_kernel, rq_service_folder_fd(n->store->service), id, &state, &n->wake,
-                               &n->install);
-        if (r < 0)
+        const rq_err r = install_new(&what, id, as_directory, &n->wake, &n->install);
+        n->install_bytes = bytes;
+        if (r < 0 && !as_directory)
                 files_give_up_swap(n->store->db.files);
-        else
+        if (r >= 0)
                 rq_log_info("A snapshot from another node begins: index %" PRIu64 ", %" PRIu64 " bytes", id->index,
                             bytes);
         return r;
@@ -537,6 +561,32 @@ rq_err snapshots_on_chunk(snapshots *n, ipc_link *link, const ipc_frame *frame) 
         return RQ_OK;
 }
 
+static void give_up_install(snapshots *n, const char *why) {
+        rq_log_notice("A snapshot from another node was given up: %s", why);
+        send_install(n, RQ__INSTALL_STATE__PHASE__FAILED, 0, why);
+        end_install(n);
+}
+
+static void commit_directory(snapshots *n) {
+        store *s = n->store;
+        if (s->reopening || s->stopping || is_beyond(n, install_id(n->install)->index)) {
+                give_up_install(n, s->reopening || s->stopping ? "the store is closing its files" : GONE_BEYOND);
+                return;
+        }
+        const rq_err r = incoming_commit(&files_io_kernel, rq_service_folder_fd(s->service));
+        if (r < 0 && r != RQ_EIO) {
+                give_up_install(n, rq_err_text(r));
+                return;
+        }
+        n->committing = true;
+        if (r >= 0) {
+                store_replace_all(s);
+                return;
+        }
+        (void) rq_log_error(r, "Cannot install the snapshot in %s: restarting", rq_service_folder_path(s->service));
+        rq_service_fail(s->service, RQ_EXIT_FAILURE);
+}
+
 rq_err snapshots_on_commit(snapshots *n, ipc_link *link, const ipc_frame *frame) {
         (void) link;
         Rq__SnapshotSession *m = rq__snapshot_session__unpack(NULL, frame->body.size, frame->body.data);
@@ -546,22 +596,25 @@ rq_err snapshots_on_commit(snapshots *n, ipc_link *link, const ipc_frame *frame)
         uint64_t offset;
         const char *problem;
         rq__snapshot_session__free_unpacked(m, NULL);
-        if (n->install == NULL || session != n->install_session || n->committing || n->store->reopening ||
+        if (n->install == NULL || session != n->install_session || n->committing ||
             install_phase_of(n->install, &offset, &problem) != INSTALL_STAGED)
                 return RQ_OK;
-        n->committing = true;
-        apply_thread_swap(n->store->db.writer, &install_state(n->install)->position, n->install_forward_only);
+        if (install_is_directory(n->install)) {
+                commit_directory(n);
+        } else if (has_catalog(n->store)) {
+                give_up_install(n, "the store has got named databases meanwhile");
+        } else if (!n->store->reopening) {
+                n->committing = true;
+                apply_thread_swap(n->store->db.writer, &install_state(n->install)->position, n->install_forward_only);
+        }
         return RQ_OK;
 }
 
 /* Gives a snapshot up if the log has brought what the snapshot was for. It must not be installed
  * any more, and its file takes space. */
 static void give_up_if_beyond(snapshots *n) {
-        if (n->install == NULL || n->committing || !is_beyond(n, &install_state(n->install)->position))
-                return;
-        rq_log_notice("A snapshot from another node was given up: %s", GONE_BEYOND);
-        send_install(n, RQ__INSTALL_STATE__PHASE__FAILED, 0, GONE_BEYOND);
-        end_install(n);
+        if (n->install != NULL && !n->committing && is_beyond(n, install_id(n->install)->index))
+                give_up_install(n, GONE_BEYOND);
 }
 
 void snapshots_applied(snapshots *n) {
@@ -606,11 +659,9 @@ void snapshots_files_open(snapshots *n) {
         if (n->install == NULL || !n->committing)
                 return;
         char index[48];
-        const char *fields[] = { RQ_MSG_SEEDED,
-                                 rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, n->store->db.state.index),
-                                 NULL };
-        rq_log_write(LOG_NOTICE, fields, "The database is the snapshot of another node now, at index %" PRIu64,
-                     n->store->db.state.index);
+        const uint64_t at = install_id(n->install)->index;
+        const char *fields[] = { RQ_MSG_SEEDED, rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, at), NULL };
+        rq_log_write(LOG_NOTICE, fields, "The database is the snapshot of another node now, at index %" PRIu64, at);
         n->stats.installed_count++;
         send_install(n, RQ__INSTALL_STATE__PHASE__DONE, n->told_offset, "");
         n->install = install_free(n->install);
@@ -654,5 +705,5 @@ void snapshots_stats_get(snapshots *n, snapshots_stats *ret_stats) {
         for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++)
                 ret_stats->sending += n->out[i].is_open || n->out[i].set != NULL;
         ret_stats->staging = n->install != NULL;
-        ret_stats->staging_bytes = n->install != NULL ? install_state(n->install)->database.bytes : 0;
+        ret_stats->staging_bytes = n->install != NULL ? n->install_bytes : 0;
 }

@@ -3,8 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/cleanup.h"
 #include "base/clock.h"
+#include "catalog.h"
+#include "compare/digest_cursor.h"
 #include "compare/divergence.h"
 #include "digest_entry.h"
 #include "log/log.h"
@@ -31,8 +32,14 @@ static const char schema[] = "sqlite_schema"; /* its piece is of no table */
 
 typedef enum comparison_state { COMPARISON_NONE, COMPARISON_RUNS, COMPARISON_DONE, COMPARISON_FAILED } comparison_state;
 
-typedef struct difference {
+typedef struct table_name {
+        uint64_t number;                /* of its database */
+        char database[DATABASE_NAME_BYTES_MAX + 1]; /* empty: the default one */
         char table[NAME_MAX_BYTES];
+} table_name;
+
+typedef struct difference {
+        table_name name;
         bool decided;                   /* a majority of the voters agrees, and who differs from it is wrong */
         size_t count;
         raft_id nodes[MEMBERSHIP_COUNT_MAX];
@@ -43,17 +50,17 @@ struct comparison {
         const char *problem;            /* with FAILED */
         uint64_t tag, began_us, ended_us;
         /* The piece at hand. */
-        rq_buf from, next;
+        rq_buf from, next;              /* cursors (digest_cursor.h) */
         uint32_t bytes_max;
         unsigned tries, left_out_tries; /* left out by others */
         uint64_t asked_us, first_us;    /* for the last time, and the first; 0: it isn't asked for yet */
         raft_index index;               /* of its entry, from this node's store; 0: not known yet */
         uint64_t hash, rows, bytes, took_us;
-        bool end;
-        char table[NAME_MAX_BYTES];
+        bool is_lost;                   /* the store doesn't know where its database continues */
+        table_name name;
         /* What came out so far. */
-        char last_table[NAME_MAX_BYTES];
-        uint64_t tables, all_rows, all_bytes, unread;
+        table_name last_name;
+        uint64_t databases, tables, all_rows, all_bytes, unread;
         bool disputed, partial;         /* see comparison_result */
         size_t silent_count, difference_count, more_differences;
         raft_id silent[MEMBERSHIP_COUNT_MAX];
@@ -102,8 +109,7 @@ void comparison_on_digest(consensus *c, const Rq__Digest *said, rq_bytes next) {
         comparison *p = c->comparison;
         if (p->state != COMPARISON_RUNS || said->tag != p->tag || p->asked_us == 0 || p->index != 0)
                 return;
-        p->next.size = 0;
-        if (rq_buf_append_bytes(&p->next, next) < 0) {
+        if (digest_cursor_advance(&p->next, said, next) < 0) {
                 end(p, "out of memory");
                 return;
         }
@@ -112,8 +118,10 @@ void comparison_on_digest(consensus *c, const Rq__Digest *said, rq_bytes next) {
         p->rows = said->rows;
         p->bytes = said->bytes;
         p->took_us = said->took_us;
-        p->end = said->end;
-        (void) snprintf(p->table, sizeof p->table, "%s", said->table[0] != '\0' ? said->table : schema);
+        p->is_lost = !said->end && next.size == 0;
+        p->name.number = said->database;
+        (void) snprintf(p->name.database, sizeof p->name.database, "%s", said->database_name);
+        (void) snprintf(p->name.table, sizeof p->name.table, "%s", said->table[0] != '\0' ? said->table : schema);
         consensus_wake(c);
 }
 
@@ -173,17 +181,20 @@ static void note_silent(consensus *c, const membership *m, const answers_of_piec
         }
 }
 
+static bool is_same(const table_name *a, const table_name *b) {
+        return a->number == b->number && strcmp(a->table, b->table) == 0;
+}
+
 static difference *difference_of(comparison *p) {
         difference *last = p->difference_count > 0 ? &p->differences[p->difference_count - 1] : NULL;
-        if (last != NULL && strcmp(last->table, p->table) == 0)
+        if (last != NULL && is_same(&last->name, &p->name))
                 return last;
         if (p->difference_count == DIFFERENCES_MAX) {
                 p->more_differences++;
                 return NULL;
         }
         last = &p->differences[p->difference_count++];
-        *last = (difference) { .decided = true };
-        memcpy(last->table, p->table, sizeof last->table);
+        *last = (difference) { .name = p->name, .decided = true };
         return last;
 }
 
@@ -239,16 +250,11 @@ static void ask(consensus *c, uint64_t now_us) {
                 p->bytes_max /= 4;
         if (p->tries == 0)
                 p->first_us = now_us;
-        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
-        const digest_entry entry = {
-                .rows_max = UINT32_MAX, .bytes_max = p->bytes_max, .tag = p->tag, .position = rq_buf_bytes(&p->from)
-        };
-        const driver_proposal proposal = { .kind = RECORD_DIGEST, .deadline_us = now_us + OWN_ANSWER_US };
+        const digest_entry entry = { .rows_max = UINT32_MAX, .bytes_max = p->bytes_max, .tag = p->tag };
         p->index = 0;
         p->asked_us = now_us;
         p->tries++;
-        if (digest_entry_encode(&entry, &body) >= 0)
-                (void) driver_propose(c->driver, &proposal, rq_buf_bytes(&body)); /* if it fails, it is tried again */
+        (void) digest_cursor_propose(c, rq_buf_bytes(&p->from), &entry, now_us + OWN_ANSWER_US); /* or the next try */
         consensus_wake(c);
 }
 
@@ -256,8 +262,9 @@ static void go_on(comparison *p) {
         p->unread += p->hash == 0;
         p->all_rows += p->rows;
         p->all_bytes += p->bytes;
-        p->tables += strcmp(p->last_table, p->table) != 0 && strcmp(p->table, schema) != 0;
-        memcpy(p->last_table, p->table, sizeof p->last_table);
+        p->databases += p->name.number != p->last_name.number && p->name.database[0] != '\0';
+        p->tables += !is_same(&p->last_name, &p->name) && strcmp(p->name.table, schema) != 0;
+        p->last_name = p->name;
         if (p->took_us > PIECE_US && p->bytes_max / 2 >= PIECE_BYTES_MIN)
                 p->bytes_max /= 2;
         else if (p->took_us < PIECE_US / 4 && p->bytes_max <= PIECE_BYTES_MAX / 2)
@@ -268,10 +275,10 @@ static void go_on(comparison *p) {
         p->asked_us = 0;
         p->tries = p->left_out_tries = 0;
         p->tag += p->tag == UINT64_MAX ? 2 : 1; /* a late answer about this piece is none about the next */
-        if (p->end)
-                end(p, NULL);
-        else if (p->from.size == 0) /* the store doesn't know where to go on */
+        if (p->is_lost)
                 end(p, "the database of this node can't be read");
+        else if (p->from.size == 0)
+                end(p, NULL);
 }
 
 static uint64_t pause_us(const comparison *p) {
@@ -349,6 +356,8 @@ json_t *comparison_describe(const consensus *c) {
         if (p->state == COMPARISON_FAILED)
                 (void) json_object_set_new(o, "problem", json_string(p->problem));
         (void) json_object_set_new(o, "seconds", json_real((double) (until_us - p->began_us) / 1e6));
+        if (p->databases > 0)
+                (void) json_object_set_new(o, "databases", json_integer((json_int_t) p->databases + 1));
         (void) json_object_set_new(o, "tables", json_integer((json_int_t) p->tables));
         (void) json_object_set_new(o, "rows", json_integer((json_int_t) p->all_rows));
         (void) json_object_set_new(o, "bytes", json_integer((json_int_t) p->all_bytes));
@@ -357,7 +366,9 @@ json_t *comparison_describe(const consensus *c) {
         for (size_t i = 0; i < p->difference_count; i++) {
                 const difference *d = &p->differences[i];
                 json_t *one = json_object();
-                (void) json_object_set_new(one, "table", json_string(d->table));
+                if (d->name.number != DEFAULT_DATABASE)
+                        (void) json_object_set_new(one, "database", json_string(d->name.database));
+                (void) json_object_set_new(one, "table", json_string(d->name.table));
                 (void) json_object_set_new(one, "nodes", names(c, d->nodes, d->count));
                 (void) json_object_set_new(one, "majority", json_boolean(d->decided));
                 (void) json_array_append_new(list, one);

@@ -59,7 +59,8 @@ static survey survey_members(const consensus *c, const membership *m) {
 static bool can_compare(const consensus *c) {
         return !c->stopping && !c->removed && raft_leader_of(driver_raft(c->driver)) != 0 &&
                driver_stream(c->driver)->state == STREAM_OPEN && !store_stream_misfits(c) &&
-               !snapshot_receipt_is_installing(c->receipt) && !stuck_is_here(c) && !c->store_full;
+               !snapshot_receipt_is_installing(c->receipt) && !stuck_is_here(c) && !c->store_full &&
+               !c->store_damaged;
 }
 
 static void log_dispute(const consensus *c) {

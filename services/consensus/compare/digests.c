@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/cleanup.h"
 #include "base/clock.h"
 #include "compare/comparison.h"
+#include "compare/digest_cursor.h"
 #include "compare/divergence.h"
 #include "consensus.pb-c.h"
 #include "digest_entry.h"
@@ -31,7 +31,7 @@ enum { DIGESTS_RECENT = 8 };
 
 /* Which piece of the content is compared next, and where a difference is looked for. */
 struct digests {
-        rq_buf next;                          /* where it begins; empty: at the beginning */
+        rq_buf next;                          /* where it begins: a cursor (digest_cursor.h) */
         uint32_t bytes_max;                   /* 0: not measured yet */
         /* When the next piece is due; since when one is under way (0: none is); when this pass
          * began. */
@@ -48,7 +48,7 @@ struct digests {
         /* The first row that differs, looked for by halves. who 0: no search is under way. */
         struct { raft_id who, told; rq_buf from, next; uint64_t rows, asked_rows, asked_us; raft_index index; } search;
         raft_index row_index;                 /* of the last piece that was a single row */
-        char row[200];                        /* that row, as in: table "t", rowid 7 */
+        char row[300];                        /* that row, as in: table "t", rowid 7 */
 };
 
 rq_err digests_new(digests **ret_digests) {
@@ -89,7 +89,7 @@ static void follow(digests *d, const Rq__Digest *said, rq_bytes next, uint64_t n
         d->recent[place].index = said->index;
         d->recent[place].rows = said->rows;
         copy(&d->recent[place].from, rq_buf_bytes(&d->next));
-        copy(&d->next, said->end ? (rq_bytes) {0} : next);
+        (void) digest_cursor_advance(&d->next, said, next);
         if (said->hash == 0 && next.size == 0)
                 d->due_us = now_us + AGAIN_US;
         d->bytes_max = next_bytes(d->bytes_max > 0 ? d->bytes_max : PIECE_BYTES_MIN, said->took_us);
@@ -124,11 +124,14 @@ rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
         d->due_us = now_us + (pause_us > PAUSE_US_MIN ? pause_us : PAUSE_US_MIN);
         if (said->rows == 1) {
                 d->row_index = said->index;
-                (void) snprintf(d->row, sizeof d->row, "%s", said->first);
+                if (said->database_name[0] != '\0')
+                        (void) snprintf(d->row, sizeof d->row, "database \"%s\", %s", said->database_name, said->first);
+                else
+                        (void) snprintf(d->row, sizeof d->row, "%s", said->first);
         }
         if (d->search.asked_rows > 0) {
                 d->search.index = said->index;
-                copy(&d->search.next, frame->payload);
+                (void) digest_cursor_advance(&d->search.next, said, frame->payload);
         } else {
                 follow(d, said, frame->payload, now_us);
         }
@@ -150,12 +153,10 @@ static bool may_ask(const consensus *c) {
                driver_feature_level(c->driver) >= LEVEL && driver_stream(c->driver)->state == STREAM_OPEN;
 }
 
-static bool ask(consensus *c, rq_bytes position, uint32_t rows_max, uint32_t bytes_max, uint64_t now_us) {
-        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
-        const digest_entry entry = { .rows_max = rows_max, .bytes_max = bytes_max, .position = position };
-        const driver_proposal proposal = { .kind = RECORD_DIGEST, .deadline_us = now_us + PATIENCE_US };
+static bool ask(consensus *c, rq_bytes cursor, uint32_t rows_max, uint32_t bytes_max, uint64_t now_us) {
+        const digest_entry entry = { .rows_max = rows_max, .bytes_max = bytes_max };
         c->digests->asked_us = now_us;
-        if (digest_entry_encode(&entry, &body) < 0 || driver_propose(c->driver, &proposal, rq_buf_bytes(&body)) < 0)
+        if (digest_cursor_propose(c, cursor, &entry, now_us + PATIENCE_US) < 0)
                 return false; /* later */
         consensus_wake(c);
         return true;

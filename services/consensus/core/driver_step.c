@@ -259,9 +259,20 @@ static uint32_t note_wanted(wanted *list, uint32_t count, raft_id by, raft_index
         return count;
 }
 
+/* A comparison waits for each member's digest of each database, which a heartbeat would delay. */
+static void tell_all_of_commit(driver *d, raft_index index) {
+        const membership *m = driver_membership(d, NULL);
+        for (uint32_t i = 0; m != NULL && i < m->count; i++)
+                (void) driver_step(d, &(raft_event) {
+                        .type = RAFT_EV_COMMIT_WANTED,
+                        .peer = { .id = membership_raft_id(&m->members[i].disk_uuid), .index = index },
+                }, 0);
+}
+
 void driver_append_staged(driver *d) {
         uint32_t count = entries_staged(d->entries), place = 0, wanted_count = 0;
         wanted wanted_by[RAFT_MEMBERS_MAX];
+        raft_index digest_index = 0;
         if (count == 0)
                 return;
         for (uint32_t i = 0; i < count; i++)
@@ -277,6 +288,9 @@ void driver_append_staged(driver *d) {
         }
         for (; r >= 0 && place < d->out.proposed_count; place++) {
                 raft_index index = d->out.proposed_first + place;
+                if (d->staged[place].kind == RECORD_DATABASE &&
+                    database_record_inner_kind(RECORD_DATABASE, entries_staged_body(d->entries, 0)) == RECORD_DIGEST)
+                        digest_index = index;
                 accept_staged(d, &d->staged[place], index, raft_term_of(d->raft));
                 if (d->staged[place].own == NULL && d->staged[place].from != d->id)
                         wanted_count = note_wanted(wanted_by, wanted_count, d->staged[place].from, index);
@@ -285,6 +299,8 @@ void driver_append_staged(driver *d) {
         if (r >= 0)
                 take_appended(d);
         refuse_staged(d, place, count);
+        if (digest_index != 0)
+                tell_all_of_commit(d, digest_index);
         /* The member that has sent an entry waits for its commit. */
         for (uint32_t i = 0; i < wanted_count; i++)
                 (void) driver_step(d, &(raft_event) {

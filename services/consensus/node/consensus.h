@@ -75,6 +75,7 @@ typedef struct consensus {
         bool snapshots_held;        /* no snapshot is begun: the database is being verified, or is disputed */
         bool snapshots_unverified;  /* no independent database has confirmed this one, although one exists */
         uint32_t origin;            /* node/origin.h */
+        bool store_damaged;         /* it cannot use a named database; it serves the others until a snapshot comes */
         bool store_full;            /* it can't apply entries for lack of space */
 
         /* The parts, each with a state of its own: the service's own files, ... */

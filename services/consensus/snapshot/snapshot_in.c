@@ -18,6 +18,7 @@ enum {
         ASK_US       = 1000 * 1000,      /* between two questions for a snapshot */
         SILENCE_US   = 5 * 1000 * 1000,  /* without a chunk: its sender may have forgotten it, so it is asked for */
         PATIENCE_US  = 90 * 1000 * 1000, /* without a chunk: another sender may begin */
+        HAND_OVER_US = 30 * 1000 * 1000, /* between two attempts of a leader with a damaged database */
         BODY_BYTES   = 256,
 };
 
@@ -34,7 +35,7 @@ struct snapshot_receipt {
         peer_snapshot_offer offer;
         rq_buf membership, state;
         uint64_t session;        /* this node's number for the exchange with its store */
-        uint64_t offset, heard_us, asked_us;
+        uint64_t offset, heard_us, asked_us, handed_over_us;
         raft_id offered;          /* the member that was offered leadership last; 0: none */
         rq_task rebase;
         bool rebase_wanted;
@@ -46,6 +47,8 @@ struct snapshot_receipt {
 /* --- to the store ----------------------------------------------------------- */
 
 static bool is_misfit(const snapshot_receipt *s) { return driver_stream(s->c->driver)->state == STREAM_MISFIT; }
+/* Whether the store needs a snapshot, wherever it is in the log. */
+static bool needs_any(const snapshot_receipt *s) { return is_misfit(s) || s->c->store_damaged; }
 static ipc_link *store_of(const snapshot_receipt *s) {
         return s->c->store != NULL ? ipc_connector_link(s->c->store) : NULL;
 }
@@ -63,7 +66,7 @@ static void send_begin(snapshot_receipt *s) {
         body.session = s->session;
         body.id = &id;
         body.bytes = s->offer.bytes;
-        body.forward_only = !is_misfit(s);
+        body.forward_only = !needs_any(s);
         size_t size = rq__install_begin__pack(&body, packed);
         (void) ipc_link_send(store_of(s), IPC_INSTALL_BEGIN, 0, rq_bytes_of(packed, size), rq_buf_bytes(&s->state));
 }
@@ -96,7 +99,8 @@ static void reply(snapshot_receipt *s, const peer_snapshot_offer *offer, peer_sn
 
 static void ask_for_one(snapshot_receipt *s, raft_id leader) {
         const raft *r = driver_raft(s->c->driver);
-        const raft_index base = raft_trail_of(r)->base_index, store = s->c->last_fetch.wanted;
+        const raft_index base = raft_trail_of(r)->base_index,
+                         store = is_misfit(s) ? s->c->last_fetch.wanted : driver_stream(s->c->driver)->applied;
         const peer_snapshot_wanted wanted = {
                 .from = s->c->raft_id, .to = leader, .term = raft_term_of(r), .min_index = store > base ? store : base,
         };
@@ -123,7 +127,7 @@ static snapshot_verdict judge(const snapshot_receipt *s, const peer_snapshot_off
                 .index = offer->index,
                 .commit = raft_commit_of(driver_raft(s->c->driver)),
                 .has = log_has(s, offer->index, offer->index_term),
-                .misfit = store->state == STREAM_MISFIT,
+                .misfit = needs_any(s),
                 .open = store->state == STREAM_OPEN,
         };
         return snapshot_judge(&facts, stage);
@@ -424,6 +428,16 @@ static raft_id next_voter(snapshot_receipt *s) {
         return s->offered;
 }
 
+/* Only a leader sends snapshots. This one still serves its other databases, and all voters may have damaged ones, so
+ * leadership moves seldom. */
+static void hand_over_for_repair(snapshot_receipt *s, uint64_t now_us) {
+        if (s->handed_over_us != 0 && now_us - s->handed_over_us < HAND_OVER_US)
+                return;
+        const raft_id to = next_voter(s);
+        if (to != 0 && driver_transfer(s->c->driver, to) >= 0)
+                s->handed_over_us = now_us;
+}
+
 void snapshot_receipt_turn(snapshot_receipt *s) {
         consensus *c = s->c;
         fit_again(s);
@@ -432,14 +446,16 @@ void snapshot_receipt_turn(snapshot_receipt *s) {
         /* Its sender leads no more, if this node does. */
         if (s->phase == RECEIPT_STAGING && (raft_role_of(r) == RAFT_LEADER || now_us - s->heard_us > PATIENCE_US))
                 forget(s);
-        if (c->unformed || !is_misfit(s) || now_us - s->asked_us < ASK_US)
+        if (c->unformed || !needs_any(s) || now_us - s->asked_us < ASK_US)
                 return;
         s->asked_us = now_us;
         const bool is_silent = s->phase == RECEIPT_STAGING && now_us - s->heard_us > SILENCE_US;
         if (c->stopping || driver_stream(c->driver)->foreign || (s->phase != RECEIPT_NONE && !is_silent) ||
             s->rebase_wanted)
                 return;
-        if (raft_role_of(r) == RAFT_LEADER) {
+        if (raft_role_of(r) == RAFT_LEADER && !is_misfit(s)) {
+                hand_over_for_repair(s, now_us);
+        } else if (raft_role_of(r) == RAFT_LEADER) {
                 if (raft_transfer_is_under_way(r))
                         return; /* the voter that comes next would else be passed over each time */
                 const raft_id to = next_voter(s);
@@ -452,9 +468,13 @@ void snapshot_receipt_turn(snapshot_receipt *s) {
 }
 
 uint64_t snapshot_receipt_deadline_us(const snapshot_receipt *s) {
-        if (is_misfit(s) && !s->c->unformed)
+        if (needs_any(s) && !s->c->unformed)
                 return s->asked_us + ASK_US;
         return s->phase != RECEIPT_NONE ? s->heard_us + PATIENCE_US : UINT64_MAX;
+}
+
+raft_index snapshot_receipt_limit_checkpoint(const snapshot_receipt *s, raft_index checkpoint) {
+        return s->phase != RECEIPT_NONE && s->offer.index < checkpoint ? s->offer.index : checkpoint;
 }
 
 bool snapshot_receipt_is_installing(const snapshot_receipt *s) {

@@ -43,6 +43,10 @@ bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_ter
 rq_err snapshot_receipt_on_offer(snapshot_receipt *s, const peer_snapshot_offer *offer, rq_bytes payload);
 void snapshot_receipt_on_chunk(snapshot_receipt *s, const peer_snapshot_chunk *chunk, rq_bytes data);
 
+/* A store that applies the log while it is repaired will continue from the snapshot, so the log must be kept from
+ * there. Returns the checkpoint index that counts. */
+raft_index snapshot_receipt_limit_checkpoint(const snapshot_receipt *s, raft_index checkpoint);
+
 /* Whether the store is replacing its database, or hasn't reported on the new one yet. */
 bool snapshot_receipt_is_installing(const snapshot_receipt *s);
 

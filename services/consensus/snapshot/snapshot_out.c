@@ -75,6 +75,7 @@ static rq_err ask_open(snapshot_sends *s, const outgoing *x) {
         Rq__SnapshotOpen body = RQ__SNAPSHOT_OPEN__INIT;
         body.session = x->session;
         body.min_index = x->min_index;
+        body.as_stream = true;
         size_t size = rq__snapshot_open__pack(&body, packed);
         return ipc_link_send(store_of(s), IPC_SNAPSHOT_OPEN, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
 }
@@ -286,7 +287,7 @@ static bool may_send(const consensus *c) {
 void snapshot_sends_turn(snapshot_sends *s) {
         consensus *c = s->c;
         const uint64_t now_us = rq_clock_mono_us();
-        if (!may_send(c)) {
+        if (!may_send(c) || c->store_damaged) {
                 end_all(s);
                 return;
         }

@@ -393,6 +393,10 @@ static const row rows[] = {
         { "backup_failed", "the last automatic backup failed",
           "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },
+        { "database_damaged", "a named database is damaged on this node",
+          "another node's snapshot repairs it automatically. If there is none, restore a backup: journalctl -t "
+          "rq-store names the database",
+          .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
         { "database_unverified", "the database is a copy that no independent database has confirmed",
           "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
           "\"When nodes differ\" in the manual",

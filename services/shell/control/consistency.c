@@ -20,20 +20,24 @@ static void join(rq_buf *text, const json_value *names) {
         }
 }
 
-static void show_differences(control *c, const json_value *differences) {
+static void show_differences(control *c, const json_value *differences, bool has_databases) {
+        const json_value unnamed = { .kind = JSON_STRING, .text = rq_bytes_text("default") };
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
         bool decided = true;
         for (const json_value *d = differences->first; d != NULL; d = d->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf row = {0}, nodes = {0};
                 join(&nodes, json_member(d, "nodes"));
                 (void) rq_buf_append_text(&row, "[");
+                if (has_databases)
+                        cell_put(&row, json_member(d, "database") ?: &unnamed);
                 cell_put(&row, json_member(d, "table"));
                 cell_put(&row, &(json_value) { .kind = JSON_STRING, .text = rq_buf_bytes(&nodes) });
                 (void) rq_buf_printf(&rows, "%s%.*s]", rows.size > 0 ? "," : "", (int) row.size,
                                      (const char *) row.data);
                 decided = decided && document_is_true(json_member(d, "majority"));
         }
-        table_show(c, "[\"table\",\"differs at\"]", rq_buf_bytes(&rows));
+        table_show(c, has_databases ? "[\"database\",\"table\",\"differs at\"]" : "[\"table\",\"differs at\"]",
+                   rq_buf_bytes(&rows));
         session_error(&c->s, "%s",
                       decided ? "These nodes differ from the majority. Their databases are replaced automatically: see "
                                 "\"When nodes differ\" in the manual"
@@ -44,13 +48,15 @@ static void show_differences(control *c, const json_value *differences) {
 static void tell(control *c, const json_value *root) {
         const json_value *differences = json_member(root, "differences"), *silent = json_member(root, "silent");
         const json_value *tables = json_member(root, "tables"), *rows = json_member(root, "rows");
+        const json_value *databases = json_member(root, "databases");
         RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
         join(&names, silent);
         if (differences != NULL && differences->first != NULL)
-                show_differences(c, differences);
+                show_differences(c, differences, databases != NULL);
         else
-                (void) fprintf(c->s.out, "%s have the same content: %.*s table%s, %.*s row%s.\n",
-                               names.size > 0 ? "The nodes that responded" : "All nodes", size_of(tables),
+                (void) fprintf(c->s.out, "%s have the same content: %.*s%s%.*s table%s, %.*s row%s.\n",
+                               names.size > 0 ? "The nodes that responded" : "All nodes", size_of(databases),
+                               text_of(databases), databases != NULL ? " databases, " : "", size_of(tables),
                                text_of(tables), document_is(tables, "1") ? "" : "s", size_of(rows), text_of(rows),
                                document_is(rows, "1") ? "" : "s");
         if (names.size > 0)

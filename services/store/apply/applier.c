@@ -839,7 +839,8 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         if (r < 0)
                 return r;
         if (a->digest.size > 0 && a->options.digester != NULL)
-                digester_begin(a->options.digester, a->state.index, a->digest);
+                digester_begin(a->options.digester, a->state.index, a->options.named ? a->state.outcome_hash : 0,
+                               a->digest);
         out->forks = b.forks;
         if (b.forks)
                 out->fork_reader = open_snapshot(a);

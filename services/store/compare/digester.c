@@ -34,7 +34,7 @@ struct digester {
         pthread_cond_t changed;
         /* Under the mutex: */
         bool busy, quit, done;
-        uint64_t index;
+        uint64_t index, outcome_hash;
         rq_buf body;
         digest_result result;
 };
@@ -60,6 +60,9 @@ static void digest(digester *d, digest_result *ret_result) {
                                                       began_us + PIECE_US_MAX, &ret_result->piece);
         (void) sqlite3_exec(d->db, "ROLLBACK", NULL, NULL, NULL);
         sqlite_memory_read_end();
+        /* A piece with a row limit belongs to the search for a differing row. */
+        if (r >= 0 && d->outcome_hash != 0 && entry.position.size == 0 && entry.rows_max == UINT32_MAX)
+                ret_result->piece.hash = (ret_result->piece.hash ^ d->outcome_hash) ?: 1;
         if (r < 0)
                 rq_log_info("A piece of the content isn't compared at index %" PRIu64 ": %s", d->index, rq_err_text(r));
         ret_result->took_us = rq_clock_mono_us() - began_us;
@@ -112,7 +115,7 @@ static bool open_transaction(digester *d) {
         return false;
 }
 
-void digester_begin(digester *d, uint64_t index, rq_bytes body) {
+void digester_begin(digester *d, uint64_t index, uint64_t outcome_hash, rq_bytes body) {
         digest_entry entry;
         const bool awaited = digest_entry_decode(body, &entry) >= 0 && entry.tag != 0; /* somebody waits for it */
         (void) pthread_mutex_lock(&d->mutex);
@@ -125,6 +128,7 @@ void digester_begin(digester *d, uint64_t index, rq_bytes body) {
                 return;
         (void) pthread_mutex_lock(&d->mutex);
         d->index = index;
+        d->outcome_hash = outcome_hash;
         d->busy = true;
         (void) pthread_cond_signal(&d->changed);
         (void) pthread_mutex_unlock(&d->mutex);

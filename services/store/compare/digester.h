@@ -14,6 +14,7 @@ typedef struct digester digester;
 
 typedef struct digest_result {
         uint64_t index;
+        uint64_t database;        /* set by the registry */
         uint64_t tag;             /* of the entry; 0: none */
         uint64_t cpu_us, took_us; /* CPU time of the thread; time in all */
         content_piece piece;      /* hash 0: it failed */
@@ -24,8 +25,9 @@ rq_err digester_new(files *f, rq_wake *wake, digester **ret_digester);
 digester *digester_free(digester *d); /* ends the piece at hand; accepts NULL */
 
 /* Begins to digest the piece that body names (digest_entry.h). To be called between the commit of
- * index and the next one, on the writer's thread. */
-void digester_begin(digester *d, uint64_t index, rq_bytes body);
+ * index and the next one, on the writer's thread. outcome_hash: of a named database, whose outcomes are compared in no
+ * other way, and go into the first piece of a pass; 0 for the default one. */
+void digester_begin(digester *d, uint64_t index, uint64_t outcome_hash, rq_bytes body);
 
 /* The loop's. True: *ret_result is the caller's, who ends it with content_piece_done(). */
 bool digester_take(digester *d, digest_result *ret_result);

@@ -53,15 +53,6 @@ rq_err database_quarantine_if_marked(const database *d) {
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
-/* The request for another node's copy ends once that copy is here. */
-static void read_wanted(database *d) {
-        d->wanted_index = wanted_read(d->options.folder_fd, NULL);
-        if (d->wanted_index == 0 || d->state.index < d->wanted_index)
-                return;
-        wanted_remove(d->options.folder_fd);
-        d->wanted_index = 0;
-}
-
 static rq_err open_files(database *d, rq_buf *problem) {
         const database_options *o = &d->options;
         return files_open_with(&o->files, o->folder_fd, o->folder_path, o->run_dir_fd, &d->files, &d->state, problem);
@@ -77,7 +68,6 @@ rq_err database_open(database *d) {
                 r = open_files(d, &problem);
         if (r >= 0) {
                 d->opened_index = d->state.index;
-                read_wanted(d);
                 return RQ_OK;
         }
         const bool mismatch = r == RQ_EDIVERGED || r == RQ_ECORRUPT || r == RQ_EVERSION;

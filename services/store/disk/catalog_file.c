@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "disk/state_file.h"
 #include "log/log.h"
 
 enum { DEPTH_MAX = 8 };
@@ -105,6 +106,20 @@ rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret
         (void) closedir(listing);
         *ret_number = lowest;
         return r;
+}
+
+void database_directories_raise(const files_io *io, int databases_fd, store_state *position) {
+        DIR *listing = open_listing(databases_fd, ".");
+        if (listing == NULL)
+                return;
+        for (const char *name; (name = next_name(listing)) != NULL;) {
+                RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+                RQ_CLEANUP(rq_closep) int fd = openat(databases_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+                state_file state;
+                if (fd >= 0 && state_file_read(io, fd, &state, &problem) >= 0 && state.position.index > position->index)
+                        *position = state.position;
+        }
+        (void) closedir(listing);
 }
 
 /* A name that the store would not have made is never an orphan. */

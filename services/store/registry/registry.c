@@ -284,7 +284,8 @@ void registry_tick(registry *r, const record_header *last) {
 
 /* --- all databases together ------------------------------------------------------------------- */
 
-static void add_writer(const slot *s, registry_summary *sum) {
+/* Returns whether it is stuck. */
+static bool add_writer(const slot *s, registry_summary *sum) {
         apply_status status;
         apply_thread_status(s->db.writer, &status);
         sum->queued_bytes += status.queued_bytes;
@@ -296,6 +297,7 @@ static void add_writer(const slot *s, registry_summary *sum) {
                 sum->stuck_index = status.stuck_index;
                 sum->held = status.held;
         }
+        return status.stuck_index != 0;
 }
 
 static void add_slot(const slot *s, registry_summary *sum) {
@@ -308,8 +310,8 @@ static void add_slot(const slot *s, registry_summary *sum) {
         sum->applied_index = lower(sum->applied_index, reached);
         sum->queued_bytes += s->pending.size;
         sum->disk_full |= s->phase == SLOT_OPENING && atomic_load(&s->lacks_space);
-        if (slot_has_writer(s))
-                add_writer(s, sum);
+        if (!slot_has_writer(s) || !add_writer(s, sum))
+                sum->unstuck_index = lower(sum->unstuck_index, reached);
         if (reached != UINT64_MAX && sum->range_count < REGISTRY_RANGES_MAX)
                 sum->ranges[sum->range_count++] = (registry_range) { s->entry.number, reached + 1 };
         else
@@ -320,7 +322,7 @@ void registry_summarize(const registry *r, registry_summary *ret_summary) {
         const rq_list *const lists[] = { &r->others, &r->open, &r->waiting }; /* those that wait longest first */
         *ret_summary = (registry_summary) {
                 .applied_index = UINT64_MAX, .durable_index = UINT64_MAX, .ranges_index = UINT64_MAX,
-                .skipped_index = r->skipped_index, .open_count = r->open_count,
+                .unstuck_index = UINT64_MAX, .skipped_index = r->skipped_index, .open_count = r->open_count,
         };
         for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
                 EACH_SLOT(lists[i], s)

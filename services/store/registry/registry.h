@@ -20,7 +20,7 @@ typedef struct registry registry;
 
 typedef struct registry_events {
         void (*on_output)(void *arg, apply_output *out); /* takes the spill files of its results */
-        void (*on_digest)(void *arg, database *d, digest_result *take_result);
+        void (*on_digest)(void *arg, digest_result *take_result);
         void (*on_progress)(void *arg);                  /* positions or conditions may have changed */
         void (*on_damaged)(void *arg, uint64_t number, const char *why);
         void (*on_broken)(void *arg);                    /* only a restart helps; the reason was logged */
@@ -107,6 +107,7 @@ typedef struct registry_summary {
         size_t range_count;
         uint64_t queued_bytes, skipped_index;
         uint64_t stuck_index, large_index; /* the lowest, as in apply_status; 0: none */
+        uint64_t unstuck_index;            /* as applied_index, of the databases that aren't stuck */
         bool held, disk_full, stopped;
         uint32_t open_count, damaged_count, forking_count;
 } registry_summary;

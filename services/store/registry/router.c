@@ -198,10 +198,24 @@ static rq_err route_change(router *r, const record_header *header, rq_bytes body
         return e < 0 ? e : marker_append(&r->for_main, header, outcome.hash, copies);
 }
 
+/* A database that was purged during a comparison is equal on all nodes, and the comparison continues behind it. */
+static void digest_missing(const router *r, uint64_t index, const database_record *inner) {
+        digest_result result = { .index = index, .database = inner->database, .piece = { .hash = 1, .end = true } };
+        digest_entry asked;
+        if (digest_entry_decode(inner->body, &asked) < 0)
+                return;
+        result.tag = asked.tag;
+        r->events.on_digest(r->events.arg, &result);
+}
+
 static rq_err route_inner(router *r, const record_header *header, const database_record *inner) {
         const catalog_entry *entry = catalog_find(&r->catalog, inner->database);
         record_header unwrapped = *header;
         unwrapped.kind = inner->kind;
+        if (inner->kind == RECORD_DIGEST) /* only its wrapper is critical */
+                unwrapped.flags &= (uint8_t) ~RECORD_CRITICAL;
+        if (entry == NULL && inner->kind == RECORD_DIGEST)
+                digest_missing(r, header->index, inner);
         const rq_err e = catalog_entry_takes(entry, inner->kind)
                                  ? registry_queue(r->registry, entry, &unwrapped, inner->body)
                                  : router_result_no_database(&r->results, &r->disk_uuid, header->index, inner);

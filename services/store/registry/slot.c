@@ -282,8 +282,10 @@ static void take_news(slot *s) {
                 events->on_output(events->arg, out);
                 apply_thread_recycle(s->db.writer, out);
         }
-        for (digest_result digest; apply_thread_digest(s->db.writer, &digest);)
-                events->on_digest(events->arg, &s->db, &digest);
+        for (digest_result digest; apply_thread_digest(s->db.writer, &digest);) {
+                digest.database = s->entry.number;
+                events->on_digest(events->arg, &digest);
+        }
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         note_position(s);
         apply_thread_status(s->db.writer, &status);

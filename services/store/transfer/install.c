@@ -19,11 +19,13 @@ struct install {
         int folder_fd;
         image_id id;
         state_file state;
+        uint64_t bytes;        /* UINT64_MAX for a set, which ends with its catalog */
         rq_wake *wake;
         pthread_t thread;
         bool thread_runs;
         uint64_t expected;     /* where the next chunk begins; used by the loop only */
         /* The thread's: */
+        set_staging *directory; /* NULL: the chunks go to the swap file */
         int fd;
         uint64_t unsynced;
         uint8_t *raw;
@@ -43,21 +45,26 @@ struct install {
 /* --- the thread ------------------------------------------------------------- */
 
 static const char *problem_of(rq_err r) {
-        return r == RQ_ENOSPC     ? "the disk is full"
-               : r == RQ_ECORRUPT ? "a piece of it was damaged on its way"
-                                  : rq_err_text(r);
+        return r == RQ_ENOSPC      ? "the disk is full"
+               : r == RQ_ECORRUPT  ? "what came is no whole SQLite database"
+               : r == RQ_EDIVERGED ? "what came isn't the database that was announced"
+               : r == RQ_EPROTO    ? "its databases don't match its catalog"
+                                   : rq_err_text(r);
 }
 
-static rq_err write_chunk(install *i, const snapshot_chunk *c) {
+/* NULL: the chunk is damaged. */
+static const uint8_t *unpack(install *i, const snapshot_chunk *c) {
         const uint8_t *raw = c->data;
         if (c->packed) {
                 size_t size = ZSTD_decompressDCtx(i->unpacker, i->raw, SNAPSHOT_CHUNK_BYTES, c->data, c->size);
                 if (ZSTD_isError(size) || size != c->raw_bytes)
-                        return RQ_ECORRUPT;
+                        return NULL;
                 raw = i->raw;
         }
-        if (rq_crc32c(0, raw, c->raw_bytes) != c->crc)
-                return RQ_ECORRUPT;
+        return rq_crc32c(0, raw, c->raw_bytes) == c->crc ? raw : NULL;
+}
+
+static rq_err write_chunk(install *i, const snapshot_chunk *c, const uint8_t *raw) {
         if (i->fd < 0)
                 i->fd = i->io->open(i->io->context, i->folder_fd, SWAP_FILE_NAME, O_RDWR | O_CREAT | O_TRUNC);
         if (i->fd < 0)
@@ -73,27 +80,28 @@ static rq_err write_chunk(install *i, const snapshot_chunk *c) {
 }
 
 /* Checks that the file is whole and is what was announced, and makes it durable. */
-static rq_err complete(install *i, const char **problem) {
+static rq_err complete(install *i) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
         database_facts facts;
         rq_closep(&i->fd);
         rq_err r = swap_prepare(i->io, i->folder_fd, &facts, &text);
-        if (r == RQ_OK && !database_facts_equal(&facts, &i->state.database))
-                r = RQ_EDIVERGED;
-        *problem = r == RQ_ECORRUPT ? "what came is no whole SQLite database"
-                 : r == RQ_EDIVERGED ? "what came isn't the database that was announced" : problem_of(r);
-        return r;
+        return r == RQ_OK && !database_facts_equal(&facts, &i->state.database) ? RQ_EDIVERGED : r;
+}
+
+static rq_err stage(install *i, const snapshot_chunk *c, const uint8_t *raw, bool *ret_is_last) {
+        if (i->directory != NULL)
+                return set_staging_put(i->directory, rq_bytes_of(raw, c->raw_bytes), ret_is_last);
+        const rq_err r = write_chunk(i, c, raw);
+        *ret_is_last = c->offset + c->raw_bytes == i->bytes;
+        return r >= 0 && *ret_is_last ? complete(i) : r;
 }
 
 static void work_on(install *i, const snapshot_chunk *c) {
-        const char *problem = NULL;
-        rq_err r = write_chunk(i, c);
-        uint64_t end = c->offset + c->raw_bytes;
-        bool last = r == RQ_OK && end == i->state.database.bytes;
-        if (r < 0)
-                problem = problem_of(r);
-        else if (last)
-                r = complete(i, &problem);
+        const uint8_t *raw = unpack(i, c);
+        const uint64_t end = c->offset + c->raw_bytes;
+        bool last = false;
+        const rq_err r = raw != NULL ? stage(i, c, raw, &last) : RQ_ECORRUPT;
+        const char *problem = raw != NULL ? problem_of(r) : "a piece of it was damaged on its way";
         (void) pthread_mutex_lock(&i->mutex);
         i->queued_bytes -= c->raw_bytes;
         if (r < 0) {
@@ -133,6 +141,7 @@ static void *run(void *arg) {
 
 const image_id *install_id(const install *i) { return &i->id; }
 const state_file *install_state(const install *i) { return &i->state; }
+bool install_is_directory(const install *i) { return i->directory != NULL; }
 uint64_t install_next(const install *i) { return i->expected; }
 
 install_phase install_phase_of(install *i, uint64_t *ret_offset, const char **ret_problem) {
@@ -145,9 +154,8 @@ install_phase install_phase_of(install *i, uint64_t *ret_offset, const char **re
 }
 
 static rq_err judge(const install *i, const snapshot_chunk *c) {
-        const uint64_t bytes = i->state.database.bytes;
         if (c->offset != i->expected || c->raw_bytes == 0 || c->raw_bytes > SNAPSHOT_CHUNK_BYTES ||
-            c->raw_bytes > bytes - c->offset || (!c->packed && c->size != c->raw_bytes) ||
+            c->raw_bytes > i->bytes - c->offset || (!c->packed && c->size != c->raw_bytes) ||
             (c->packed && c->size >= c->raw_bytes))
                 return RQ_EPROTO;
         return RQ_OK;
@@ -185,16 +193,20 @@ static bool start_thread(install *i) {
         return runs;
 }
 
-rq_err install_new(const files_io *io, int folder_fd, const image_id *id, const state_file *state, rq_wake *wake,
+rq_err install_new(const set_staging_options *what, const image_id *id, bool as_directory, rq_wake *wake,
                    install **ret_install) {
         install *i = calloc(1, sizeof *i);
         if (i == NULL)
                 return RQ_ENOMEM;
-        *i = (install) { .io = io, .folder_fd = folder_fd, .id = *id, .state = *state, .wake = wake, .fd = -1 };
+        *i = (install) {
+                .io = what->io, .folder_fd = what->folder_fd, .id = *id, .state = what->state, .wake = wake, .fd = -1,
+                .bytes = what->is_set ? UINT64_MAX : what->state.database.bytes,
+        };
         rq_assert(pthread_mutex_init(&i->mutex, NULL) == 0 && pthread_cond_init(&i->changed, NULL) == 0);
         i->raw = malloc(SNAPSHOT_CHUNK_BYTES);
         i->unpacker = ZSTD_createDCtx();
-        i->thread_runs = i->raw != NULL && i->unpacker != NULL && start_thread(i);
+        i->thread_runs = i->raw != NULL && i->unpacker != NULL &&
+                         (!as_directory || set_staging_new(what, &i->directory) >= 0) && start_thread(i);
         if (!i->thread_runs) {
                 (void) install_free(i);
                 return RQ_ENOMEM;
@@ -217,6 +229,7 @@ install *install_free(install *i) {
                 free(c);
         }
         rq_closep(&i->fd);
+        (void) set_staging_free(i->directory);
         (void) ZSTD_freeDCtx(i->unpacker);
         (void) pthread_cond_destroy(&i->changed);
         (void) pthread_mutex_destroy(&i->mutex);

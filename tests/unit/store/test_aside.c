@@ -157,8 +157,26 @@ static void test_nothing_is_moved_to_where_it_can_not_be(void **state) {
         remove_folder(fd);
 }
 
+static void test_named_databases_are_forgotten_too(void **state) {
+        char place[RQ_ASIDE_PLACE_BYTES];
+        int fd = make_folder();
+        (void) state;
+        assert_int_equal(mkdirat(fd, "databases", 0700) | mkdirat(fd, "databases/7", 0700) |
+                                 mkdirat(fd, "databases/7/history", 0700), 0);
+        make_file(fd, "databases/7/" DATABASE_FILE_NAME);
+        make_file(fd, "databases/7/history/1");
+        assert_int_equal(aside_move(fd, place), RQ_OK);
+        aside_forget(fd, folder, 1, 0);
+        assert_true(is_there(fd, "aside/1/databases/7/" DATABASE_FILE_NAME));
+        aside_forget(fd, folder, UINT64_MAX, 0);
+        assert_false(is_there(fd, "aside/1/databases/7/" DATABASE_FILE_NAME));
+        assert_false(is_there(fd, "aside/1/databases/7/history/1"));
+        remove_folder(fd);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_named_databases_are_forgotten_too),
                 cmocka_unit_test(test_a_mark_says_why),
                 cmocka_unit_test(test_a_full_disk_keeps_no_diverged_database_in_use),
                 cmocka_unit_test(test_moving_goes_on_where_it_ended),

@@ -395,7 +395,8 @@ static void way_begin(place *p, way *w) {
         assert_int_equal(rq_loop_new(&w->loop), RQ_OK);
         assert_int_equal(rq_wake_init(&w->wake, w->loop, nothing, NULL), RQ_OK);
         assert_int_equal(image_pump_new(i, &w->wake, &w->pump), RQ_OK);
-        assert_int_equal(install_new(&files_io_kernel, p->folder_fd, &w->id, &w->state, &w->wake, &w->install), RQ_OK);
+        const set_staging_options what = { .io = &files_io_kernel, .folder_fd = p->folder_fd, .state = w->state };
+        assert_int_equal(install_new(&what, &w->id, false, &w->wake, &w->install), RQ_OK);
 }
 
 static void way_end(way *w) {

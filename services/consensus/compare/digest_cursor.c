@@ -1,0 +1,35 @@
+#include "compare/digest_cursor.h"
+
+#include "base/cleanup.h"
+#include "database_record.h"
+#include "node/databases.h"
+
+enum { NUMBER_BYTES = 8 };
+
+rq_err digest_cursor_propose(consensus *c, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us) {
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        const driver_proposal proposal = { .kind = RECORD_DIGEST, .deadline_us = deadline_us };
+        const uint64_t database = cursor.size > 0 ? rq_get_u64(cursor.data) : DEFAULT_DATABASE;
+        digest_entry entry = *piece;
+        entry.position = cursor.size > 0 ? rq_bytes_of(cursor.data + NUMBER_BYTES, cursor.size - NUMBER_BYTES) : cursor;
+        const rq_err r = digest_entry_encode(&entry, &body);
+        if (r < 0)
+                return r;
+        return database == DEFAULT_DATABASE ? driver_propose(c->driver, &proposal, rq_buf_bytes(&body))
+                                            : databases_propose(c, database, &proposal, rq_buf_bytes(&body));
+}
+
+rq_err digest_cursor_advance(rq_buf *cursor, const Rq__Digest *said, rq_bytes next) {
+        const bool leaves = said->end || next.size == 0;
+        uint8_t number[NUMBER_BYTES];
+        cursor->size = 0;
+        if (leaves && said->next_database == DEFAULT_DATABASE)
+                return RQ_OK;
+        rq_put_u64(number, leaves ? said->next_database : said->database);
+        rq_err r = rq_buf_append(cursor, number, sizeof number);
+        if (r >= 0 && !leaves)
+                r = rq_buf_append_bytes(cursor, next);
+        if (r < 0)
+                cursor->size = 0;
+        return r;
+}
