@@ -20,9 +20,6 @@ enum { SPARE_BYTES = 64 * 1024 * 1024 }; /* must stay free after a fork */
 #define COPY_PATIENCE_US (UINT64_C(3600) * 1000 * 1000) /* for each chunk of the export */
 #define NOT_FORKED "nothing was forked"
 
-/* Snapshots and backups do not cover named databases yet. */
-static const bool creation_is_enabled = false;
-
 typedef struct job {
         lifecycle_order order;
         catalog_change_done *done;
@@ -291,9 +288,7 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
         ex->on_free = on_free;
         ex->params.has_as_of = false; /* only the export reads the past */
         ex->params.as_of_index = ex->params.as_of_us = 0;
-        if (!creation_is_enabled)
-                refuse(ex, 501, ERROR_UNSUPPORTED, rq_bytes_text("this version cannot create or drop databases"));
-        else if (key.size > HTTP_KEY_BYTES_MAX)
+        if (key.size > HTTP_KEY_BYTES_MAX)
                 refuse(ex, 400, ERROR_INVALID_REQUEST, rq_bytes_text(API_KEY_TOO_LONG));
         else if (key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)
                 done(ex, idempotency_refusal(ERROR_DEADLINE_PASSED), NULL);

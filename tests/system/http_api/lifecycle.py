@@ -213,12 +213,7 @@ def through_the_proxy(c):
     c.check([x.values("SELECT count(*) FROM t") for x in (b, Base(proxy, "after"))] == [[count + 1], [count]], "writes after the failover")
 
 
-def is_gated(test):
-    with open(os.path.join(cases.ROOT, "services/gateway/cluster/lifecycle.c")) as source:
-        return "this version cannot create databases" if "creation_is_enabled = false" in source.read() else None
-
-
 TESTS = [create_drop_and_restore, keys_and_permissions, forks, size_limits, calls_of_libsql, through_the_proxy]
 
 if __name__ == "__main__":
-    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args(), is_gated))
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -26,7 +26,6 @@ from http_api import statement_codes
 from cluster_nodes import Cluster, Refused, ask, document, execute, led, query, raft_state, state_of, wait_for, wait_links
 from replication.graceful import Client
 from session.hrana import Stream, execute as step
-from http_api.lifecycle import is_gated
 from rqnode import Node, Tally, exit_on_sigterm, send_signal
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -416,8 +415,8 @@ def from_0_3(old, args, tally):
                 keyed_failures(one, node.node_id)
                 if one is node:
                     said = ask(node, "PUT", "/databases/shop", timeout=30.0)
-                    tally.check(is_gated(None) or (said.get("X-Rq-Error") == "UPGRADE_PENDING" and
-                                                   any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:])),
+                    tally.check(said.get("X-Rq-Error") == "UPGRADE_PENDING" and
+                                any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:]),
                                 "a new database is refused, and a member of version 0.3 is named: %d %r" % (said.status, said.body))
                     said = ask(node, "PUT", "/db/foreign-keys", timeout=30.0)
                     tally.check(said.status == 503 and any(b'node "%s"' % n.node_id.encode() in said.body for n in order[order.index(node) + 1:]),
