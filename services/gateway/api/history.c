@@ -11,7 +11,8 @@ static void propose(exchange *ex, Rq__HistorySwitch what) {
         Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
         uint8_t field[16];
         entry.history = what;
-        entry.only_default = ex->params.database_name.size > 0; /* else forgetting covers all databases */
+        /* A request that names no database forgets in all of them. */
+        entry.only_default = ex->params.database_name.size > 0 || http_conn_request(ex->conn)->namespaces.size > 0;
         cluster_switch(ex, rq_bytes_of(field, rq__sql_entry__pack(&entry, field)), "0.3");
 }
 

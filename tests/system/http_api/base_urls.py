@@ -408,6 +408,18 @@ def locks_and_queues(c):
             "level none needs no leader")
 
 
+def forgetting(c):
+    node = started(c)
+    default, shop = Base(node), create(node, "shop")
+    for named, other in ((Base(node, "default"), shop), (Base(node, "default", by_header=True), shop), (shop, default)):
+        index = touched(other)
+        other.execute("DELETE FROM t")
+        named.json("POST", "/db/history/forget")
+        other.execute(WRITE)
+        found = other.ask("POST", "/db/query?as_of=%d" % index, ["SELECT v FROM t"])
+        c.check(other.secret.encode() in found.body, "%s has forgotten the history of %s: %s" % (named.name, other.name, found.body))
+
+
 def own_urls(c):
     node = started(c, "-http-self-url", "http://node.example")
     create(node, "shop")
@@ -418,7 +430,7 @@ def own_urls(c):
         c.check(url.startswith("http://node.example/databases/shop/session/"), "a session's URL: %s" % url)
 
 
-TESTS = [every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, own_urls]
+TESTS = [every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, forgetting, own_urls]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
