@@ -127,18 +127,85 @@ def every_point_in_time_has_every_database(c):
     for words, text in ((["--database", "fork"], 'the database "fork" did not exist'), ([], "choose it with --database")):
         code, said = c.command(*words, "--to", c.config + ".db")
         c.check(code != 0 and text in said and not os.path.exists(c.config + ".db"), "%s: %s" % (words, said))
-    floor = int(c.copies()[-1].split("-")[1])
-    code, said = c.command("--to-index", str(floor), c.config + ".floor")
-    c.check(code == 0 or "has all databases only from entry" in said, "at the floor: " + said)
-    if code == 0:
-        states = glob.glob(c.config + ".floor/store/**/db.sqlite", recursive=True)
-        c.check(len(states) == 4, "a restore to the floor has %s" % states)
     c.write_config(encryption_key_file=os.path.join(os.path.dirname(c.config), "first.key"))
     check_restored(c, "early", points[0][2], "--to-index", str(points[0][0]))
 
 
-def a_set_without_its_log_is_not_restored(c):
-    """Its databases end at different entries. Also: each one is verified, and a truncated set is refused."""
+def a_set_is_not_restored_below_its_ceiling(c):
+    """Its databases end at different entries. One database is then restored into the running cluster."""
+    node = c.cluster(1)[0]
+    client, written, done = sockets.connected(node), [], threading.Event()
+    client.execute(0, SCHEMA)
+    wait_for("a base copy", LONG, lambda: c.stored_index() > 0)
+    numbers = [made(client, name) for name in ("a", "b")]
+    directory = pathlib.Path(c.objects, "db.sqlite.gz.continuous/base")
+    first = directory / c.copies()[0]
+    first_bytes = first.read_bytes()
+
+    def write():
+        while not done.is_set():
+            fill(client, *numbers)
+            written.append(client.index)
+
+    def uneven_set():
+        """A node that finds no base copy makes one."""
+        last = written[-1] if written else client.index
+        wait_for("the log", LONG, lambda: c.stored_index() >= last)
+        for name in c.copies():
+            (directory / name).unlink()
+        moments.signal_all(node.find("rq-backup"), signal.SIGKILL)
+        name = wait_for("a set", LONG, c.copies)[0]
+        floor, ceiling = int(name.split("-")[1]), struct.unpack("<Q", (directory / name).read_bytes()[-8:])[0]
+        return (floor, ceiling) if ceiling > floor else None
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        floor, ceiling = wait_for("images above the floor", LONG, uneven_set)
+    finally:
+        done.set()
+        writer.join()
+    wait_for("the log", LONG, lambda: c.stored_index() >= client.index)
+    code, said = c.command("--to-index", str(ceiling - 1), c.config + ".early")
+    c.check(code == 1 and "only from entry %d on" % ceiling in said and not os.path.exists(c.config + ".early"), said)
+    rows = client.query(numbers[1], ROWS)
+    code, said = c.command("--to-index", str(ceiling), "--database", "b", "--to", c.config + ".db")
+    c.need(code == 0, said)
+    with contextlib.closing(node.client(LONG)) as http:
+        loaded = http.request("POST", "/databases/b/db/load", pathlib.Path(c.config + ".db").read_bytes(), None, LONG)
+    found = client.query(numbers[1], ROWS)
+    c.check(loaded.status == 200 and found == rows[:1 + sum(i <= ceiling for i in written)], "b has %d rows" % len(found))
+    c.check(len(client.query(numbers[0], ROWS)) == len(rows), "the other database is untouched")
+    client.close()
+    node.stop()
+
+    first.write_bytes(first_bytes)
+    code, said = c.command("--to-index", str(floor), "--database", "b", "--to", c.config + ".floor.db")
+    if code == 0:
+        count = len(moments.rows_of(c.config + ".floor.db", ROWS))
+        c.check(count == 1 + sum(i <= floor for i in written), "the earlier copy gives %d rows" % count)
+    else:
+        c.check("has a gap" in said, "the earlier copy: " + said)     # the killed service had not stored all
+
+
+def an_interrupted_automatic_restore_resumes(c):
+    node = c.cluster(1, continuous=False)[0]
+    with contextlib.closing(sockets.connected(node)) as client:
+        client.execute(0, SCHEMA)
+        for i in range(c.args.databases):
+            made(client, "d%d" % i, size_limit=LIMIT + i, foreign_keys=i % 2)
+    backup_now(c, node)
+    wanted = content(node)
+    node.stop()
+    fresh = c.node("fresh", "-auto-restore", c.config)
+    wait_for("some databases", LONG, lambda: len(glob.glob(fresh.data_dir + "/store/databases/*")) >= 3, 0.002)
+    fresh.kill_tree()
+    fresh.start()
+    fresh.wait_ready(LONG)
+    c.check(content(fresh) == wanted, "all databases and their settings are restored")
+
+
+def a_damaged_set_is_refused(c):
     node = c.started(1)[0]
     client = sockets.connected(node)
     client.execute(0, SCHEMA)
@@ -318,9 +385,12 @@ def changes_are_read_per_database(c):
     client.close()
 
 
-CASES = [every_point_in_time_has_every_database, a_set_without_its_log_is_not_restored, full_backups_have_every_database,
+CASES = [every_point_in_time_has_every_database, a_set_is_not_restored_below_its_ceiling, a_damaged_set_is_refused,
+         full_backups_have_every_database, an_interrupted_automatic_restore_resumes,
          a_named_database_prevents_an_automatic_restore, forgetting_covers_every_database,
          the_history_of_a_closed_database_expires, rq_cdc_follows_a_named_database, changes_are_read_per_database]
 
 if __name__ == "__main__":
-    sys.exit(cases.main(CASES, moments.Case, cases.arguments(__doc__).parse_args(namespace=argparse.Namespace(seed=0))))
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--databases", type=int, default=10)
+    sys.exit(cases.main(CASES, moments.Case, parser.parse_args(namespace=argparse.Namespace(seed=0))))
