@@ -8,11 +8,13 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "disk/catalog_file.h"
+#include "disk/free_room.h"
 #include "history/forgotten.h"
 
 enum {
         PROMPT_US       = 30 * 1000 * 1000,
         ROUNDS_PER_TIME = 24, /* of the sweep, within -history-time */
+        TIGHT_ROUND_US  = 10 * 1000 * 1000, /* while the disk has no space to spare */
         LOOKS_PER_TICK  = 32,
 };
 
@@ -71,14 +73,19 @@ static void on_use_event(database_use *use, use_event event) {
 static void sweep(named_history *h, router *r, uint64_t history_us) {
         const database_catalog *catalog = router_catalog(r);
         registry *databases = router_registry(r);
-        if (h->use.slot != NULL || history_us == 0 || (h->position == 0 && rq_clock_mono_us() < h->next_round_us))
+        if (h->use.slot != NULL || history_us == 0 || catalog->count == 0)
+                return;
+        const bool is_tight = free_room_to_spare(registry_directory_fd(databases)) == 0;
+        const uint64_t now_us = rq_clock_mono_us(), kept_us = is_tight ? 0 : history_us,
+                       pause_us = is_tight ? TIGHT_ROUND_US : history_us / ROUNDS_PER_TIME;
+        if (h->position == 0 && h->round_us != 0 && now_us < h->round_us + pause_us)
                 return;
         if (h->position == 0)
-                h->next_round_us = rq_clock_mono_us() + history_us / ROUNDS_PER_TIME;
+                h->round_us = now_us;
         h->use.on_event = on_use_event;
         for (int looks = 0; looks < LOOKS_PER_TICK && h->use.slot == NULL && h->position < catalog->count; looks++) {
                 const uint64_t number = catalog->entries[h->position++].number;
-                if (has_expired_history(registry_directory_fd(databases), number, history_us) &&
+                if (has_expired_history(registry_directory_fd(databases), number, kept_us) &&
                     registry_use(databases, number, &h->use) >= 0 && registry_enter(&h->use) != NULL)
                         registry_release(&h->use);
         }

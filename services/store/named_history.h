@@ -1,5 +1,6 @@
 /* The node's duties for the histories of named databases, which are closed most of the time: it reports the last
- * `history forget` of any of them, and opens those whose history has expired. All calls are the loop's. */
+ * `history forget` of any of them, and opens those whose history has expired or takes space that the node
+ * needs. All calls are the loop's. */
 #ifndef RQ_STORE_NAMED_HISTORY_H
 #define RQ_STORE_NAMED_HISTORY_H
 
@@ -11,7 +12,7 @@ typedef struct named_history {
         uint64_t prompt_until_us; /* monotonic */
         bool has_read_notes;
         size_t position;          /* of the catalog entry that the sweep looks at next */
-        uint64_t next_round_us;   /* monotonic */
+        uint64_t round_us;        /* monotonic: when its last round began */
         database_use use;         /* of the database that the sweep opens */
 } named_history;
 

@@ -39,6 +39,15 @@ static rq_err look_at(rq_bytes records, segment_facts *facts) {
         return RQ_OK;
 }
 
+static uint16_t flags_of(rq_bytes records) {
+        for (size_t at = 0; at < records.size; at += record_peek_bytes(records.data + at)) {
+                const record_kind kind = record_peek_kind(records.data + at);
+                if (kind == RECORD_CATALOG || kind == RECORD_DATABASE)
+                        return SHIPPED_DATABASES;
+        }
+        return 0;
+}
+
 rq_err segment_file_encode(rq_bytes records, segment_facts *facts, rq_buf *out) {
         if (records.size > SHIPPED_BYTES_MAX)
                 return RQ_ETOOBIG;
@@ -54,7 +63,7 @@ rq_err segment_file_encode(rq_bytes records, segment_facts *facts, rq_buf *out) 
                 return RQ_ENOMEM;
         rq_put_u32(to, SHIPPED_MAGIC);
         rq_put_u16(to + 4, SHIPPED_VERSION);
-        rq_put_u16(to + 6, 0);
+        rq_put_u16(to + 6, flags_of(records));
         memcpy(to + 8, facts->cluster_id.bytes, RQ_UUID_BYTES);
         memcpy(to + 24, facts->database_id.bytes, RQ_UUID_BYTES);
         rq_put_u64(to + 40, facts->first_index);
@@ -90,7 +99,7 @@ rq_err segment_file_decode(rq_bytes file, segment_facts *ret_facts, rq_buf *ret_
                 return bad(file.size < SHIPPED_HEADER_BYTES ? "it is cut off" : "it is no segment of a log", problem);
         if (rq_get_u32(in + CRC_AT) != rq_crc32c(0, in, CRC_AT))
                 return bad("its header is damaged", problem);
-        if (rq_get_u16(in + 4) != SHIPPED_VERSION || rq_get_u16(in + 6) != 0) {
+        if (rq_get_u16(in + 4) != SHIPPED_VERSION || (rq_get_u16(in + 6) & ~SHIPPED_DATABASES) != 0) {
                 *problem = "a newer version of rq wrote it";
                 return RQ_EVERSION;
         }

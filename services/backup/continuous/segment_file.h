@@ -1,7 +1,7 @@
 /* A segment of the log in the continuous backup, as bytes: a header, then records, packed.
  * docs/internals/disk-format-backup.md.
  *
- *   0  u32 magic "rqL1"     4  u16 version   6  u16 flags, 0
+ *   0  u32 magic "rqL1"     4  u16 version   6  u16 flags
  *   8  16 bytes cluster id  24 16 bytes database id
  *  40  u64 first index      48 u64 last index
  *  56  u64 term of the entry before the first one: with its index it says which log this goes on
@@ -18,6 +18,7 @@
 enum {
         SHIPPED_MAGIC        = 0x314c7172, /* "rqL1" */
         SHIPPED_VERSION      = 1,
+        SHIPPED_DATABASES    = 1, /* flag: it has records of named databases, so release 0.3 must refuse it */
         SHIPPED_HEADER_BYTES = 104,
         SHIPPED_BYTES_MAX    = 96 * 1024 * 1024, /* of the records; one of 64 MiB, and what came before it */
 };

@@ -79,7 +79,7 @@ static rq_err take_head(mirror *m, const uint8_t *head) {
         const uint32_t size = page_file_page_size(m->file);
         if (m->state.database[0] != '\0' && !m->c->replace &&
             strcmp(m->state.database, rq_uuid_text(&m->answer.database_id, id)) != 0)
-                return refuse(m, "the file is another cluster's database: --replace overwrites it");
+                return refuse(m, "the file mirrors another database, or another cluster: --replace overwrites it");
         if (size != 0 && size != m->answer.page_size)
                 return refuse(m,
                               "the file has a different page size: close it in all programs, and delete it and its "

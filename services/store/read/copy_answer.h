@@ -11,6 +11,7 @@ enum { COPY_PROBLEM_BYTES = 256 };
 typedef struct copy_answer {
         files *files;
         const applier *applier;
+        uint64_t database;        /* its number */
         sqlite3 *db;
         struct past_db *past;     /* what db reads; NULL: the database as it is */
         sqlite3_stmt *snapshot;   /* the read transaction ends when it is reset */

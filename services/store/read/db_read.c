@@ -574,7 +574,7 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
 
 static db_read_outcome copy_database(db_reader *r) {
         copy_answer a = { .files = r->files, .applier = r->applier, .db = r->db, .past = r->past,
-                          .snapshot = r->snapshot,
+                          .database = r->query->database, .snapshot = r->snapshot,
                           .index = r->index, .stop = r->stop, .send = r->send, .room = r->room,
                           .arg = r->send_arg };
         const rq_err e = copy_answer_run(&a, r->query->exported);

@@ -8,6 +8,7 @@ import gzip
 import json
 import os
 import pathlib
+import shutil
 import signal
 import struct
 import subprocess
@@ -166,6 +167,8 @@ def a_set_is_not_restored_below_its_ceiling(c):
         done.set()
         writer.join()
     wait_for("the log", LONG, lambda: c.stored_index() >= client.index)
+    segments = sorted(pathlib.Path(c.objects).glob("*/log/*/2*"))
+    c.check(segments[-1].read_bytes()[6] == 1, "release 0.3 refuses a segment that has a flag")
     code, said = c.command("--to-index", str(ceiling - 1), c.config + ".early")
     c.check(code == 1 and "only from entry %d on" % ceiling in said and not os.path.exists(c.config + ".early"), said)
     rows = client.query(numbers[1], ROWS)
@@ -345,6 +348,50 @@ def the_history_of_a_closed_database_expires(c):
     wait_for("no file has the secret", LONG, lambda: not forgetting.files_with(node) and not forgetting.files_with(node), 0.3)
 
 
+def a_closed_database_gives_up_its_history_for_space(c):
+    """The small disk is a tmpfs, which needs root."""
+    disk = os.path.join(os.path.dirname(c.config), "disk")
+    node = c.node("n1", start=False)
+    os.mkdir(disk)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300m", "tmpfs", disk], check=True)
+    try:
+        node.data_dir = node.command[-1] = disk + "/data"
+        node.start()
+        node.wait_ready()
+        with contextlib.closing(sockets.connected(node)) as client:
+            number = made(client, "idle")
+            client.execute(number, "INSERT INTO t(v) VALUES(randomblob(2000000))")
+        for _ in range(2):
+            node.stop()
+            node.start()
+            node.wait_ready()
+            with contextlib.closing(sockets.connected(node)) as client:
+                client.execute(number, "UPDATE t SET v = randomblob(2000000)")
+        node.stop()
+
+        def history():
+            return glob.glob("%s/store/databases/%d/history/*" % (node.data_dir, number))
+
+        c.need(history(), "it has a history")
+        with open(disk + "/filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (55 << 20))
+        node.start()
+        wait_for("its history is deleted", LONG, lambda: not history(), 0.2)
+    finally:
+        node.kill_tree()
+        subprocess.run(["umount", "-l", disk], check=True)
+
+
+def a_mirror_belongs_to_one_database(c):
+    node = c.started(1)[0]
+    with contextlib.closing(sockets.connected(node)) as client:
+        made(client, "a")
+        made(client, "b")
+    for name, wanted in (("a", 0), ("a", 0), ("b", 1)):
+        code, out, err = forgetting.rqctl(c, node, "-P", "/databases/%s/" % name, "mirror", "--once", c.config + ".db")
+        c.check(code == wanted and ("--replace" in err) == bool(wanted), "the mirror of a, from %s: %s" % (name, out + err))
+
+
 def rq_cdc_follows_a_named_database(c):
     out, config = c.config + ".lines", c.config + ".cdc"
     pathlib.Path(config).write_text(json.dumps({"endpoint": "file://" + out, "database": "shop"}))
@@ -388,9 +435,11 @@ def changes_are_read_per_database(c):
 CASES = [every_point_in_time_has_every_database, a_set_is_not_restored_below_its_ceiling, a_damaged_set_is_refused,
          full_backups_have_every_database, an_interrupted_automatic_restore_resumes,
          a_named_database_prevents_an_automatic_restore, forgetting_covers_every_database,
-         the_history_of_a_closed_database_expires, rq_cdc_follows_a_named_database, changes_are_read_per_database]
+         the_history_of_a_closed_database_expires, a_closed_database_gives_up_its_history_for_space,
+         a_mirror_belongs_to_one_database, rq_cdc_follows_a_named_database, changes_are_read_per_database]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--databases", type=int, default=10)
-    sys.exit(cases.main(CASES, moments.Case, parser.parse_args(namespace=argparse.Namespace(seed=0))))
+    sys.exit(cases.main(CASES, moments.Case, parser.parse_args(namespace=argparse.Namespace(seed=0)),
+                        lambda test: "small disks need root" if "for_space" in test.__name__ and os.geteuid() != 0 else None))
