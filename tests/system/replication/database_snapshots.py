@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """Named databases survive joins, interrupted transfers, damage, poison entries and recoveries, and are compared."""
 
+import contextlib
 import json
 import os
 import random
 import shutil
 import signal
+import socket
+import socketserver
 import subprocess
 import sys
 import tempfile
@@ -17,6 +20,7 @@ import cases
 import database_sockets as sockets
 from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
 from replication import bad_writes, snapshots
+from rqnode import free_port
 
 LONG = 120.0
 SEEDED = "The database is the snapshot of another node now"
@@ -186,6 +190,41 @@ def a_transfer_is_killed_at_each_step(c):
     c.check(not {"incoming", "installing"} & set(os.listdir(store_path(late))), "staged files are left")
 
 
+class CuttingRelay(socketserver.BaseRequestHandler):
+    """Stands in front of a Raft port, and breaks each connection after 1.5 MB."""
+
+    def handle(self):
+        with contextlib.suppress(OSError), socket.create_connection(self.server.target) as onward:
+            threading.Thread(target=self.copy, args=(onward, self.request), daemon=True).start()
+            self.copy(self.request, onward)
+            onward.shutdown(socket.SHUT_RDWR)
+
+    def copy(self, source, target):
+        passed = 0
+        with contextlib.suppress(OSError):
+            while passed < 1_500_000 and (data := source.recv(65536)):
+                target.sendall(data)
+                passed += len(data)
+        self.server.cuts += passed >= 1_500_000
+
+
+def a_transfer_resumes_after_broken_connections(c):
+    cluster, _ = c.filled(["d%d" % i for i in range(6)], size=1, row_bytes=1_000_000)
+    wanted = content(cluster[0])
+    c.drop_log(cluster)
+    with socketserver.ThreadingTCPServer(("127.0.0.1", free_port()), CuttingRelay) as relay:
+        second = c.node("n2", "-join", cluster[0].raft_address(), "-raft-adv-addr", "%s:%d" % relay.server_address, start=False)
+        relay.target, relay.cuts, relay.daemon_threads = ("127.0.0.1", second.raft_port), 0, True
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        try:
+            second.start()
+            second.wait_ready(LONG)
+            c.check(relay.cuts >= 2 and SEEDED in second.log(), "the snapshot got through %d cuts" % relay.cuts)
+            c.all_have([second], wanted)
+        finally:
+            relay.shutdown()
+
+
 def a_changed_row_is_named_and_repaired(c):
     cluster, numbers = c.filled(["a", "b", "c"])
     leader = led(cluster)
@@ -352,7 +391,8 @@ def a_join_with_many_databases(c):
     c.check(found["databases"] == len(numbers) + 1 == found["tables"], "all are compared: %s" % found)
 
 
-TESTS = [a_join_during_writes_creates_drops_and_forks, a_transfer_is_killed_at_each_step, a_changed_row_is_named_and_repaired,
+TESTS = [a_join_during_writes_creates_drops_and_forks, a_transfer_is_killed_at_each_step,
+         a_transfer_resumes_after_broken_connections, a_changed_row_is_named_and_repaired,
          the_background_check_finds_a_deleted_directory, a_single_node_serves_its_other_databases, a_recovery_keeps_every_database,
          an_outdated_log_catches_up_with_its_databases, a_log_that_contradicts_a_database_is_not_applied,
          poison_entries_in_a_named_database, a_witness_cluster_seeds_its_other_node, a_join_with_many_databases]
