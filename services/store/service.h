@@ -33,6 +33,7 @@ typedef struct store {
         registry *registry;      /* the router's: the named databases */
         registry_summary named;  /* their conditions, as of the last APPLIED */
         named_history named_history;
+        atomic_uint branch_count; /* of all databases */
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         reads *reads;

@@ -32,13 +32,15 @@ struct branches {
         pthread_cond_t given_back;
         slot slots[SLOTS];
         uint32_t count;
+        atomic_uint *node_count, own_count;
 };
 
-rq_err branches_new(branches **ret_branches) {
+rq_err branches_new(atomic_uint *node_count, branches **ret_branches) {
         branches *all = calloc(1, sizeof *all);
         pthread_condattr_t attributes;
         if (all == NULL)
                 return RQ_ENOMEM;
+        all->node_count = node_count != NULL ? node_count : &all->own_count;
         (void) pthread_condattr_init(&attributes);
         (void) pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
         rq_assert(pthread_mutex_init(&all->mutex, NULL) == 0 && pthread_cond_init(&all->given_back, &attributes) == 0);
@@ -52,6 +54,7 @@ branches *branches_free(branches *all) {
                 return NULL;
         for (size_t i = 0; i < SLOTS; i++)
                 (void) branch_free(all->slots[i].branch);
+        (void) atomic_fetch_sub(all->node_count, all->count);
         (void) pthread_cond_destroy(&all->given_back);
         (void) pthread_mutex_destroy(&all->mutex);
         free(all);
@@ -79,6 +82,7 @@ static slot *oldest_free(branches *all) {
 static branch *end(branches *all, slot *s, const char *why) {
         s->why_ended = why;
         all->count--;
+        (void) atomic_fetch_sub(all->node_count, 1);
         return RQ_TAKE(s->branch, NULL);
 }
 
@@ -88,11 +92,13 @@ rq_err branches_add(branches *all, rq_bytes id, branch *take_branch, const char 
         rq_err r = id.size == ID_BYTES ? RQ_OK : RQ_EINVAL;
         (void) pthread_mutex_lock(&all->mutex);
         if (r >= 0 && find(all, id) == NULL) {
-                slot *s = all->count < BRANCHES_MAX ? oldest_free(all) : NULL;
+                slot *s = atomic_fetch_add(all->node_count, 1) < BRANCHES_MAX ? oldest_free(all) : NULL;
                 if (s != NULL) {
                         *s = (slot) { .branch = RQ_TAKE(take_branch, NULL), .used_us = rq_clock_mono_us() };
                         memcpy(s->id, id.data, ID_BYTES);
                         all->count++;
+                } else {
+                        (void) atomic_fetch_sub(all->node_count, 1);
                 }
                 r = s != NULL ? RQ_OK : RQ_EFULL;
         }

@@ -7,7 +7,8 @@
 
 typedef struct branches branches;
 
-rq_err branches_new(branches **ret_branches);
+/* node_count: of the branches of all databases, which share one limit; borrowed. NULL: this one is alone. */
+rq_err branches_new(atomic_uint *node_count, branches **ret_branches);
 branches *branches_free(branches *all); /* no branch may be taken */
 
 /* Takes the branch, also if it fails. One that has this id already stays: its answer was lost on the way.

@@ -137,7 +137,7 @@ rq_err database_start(database *d) {
                 return r;
         d->applier = apply_thread_applier(d->writer);
         r = transactions_new(d->files, d->applier, &d->options.transactions, &d->transactions);
-        return r < 0 ? r : branches_new(&d->branches);
+        return r < 0 ? r : branches_new(d->options.branch_count, &d->branches);
 }
 
 /* Whether the database can have got to where it is by way of this record. */

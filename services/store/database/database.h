@@ -26,6 +26,7 @@ typedef struct database_options {
         files_options files;
         applier_options applier;
         transaction_limits transactions;
+        atomic_uint *branch_count; /* as for branches_new() */
         thread_pool *writer_pool; /* NULL: its writer has a thread of its own */
         rq_wake *applied; /* signalled when the writer has outputs, or its condition has changed */
 } database_options;

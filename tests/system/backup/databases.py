@@ -382,6 +382,17 @@ def a_closed_database_gives_up_its_history_for_space(c):
         subprocess.run(["umount", "-l", disk], check=True)
 
 
+def all_databases_share_the_limit_of_branches(c):
+    node = c.started(1)[0]
+    with contextlib.closing(sockets.connected(node)) as client:
+        made(client, "a")
+        client.execute(0, SCHEMA)
+    made_ones = [ask(node, "POST", base + "/db/branches") for base in ["", "/databases/a"] * 9]
+    c.check([r.status < 300 for r in made_ones] == [True] * 16 + [False] * 2, str([r.status for r in made_ones]))
+    ask(node, "DELETE", "/databases/a/db/branches/" + json.loads(made_ones[1].body)["branch"])
+    c.check(ask(node, "POST", "/db/branches").status < 300, "a deleted branch makes way for one of another database")
+
+
 def a_mirror_belongs_to_one_database(c):
     node = c.started(1)[0]
     with contextlib.closing(sockets.connected(node)) as client:
@@ -436,7 +447,8 @@ CASES = [every_point_in_time_has_every_database, a_set_is_not_restored_below_its
          full_backups_have_every_database, an_interrupted_automatic_restore_resumes,
          a_named_database_prevents_an_automatic_restore, forgetting_covers_every_database,
          the_history_of_a_closed_database_expires, a_closed_database_gives_up_its_history_for_space,
-         a_mirror_belongs_to_one_database, rq_cdc_follows_a_named_database, changes_are_read_per_database]
+         all_databases_share_the_limit_of_branches, a_mirror_belongs_to_one_database,
+         rq_cdc_follows_a_named_database, changes_are_read_per_database]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
