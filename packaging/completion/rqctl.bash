@@ -9,7 +9,7 @@ _rqctl() {
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
-  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --as-of | --to-time | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
+  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --size-limit | --id | --as-of | --to-time | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
   foreign-keys) mapfile -t COMPREPLY < <(compgen -W 'check off on' -- "$cur") ;;
@@ -17,13 +17,14 @@ _rqctl() {
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
   node) mapfile -t COMPREPLY < <(compgen -W 'add drain promote rebuild remove undrain' -- "$cur") ;;
   user) mapfile -t COMPREPLY < <(compgen -W 'hash-password' -- "$cur") ;;
+  database) mapfile -t COMPREPLY < <(compgen -W 'create drop fork limit list purge undrop' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
-      mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --batch --ca-cert --client-cert --client-key --connections --dir --extensions-path --from --help --host --http-timeout --insecure --json --latest --level
-        --object --once --password-file --plot --pod --port --prefix --rate --reads --replace --scheme --seconds --skewed --socket --table --to --to-index --to-time --user --version --watch --yes' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --batch --ca-cert --client-cert --client-key --connections --database --dir --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level
+        --no-foreign-keys --object --once --password-file --plot --pod --port --prefix --rate --reads --replace --scheme --seconds --size-limit --skewed --socket --table --to --to-index --to-time --user --version --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'backup bench cancel consistency debug doctor dump foreign-keys history init leader load logs mirror node nodes queries recover restore snapshot status undo user' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'backup bench cancel consistency database debug doctor dump foreign-keys history init leader load logs mirror node nodes queries recover restore snapshot status undo user' -- "$cur")
     fi ;;
   esac
 }

@@ -170,7 +170,7 @@ const command commands[] = {
         { "changes", "[on|off]", "show the last insert ID, too", run_switch, 0, switches },
         { "consistency", "[LEVEL]", "how current reads are: none, weak, linearizable, strong, auto", run_consistency, 0,
           levels },
-        { "databases", "", "the node whose database this is", command_databases, 0, NULL },
+        { "databases", "", "list the databases", command_databases, 0, NULL },
         { "dump", "[FILE [TABLE,...]]", "write the database as SQL; -: here", command_dump, 0, "FILE TABLE" },
         { "echo", "[on|off]", "show what is run", run_switch, 0, switches },
         { "eqp", "[on|off]", "show the plan of each statement, too", run_switch, 0, switches },
@@ -214,6 +214,7 @@ const command commands[] = {
           command_sysdump, 1, "FILE" },
         { "tables", "[PATTERN]", "names of tables and views", command_tables, 0, "TABLE" },
         { "timer", "[on|off]", "show how long statements took", run_switch, 0, switches },
+        { "use", "[NAME]", "switch to another database", command_use, 0, NULL },
         { "watch", "[SECONDS [TIMES]]", "run the last statement again and again", command_watch, 0, NULL },
         { "width", "[NUMBER...]", "how wide the columns of tables are; 0: as their values need", command_width, 0,
           NULL },
@@ -225,7 +226,7 @@ static const struct { const char *name, *dot;
 } of_psql[] = {
         { "\\dt", "tables" }, { "\\di", "indexes" }, { "\\i", "read" },       { "\\?", "help" }, { "\\q", "quit" },
         { "\\o", "output" },  { "\\!", "shell" },    { "\\timing", "timer" }, { "\\l", "databases" },
-        { "\\echo", "print" }, { "\\watch", "watch" }, { "\\cd", "cd" },
+        { "\\echo", "print" }, { "\\watch", "watch" }, { "\\cd", "cd" }, { "\\c", "use" },
 };
 
 /* sqlite3's other names. */
@@ -358,7 +359,7 @@ static void run(session *s, const command *c, int count, char **words) {
 static bool only_sets(const command *c, int count) {
         void (*const settings[])(session *, int, char **) = {
                 run_mode, run_switch, run_headers, run_null, run_consistency, command_separator, command_width,
-                command_parameter
+                command_parameter, command_use
         };
         bool found = c->run == command_once;
         for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
@@ -399,6 +400,9 @@ void command_run(session *s, rq_bytes line) {
         const int count = text != NULL ? split(text, words) : -1;
         if (count < 1) {
                 session_error(s, "a quote is open, or there are more than %d words", COMMAND_WORDS_MAX);
+                const command *meant = words[0] != NULL ? command_named(words[0]) : NULL;
+                if (meant != NULL && meant->run == command_use)
+                        database_stop_script(s);
                 return;
         }
         const command *c = command_named(words[0]);

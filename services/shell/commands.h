@@ -44,6 +44,15 @@ bool node_can_import(session *s);
 /* Sends a file to path of the node, without its first rows (skip), and shows the answer. */
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done);
 
+/* --- in commands_database.c */
+void command_databases(session *s, int count, char **words);
+void command_use(session *s, int count, char **words);
+/* After a failed .use: the rest of a script is meant for another database. */
+void database_stop_script(session *s);
+/* Fetches the session state of the chosen database. The shell cannot make one up after a lost response, because the
+ * state includes the database's number. False: the request failed, which was reported unless quiet. */
+bool database_open_session(session *s, bool quiet);
+
 /* --- in commands_psql.c */
 void command_expanded(session *s, int count, char **words); /* \x */
 void command_edit(session *s, int count, char **words);
@@ -62,7 +71,6 @@ void command_tables(session *s, int count, char **words);
 void command_indexes(session *s, int count, char **words);
 void command_schema(session *s, int count, char **words);
 void command_views(session *s, int count, char **words);
-void command_databases(session *s, int count, char **words);
 void command_describe(session *s, int count, char **words);
 
 /* --- in commands_cluster.c */

@@ -109,12 +109,6 @@ void command_schema(session *s, int count, char **words) {
              "tbl_name", count > 1 ? words[1] : NULL, "rowid", ";\n");
 }
 
-void command_databases(session *s, int count, char **words) {
-        char place[256];
-        (void) count, (void) words;
-        (void) fprintf(s->out, "main: %s r/w\n", http_place(&s->http, place, sizeof place));
-}
-
 void command_describe(session *s, int count, char **words) {
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};

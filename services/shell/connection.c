@@ -10,7 +10,7 @@
 
 #define LOCAL_SOCKET "/run/rq/http.sock" /* of the package's node */
 
-enum { SOCKET = 1000, PASSWORD_FILE };
+enum { SOCKET = 1000, PASSWORD_FILE, DATABASE };
 
 static const struct option flags[] = {
         { "alternatives", required_argument, NULL, 'a' },
@@ -24,6 +24,7 @@ static const struct option flags[] = {
         { "client-key", required_argument, NULL, 'k' },
         { "user", required_argument, NULL, 'u' },
         { "http-timeout", required_argument, NULL, 't' },
+        { "database", required_argument, NULL, DATABASE },
         { "socket", required_argument, NULL, SOCKET },
         { "password-file", required_argument, NULL, PASSWORD_FILE },
 };
@@ -41,6 +42,8 @@ void connection_print_help(void) {
                       "  -a, --alternatives HOST:PORT,...\n"
                       "                           other nodes to try if one is unreachable\n"
                       "      --socket PATH        unix socket of a node on this machine\n"
+                      "      --database NAME      use this database; a URL that ends in\n"
+                      "                           /databases/NAME/ does the same\n"
                       "  -s, --scheme SCHEME      http or https\n"
                       "  -P, --prefix PATH        path prefix, for a node behind a proxy\n"
                       "  -c, --ca-cert FILE       CA for verifying the node's certificate\n"
@@ -86,6 +89,37 @@ static bool is_address(const char *word) {
                strspn(colon + 1, "0123456789") == strlen(colon + 1) && strpbrk(word, " \t\r\n;'\"(/") == NULL;
 }
 
+/* All places on the command line that name a database must agree. */
+static rq_err choose_database(session *s, rq_bytes name) {
+        database_choice choice;
+        if (!database_choice_read(name, &choice)) {
+                session_usage_error(s, "invalid database \"%.*s\": " DATABASE_CHOICE_RULE, (int) name.size,
+                                    (const char *) name.data);
+                return RQ_EINVAL;
+        }
+        if (s->http.database.name[0] != '\0' && !s->database_is_implied &&
+            strcmp(s->http.database.name, choice.name) != 0) {
+                session_usage_error(s, "the options name two databases, %s and %s", s->http.database.name, choice.name);
+                return RQ_EINVAL;
+        }
+        s->http.database = choice;
+        s->database_is_implied = false;
+        return RQ_OK;
+}
+
+/* Removes a database's base URL from the end of the path, and chooses that database. A path from the environment
+ * (is_implied) yields to the options. */
+static rq_err take_base_url(session *s, rq_bytes *path, bool is_implied) {
+        const rq_bytes name = database_choice_take_from_path(path);
+        if (name.size == 0 || (is_implied && s->http.database.name[0] != '\0'))
+                return RQ_OK;
+        const rq_err r = choose_database(s, name);
+        s->database_is_implied = is_implied;
+        return r;
+}
+
+static rq_bytes path_of(const char *text, const char *ends) { return rq_bytes_of(text, strcspn(text, ends)); }
+
 /* Errors: RQ_ENOENT (a flag of the program's own), RQ_EINVAL (after a message). */
 static rq_err take(session *s, wanted *w, int flag) {
         switch (flag) {
@@ -105,6 +139,7 @@ static rq_err take(session *s, wanted *w, int flag) {
         case 'u': take_user(s, optarg); return RQ_OK;
         case 't': return take_timeout(s, optarg);
         case SOCKET: s->http.socket = optarg; return RQ_OK;
+        case DATABASE: return choose_database(s, rq_bytes_text(optarg));
         case PASSWORD_FILE: w->password_file = optarg; return RQ_OK;
         case 's':
                 s->http.scheme = optarg;
@@ -128,23 +163,48 @@ static const char *host_port(const char *host, size_t size, const char *port) {
                        : NULL;
 }
 
-static void add_hosts(session *s, const char *list, const char *port) {
+/* Of a path, only the database counts. Only the first host may choose one. */
+static rq_err add_hosts(session *s, const char *list, const char *port) {
         while (list != NULL && *list != '\0' && s->http.host_count < HTTP_HOSTS_MAX) {
                 const char *scheme_end = strstr(list, "//");
                 if (scheme_end != NULL && scheme_end < list + strcspn(list, ","))
                         list = scheme_end + 2; /* that of the first node counts */
                 const size_t size = strcspn(list, ",");
                 const size_t name_size = strcspn(list, ",/");
+                rq_bytes path = path_of(list + name_size, ",?#");
+                const database_choice before = s->http.database;
+                if (take_base_url(s, &path, false) < 0)
+                        return RQ_EINVAL;
+                if (s->http.host_count > 0 && strcmp(before.name, s->http.database.name) != 0) {
+                        session_usage_error(s, "an alternative names the database %s, but the first node does not: "
+                                               "pass --database", s->http.database.name);
+                        return RQ_EINVAL;
+                }
                 const char *host = name_size > 0 ? host_port(list, name_size, port) : NULL;
                 if (host != NULL)
                         s->http.hosts[s->http.host_count++] = host;
                 list += size + (list[size] == ',');
         }
+        return RQ_OK;
+}
+
+/* The copy lives as long as the program. */
+static rq_err set_prefix(session *s, rq_bytes path) {
+        if (path.size > 0 && path.data[path.size - 1] == '/') /* rqlite's default is "/" */
+                path.size--;
+        const char *prefix = path.size > 0 ? strndup((const char *) path.data, path.size) : "";
+        if (prefix == NULL) {
+                session_usage_error(s, "out of memory");
+                return RQ_EINVAL;
+        }
+        s->http.prefix = prefix;
+        return RQ_OK;
 }
 
 /* https://user:password@host:port/prefix, //host:port, host:port. Whatever it doesn't name is left to flags and
- * defaults. source says where it stands. */
-static rq_err take_url(session *s, wanted *w, const char *text, const char *source) {
+ * defaults. is_implied: the text is from the environment. */
+static rq_err take_url(session *s, wanted *w, const char *text, bool is_implied) {
+        const char *source = is_implied ? "RQLITE_HOST" : "the node";
         const char *rest = strstr(text, "//");
         const bool has_scheme = rest != NULL && rest != text, is_https = strncasecmp(text, "https://", 8) == 0;
         if (has_scheme && !is_https && strncasecmp(text, "http://", 7) != 0) {
@@ -156,7 +216,8 @@ static rq_err take_url(session *s, wanted *w, const char *text, const char *sour
         w->scheme |= has_scheme;
         rest = rest != NULL ? rest + 2 : text;
         size_t size = strcspn(rest, "/?#");
-        const char *at = memrchr(rest, '@', size), *path = rest + size;
+        const char *at = memrchr(rest, '@', size);
+        rq_bytes path = path_of(rest + size, "?#");
         if (at != NULL && s->http.user == NULL) {
                 char *user = strndup(rest, (size_t) (at - rest));
                 if (user != NULL)
@@ -165,8 +226,8 @@ static rq_err take_url(session *s, wanted *w, const char *text, const char *sour
         }
         size -= at != NULL ? (size_t) (at + 1 - rest) : 0;
         rest = at != NULL ? at + 1 : rest;
-        if (path[0] == '/' && path[1] != '\0' && s->http.prefix[0] == '\0')
-                s->http.prefix = path;
+        if (take_base_url(s, &path, is_implied) < 0 || (s->http.prefix[0] == '\0' && set_prefix(s, path) < 0))
+                return RQ_EINVAL;
         s->http.hosts[0] = size > 0 ? host_port(rest, size, w->port != NULL ? w->port : "4001") : NULL;
         s->http.host_count = s->http.hosts[0] != NULL;
         return RQ_OK;
@@ -177,7 +238,7 @@ static rq_err take_environment(session *s, wanted *w) {
         if (text == NULL || text[0] == '\0' || w->host != NULL || w->port != NULL || w->scheme ||
             s->http.socket != NULL)
                 return RQ_OK;
-        return take_url(s, w, text, "RQLITE_HOST");
+        return take_url(s, w, text, true);
 }
 
 static rq_err read_password(session *s, const char *name) {
@@ -231,19 +292,19 @@ static rq_err check(const session *s, const wanted *w) {
 
 static rq_err use(session *s, wanted *w) {
         const bool is_url = w->host != NULL && strstr(w->host, "//") != NULL;
-        if ((is_url ? take_url(s, w, w->host, "the node") : take_environment(s, w)) < 0)
+        rq_bytes prefix = rq_bytes_text(s->http.prefix);
+        if (take_base_url(s, &prefix, false) < 0 || set_prefix(s, prefix) < 0 ||
+            (is_url ? take_url(s, w, w->host, false) : take_environment(s, w)) < 0)
                 return RQ_EINVAL;
         if (w->tls && !w->scheme && s->http.socket == NULL) /* a local socket has no HTTPS */
                 s->http.scheme = "https";
         if (s->http.host_count == 0 && w->host == NULL && w->port == NULL && w->alternatives == NULL &&
             s->http.prefix[0] == '\0' && !s->as_rqlite)
                 s->http.local_socket = LOCAL_SOCKET;
-        if (s->http.host_count == 0 && !is_url)
-                add_hosts(s, w->host != NULL ? w->host : "127.0.0.1", w->port != NULL ? w->port : "4001");
-        add_hosts(s, w->alternatives, w->port != NULL ? w->port : "4001");
-        const size_t size = strlen(s->http.prefix);
-        if (size > 0 && s->http.prefix[size - 1] == '/') /* rqlite's default is "/" */
-                s->http.prefix = strndup(s->http.prefix, size - 1);
+        const char *port = w->port != NULL ? w->port : "4001";
+        if ((s->http.host_count == 0 && !is_url && add_hosts(s, w->host != NULL ? w->host : "127.0.0.1", port) < 0) ||
+            add_hosts(s, w->alternatives, port) < 0)
+                return RQ_EINVAL;
         if (s->http.user != NULL && s->http.password == NULL && w->password_file != NULL &&
             read_password(s, w->password_file) < 0)
                 return RQ_EINVAL;

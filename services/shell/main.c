@@ -48,6 +48,8 @@ static bool greet(session *s) {
                         text_put_shown(stdout, version->text, false);
                 }
                 (void) fputs(".\n", stdout);
+                if (s->http.database.name[0] != '\0' && !s->has_sessions)
+                        (void) database_open_session(s, false); /* reports an unknown name */
         }
         if (answer.status != 0)
                 (void) puts("A statement ends with a semicolon; .help lists the commands.");
@@ -56,10 +58,11 @@ static bool greet(session *s) {
 
 static const char *prompt(const session *s, bool open, char *text, size_t size) {
         const char *place = s->http.socket != NULL ? "rq" : s->http.hosts[s->http.host];
+        const char *name = s->http.database.name;
+        const int width = snprintf(text, size, "%s%s%s%s> ", place, name[0] != '\0' ? "/" : "", name,
+                                   transaction_is_open(s) ? "*" : "");
         if (open)
-                (void) snprintf(text, size, "%*s", (int) strlen(place) + (transaction_is_open(s) ? 3 : 2), "...> ");
-        else
-                (void) snprintf(text, size, "%s%s> ", place, transaction_is_open(s) ? "*" : "");
+                (void) snprintf(text, size, "%*s", width, "...> ");
         return text;
 }
 
@@ -171,6 +174,8 @@ int main(int argc, char **argv) {
         }
         s.stop = o.branch != NULL ? !moment_enter_branch(&s, o.branch, o.as_of)
                                   : o.as_of != NULL && (!moment_enter(&s, o.as_of) || !moment_settle(&s));
+        if (s.http.database.name[0] != '\0' && o.branch == NULL && o.as_of == NULL)
+                (void) database_open_session(&s, true); /* the first statement reports a failure */
         for (size_t i = 0; i < o.input_count && !s.stop; i++) {
                 const bool bail = s.bail;
                 s.bail |= o.inputs[i].bails;

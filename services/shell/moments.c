@@ -103,8 +103,8 @@ static bool make_branch(session *s) {
         }
         if (!use_branch(s, id->text))
                 return false;
-        (void) fprintf(stderr, "Changes stay in this branch. To return to it: rqsql --branch %s\n",
-                       strchr(s->http.view, '=') + 1);
+        session_advise(s, stderr, "Changes stay in this branch. To return to it: rqsql --branch ");
+        (void) fprintf(stderr, "%s\n", strchr(s->http.view, '=') + 1);
         return true;
 }
 

@@ -49,14 +49,30 @@ void session_usage_error(const session *s, const char *format, ...) {
                 put_error(prefix, text);
 }
 
+/* Returns a copy to free, or NULL. */
+static char *with_database(const session *s, const char *text) {
+        RQ_CLEANUP(rq_buf_done) rq_buf advice = {0};
+        if (database_choice_put_advice(&s->http.database, rq_bytes_text(text), &advice) < 0 ||
+            rq_buf_append(&advice, "", 1) < 0)
+                return NULL;
+        return strdup((const char *) advice.data);
+}
+
+void session_advise(const session *s, FILE *to, const char *text) {
+        RQ_CLEANUP(rq_freep) char *advice = with_database(s, text);
+        if (advice != NULL)
+                text_put_shown(to, rq_bytes_text(advice), true);
+}
+
 void session_error_with_code(session *s, error_code code, const char *format, ...) {
-        RQ_CLEANUP(rq_freep) char *text = NULL;
+        RQ_CLEANUP(rq_freep) char *plain = NULL;
         const bool colour = takes_colour(STDERR_FILENO);
         va_list args;
         va_start(args, format);
-        if (vasprintf(&text, format, args) < 0)
-                text = NULL;
+        if (vasprintf(&plain, format, args) < 0)
+                plain = NULL;
         va_end(args);
+        RQ_CLEANUP(rq_freep) char *text = plain != NULL ? with_database(s, plain) : NULL;
         if (s->as_rqlite) {
                 (void) printf("%sERR!%s %s\n", s->style.colour ? "\033[31m" : "", s->style.colour ? "\033[0m" : "",
                               text != NULL ? text : "");
@@ -111,6 +127,8 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
                               "the node redirects to another address (%ld): pass that address with --host, or use "
                               "--scheme https",
                               answer->status);
+        } else if (answer->status == 404 && size == 0 && s->http.database.name[0] != '\0') {
+                session_error_with_code(s, code, "path not found (404): named databases need rq 0.4 or later");
         } else if (answer->status == 404 && size == 0) {
                 session_error_with_code(s, code,
                                         "path not found (404): the server is not an rq node, runs another version, or "

@@ -40,6 +40,7 @@ typedef struct open_transaction {
 
 typedef struct session {
         http_client http;
+        bool database_is_implied;       /* http.database is from $RQLITE_HOST, not from an option */
         row_style style;
         char null_text[64], table[256], separator[16], row_end[16]; /* the texts that style points to */
         FILE *out;                      /* stdout, or the file of .output */
@@ -83,6 +84,9 @@ typedef struct session {
 /* The same. With --json, the error includes the code unless it is ERROR_NONE. */
 void session_error_with_code(session *s, error_code code, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
+
+/* Prints text that suggests a command. As in errors, the command gets the option for the session's database. */
+void session_advise(const session *s, FILE *to, const char *text);
 
 /* Reports a wrong command line: the name of the program, and the text. */
 void session_usage_error(const session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));

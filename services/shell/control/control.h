@@ -19,6 +19,12 @@ typedef struct restore_choice {
         bool latest;
 } restore_choice;
 
+/* Of the database commands. */
+typedef struct database_options {
+        uint64_t size_limit, id; /* 0: none */
+        bool has_size_limit, no_foreign_keys;
+} database_options;
+
 typedef struct control {
         session s;              /* the node that is asked, and how results look */
         bool yes;               /* --yes: nobody is asked whether to go on */
@@ -30,6 +36,7 @@ typedef struct control {
         const char *as_of;      /* --as-of, or NULL */
         bool once, replace;     /* of mirror; replace also of restore */
         restore_choice restore;
+        database_options databases;
         bench_options bench;
 } control;
 
@@ -57,6 +64,16 @@ void control_consistency(control *c, int count, char **words);
 /* requests.c */
 void control_requests(control *c, int count, char **words);
 void control_cancel(control *c, int count, char **words);
+/* databases.c */
+#define CONTROL_SIZE_FORM "a size such as 500MB or 2GiB, or 0 for no limit"
+bool control_read_size(const char *text, uint64_t *ret_bytes);
+void control_database_list(control *c, int count, char **words);
+void control_database_create(control *c, int count, char **words);
+void control_database_fork(control *c, int count, char **words);
+void control_database_limit(control *c, int count, char **words);
+void control_database_drop(control *c, int count, char **words);
+void control_database_undrop(control *c, int count, char **words);
+void control_database_purge(control *c, int count, char **words);
 /* foreign_keys.c */
 void control_foreign_keys(control *c, int count, char **words);
 void control_foreign_keys_on(control *c, int count, char **words);

@@ -5,7 +5,7 @@
 
 #include "control/documents.h"
 
-enum { NOTABLE_BYTES = 1000 * 1000, TEXT_BYTES = 32 };
+enum { NOTABLE_BYTES = 1000 * 1000, TEXT_BYTES = SIZE_TEXT_BYTES };
 
 typedef struct part {
         const char *label;
@@ -24,8 +24,7 @@ static const part parts[] = {
 };
 enum { PART_COUNT = sizeof parts / sizeof parts[0] };
 
-/* In powers of 1000, as the column `database` has it. */
-static const char *size_text(uint64_t bytes, char text[static TEXT_BYTES]) {
+const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]) {
         static const char *const units[] = { "B", "kB", "MB", "GB", "TB", "PB", "EB" };
         double value = (double) bytes;
         size_t unit = 0;

@@ -13,4 +13,9 @@ typedef struct disk_use {
 /* status: the node's /status. A node with less than 1 MB besides its database and logs is ignored. */
 void disk_use_note(disk_use *use, rq_bytes node_id, const json_value *status);
 
+enum { SIZE_TEXT_BYTES = 32 };
+
+/* In powers of 1000, as the column `database` of rqctl status has it. Returns text. */
+const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]);
+
 #endif

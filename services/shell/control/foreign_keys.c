@@ -36,7 +36,7 @@ static bool has_problems(const report *r) {
 static bool ask(control *c, const char *method, const char *path, report *r) {
         const http_request request = { .method = method, .path = rq_bytes_text(path), .endless = true };
         http_send(&c->s.http, &request, &r->answer);
-        if (r->answer.status == 404)
+        if (r->answer.status == 404 && r->answer.error != ERROR_NO_DATABASE)
                 session_error(&c->s, "the node has no /db/foreign-keys: upgrade all nodes to rq 0.4 or later");
         else if (r->answer.status != 200)
                 session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
@@ -120,12 +120,13 @@ void control_foreign_keys(control *c, int count, char **words) {
         if (!ask(c, "GET", PATH, &r))
                 return;
         const uint64_t tables = number_of(&r, "tables");
-        if (wants_json(c))
+        if (wants_json(c)) {
                 show_json(c, &r);
-        else
-                (void) fprintf(c->s.out, "Foreign keys are %s. They are declared in %" PRIu64 " table%s.%s\n",
-                               is_enforced(&r) ? "enforced" : "not enforced", tables, plural(tables),
-                               is_enforced(&r) ? "" : " To enforce them, run rqctl foreign-keys on.");
+                return;
+        }
+        (void) fprintf(c->s.out, "Foreign keys are %s. They are declared in %" PRIu64 " table%s.",
+                       is_enforced(&r) ? "enforced" : "not enforced", tables, plural(tables));
+        session_advise(&c->s, c->s.out, is_enforced(&r) ? "\n" : " To enforce them, run rqctl foreign-keys on.\n");
 }
 
 void control_foreign_keys_check(control *c, int count, char **words) {

@@ -81,6 +81,7 @@ void control_restore(control *c, int count, char **words) {
                 { "--to", c->to },
                 { "--to-time", c->restore.to_time },
                 { "--to-index", c->restore.to_index },
+                { "--database", c->s.http.database.name[0] != '\0' ? c->s.http.database.name : NULL },
                 { "--object", c->restore.object },
                 { "--extensions-path", c->restore.extensions },
         };

@@ -16,7 +16,7 @@
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE,
-       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS };
+       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -25,6 +25,7 @@ typedef struct control_task {
         void (*shell)(session *s, int count, char **words); /* or a command of rqsql does it */
         int least, most;        /* arguments; most < 0: any number */
         const char *question;   /* asked before something is lost: %s is the first argument */
+        const char *question_for_one; /* replaces it if a database was chosen; NULL: the same */
         const char *done;       /* what a command of rqsql leaves unsaid; NULL: nothing */
         const char *no_json;    /* why it has none */
         const char *group;      /* the heading in the help, on the first task of a group */
@@ -56,6 +57,22 @@ static const control_task all[] = {
           .run = control_recover, .most = 1, .no_json = "a person must review what would be lost" },
         { "user hash-password", "", "hash a password for the users file", .run = control_hash_password },
 
+        { "database list", "", "list the databases, including dropped ones", .run = control_database_list,
+          .group = "Databases" },
+        { "database create", "NAME", "create a database", .run = control_database_create, .least = 1, .most = 1 },
+        { "database fork", "NAME NEW", "create a database as a copy of another", .run = control_database_fork,
+          .least = 2, .most = 2 },
+        { "database limit", "NAME SIZE", "set the size limit of a database; 0 removes it",
+          .run = control_database_limit, .least = 2, .most = 2 },
+        { "database drop", "NAME", "drop a database; it can be restored for 24 hours", .run = control_database_drop,
+          .least = 1, .most = 1,
+          .question = "Drop the database %s? Its clients get errors at once. It can be restored for 24 hours." },
+        { "database undrop", "NAME", "restore a dropped database", .run = control_database_undrop, .least = 1,
+          .most = 1 },
+        { "database purge", "NAME", "delete the dropped databases of this name permanently",
+          .run = control_database_purge, .least = 1, .most = 1,
+          .question = "Permanently delete the dropped data of %s? It can then no longer be restored." },
+
         { "foreign-keys", "", "show whether foreign keys are enforced", .run = control_foreign_keys,
           .group = "Foreign keys" },
         { "foreign-keys on", "", "enforce them on all nodes; asks first if rows violate them",
@@ -84,7 +101,9 @@ static const control_task all[] = {
         { "history off", "", "delete the history, and stop keeping it", .run = control_history_off,
           .question = "Delete all history, and stop keeping it? Mistakes can then no longer be undone." },
         { "history forget", "", "delete the history and the change stream now", .run = control_history_forget,
-          .question = "Delete all history, the change stream, and the files in aside/? Writes wait for a VACUUM." },
+          .question = "Delete the history and change stream of all databases, all dropped databases, and the files in "
+                      "aside/? Writes wait for a VACUUM.",
+          .question_for_one = "Delete its history and change stream? Writes wait for a VACUUM." },
 
         { "mirror", "FILE", "keep a local, readable SQLite file in sync with the database", .run = control_mirror,
           .least = 1, .most = 1, .group = "Mirrors" },
@@ -106,13 +125,16 @@ static const control_task all[] = {
 
 /* Options of particular tasks. Rows with the same tasks are adjacent. */
 static const struct {
-        const char *tasks[2];
+        const char *tasks[3];
         const char *name, *help;
 } options[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
         { { "init", "node add" }, "--dir DIR", "directory of the cluster's files (default: cluster)" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
-        { { "backup", "dump" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
+        { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
+        { { "database create" }, "--no-foreign-keys", "do not enforce foreign keys" },
+        { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
+        { { "backup", "dump", "database fork" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
         { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
         { { "restore" }, "--replace", "replace the node in DATA_DIR, and keep the old one" },
@@ -163,6 +185,13 @@ static void print_general_options(bool has_json, bool asks) {
         text_put_entry(stdout, "  -h, --help", "print this help");
 }
 
+static void print_option_heading(const char *const tasks[static 3]) {
+        (void) printf("\nOptions for %s", tasks[0]);
+        for (size_t i = 1; i < 3 && tasks[i] != NULL; i++)
+                (void) printf("%s%s", i == 1 && tasks[2] != NULL ? ", " : " and ", tasks[i]);
+        (void) puts(":");
+}
+
 static void print_help(void) {
         (void) puts("Usage: rqctl [options] COMMAND [ARGUMENTS]\n\n"
                     "Administers an rq cluster. rqctl COMMAND --help describes one command.");
@@ -181,9 +210,9 @@ static void print_help(void) {
         connection_print_help();
         for (size_t i = 0; i < OPTION_COUNT; i++) {
                 const char *const *tasks = options[i].tasks;
-                if (i == 0 || !is_same(tasks[0], options[i - 1].tasks[0]))
-                        (void) printf("\nOptions for %s%s%s:\n", tasks[0], tasks[1] != NULL ? " and " : "",
-                                      tasks[1] != NULL ? tasks[1] : "");
+                if (i == 0 || !is_same(tasks[0], options[i - 1].tasks[0]) ||
+                    !is_same(tasks[1], options[i - 1].tasks[1]))
+                        print_option_heading(tasks);
                 if (!is_repeated(i))
                         print_option(options[i].name, options[i].help);
         }
@@ -191,13 +220,27 @@ static void print_help(void) {
                     "Exit status: 0 success, 1 a failure or a problem in the cluster, 2 wrong usage.");
 }
 
+/* Whether --database applies. The other tasks concern the cluster or a machine, or name their database themselves. */
+static bool takes_database(const control_task *task) {
+        static const char *const names[] = { "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check",
+                                             "backup", "dump", "load", "restore", "history", "undo", "history on",
+                                             "history off", "history forget", "mirror", "bench" };
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+                if (is_same(task->name, names[i]))
+                        return true;
+        return false;
+}
+
 static void print_help_of(const control_task *task) {
         const char *help = task->help != NULL ? task->help : task[-1].help; /* an older name follows its task */
         (void) printf("Usage: rqctl [options] %s %s\n\n%c%s.\n\nOptions:\n", task->name, task->arguments,
                       toupper((unsigned char) help[0]), help + 1);
         for (size_t i = 0; i < OPTION_COUNT; i++)
-                if (is_same(task->name, options[i].tasks[0]) || is_same(task->name, options[i].tasks[1]))
+                if (is_same(task->name, options[i].tasks[0]) || is_same(task->name, options[i].tasks[1]) ||
+                    is_same(task->name, options[i].tasks[2]))
                         print_option(options[i].name, options[i].help);
+        if (takes_database(task))
+                print_option("--database NAME", "use this database");
         print_general_options(task->no_json == NULL,
                               task->question != NULL || task->run == control_undo || task->run == control_recover ||
                                       task->run == control_foreign_keys_on);
@@ -217,6 +260,9 @@ static const struct option flags[] = {
         { "object", required_argument, NULL, OBJECT },
         { "latest", no_argument, NULL, LATEST },
         { "extensions-path", required_argument, NULL, EXTENSIONS },
+        { "size-limit", required_argument, NULL, SIZE_LIMIT },
+        { "no-foreign-keys", no_argument, NULL, NO_FOREIGN_KEYS },
+        { "id", required_argument, NULL, ID },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
         { "rate", required_argument, NULL, RATE },
@@ -267,6 +313,21 @@ static rq_err take_for_bench(const session *s, bench_options *b, int flag) {
         }
 }
 
+static rq_err take_for_databases(const session *s, database_options *d, int flag) {
+        if (flag == SIZE_LIMIT) {
+                d->has_size_limit = true;
+                if (control_read_size(optarg, &d->size_limit))
+                        return RQ_OK;
+                session_usage_error(s, "--size-limit takes " CONTROL_SIZE_FORM ", not %s", optarg);
+                return RQ_EINVAL;
+        }
+        d->id = strtoull(optarg, NULL, 10);
+        if (optarg[strspn(optarg, "0123456789")] == '\0' && d->id > 0 && d->id <= INT64_MAX)
+                return RQ_OK;
+        session_usage_error(s, "--id takes an id from rqctl database list, not %s", optarg);
+        return RQ_EINVAL;
+}
+
 static rq_err take(void *arg, int flag) {
         control *c = arg;
         switch (flag) {
@@ -285,6 +346,9 @@ static rq_err take(void *arg, int flag) {
         case OBJECT: c->restore.object = optarg; return RQ_OK;
         case LATEST: c->restore.latest = true; return RQ_OK;
         case EXTENSIONS: c->restore.extensions = optarg; return RQ_OK;
+        case NO_FOREIGN_KEYS: c->databases.no_foreign_keys = true; return RQ_OK;
+        case SIZE_LIMIT:
+        case ID: return take_for_databases(&c->s, &c->databases, flag);
         case DIR_FLAG: c->folder = optarg; return RQ_OK;
         case 'v': (void) puts("rqctl " RQ_VERSION); exit(EXIT_SUCCESS);
         case 'h': c->help = true; return RQ_OK;
@@ -381,6 +445,8 @@ bool control_agreed(const control *c, const char *task, const char *question) {
                 return false;
         }
         (void) fflush(stdout);
+        if (c->s.http.database.name[0] != '\0')
+                (void) fprintf(stderr, "Database %s: ", c->s.http.database.name);
         (void) fprintf(stderr, "%s [y/N] ", question);
         return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }
@@ -389,6 +455,8 @@ static bool agreed(const control *c, const control_task *task, const char *argum
         RQ_CLEANUP(rq_freep) char *question = NULL;
         if (task->question == NULL)
                 return true;
+        if (task->question_for_one != NULL && c->s.http.database.name[0] != '\0')
+                return control_agreed(c, task->name, task->question_for_one);
         if (asprintf(&question, task->question, argument) < 0)
                 question = NULL;
         return question != NULL && control_agreed(c, task->name, question);
@@ -396,6 +464,22 @@ static bool agreed(const control *c, const control_task *task, const char *argum
 
 static bool is_chosen(const restore_choice *r) {
         return r->to_time != NULL || r->to_index != NULL || r->object != NULL || r->extensions != NULL || r->latest;
+}
+
+/* Returns the message for an option that the task would ignore, or NULL. */
+static const char *misplaced_option(const control *c, const control_task *task) {
+        const bool forks = task->run == control_database_fork, creates = task->run == control_database_create;
+        if (c->as_of != NULL && task->shell != command_backup && task->shell != command_dump && !forks)
+                return "--as-of applies only to backup and dump, and to database fork";
+        if (is_chosen(&c->restore) && task->run != control_restore)
+                return "--to-time, --to-index, --object, --latest and --extensions-path apply only to restore";
+        if (c->databases.has_size_limit && !creates && !forks)
+                return "--size-limit applies only to database create and database fork";
+        if (c->databases.no_foreign_keys && !creates)
+                return "--no-foreign-keys applies only to database create";
+        if (c->databases.id != 0 && task->run != control_database_undrop && task->run != control_database_purge)
+                return "--id applies only to database undrop and database purge";
+        return NULL;
 }
 
 static void on_cancel(int number) {
@@ -436,14 +520,18 @@ int main(int argc, char **argv) {
                 session_usage_error(&c.s, "%s has no --json: %s", task->name, task->no_json);
                 return EXIT_OPTIONS;
         }
-        if (c.as_of != NULL && task->shell != command_backup && task->shell != command_dump) {
-                session_usage_error(&c.s, "--as-of applies only to backup and dump");
+        const char *misplaced = misplaced_option(&c, task);
+        if (misplaced != NULL) {
+                session_usage_error(&c.s, "%s", misplaced);
                 return EXIT_OPTIONS;
         }
-        if (is_chosen(&c.restore) && task->run != control_restore) {
-                session_usage_error(&c.s, "--to-time, --to-index, --object, --latest and --extensions-path apply only "
-                                          "to restore");
-                return EXIT_OPTIONS;
+        if (c.s.http.database.name[0] != '\0' && !takes_database(task)) {
+                if (!c.s.database_is_implied) {
+                        session_usage_error(&c.s, "%s takes neither --database nor a URL with /databases/%s",
+                                            task->name, c.s.http.database.name);
+                        return EXIT_OPTIONS;
+                }
+                c.s.http.database = (database_choice) {0};
         }
         if (!agreed(&c, task, argv[words]))
                 return EXIT_FAILURE;
@@ -455,7 +543,7 @@ int main(int argc, char **argv) {
                 session_error(&c.s, "out of memory");
                 return EXIT_FAILURE;
         }
-        if (c.as_of != NULL && (!moment_enter(&c.s, c.as_of) || !moment_settle(&c.s)))
+        if (c.as_of != NULL && task->shell != NULL && (!moment_enter(&c.s, c.as_of) || !moment_settle(&c.s)))
                 c.s.failed = true;
         else if (task->run != NULL)
                 task->run(&c, argc - words + 1, argv + words - 1);

@@ -153,7 +153,7 @@ static result ask(mirror *m, const char *path, rq_bytes question) {
         int size = (int) answer.body.size;
         while (size > 0 && answer.body.data[size - 1] == '\n')
                 size--;
-        if (answer.status == 404)
+        if (answer.status == 404 && answer.error != ERROR_NO_DATABASE)
                 (void) refuse(m, "the node's version does not support mirrors: upgrade it first");
         else if (answer.status == 401 || answer.status == 403)
                 (void) refuse(m, "the node requires a user with the backup permission: pass --user NAME");

@@ -27,6 +27,7 @@ typedef struct view {
         char backup[64];  /* when the newest automatic backup was made; "": there is none */
         uint64_t archived_index, archived_ms; /* the last entry in the continuous backup, and its time; 0: unknown */
         uint64_t unenforced_tables; /* tables that declare foreign keys, while these are not enforced */
+        uint64_t named_count, dropped_count; /* databases, as the leader has them, or else another node */
         disk_use disk;
 } view;
 
@@ -233,8 +234,12 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
         } else {
                 put_state(&row, status, all);
         }
-        if (all)
+        if (all) {
                 cell_put(&row, document_find(status, "settings_for_restart"));
+                const json_value *count = document_find(status, "store.databases.count"),
+                                 zero = { .kind = JSON_NUMBER, .text = rq_bytes_text("0") };
+                cell_put(&row, count == NULL && status != NULL ? &zero : count);
+        }
         (void) rq_buf_append_text(&row, "]");
         (void) rq_buf_append_text(&v->rows, v->rows.size > 0 ? "," : "");
         (void) rq_buf_append_bytes(&v->rows, rq_buf_bytes(&row));
@@ -265,6 +270,11 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
         if (document_is_true(json_member(node, "leader")) &&
             !document_is_true(document_find(status, "store.foreign_keys.enforced")))
                 v->unenforced_tables = document_number(document_find(status, "store.foreign_keys.tables"));
+        const json_value *databases = document_find(status, "store.databases");
+        if (databases != NULL && (v->named_count == 0 || document_is_true(json_member(node, "leader")))) {
+                v->named_count = document_number(json_member(databases, "count"));
+                v->dropped_count = document_number(json_member(databases, "dropped"));
+        }
         if (known && json_member(node, "id") != NULL)
                 disk_use_note(&v->disk, json_member(node, "id")->text, status);
         add_row(v, node, seen, known ? status : NULL);
@@ -305,6 +315,18 @@ static void show_restorable(const view *v) {
                                (unsigned long long) v->archived_index, when);
 }
 
+static void show_databases(const view *v) {
+        FILE *out = v->c->s.out;
+        if (v->named_count + v->dropped_count > 0)
+                (void) fprintf(out, "Named databases: %llu, and %llu dropped (rqctl database list). The table shows "
+                                    "the size of the default database.\n",
+                               (unsigned long long) v->named_count, (unsigned long long) v->dropped_count);
+        if (v->unenforced_tables > 0)
+                (void) fprintf(out, "Foreign keys are declared but not enforced%s. To enforce them, run rqctl %s"
+                                    "foreign-keys on.\n", v->named_count > 0 ? " in the default database" : "",
+                               v->named_count > 0 ? "--database default " : "");
+}
+
 static void show(view *v) {
         session *s = &v->c->s;
         const bool all = s->style.form == ROWS_JSON;
@@ -312,7 +334,8 @@ static void show(view *v) {
                 show_verdict(v);
         table_show(v->c,
                    all ? "[\"node\",\"role\",\"address\",\"version\",\"entry\",\"behind\",\"database\",\"content\","
-                         "\"disk_free\",\"last_backup\",\"state\",\"alarms\",\"settings_for_restart\"]"
+                         "\"disk_free\",\"last_backup\",\"state\",\"alarms\",\"settings_for_restart\","
+                         "\"named_databases\"]"
                        : "[\"node\",\"role\",\"address\",\"behind\",\"database\",\"free\",\"state\"]",
                    rq_buf_bytes(&v->rows));
         if (!all && v->version[0] != '\0')
@@ -324,9 +347,8 @@ static void show(view *v) {
                                v->backup);
         if (!all)
                 show_restorable(v);
-        if (!all && v->unenforced_tables > 0)
-                (void) fputs("Foreign keys are declared but not enforced. To enforce them, run rqctl foreign-keys "
-                             "on.\n", s->out);
+        if (!all)
+                show_databases(v);
         if (!all)
                 text_put_shown(s->out, rq_bytes_text(v->writes), true);
         if (!all)

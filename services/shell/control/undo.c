@@ -257,8 +257,8 @@ void control_history(control *c, int count, char **words) {
                                : c->from != NULL ? "in this time"
                                                  : "in the last hour: --from -5h looks further back");
         if (c->s.style.form != ROWS_JSON && (show_drops(c, json_member(root, "schema")) || rows.size > 0))
-                (void) fputs("rqctl undo REQUEST previews the undo, and asks for confirmation.\n",
-                             session_notes(&c->s));
+                session_advise(&c->s, session_notes(&c->s),
+                               "rqctl undo REQUEST previews the undo, and asks for confirmation.\n");
 }
 
 /* --- taking back ------------------------------------------------------------------------------------ */
@@ -315,9 +315,16 @@ static void show_plan(control *c, const json_value *root, const dropped_tables *
         }
 }
 
+/* The node's reason may suggest a command. */
+static void put_reason(const control *c, rq_buf *row, const json_value *reason) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        (void) database_choice_put_advice(&c->s.http.database, reason->text, &text);
+        cell_put(row, &(json_value) { .kind = JSON_STRING, .text = rq_buf_bytes(&text) });
+}
+
 /* Lists what was left out, as the node's second result has it. Returns the number of entries; *ret_tables: of those
  * that are whole tables. */
-static size_t collect_left(const json_value *result, rq_buf *rows, size_t *ret_tables) {
+static size_t collect_left(const control *c, const json_value *result, rq_buf *rows, size_t *ret_tables) {
         const json_value *values = json_member(result, "values");
         size_t count = 0;
         for (const json_value *v = values != NULL ? values->first : NULL; v != NULL; v = v->next) {
@@ -328,7 +335,10 @@ static size_t collect_left(const json_value *result, rq_buf *rows, size_t *ret_t
                 count++;
                 (void) rq_buf_append_text(&row, "[");
                 for (const json_value *cell = v->first; cell != NULL; cell = cell->next)
-                        cell_put(&row, cell);
+                        if (cell->next == NULL && cell->kind == JSON_STRING)
+                                put_reason(c, &row, cell);
+                        else
+                                cell_put(&row, cell);
                 add_row(rows, &row);
         }
         return count;
@@ -346,7 +356,7 @@ static void tell_outcome(control *c, const json_value *root, const dropped_table
                                         error != NULL ? (const char *) error->text.data : "");
                 return;
         }
-        const size_t left_count = collect_left(done->next, &left, &tables);
+        const size_t left_count = collect_left(c, done->next, &left, &tables);
         if (rows > 0 && !as_json)
                 (void) fprintf(c->s.out, "%llu row change%s %s undone.\n", rows, rows == 1 ? "" : "s",
                                rows == 1 ? "was" : "were");

@@ -27,10 +27,12 @@ void http_close(http_client *client) { client->connections = rq_http_free(client
 void http_answer_done(http_answer *answer) { rq_buf_done(&answer->body); }
 
 const char *http_place(const http_client *client, char *text, size_t size) {
+        const char *name = client->database.name;
         if (client->socket != NULL)
-                (void) snprintf(text, size, "%s", client->socket);
+                (void) snprintf(text, size, "%s%s%s", client->socket, name[0] != '\0' ? ", database " : "", name);
         else
-                (void) snprintf(text, size, "%s://%s%s", client->scheme, client->hosts[client->host], client->prefix);
+                (void) snprintf(text, size, "%s://%s%s%s%s", client->scheme, client->hosts[client->host],
+                                client->prefix, name[0] != '\0' ? "/databases/" : "", name);
         return text;
 }
 
@@ -163,12 +165,14 @@ static rq_http_result send_once(http_client *c, transfer *t) {
         http_answer *answer = t->answer;
         RQ_CLEANUP(rq_http_response_done) rq_http_response response = {0};
         char place[256];
-        if (rq_buf_printf(&url, "%s://%s%s/%.*s", c->scheme, c->socket != NULL ? "localhost" : c->hosts[c->host],
-                          c->prefix, (int) t->request->path.size, (const char *) t->request->path.data) < 0)
-                return RQ_HTTP_NO_MEMORY;
         const rq_bytes path = t->request->path;
         const bool is_of_data =
                 (path.size > 3 && memcmp(path.data, "db/", 3) == 0) || rq_bytes_equal(path, rq_bytes_text("boot"));
+        if (rq_buf_printf(&url, "%s://%s%s", c->scheme, c->socket != NULL ? "localhost" : c->hosts[c->host],
+                          c->prefix) < 0 ||
+            (is_of_data && c->database.name[0] != '\0' && rq_buf_printf(&url, "/databases/%s", c->database.name) < 0) ||
+            rq_buf_printf(&url, "/%.*s", (int) path.size, (const char *) path.data) < 0)
+                return RQ_HTTP_NO_MEMORY;
         if (c->view[0] != '\0' && is_of_data &&
             rq_buf_printf(&url, "%c%s", memchr(path.data, '?', path.size) != NULL ? '&' : '?', c->view) < 0)
                 return RQ_HTTP_NO_MEMORY;

@@ -7,11 +7,13 @@
 #include <stdio.h>
 
 #include "base/bytes.h"
+#include "core/database_choice.h"
 #include "error_code.h"
 #include "http/client.h"
 #include "http/fields.h"
 
-enum { HTTP_HOSTS_MAX = 64, HTTP_CONNECT_MS = 10000, HTTP_PROBLEM_BYTES = 512, HTTP_NODE_BYTES = 272 };
+enum { HTTP_HOSTS_MAX = 64, HTTP_CONNECT_MS = 10000, HTTP_PROBLEM_BYTES = 512, HTTP_NODE_BYTES = 272,
+       HTTP_PLACE_BYTES = 384 };
 #define HTTP_USER_AGENT "rqsql/" RQ_VERSION
 
 typedef struct http_client {
@@ -20,6 +22,7 @@ typedef struct http_client {
         size_t host_count, host;           /* host: the one in use */
         const char *quick_host;            /* the host that quick requests have a connection to, or NULL */
         const char *scheme, *prefix;       /* prefix: "" or "/path", without a slash at its end */
+        database_choice database;          /* of all requests about data, at every host */
         const char *socket;                /* of a unix socket, or NULL */
         const char *local_socket;          /* used if it exists and no host can be reached, or NULL */
         const char *ca_file, *cert_file, *key_file;
@@ -75,7 +78,7 @@ void http_send(http_client *client, const http_request *request, http_answer *an
 
 void http_answer_done(http_answer *answer);
 
-/* "http://name:port" of the node in use, or the socket's path. */
+/* "http://name:port" of the node in use, or the socket's path; with the database, if one was chosen. */
 const char *http_place(const http_client *client, char *text, size_t size);
 
 /* What a status means: "Not Found"; "" for rare ones. */

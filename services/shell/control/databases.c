@@ -1,0 +1,196 @@
+/* rqctl database create|list|fork|limit|drop|undrop|purge */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "control/disk_use.h"
+#include "control/documents.h"
+#include "moments.h"
+
+enum { PATH_BYTES = 320, BODY_BYTES = 128 };
+
+/* A response of the node. */
+typedef struct reply {
+        http_answer answer;
+        rq_buf json; /* reading the body changes it */
+        answer_tree tree;
+        const json_value *root;
+} reply;
+
+static void reply_done(reply *r) {
+        http_answer_done(&r->answer);
+        rq_buf_done(&r->json);
+        answer_tree_done(&r->tree);
+}
+
+/* Returns whether the caller is to describe the result. Otherwise an error or the JSON was printed. */
+static bool ask(control *c, const char *method, const char *path, const char *body, reply *r) {
+        const http_request request = { .method = method, .path = rq_bytes_text(path), .body = rq_bytes_text(body),
+                                       .type = body[0] != '\0' ? "application/json" : NULL };
+        http_send(&c->s.http, &request, &r->answer);
+        if (r->answer.status == 404 && r->answer.error == ERROR_NONE)
+                session_error(&c->s, "the node has no /databases: upgrade all nodes to rq 0.4 or later");
+        else if (r->answer.status != 200 && r->answer.status != 201)
+                session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
+        else if (rq_buf_append_bytes(&r->json, rq_buf_bytes(&r->answer.body)) < 0 ||
+                 answer_tree_read(&r->tree, &r->answer.body, JSON_NO_BLOBS, &r->root) < 0)
+                session_error(&c->s, "the server is not an rq node: its response is not the expected JSON");
+        else if (c->s.style.form != ROWS_JSON)
+                return true;
+        else
+                (void) fprintf(c->s.out, "%.*s\n", (int) r->json.size - (r->json.data[r->json.size - 1] == '\n'),
+                               (const char *) r->json.data);
+        return false;
+}
+
+static bool read_name(control *c, const char *text, database_choice *ret_name) {
+        if (database_choice_read(rq_bytes_text(text), ret_name))
+                return true;
+        session_error(&c->s, "%s: " DATABASE_CHOICE_RULE, text);
+        return false;
+}
+
+/* Like ask(), for /databases/NAME followed by the action. */
+static bool change(control *c, const char *method, const char *name, const char *action, const char *body, reply *r) {
+        database_choice checked;
+        char path[PATH_BYTES];
+        if (!read_name(c, name, &checked))
+                return false;
+        (void) snprintf(path, sizeof path, "databases/%s%s", checked.name, action);
+        return ask(c, method, path, body, r);
+}
+
+bool control_read_size(const char *text, uint64_t *ret_bytes) {
+        static const struct { const char *suffix; uint64_t bytes; } units[] = {
+                { "", 1 },
+                { "kB", 1000 },     { "MB", 1000000 },  { "GB", 1000000000 },
+                { "KiB", 1 << 10 }, { "MiB", 1 << 20 }, { "GiB", 1 << 30 },
+        };
+        const size_t digits = strspn(text, "0123456789");
+        uint64_t bytes = 0;
+        for (size_t i = 0; i < sizeof units / sizeof units[0] && digits > 0; i++) {
+                if (strcmp(text + digits, units[i].suffix) != 0 ||
+                    __builtin_mul_overflow(strtoull(text, NULL, 10), units[i].bytes, &bytes) || bytes > INT64_MAX)
+                        continue;
+                *ret_bytes = bytes;
+                return true;
+        }
+        return false;
+}
+
+/* The body that selects a database by --id, or an empty one. */
+static const char *id_body(const control *c, char body[static BODY_BYTES]) {
+        (void) snprintf(body, BODY_BYTES, "{\"id\":%" PRIu64 "}", c->databases.id);
+        return c->databases.id != 0 ? body : "";
+}
+
+static void put_size(rq_buf *row, const json_value *bytes, bool is_shown) {
+        char text[SIZE_TEXT_BYTES];
+        cell_put_text(row, bytes != NULL && is_shown ? size_text(document_number(bytes), text) : "");
+}
+
+static void put_rows(rq_buf *rows, const json_value *list) {
+        for (const json_value *entry = list != NULL ? list->first : NULL; entry != NULL; entry = entry->next) {
+                RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
+                const json_value *limit = json_member(entry, "size_limit");
+                (void) rq_buf_append_text(&row, "[");
+                cell_put(&row, json_member(entry, "name"));
+                cell_put(&row, json_member(entry, "id"));
+                cell_put(&row, json_member(entry, "state"));
+                put_size(&row, json_member(entry, "bytes"), true);
+                put_size(&row, limit, document_number(limit) > 0);
+                cell_put(&row, json_member(entry, "expires"));
+                (void) rq_buf_printf(rows, "%s%.*s]", rows->size > 0 ? "," : "", (int) row.size,
+                                     (const char *) row.data);
+        }
+}
+
+void control_database_list(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
+        (void) count, (void) words;
+        if (!ask(c, "GET", "databases", "", &r))
+                return;
+        put_rows(&rows, json_member(r.root, "databases"));
+        put_rows(&rows, json_member(r.root, "dropped"));
+        table_show(c, "[\"name\",\"id\",\"state\",\"size\",\"limit\",\"expires\"]", rq_buf_bytes(&rows));
+}
+
+static void report_url(control *c, const char *verb, const char *name) {
+        char place[HTTP_PLACE_BYTES];
+        http_client created = c->s.http;
+        (void) database_choice_read(rq_bytes_text(name), &created.database);
+        if (created.socket != NULL)
+                control_done(c, "%s the database %s.", verb, name);
+        else
+                control_done(c, "%s the database %s: %s/", verb, name, http_place(&created, place, sizeof place));
+}
+
+void control_database_create(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        char body[BODY_BYTES];
+        (void) count;
+        (void) snprintf(body, sizeof body, "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64 "}",
+                        c->databases.no_foreign_keys ? "false" : "true", c->databases.size_limit);
+        if (change(c, "PUT", words[1], "", body, &r))
+                report_url(c, "Created", words[1]);
+}
+
+void control_database_fork(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        database_choice fork;
+        char action[PATH_BYTES - sizeof "databases/" - sizeof fork.name], body[BODY_BYTES] = "";
+        (void) count;
+        if (!read_name(c, words[1], &c->s.http.database) || !read_name(c, words[2], &fork) ||
+            (c->as_of != NULL && (!moment_enter(&c->s, c->as_of) || !moment_settle(&c->s))))
+                return;
+        if (c->databases.has_size_limit) /* otherwise the fork has its source's limit */
+                (void) snprintf(body, sizeof body, "{\"size_limit\":%" PRIu64 "}", c->databases.size_limit);
+        /* A past state is loaded through the log, which can take longer than the node's default timeout. */
+        (void) snprintf(action, sizeof action, "/fork/%s?timeout=%.32s%s%s", fork.name,
+                        c->s.timeout != NULL ? c->s.timeout : "24h", c->as_of != NULL ? "&" : "", c->s.http.view);
+        if (change(c, "POST", words[1], action, body, &r))
+                report_url(c, "Created", fork.name);
+}
+
+void control_database_limit(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        char body[BODY_BYTES], text[SIZE_TEXT_BYTES];
+        uint64_t bytes = 0;
+        (void) count;
+        if (!control_read_size(words[2], &bytes)) {
+                session_error(&c->s, "the limit must be " CONTROL_SIZE_FORM ", not %s", words[2]);
+                return;
+        }
+        (void) snprintf(body, sizeof body, "{\"size_limit\":%" PRIu64 "}", bytes);
+        if (!change(c, "PUT", words[1], "/size-limit", body, &r))
+                return;
+        if (bytes == 0)
+                control_done(c, "The database %s has no size limit.", words[1]);
+        else
+                control_done(c, "The database %s is limited to %s.", words[1], size_text(bytes, text));
+}
+
+void control_database_drop(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        (void) count;
+        if (change(c, "DELETE", words[1], "", "", &r))
+                control_done(c, "Dropped the database %s. To restore it within 24 hours, run rqctl database undrop %s.",
+                             words[1], words[1]);
+}
+
+void control_database_undrop(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        char body[BODY_BYTES];
+        (void) count;
+        if (change(c, "POST", words[1], "/undrop", id_body(c, body), &r))
+                report_url(c, "Restored", words[1]);
+}
+
+void control_database_purge(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        char body[BODY_BYTES];
+        (void) count;
+        if (change(c, "POST", words[1], "/purge", id_body(c, body), &r))
+                control_done(c, "The dropped database %s can no longer be restored.", words[1]);
+}
