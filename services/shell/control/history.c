@@ -1,7 +1,6 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
-#include "control/control.h"
-#include "core/answer_tree.h"
+#include "control/documents.h"
 #include "result_outline.h"
 
 static bool ask(control *c, const char *method, const char *path, const char *body) {
@@ -16,24 +15,39 @@ static bool ask(control *c, const char *method, const char *path, const char *bo
         return !c->s.failed;
 }
 
+/* Without --database, only the default database is switched. */
+static const char *note_on_others(control *c) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *root = NULL;
+        if (c->s.http.database.name[0] != '\0' || !document_ask(&c->s.http, "GET", "databases", &answer, &tree, &root))
+                return "";
+        const json_value *live = json_member(root, "databases");
+        return live != NULL && live->first != NULL && live->first->next != NULL
+                       ? " This applies only to the default database: for another one, pass --database NAME."
+                       : "";
+}
+
 void control_history_on(control *c, int count, char **words) {
         (void) count;
         (void) words;
         if (ask(c, "PUT", "db/history", ""))
-                control_done(c, "History is on for all nodes.");
+                control_done(c, "History is on for all nodes.%s", note_on_others(c));
 }
 
 void control_history_off(control *c, int count, char **words) {
         (void) count;
         (void) words;
         if (ask(c, "DELETE", "db/history", ""))
-                control_done(c, "History is off, and has been deleted.");
+                control_done(c, "History is off, and has been deleted.%s", note_on_others(c));
 }
 
-/* The list is 404 below a database's base URL, and on a node of an older version. */
+/* Only the chosen database, if there is one. The list is 404 on a node of an older version. */
 static bool vacuum_all(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         bool vacuumed = ask(c, "POST", "db/execute?timeout=24h", "[\"VACUUM\"]");
+        if (c->s.http.database.name[0] != '\0')
+                return vacuumed;
         http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_bytes_text("databases") }, &answer);
         if (answer.status != 200) {
                 if (answer.status != 404)

@@ -222,9 +222,10 @@ static void print_help(void) {
 
 /* Whether --database applies. The other tasks concern the cluster or a machine, or name their database themselves. */
 static bool takes_database(const control_task *task) {
-        static const char *const names[] = { "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check",
-                                             "backup", "dump", "load", "restore", "history", "undo", "history on",
-                                             "history off", "history forget", "mirror", "bench" };
+        static const char *const names[] = {
+                "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check", "backup", "dump", "load",
+                "restore", "history", "undo", "history on", "history off", "history forget", "mirror", "bench",
+        };
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
                 if (is_same(task->name, names[i]))
                         return true;

@@ -80,7 +80,8 @@ def commands_follow_the_database(c):
     t = Tools(c, started(c))
     root, shop, ctl = Base(t.node), create(t.node, "shop"), ("rqctl", "--database", "shop", "--yes")
     root.execute("CREATE TABLE child(id REFERENCES t)")
-    before = root.state()
+    other = create(t.node, "other")
+    before = root.state(), other.state()
     t.expect(0, "", *ctl, "history", "on")
     index = shop.execute(WRITE, params="raft_index")["raft_index"]
     t.expect(0, "rqctl --database shop undo REQUEST", *ctl, "history")
@@ -107,10 +108,11 @@ def commands_follow_the_database(c):
     for words in (["status"], ["snapshot"], ["consistency"], ["node", "remove", "n1"], ["mirror", "status", "mirror.db"]):
         t.expect(2, "takes neither --database", *ctl, *words)
         t.expect(2, "takes neither --database", "rqctl", "--yes", "-H", t.url + "/databases/shop/", *words)
-    c.check(root.state() == before, "the default database was changed")
+    c.check((root.state(), other.state()) == before, "another database was changed")
+    t.expect(0, "only to the default database", "rqctl", "history", "off", "--yes")
     shown = t.run("rqctl", "status", host=t.url + "/databases/shop")[1]
-    c.check("Named databases: 1," in shown and "not enforced in the default database" in shown, "status: %s" % shown)
-    t.expect(0, '"named_databases":1', "rqctl", "status", "--json")
+    c.check("Named databases: 2," in shown and "not enforced in the default database" in shown, "status: %s" % shown)
+    t.expect(0, '"named_databases":2', "rqctl", "status", "--json")
 
 
 def ways_to_name_it(c):
