@@ -1,6 +1,8 @@
 // The frame around the pages: who and where, and which page is shown.
 import { h, fill } from "./base/dom.js";
+import { checkDatabaseName, databaseName } from "./base/database.js";
 import { ApiError, json } from "./base/api.js";
+import { databaseSelector, rememberForLogin, resumeAfterLogin } from "./base/database_selector.js";
 import { poll } from "./base/poll.js";
 import { may, openSession, session } from "./base/session.js";
 import { sqlPage } from "./sql/page.js";
@@ -29,7 +31,7 @@ let leaving = new AbortController();
 function refused(permission) {
   const takes = h("p", {}, "This page requires the ", h("code", {}, permission), " permission.");
   return session.user ? h("div.empty", {}, h("h2", {}, `Permission denied for ${session.user}`), takes)
-    : h("div.empty", {}, h("h2", {}, "Login required"), takes, h("p", {}, h("a.button", { href: "login" }, "Log in")));
+    : h("div.empty", {}, h("h2", {}, "Login required"), takes, h("p", {}, h("a.button", { href: "login", onclick: rememberForLogin }, "Log in")));
 }
 
 function route() {
@@ -38,7 +40,7 @@ function route() {
   const main = /** @type {HTMLElement} */ (document.querySelector("main"));
   leaving.abort();
   leaving = new AbortController();
-  document.title = `${kind.title} · ${session.node} · rq`;
+  document.title = [kind.title, databaseName, session.node, "rq"].filter(Boolean).join(" · ");
   for (const link of document.querySelectorAll("nav a")) {
     if (link.getAttribute("href") === `#${kind.name}`) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
@@ -76,12 +78,14 @@ function keepOut(event) {
 
 async function start() {
   const state = h("span.state", { role: "status" }), notice = h("div.notice", { role: "alert", hidden: true });
+  if (resumeAfterLogin()) return;
+  checkDatabaseName();
   await openSession();
   fill(document.body,
     h("a.skip", { href: "#main", onclick: (/** @type {Event} */ e) => { e.preventDefault(); document.querySelector("main")?.focus(); } }, "Skip to content"),
-    h("header", {}, h("div.node", {}, h("h1", {}, session.node), may("status") ? state : null),
+    h("header", {}, h("div.node", {}, h("h1", {}, session.node), may("status") ? state : null), databaseSelector(),
       h("nav", { "aria-label": "Pages" }, KINDS.map((k) => h(`a${k.needs() ? ".closed" : ""}`, { href: `#${k.name}` }, k.title))),
-      h("div.user", {}, session.user ? h("span", {}, session.user) : session.users ? h("a", { href: "login" }, "Log in") : null,
+      h("div.user", {}, session.user ? h("span", {}, session.user) : session.users ? h("a", { href: "login", onclick: rememberForLogin }, "Log in") : null,
         h("span.quiet", {}, `rq ${session.version}`))),
     notice,
     h("main", { id: "main", tabindex: "-1" }), h("div.spoken", { id: "spoken", "aria-live": "polite" }));

@@ -1,4 +1,5 @@
 // Requests to the node that served this page. Failures are an ApiError whose message a person can read.
+import { databaseName, withDatabase } from "./database.js";
 
 export class ApiError extends Error {
   /**
@@ -15,11 +16,12 @@ export class ApiError extends Error {
 
 /**
  * The whole URL of a path of the API. A proxy may have put the node below a path of its own. Name and password, which the
- * page's own URL may hold, are left out: browsers refuse them here.
+ * page's own URL may hold, are left out: browsers refuse them here. Paths about data get the chosen database's base URL.
  * @param {string} path
  */
 export function urlOf(path) {
-  return `${window.location.origin}${window.location.pathname.replace(/\/console\/[^/]*$/, "")}${path}`;
+  const base = databaseName !== "" && path.startsWith("/db/") ? `/databases/${databaseName}` : "";
+  return `${window.location.origin}${window.location.pathname.replace(/\/console\/[^/]*$/, "")}${base}${path}`;
 }
 
 /** @param {number} status */
@@ -51,7 +53,7 @@ export async function request(path, options = {}) {
   }
   if (answer.ok) return answer;
   const text = (await answer.text()).trim();
-  throw new ApiError(/^($|[{<])/.test(text) ? meaning(answer.status) : text, answer.status, answer.headers.get("X-Rq-Error") ?? "");
+  throw new ApiError(/^($|[{<])/.test(text) ? meaning(answer.status) : withDatabase(text), answer.status, answer.headers.get("X-Rq-Error") ?? "");
 }
 
 /**

@@ -1,11 +1,12 @@
 // Texts that this browser keeps, of any length: what is being written, what was run, queries that were saved.
+import { storageKey } from "./database.js";
 
 /** @type {Promise<IDBDatabase> | undefined} */
 let opened;
 
 function database() {
   return opened ??= new Promise((done, failed) => {
-    const asked = indexedDB.open("rq", 1);
+    const asked = indexedDB.open(storageKey("rq"), 1);
     asked.onupgradeneeded = () => {
       for (const name of ["tabs", "history", "saved"]) asked.result.createObjectStore(name, { keyPath: "key" }).createIndex("at", "at");
     };

@@ -1,8 +1,10 @@
 // What is wrong in the cluster, above every page: the list that this node has of all, and what to do about each.
 import { h, fill } from "../base/dom.js";
+import { databaseName, withDatabase } from "../base/database.js";
 import { json } from "../base/api.js";
+import { may } from "../base/session.js";
 
-const UNENFORCED_KEYS = { level: "warning", text: "foreign keys are declared but not enforced", remedy: "to enforce them, run rqctl foreign-keys on" };
+const UNENFORCED_KEYS = { level: "warning", text: "foreign keys are declared but not enforced", remedy: withDatabase("to enforce them, run rqctl foreign-keys on") };
 
 /** Capitalizes the text, unless it begins with the name of a node or a program. @param {string} text @param {string[]} nodes */
 function sentence(text, nodes) {
@@ -16,11 +18,17 @@ function line(alarm, nodes) {
   return h("p", { "data-level": alarm.level }, h("strong", {}, alarm.node ? `${alarm.node}: ${alarm.text}.` : sentence(alarm.text, nodes)), " ", sentence(alarm.remedy, nodes), more);
 }
 
+/** Of the chosen database. The status covers only the default one. */
+async function foreignKeys() {
+  if (databaseName === "") return json("/status?key=store.foreign_keys");
+  return may("query") ? json("/db/foreign-keys?level=none") : undefined;
+}
+
 /** Shows the alarms of now in place, which is hidden while there are none. @param {HTMLElement} place @param {string[]} nodes */
 export async function showAlarms(place, nodes) {
   let alarms, keys;
   try {
-    [alarms, keys] = await Promise.all([json("/status?key=cluster_alarms"), json("/status?key=store.foreign_keys").catch(() => undefined)]);
+    [alarms, keys] = await Promise.all([json("/status?key=cluster_alarms"), foreignKeys().catch(() => undefined)]);
   } catch {
     return; // the frame says that the node can't be asked
   }

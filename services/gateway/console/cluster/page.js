@@ -1,5 +1,6 @@
 // The members of the cluster, and what this node says of itself.
 import { h, fill, renew } from "../base/dom.js";
+import { databaseName, searchFor } from "../base/database.js";
 import { json, request } from "../base/api.js";
 import { confirmed } from "../base/dialog.js";
 import { bytes, count, counted, moment, seconds } from "../base/format.js";
@@ -18,7 +19,7 @@ function roleOf(n, more) {
 /** The address of a node's own console. @param {string} address */
 function consoleOf(address) {
   try {
-    const url = new URL("/console/", address);
+    const url = new URL(`/console/${searchFor(databaseName)}`, address);
     return /^https?:$/.test(url.protocol) ? url.href : null;
   } catch {
     return null;

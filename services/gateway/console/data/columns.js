@@ -1,12 +1,13 @@
 // Which columns of a table are shown, and in what order. This browser remembers it.
 import { h } from "../base/dom.js";
+import { storageKey } from "../base/database.js";
 import { show } from "../base/dialog.js";
 import { visible } from "../base/format.js";
 import { fieldsOf } from "./query.js";
 
 /** @typedef {import("../schema/catalog.js").Table} Table */
 
-const KEY = "rq.columns";
+const KEY = storageKey("rq.columns");
 
 /** @returns {Record<string, {order: string[], hidden: string[]}>} by the names of tables */
 function kept() {

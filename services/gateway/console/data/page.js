@@ -18,6 +18,7 @@ import { addressOfRow, linksOf } from "./links.js";
 import { COUNTED, Pager } from "./pager.js";
 import { Panel } from "./panel.js";
 import { COMPARISONS, countRows, fieldsOf, FIRST, isPartial, readPage, readValue, wholeSql } from "./query.js";
+import { withDatabase } from "../base/database.js";
 import { historyOfNode, Timeline } from "./timeline.js";
 import { addressOf, viewOf } from "./view.js";
 
@@ -34,7 +35,7 @@ class DataPage {
     this.panel = new Panel(() => this.grid?.element.focus());
     this.pager = new Pager({ turn: (place) => this.load(place), stop: () => this.reading.abort(), count: () => this.read((signal) => this.count(Infinity, signal)) });
     this.timeline = new Timeline(this.changes, () => this.reload());
-    this.noHistory = h("p.no-history.quiet", { hidden: true }, "History is off, so changes can't be undone. ", h("code", {}, "rqctl history on"), " enables it on all nodes.");
+    this.noHistory = h("p.no-history.quiet", { hidden: true }, "History is off, so changes can't be undone. ", h("code", {}, withDatabase("rqctl history on")), " enables it on all nodes.");
     this.reading = new AbortController();
     /** @type {Table | undefined} */
     this.table = undefined;

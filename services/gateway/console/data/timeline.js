@@ -1,5 +1,6 @@
 // The history of a table: what changed between two points in time, with buttons that revert a row or undo a request.
 import { json } from "../base/api.js";
+import { databaseName, withDatabase } from "../base/database.js";
 import { h, fill } from "../base/dom.js";
 import { count, counted, visible } from "../base/format.js";
 import { may } from "../base/session.js";
@@ -22,11 +23,15 @@ import { Requests } from "./undo.js";
  *   waiting: Pair[], shown: number, scanned: number, isDone: boolean}} Progress
  */
 
-const DAY_MS = 86_400_000, FIRST_POSITION = 0.8, SETTLE_MS = 150;
+const DAY_MS = 86_400_000, FIRST_POSITION = 0.8, SETTLE_MS = 150, LONG_AGO = "2000-01-01T00:00:00Z";
 
-/** What the node keeps, if the user may know. @returns {Promise<{on: boolean, oldest_timestamp?: number} | undefined>} */
+/** What the node keeps, if the user may know. @returns {Promise<{on: boolean, oldest_timestamp?: number, oldest?: number} | undefined>} */
 export async function historyOfNode() {
-  return may("status") ? json("/status?key=store.history").catch(() => undefined) : undefined;
+  if (databaseName === "") return may("status") ? json("/status?key=store.history").catch(() => undefined) : undefined;
+  if (!may("past") || !may("query")) return undefined;
+  // The status covers only the default database. The summary of a period before all history says where the history begins.
+  return json(`/db/undo?from=${LONG_AGO}&to=${LONG_AGO}`).then(({ oldest }) => ({ on: true, oldest }),
+    (error) => (error.status === 404 && error.code !== "NO_DATABASE" ? { on: false } : undefined));
 }
 
 /** @param {string} asOf @param {AbortSignal} signal @returns {Promise<State>} */
@@ -34,11 +39,18 @@ async function stateAt(asOf, signal) {
   return (await json(`/db/query?${new URLSearchParams({ q: tagged("SELECT 1"), as_of: asOf })}`, { signal })).as_of;
 }
 
+/** The time of the oldest state; 0: unknown. @param {AbortSignal} signal */
+async function oldestTime(signal) {
+  const kept = await historyOfNode(), first = kept?.oldest;
+  if (!first) return kept?.oldest_timestamp ?? 0;
+  return stateAt(String(first - 1), signal).catch(() => stateAt(String(first), signal)).then(({ time }) => Date.parse(time), () => 0);
+}
+
 /** Both states are read with the table's current columns, which an earlier state may lack. @param {Error} error */
 function explained({ message }) {
   if (message.startsWith("no such table")) return `The table did not exist at one of these times (${message}). Choose a later time.`;
   if (!message.startsWith("no such column")) return message;
-  return `The table's columns have changed since then (${message}). Choose times after the schema change, or query the old rows with rqsql --as-of.`;
+  return withDatabase(`The table's columns have changed since then (${message}). Choose times after the schema change, or query the old rows with rqsql --as-of.`);
 }
 
 export class Timeline {
@@ -78,9 +90,9 @@ export class Timeline {
     this.element.hidden = false;
     this.of = { table, view };
     try {
-      const [last, kept] = await Promise.all([stateAt("-0s", signal), historyOfNode()]), newest = Date.parse(last.time) + 1;
+      const [last, oldest] = await Promise.all([stateAt("-0s", signal), oldestTime(signal)]), newest = Date.parse(last.time) + 1;
       signal.throwIfAborted();
-      for (const point of this.points) point.span(kept?.oldest_timestamp ? kept.oldest_timestamp + 1 : newest - DAY_MS, newest);
+      for (const point of this.points) point.span(oldest ? oldest + 1 : newest - DAY_MS, newest);
     } catch (error) {
       if (!signal.aborted) this.fail(error);
       return;
@@ -134,7 +146,7 @@ export class Timeline {
       this.points[1].show(to);
       if (from.index > to.index) throw new Error("From must not be later than To.");
       this.requests.read(table.name, from.index, to.index, signal);
-      if (table.key.length === 0) throw new Error("These rows have no key, so they can't be compared. Query their history with rqsql --as-of.");
+      if (table.key.length === 0) throw new Error(withDatabase("These rows have no key, so they can't be compared. Query their history with rqsql --as-of."));
       const states = [String(from.index), String(to.index)], comparison = { table: await withStableKey(table, states, signal), view, states, signal };
       signal.throwIfAborted();
       this.progress = { comparison, batches: (isSearch ? changedRows : allRows)(comparison), isSearch, waiting: [], shown: 0, scanned: 0, isDone: false };

@@ -1,5 +1,6 @@
 // The requests that changed a table in a period, and the dialogs that undo one of them (docs/undo.md).
 import { ApiError, FILE_TYPE, json } from "../base/api.js";
+import { withDatabase } from "../base/database.js";
 import { show } from "../base/dialog.js";
 import { h, fill } from "../base/dom.js";
 import { count, counted, visible } from "../base/format.js";
@@ -35,7 +36,7 @@ async function confirmUndo(index) {
   const statements = schema.flatMap(({ sql }) => sql ?? []);
   const content = h("div.undo", {}, tableOf(["Table", "Rows to restore", "Rows to revert", "Rows to delete"], rows),
     tables.some((t) => t.within_virtual) ? h("p", {}, "Virtual tables, such as full-text indexes, are reverted too, or listed afterwards.") : null,
-    statements.length > 0 ? [h("p", {}, "These schema changes are not reverted. To restore a dropped table, run ", h("code", {}, `rqctl undo ${index}`), " instead."), h("pre.value", {}, statements.join(";\n"))] : null,
+    statements.length > 0 ? [h("p", {}, "These schema changes are not reverted. To restore a dropped table, run ", h("code", {}, withDatabase(`rqctl undo ${index}`)), " instead."), h("pre.value", {}, statements.join(";\n"))] : null,
     h("p.quiet", {}, "The undo is one transaction. It doesn't overwrite later writes: such rows are left out and listed."));
   return await show(`Undo request ${index}?`, [content], [h("button", { value: "", autofocus: true }, "Cancel"), h("button.danger", { value: "yes" }, "Undo")]) === "yes";
 }
@@ -48,7 +49,7 @@ async function runUndo(index) {
     const reverted = h("p", {}, `${counted(done.rows_affected ?? 0, "row change")} reverted.`);
     if (!leftOut?.values?.length) return { title: `Request ${index} was undone`, content: [reverted] };
     /** @type {[string | null, string | null, string][]} */
-    const values = leftOut.values, rows = values.map(([table, row, why]) => (table === null ? ["", "", why] : [visible(table), row ?? "(whole table)", why]));
+    const values = leftOut.values, rows = values.map(([table, row, why]) => (table === null ? ["", "", withDatabase(why)] : [visible(table), row ?? "(whole table)", withDatabase(why)]));
     return {
       title: `Request ${index} was ${done.rows_affected ? "partly" : "not"} undone`,
       content: [reverted, h("p", {}, "These were left out. You can resolve the conflicts and undo the request again."), tableOf(["Table", "Row", "Reason"], rows)],

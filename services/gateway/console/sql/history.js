@@ -1,5 +1,6 @@
 // What was run in this browser, and what gave way to other text in the editor; the newest first.
 import { keep, kept } from "../base/keep.js";
+import { databaseName } from "../base/database.js";
 
 const KEPT = 2000;
 
@@ -25,6 +26,7 @@ export async function forget() {
 
 /** Takes over what older versions of the console had kept. Returns the text that was being written. */
 export async function takeOver() {
+  if (databaseName !== "") return "";
   const draft = localStorage.getItem("rq.draft") ?? "";
   try {
     for (const { sql, at } of JSON.parse(localStorage.getItem("rq.history") ?? "[]")) await remember(sql, at);

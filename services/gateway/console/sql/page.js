@@ -1,5 +1,6 @@
 // The page for SQL: tabs, whose texts this browser keeps.
 import { h, fill } from "../base/dom.js";
+import { storageKey } from "../base/database.js";
 import { keep, kept } from "../base/keep.js";
 import { remember, takeOver } from "./history.js";
 import { endpoint } from "./run.js";
@@ -10,7 +11,7 @@ import { SqlTab } from "./tab.js";
  * @typedef {{key: string, text: string, saved: string | undefined, opened: string, tab: SqlTab | undefined}} Entry
  */
 
-const SAVE_MS = 300, CHOSEN = "rq.tab", LEFT = "rq.left.", TITLE = 24;
+const SAVE_MS = 300, CHOSEN = storageKey("rq.tab"), LEFT = storageKey("rq.left."), TITLE = 24;
 let made = 0;
 
 /** Keys sort by their age. */

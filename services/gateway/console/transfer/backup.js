@@ -1,5 +1,6 @@
 // Fetches a copy of the database from /db/backup.
 import { h } from "../base/dom.js";
+import { databaseName } from "../base/database.js";
 import { json, request } from "../base/api.js";
 import { bytes, seconds } from "../base/format.js";
 import { may, session } from "../base/session.js";
@@ -25,7 +26,7 @@ export class Backup {
 
   /** How large it will be, as far as that is known. @param {number} form */
   async size(form) {
-    if (form !== 0 || this.packed.checked || !may("status")) return 0;
+    if (form !== 0 || this.packed.checked || !may("status") || databaseName !== "") return 0;
     return json("/status?key=store.sqlite3.db_size").then(Number, () => 0);
   }
 
@@ -39,7 +40,7 @@ export class Backup {
       const all = await this.size(chosen);
       const answer = await request(`/db/backup?${[query, packed ? "compress" : ""].filter(Boolean).join("&")}`, { signal: stop.signal });
       const file = await this.receive(/** @type {ReadableStream<Uint8Array>} */ (answer.body), all);
-      save(file, `${session.node}-${new Date().toISOString().slice(0, 16).replace(/\D/g, "")}.${ending}${packed ? ".gz" : ""}`);
+      save(file, `${databaseName || session.node}-${new Date().toISOString().slice(0, 16).replace(/\D/g, "")}.${ending}${packed ? ".gz" : ""}`);
       this.progress.end(`Saved ${bytes(file.size)} in ${seconds((performance.now() - this.progress.since) / 1000)}.`);
     } catch (error) {
       this.progress.end(stop.signal.aborted ? "Stopped. No file was saved." : `The backup failed: ${/** @type {Error} */ (error).message}`, true);

@@ -1,5 +1,6 @@
 // Sends a file to /db/load.
 import { h } from "../base/dom.js";
+import { databaseName } from "../base/database.js";
 import { FILE_TYPE, urlOf } from "../base/api.js";
 import { confirmed } from "../base/dialog.js";
 import { bytes, counted, seconds } from "../base/format.js";
@@ -79,7 +80,7 @@ export class Load {
   async start() {
     const file = /** @type {File} */ (this.file), table = this.tableLabel.hidden ? "" : this.table.value.trim();
     const replaces = this.kind === "sqlite" || (this.kind === "packed" && table === "");
-    if (replaces && !await confirmed("Replace the database?", `A SQLite file replaces the whole database on all nodes. Back up first if you may need the current data.`, "Replace")) return;
+    if (replaces && !await confirmed(databaseName === "" ? "Replace the database?" : `Replace the database ${databaseName}?`, `A SQLite file replaces the whole database on all nodes. Back up first if you may need the current data.`, "Replace")) return;
     if (table !== "" && !await this.makeTable(table)) return;
     await fetch(urlOf("/db/load")); // so that the browser knows that it is to send its password, before it sends the file
     const sending = new XMLHttpRequest();

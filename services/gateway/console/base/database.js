@@ -1,0 +1,23 @@
+// The database that this page works on. It is in the page's URL, and switching loads a new page. So nothing in memory,
+// such as a session or a staged edit, can reach another database.
+
+const asked = new URLSearchParams(window.location.search).get("database");
+
+/** "": the default database. */
+export const databaseName = asked === null || asked === "default" ? "" : asked;
+
+/** Throws unless the URL names no database, or has a valid name. */
+export function checkDatabaseName() {
+  if (asked !== null && !/^[a-z0-9][a-z0-9_-]{0,62}$/.test(asked)) throw new Error(`"${asked}" is not a database name.`);
+}
+
+/** The query string of the console's URL for a database. @param {string} name */
+export const searchFor = (name) => (name === "" || name === "default" ? "" : `?${new URLSearchParams({ database: name })}`);
+
+/** The key under which the browser stores something for this database. @param {string} key */
+export const storageKey = (key) => (databaseName === "" ? key : `${databaseName}/${key}`);
+
+/** Adds the database to the commands that a text suggests. @param {string} text */
+export function withDatabase(text) {
+  return databaseName === "" ? text : text.replace(/\b(rqctl|rqsql) (?=backup|dump|foreign-keys|history|load|undo|--as-of)/g, `$1 --database ${databaseName} `);
+}
