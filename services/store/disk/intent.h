@@ -19,6 +19,9 @@ enum {
         INTENT_BYTES      = 128,  /* the size of a checkpoint's intent; another kind may take more of its slot */
         INTENT_SWAP_BYTES = 160,
         INTENT_PAGES_BYTES = 144,
+        /* For the state of an installed image, whose intent file is empty. 0 means a restore from a backup. It is even,
+         * because the first intent must go into slot 1. */
+        INTENT_INSTALLED_GENERATION = 2,
 };
 
 typedef enum intent_kind {

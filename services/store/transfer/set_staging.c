@@ -111,7 +111,7 @@ static rq_err end_image(set_staging *s) {
         if (r >= 0 && io->rename(io->context, fd, SWAP_FILE_NAME, DATABASE_FILE_NAME) < 0)
                 r = files_io_error(errno);
         s->state.disk_id = rq_uuid_random();
-        s->state.generation = 1; /* 0 would say that it was restored from a backup */
+        s->state.generation = INTENT_INSTALLED_GENERATION;
         if (s->database == DEFAULT_DATABASE)
                 s->state.settings = s->options.settings;
         if (r >= 0)

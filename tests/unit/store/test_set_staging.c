@@ -188,6 +188,20 @@ static void test_an_incomplete_set_is_refused(void **state) {
         assert_int_equal(stage(&files_io_kernel, p->folder_fd, &new_set, with_late_fork, 4, index), RQ_OK);
 }
 
+static void test_an_installed_database_reopens_after_each_checkpoint(void **state) {
+        place *p = place_new();
+        (void) state;
+        assert_int_equal(install_set(&files_io_kernel, p->folder_fd, &old_set, -1), RQ_OK);
+        for (int i = 0; i < 3; i++) {
+                place_open(p);
+                entry(p, "UPDATE t SET v = v + 1");
+                checkpoint_now(p);
+                place_close(p);
+        }
+        place_open(p);
+        place_free(p);
+}
+
 /* Its sender had no catalog yet. */
 static void test_a_single_image_removes_the_catalog(void **state) {
         const place *p = *state;
@@ -213,6 +227,7 @@ static void test_a_single_image_removes_the_catalog(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_crash_leaves_the_old_set_or_the_new),
+                cmocka_unit_test(test_an_installed_database_reopens_after_each_checkpoint),
                 cmocka_unit_test_setup_teardown(test_an_incomplete_set_is_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_single_image_removes_the_catalog, setup, teardown),
         };
