@@ -49,6 +49,7 @@ def arguments():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--clients", type=int, help="default: 3 a node")
     parser.add_argument("--proxy", type=int, default=0, metavar="N", help="N more clients, which go through rq-proxy")
+    parser.add_argument("--databases", type=int, default=0, metavar="N", help="N named databases with clients of their own; others are created, forked and dropped")
     parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
     parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all)")
     parser.add_argument("--only", action="append", default=[], help="only faults with this in their names")
@@ -75,6 +76,8 @@ def arguments():
         parser.error("--witness is for three nodes of rq")
     if args.proxy and (args.rqlited or args.witness):
         parser.error("--proxy is for rq, without a witness")
+    if args.databases and args.rqlited:
+        parser.error("--databases is for rq")
     if args.long_writes and (args.rqlited or not bad_writes.has_compiler()):
         parser.error("--long-writes is for rq, and needs a C compiler")
     most_clients = 98 - args.nodes * args.long_writes
@@ -125,8 +128,8 @@ def conclude(args, trial, skipped):
     """Histories, the published checkers, the report."""
     os.makedirs(args.out or os.path.join(BUILD, "proof"), exist_ok=True)
     out = args.out or tempfile.mkdtemp(prefix="%d-" % args.seed, dir=os.path.join(BUILD, "proof"))
-    rows = trial.rows or {"reg": [], "txn": []}
-    edn.write_histories(out, trial.history(), trial.nemesis.faults, trial.begin, {row[1]: row[2] for row in rows["reg"]}, load.final_transactions(rows))
+    rows = trial.tenants[0].rows or {"reg": [], "txn": []}
+    edn.write_histories(out, trial.tenants[0].history(), trial.nemesis.faults, trial.begin, {row[1]: row[2] for row in rows["reg"]}, load.final_transactions(rows))
     verdicts = {("porcupine", "registers"): published.porcupine(out) if args.porcupine else None,
                 ("Elle", "transactions"): published.elle(out, args.elle) if args.elle else None}
     for (checker, _), problems in verdicts.items():
@@ -159,6 +162,8 @@ def main():
         finally:
             if trial.load:
                 trial.load.quit.set()
+            if trial.lifecycle:
+                trial.lifecycle.quit.set()
         trial.cluster.kill()
         for i, node in enumerate(trial.cluster) if trial.tally.failed and trial.disks else ():
             if i in trial.disks.data():     # the disk goes with this program

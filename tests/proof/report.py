@@ -23,6 +23,7 @@ CHECKED = {
     "keys": "a write with an Idempotency-Key is done once, and has one answer",
     "changes": "each change of a row comes once, in order",
     "past": "a past state has exactly the writes up to its index",
+    "databases": "no acknowledged database is lost; a fork equals its source at the fork's index",
     "availability": "no autocommit request through rq-proxy fails while at most one node is faulty",
 }
 STYLE = """body { font: 14px/1.4 system-ui, sans-serif; max-width: 1000px; margin: 1.5em auto; padding: 0 1em; color: #111; background: #fff }

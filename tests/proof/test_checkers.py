@@ -4,6 +4,7 @@
 import itertools
 import os
 import random
+import sqlite3
 import sys
 import time
 import unittest
@@ -11,6 +12,7 @@ import unittest
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
 from check_availability import PROXY, check_availability, outages
 from check_bank import check_bank
+from check_forks import SUMMARY, Fork, check_forks
 from check_lists import check_changes, check_lists, check_past, check_sets
 from check_registers import check_registers
 from check_transactions import check_transactions
@@ -458,6 +460,41 @@ class AvailabilityTest(unittest.TestCase):
     def test_intended_errors(self):
         self.assertFalse(self.problems([], text="200 CHECK constraint failed: bal >= 0"))
         self.assertTrue(self.problems([], text="200 no such table: lst"))
+
+
+class ForkTest(unittest.TestCase):
+    """The source has appends at the indexes 10 and 30, and a transfer of 5 at 20."""
+
+    def kinds(self, index, appends, transfers, balances, is_exact=True):
+        ops = [append(0, 1, (1, 1)), op(TRANSFER, 1, 2, (1, 2), expected=(0, 1, 5)), append(2, 3, (1, 3))]
+        ops[0].index, ops[1].index, ops[2].index = 10, 20, 30
+        db = sqlite3.connect(":memory:")
+        db.executescript("CREATE TABLE lst(id, client, seq); CREATE TABLE xfer(id, client, seq); CREATE TABLE acct(id, bal)")
+        db.executemany("INSERT INTO lst VALUES(?, 1, ?)", enumerate(appends, 1))
+        db.executemany("INSERT INTO xfer VALUES(?, 1, ?)", enumerate(transfers, 1))
+        db.executemany("INSERT INTO acct VALUES(?, ?)", enumerate(balances))
+        fork = Fork("x", "default", index, is_exact, 0, 1, db.execute(SUMMARY).fetchall())
+        rows = {"lst": [(1, 1, 0, 1, 1), (2, 2, 0, 1, 3)], "xfer": [(1, 1, 1, 2)]}
+        return {problem.split(":")[0] for problem in check_forks([fork], ops, rows, 100)}
+
+    def test_exact(self):
+        self.assertFalse(self.kinds(5, [], [], [100, 100]))
+        self.assertFalse(self.kinds(20, [1], [2], [95, 105]))
+        self.assertFalse(self.kinds(35, [1, 3], [2], [95, 105]))
+
+    def test_lost(self):
+        self.assertEqual(self.kinds(25, [1], [], [100, 100]), {"lost"})
+        self.assertFalse(self.kinds(25, [1], [], [100, 100], is_exact=False))
+
+    def test_late(self):
+        self.assertEqual(self.kinds(25, [1, 3], [2], [95, 105]), {"late"})
+
+    def test_foreign(self):
+        self.assertEqual(self.kinds(25, [3], [2], [95, 105]), {"foreign"})
+        self.assertEqual(self.kinds(35, [1, 3, 4], [2], [95, 105]), {"foreign"})
+
+    def test_torn(self):
+        self.assertEqual(self.kinds(25, [1], [2], [100, 100]), {"torn"})
 
 
 class DumpTest(unittest.TestCase):

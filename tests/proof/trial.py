@@ -7,10 +7,11 @@ import time
 from collections import Counter
 
 from replication import bad_writes
+import databases
 import differing
 import load
 from check_availability import PROXY, check_availability, outages
-from cluster_nodes import ask, dump, execute, query, wait_for
+from cluster_nodes import dump, execute, query, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
 from history import ACKED, ADD, APPEND, FAILED, SWAP, TRANSFER, UNKNOWN, WRITE
 from nemesis import STOP_SECONDS_MAX, Nemesis
@@ -60,7 +61,9 @@ class Trial:
         self.findings = {}          # workload: what its checker found
         self.failures = []          # all else that is wrong
         self.remarks = []
-        self.load = self.rows = self.long_writes = None
+        self.tenants = [databases.Tenant(name, self.full) for name in ("default", *("tenant%d" % i for i in range(args.databases)))]
+        self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed) if args.databases else None
+        self.load = self.long_writes = None
         self.begin = self.end = time.monotonic()
 
     def check(self, ok, text):
@@ -82,15 +85,8 @@ class Trial:
         self.nemesis.choose(self.args.only, self.args.without)
         if not self.nemesis.kinds:
             print("SKIP faults: none of those that were chosen can be made here")
-        is_rq = not self.args.rqlited
-        for path in (path for name, path in (("changes", "/db/changes"), ("past", "/db/history")) if name in self.args.workloads):
-            wait_for("PUT " + path, 60, lambda: ask(self.cluster[0], "PUT", path).status == 200, 0.1)
-        first = execute(self.cluster[0], *load.schema(is_rq), bad_writes.TABLE, differing.TABLE, params="raft_index").get("raft_index", 0) + 1
-        for node in self.full:       # else a local read may rightly find no table
-            query(node, "SELECT count(*) FROM xfer", "strong")
-            wait_for("the tables", 10, lambda node=node: query(
-                node, "SELECT count(*) FROM acct", "none") == [(load.ACCOUNTS,)])
-        shared = load.Shared(self.full, self.args.workloads, is_rq, first, self.surprises)
+        ballast = [databases.BALLAST] * bool(self.args.databases)
+        shared = self.tenants[0].prepare(self.args.workloads, not self.args.rqlited, self.surprises, bad_writes.TABLE, differing.TABLE, *ballast)
         # What probes for recovery belongs to the history like the rest.
         *workers, self.prober = (load.Worker(i, shared, self.args.seed) for i in range(self.args.clients + 1))
         if self.args.long_writes:
@@ -100,14 +96,22 @@ class Trial:
             self.proxy.wait_ready()
             for worker in workers[self.args.clients - self.args.proxy:self.args.clients]:
                 workers[worker.number] = ProxiedWorker(worker.number, shared, self.args.seed, self.proxy)
+        self.tenants[0].workers = [*workers, self.prober]
+        for i, tenant in enumerate(self.tenants[1:], 1):
+            # Clients of different databases have the same numbers, and so send the same idempotency keys.
+            own = tenant.prepare(self.args.workloads, True, self.surprises, *ballast)
+            tenant.workers = [load.Worker(2 * len(self.full) - 1 + n, own, self.args.seed + i) for n in range(databases.CLIENTS)]
+            workers += tenant.workers
         self.load = load.Load(workers, self.args.rate)
         self.begin = time.monotonic()
         self.load.start()
+        if self.lifecycle:
+            self.lifecycle.thread.start()
         if self.args.long_writes:
             self.long_writes = LongWrites(self.full, self.args.seed)
 
     def history(self):
-        return [op for s in [*self.load.workers, self.prober] for op in s.history]
+        return [op for tenant in self.tenants for op in tenant.history()]
 
     # -- one fault
 
@@ -117,6 +121,9 @@ class Trial:
         if kind is None:
             time.sleep(1.0)
             return
+        if self.lifecycle:
+            self.lifecycle.hurry()
+            time.sleep(self.rng.uniform(0, 0.03))
         fault = n.strike(kind)
         held = self.rng.uniform(0.2, 2.0) if self.rng.random() < 0.7 else self.rng.uniform(2.0, 8.0)
         held = min(held, self.args.hold)
@@ -188,33 +195,36 @@ class Trial:
 
     # -- the end
 
-    def same_content(self, when):
+    def same_content(self, tenant, when):
         """A strong read makes each node apply everything; then all have the same rows."""
         def dumps():
-            for node in self.full:
+            for node in tenant.nodes:
                 query(node, "SELECT count(*) FROM reg", "strong")
-            found = {node.node_id: dump(node, (*load.TABLES, "differing")) for node in self.full}
+            found = {node.node_id: dump(node, tables) for node in tenant.nodes}
             problems.clear()
             problems.extend(compare_dumps(found))
             return None if problems else found
 
-        problems = []
+        problems, when = [], "%s, database %s" % (when, tenant.name)
+        tables = (*load.TABLES, "differing") if tenant is self.tenants[0] else load.TABLES
         try:
             found = wait_for("the same content everywhere", 60, dumps, 0.2)
         except NodeError as e:
             self.check(False, "%s: %s: %s" % (when, e, "; ".join(problems[:3])))
             return None
         self.check(True, "")
-        for node in self.full:
+        for node in tenant.nodes:
             answer = query(node, "PRAGMA integrity_check", "none")
             self.check(answer == [("ok",)], "%s: %s: integrity_check: %s"
                        % (when, node.node_id, answer[:5]))
         return next(iter(found.values()))
 
-    def check_history(self, rows):
+    def check_history(self):
         begin = time.monotonic()
         history = self.history()
-        self.findings = load.verify(history, rows, self.args.workloads)
+        for tenant in self.tenants:
+            for name, problems in load.verify(tenant.history(), tenant.rows, self.args.workloads).items():
+                self.findings.setdefault(name, []).extend("%s, in %s" % (problem, tenant.name) if self.lifecycle else problem for problem in problems)
         for name, problems in self.findings.items():
             self.tally.check(not problems, "%s: %d problems, first: %s" % (name, len(problems), "\n    ".join(problems[:5])))
         untried = self.prober.shared.kinds.keys() - {(op.workload, op.kind) for op in history if op.outcome == ACKED}
@@ -228,6 +238,11 @@ class Trial:
         self.expect(not self.surprises, "answers that no fault explains: %s"
                          % self.surprises.most_common(5))
         print("checked %d operations in %.1f s" % (len(history), time.monotonic() - begin))
+
+    def check_databases(self):
+        problems = self.findings["databases"] = self.lifecycle.findings()
+        self.tally.check(not problems, "databases: %d problems, first: %s" % (len(problems), "\n    ".join(problems[:5])))
+        self.check(self.lifecycle.forks, "no fork was acknowledged, so none is checked")
 
     def check_proxy(self):
         def end_of(fault):
@@ -270,13 +285,18 @@ class Trial:
         if self.long_writes:
             self.long_writes.stop()
         self.load.stop()
+        if self.lifecycle:
+            self.lifecycle.stop()
         self.end = time.monotonic()
         self.progress(strikes)
-        for node in self.full:       # a queue tries its writes again until they are made
+        for node in (node for tenant in self.tenants for node in tenant.nodes):       # a queue tries its writes again until they are made
             wait_for("an empty queue at " + node.node_id, RECOVERY_DEADLINE, lambda: execute(node, params="queue&wait"), 0.1)
-        rows = self.rows = self.same_content("in the end")
-        if rows is not None:
-            self.check_history(rows)
+        for tenant in self.tenants:
+            tenant.rows = self.same_content(tenant, "in the end")
+        if all(tenant.rows for tenant in self.tenants):
+            self.check_history()
+        if self.lifecycle:
+            self.lifecycle.verify("in the end")
         if self.proxy:
             self.check_proxy()
         for one in self.nemesis.differing:
@@ -287,8 +307,12 @@ class Trial:
         self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.cluster.start()
         self.cluster.wait_ready(60, self.full)
-        again = self.same_content("after a restart of all")
-        self.check(rows is None or again == rows, "a restart of all has changed the content")
+        for tenant in self.tenants:
+            again = self.same_content(tenant, "after a restart of all")
+            self.check(tenant.rows is None or again == tenant.rows, "a restart of all has changed the content of database " + tenant.name)
+        if self.lifecycle:
+            self.lifecycle.verify("after a restart of all")
+            self.check_databases()
         codes = self.cluster.stop()
         self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.check_logs()
@@ -309,6 +333,8 @@ class Trial:
             known = [one.known_after for one in self.nemesis.differing if one.known_after is not None]
             print("  a node differed %d times, and said so %d times, within %.1f s; %d wrong reads until then"
                   % (len(self.nemesis.differing), len(known), max(known, default=0), sum(one.wrong_reads for one in self.nemesis.differing)))
+        if self.lifecycle:
+            print("  " + self.lifecycle.summary(self.nemesis.faults))
         if isinstance(self.disks, ForgetfulDisks):
             print("  " + self.disks.summary())
         writes = sorted(op.end for op in self.history() if op.outcome == ACKED and op.kind in (WRITE, SWAP, APPEND, ADD, TRANSFER))
