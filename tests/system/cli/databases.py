@@ -13,7 +13,6 @@ from contextlib import closing
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from http_api.base_urls import READ, WRITE, Base, create, started
-from http_api.lifecycle import is_gated
 
 COUNT = "SELECT count(*) FROM t"
 
@@ -147,4 +146,4 @@ def use_in_the_shell(c):
 TESTS = [lifecycle, commands_follow_the_database, ways_to_name_it, use_in_the_shell]
 
 if __name__ == "__main__":
-    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args(), lambda test: is_gated(test) if test is lifecycle else None))
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
