@@ -112,12 +112,19 @@ def ten_limits(reader):
     reader.c.check(reader.run("rqsql -list -noheader 'SELECT min(id) FROM t'") == "30001", "the loop deletes every batch")
 
 
+def databases(reader):
+    for _, block in blocks("docs/databases.md"):
+        reader.run(block)
+    columns = [reader.run(f"rqsql --database {name} -list 'PRAGMA table_info(orders)'").count("price") for name in ("shop", "rehearsal")]
+    reader.c.check(columns == [0, 1], f"the migration changes only the fork: {columns}")
+
+
 def the_pages_in_order(c):
     node = c.node("n1")
     node.wait_ready()
     reader = Reader(c, node)
     write_inputs(reader.directory)
-    for page in (readme, load_a_file, connect_from_a_program, undo, ten_limits):
+    for page in (readme, load_a_file, connect_from_a_program, undo, ten_limits, databases):
         page(reader)
 
 
