@@ -33,7 +33,8 @@ void store_database_damaged(store *s, uint64_t number, const char *why) {
         const catalog_entry *entry = catalog_find(router_catalog(s->router), number);
         rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
                      "Cannot use the database \"%s\" in %s/" DATABASES_DIRECTORY "/%" PRIu64 ": %s. This node refuses "
-                     "its requests until another node has sent a snapshot. Without one, restore a backup",
+                     "its requests until another node has sent a snapshot. The log grows meanwhile. Without "
+                     "another node, restore a backup, or drop and purge the database",
                      entry != NULL ? entry->name : "", rq_service_folder_path(s->service), number, why);
 }
 

@@ -394,9 +394,12 @@ static const row rows[] = {
           "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },
         { "database_damaged", "a named database is damaged on this node",
-          "another node's snapshot repairs it automatically. If there is none, restore a backup: journalctl -t "
-          "rq-store names the database",
+          "another node's snapshot repairs it automatically. If there is none, restore a backup, or drop and purge "
+          "the database: journalctl -t rq-store names it",
           .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
+        { "fork_disk_full", "this node lacks the disk space to copy a fork, and its log grows",
+          "free some space, or drop and purge the fork: journalctl -t rq-store names it", .source = STORE,
+          .level = RQ_HEALTH_WARNING },
         { "database_unverified", "the database is a copy that no independent database has confirmed",
           "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
           "\"When nodes differ\" in the manual",

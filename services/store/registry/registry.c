@@ -30,7 +30,11 @@ static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
 /* --- which databases are open ----------------------------------------------------------------- */
 
-static bool is_gone(const slot *s) { return catalog_find(s->registry->catalog, s->entry.number) == NULL; }
+/* After a restart, a snapshot may use a fork that the catalog hasn't reached. */
+static bool is_gone(const slot *s) {
+        const database_catalog *c = s->registry->catalog;
+        return s->entry.number <= c->index && catalog_find(c, s->entry.number) == NULL;
+}
 
 /* Whether closing it would lose something. Nobody can reach the transactions and branches of one that is gone. */
 static bool is_pinned(const slot *s) {
@@ -247,6 +251,72 @@ rq_err registry_create(registry *r, const catalog_entry *entry, const record_hea
         return source != NULL ? queue_marker(source, header, copies) : RQ_OK;
 }
 
+/* --- databases that cannot continue ----------------------------------------------------------- */
+
+static bool awaits_source(const slot *s) { return s->phase == SLOT_FORKING && s->source == NULL; }
+
+static void fail_if_source_has_failed(slot *s) {
+        const slot *source = awaits_source(s) ? rq_table_get(&s->registry->slots, s->entry.source) : NULL;
+        if (source != NULL && source->phase == SLOT_FAILED)
+                slot_fail(s, "it is a fork of a database that is damaged");
+}
+
+/* Whether it exists, or an unfinished fork that descends from it does. */
+static bool is_needed(const registry *r, const slot *s) {
+        if (!is_gone(s))
+                return true;
+        EACH_SLOT(&r->others, fork)
+                for (const slot *at = fork; !is_gone(fork) && at != NULL && awaits_source(at);
+                     at = rq_table_get(&r->slots, at->entry.source))
+                        if (at->entry.source == s->entry.number)
+                                return true;
+        return false;
+}
+
+/* Its task then fails instead of trying again. A fork releases the checkpoints of its source. */
+static void cancel_if_purged(slot *s) {
+        if (atomic_load(&s->is_retrying) && !is_needed(s->registry, s))
+                atomic_store(&s->stop, true);
+}
+
+/* The floor that the databases allow, apart from those that have failed and are purged. */
+static uint64_t floor_of_the_rest(const registry *r) {
+        const rq_list *const lists[] = { &r->others, &r->open, &r->waiting };
+        uint64_t index = lower(r->options.main->state.index, files_checkpoint_index(r->options.main->files));
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+                EACH_SLOT(lists[i], s)
+                        if (s->gone_index == 0)
+                                index = lower(index, slot_floor(s));
+        return index;
+}
+
+/* Gives up the unapplied entries of failed databases that are purged. The floor must pass the purge in one step: a
+ * catalog file from before it would list a database that lacks entries below the floor. */
+static void release_purged(registry *r) {
+        uint64_t needed = 0;
+        EACH_SLOT(&r->open, s)
+                cancel_if_purged(s);
+        EACH_SLOT(&r->others, s) {
+                cancel_if_purged(s);
+                fail_if_source_has_failed(s);
+                if (s->phase == SLOT_FAILED && s->gone_index == 0 && is_gone(s))
+                        s->gone_index = r->catalog->index;
+                needed = s->gone_index > needed ? s->gone_index : needed;
+        }
+        if (needed == 0 || floor_of_the_rest(r) < needed)
+                return;
+        EACH_SLOT(&r->others, s) {
+                if (s->gone_index == 0)
+                        continue;
+                if (slot_is_busy(s) && r->skipped_index < s->last_index) /* these entries get no results */
+                        r->skipped_index = s->last_index;
+                s->last_index = 0;
+                if (s->db.files == NULL) /* else a read may still run on them */
+                        slot_free(s);
+        }
+        r->options.events.on_progress(r->options.events.arg);
+}
+
 /* --- time ------------------------------------------------------------------------------------- */
 
 /* A load that its client has abandoned holds the floor, and only a later entry's clock ends it. The database's own next
@@ -279,6 +349,7 @@ void registry_tick(registry *r, const record_header *last) {
                 }
         }
         registry_flush(r, &r->disk_uuid);
+        release_purged(r);
         rq_task_post(&r->settle);
 }
 
@@ -302,16 +373,20 @@ static bool add_writer(const slot *s, registry_summary *sum) {
 
 static void add_slot(const slot *s, registry_summary *sum) {
         const uint64_t reached = slot_reached(s), durable = slot_floor(s);
-        sum->damaged_count += s->phase == SLOT_FAILED;
+        sum->damaged_count += s->phase == SLOT_FAILED && !is_gone(s);
         sum->forking_count += s->phase == SLOT_FORKING;
+        sum->fork_lacks_space |= s->phase == SLOT_FORKING && atomic_load(&s->lacks_space);
         if (durable == UINT64_MAX)
                 return;
         sum->durable_index = lower(sum->durable_index, durable);
         sum->applied_index = lower(sum->applied_index, reached);
+        const uint64_t queued_before = sum->queued_bytes;
         sum->queued_bytes += s->pending.size;
         sum->disk_full |= s->phase == SLOT_OPENING && atomic_load(&s->lacks_space);
         if (!slot_has_writer(s) || !add_writer(s, sum))
                 sum->unstuck_index = lower(sum->unstuck_index, reached);
+        if (sum->longest_queue_bytes < sum->queued_bytes - queued_before)
+                sum->longest_queue_bytes = sum->queued_bytes - queued_before;
         if (reached != UINT64_MAX && sum->range_count < REGISTRY_RANGES_MAX)
                 sum->ranges[sum->range_count++] = (registry_range) { s->entry.number, reached + 1 };
         else

@@ -128,7 +128,8 @@ void slot_fail(slot *s, const char *why) {
         set_phase(s, SLOT_FAILED);
         rq_buf_done(&s->pending);
         slot_tell(s, USE_FAILED);
-        events->on_damaged(events->arg, s->entry.number, why);
+        if (!atomic_load(&s->stop)) /* else it was purged, and its task was cancelled */
+                events->on_damaged(events->arg, s->entry.number, why);
 }
 
 /* --- tasks ------------------------------------------------------------------------------------ */

@@ -44,6 +44,7 @@ typedef struct slot {
         uint64_t submitted_index; /* of the last one that its writer has got */
         uint64_t applied_index, durable_index;
         uint64_t busy_index, dirty_index; /* the first record since it last had all applied; and all durable */
+        uint64_t gone_index;              /* failed: the routed position when it was first seen purged; else 0 */
 
         database db;
         reader_cache *readers;
@@ -52,7 +53,7 @@ typedef struct slot {
 
         /* The task's, until it has set is_done. */
         pool_task task;
-        atomic_bool is_done, lacks_space, stop;
+        atomic_bool is_done, is_retrying, lacks_space, stop;
         bool trims;               /* it gives the allocator's free memory back after closing */
         rq_err result, logged;
         const char *damage;

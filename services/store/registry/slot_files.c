@@ -13,6 +13,7 @@ enum { RETRY_MS = 2000 };
 
 static uint32_t finish(slot *s, rq_err result) {
         s->result = result;
+        atomic_store(&s->is_retrying, false);
         atomic_store(&s->lacks_space, false);
         atomic_store(&s->is_done, true);
         rq_wake_signal(&s->wake);
@@ -22,10 +23,14 @@ static uint32_t finish(slot *s, rq_err result) {
 static uint32_t finish_or_retry(slot *s, rq_err r, const char *what) {
         if (r != RQ_ENOSPC && r != RQ_ENOMEM && r != RQ_EMFILE && r != RQ_EIO && r != RQ_EBUSY)
                 return finish(s, r);
+        if (atomic_load(&s->stop))
+                return finish(s, RQ_ECANCELED);
         if (s->logged != r)
-                (void) rq_log_error(r, "Cannot %s the database \"%s\" in %s; trying again until it works", what,
-                                    s->entry.name, s->path);
+                (void) rq_log_error(r, "Cannot %s the database \"%s\" in %s; trying again until it works. The log "
+                                       "grows meanwhile. %s, or drop and purge the database", what, s->entry.name,
+                                    s->path, r == RQ_ENOSPC ? "Free some disk space" : "Remove the cause");
         s->logged = r;
+        atomic_store(&s->is_retrying, true);
         atomic_store(&s->lacks_space, r == RQ_ENOSPC);
         rq_wake_signal(&s->wake);
         return RETRY_MS;
@@ -100,5 +105,5 @@ uint32_t slot_close_task(void *arg) {
 uint32_t slot_copy_task(void *arg) {
         slot *s = arg;
         const rq_err r = fork_copy_run(&s->copy);
-        return finish_or_retry(s, r, "fork");
+        return finish_or_retry(s, r, "copy the source of");
 }

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "crash_tree.h"
 #include "disk/catalog_file.h"
+#include "disk/swap.h"
 #include "log/log.h"
 #include "log_entry.pb-c.h"
 #include "registry/router.h"
@@ -206,6 +207,7 @@ typedef struct world {
         database main;
         router *router;
         uint64_t results;
+        bool may_be_damaged;
 } world;
 
 static void on_output(void *arg, apply_output *out) {
@@ -226,7 +228,8 @@ static void on_progress(void *arg) {
 }
 
 static void on_damaged(void *arg, uint64_t number, const char *why) {
-        (void) arg;
+        if (((const world *) arg)->may_be_damaged)
+                return;
         (void) fprintf(stderr, "database %" PRIu64 ": %s\n", number, why);
         abort();
 }
@@ -504,6 +507,103 @@ static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
         assert_true(point > 100);
 }
 
+static registry_summary summary_of(const world *w) {
+        registry_summary all;
+        registry_summarize(router_registry(w->router), &all);
+        return all;
+}
+
+static void run_for_a_while(world *w) {
+        const uint64_t until_us = rq_clock_mono_us() + 200000;
+        UNTIL(w, rq_clock_mono_us() >= until_us);
+}
+
+static void finish_and_restart(world *w, const setup *s) {
+        feed(w, model.last);
+        make_durable(w);
+        assert_true(summary_of(w).damaged_count == 0 && !summary_of(w).fork_lacks_space);
+        check_all(w);
+        world_close(w);
+        world_open(w, s);
+        check_all(w);
+        world_close(w);
+}
+
+static atomic_bool copies_lack_space;
+
+static int open_unless_full(void *context, int folder_fd, const char *name, int flags) {
+        if (!atomic_load(&copies_lack_space) || strcmp(name, SWAP_FILE_NAME) != 0 || (flags & O_CREAT) == 0)
+                return files_io_kernel.open(context, folder_fd, name, flags);
+        errno = ENOSPC;
+        return -1;
+}
+
+static void test_purge_releases_a_fork_that_lacks_space(void **state) {
+        files_io io = *quick_io();
+        const setup s = { path, &io, NULL, 0, 0 };
+        (void) state;
+        io.open = open_unless_full;
+        for (int keeps_child = 0; keeps_child <= 1; keeps_child++) {
+                world w;
+                begin_world();
+                begin_log();
+                atomic_store(&copies_lack_space, true);
+                const uint64_t a = create("a", NULL), b = create("b", "a");
+                write_to(b);
+                (void) create("c", "b");
+                write_to(a);
+                world_open(&w, &s);
+                w.may_be_damaged = !keeps_child;
+                feed(&w, model.last);
+                UNTIL(&w, summary_of(&w).fork_lacks_space);
+                drop("b");
+                purge("b");
+                feed(&w, model.last);
+                run_for_a_while(&w);
+                assert_true(router_floor_index(w.router) < b); /* c needs it */
+                if (keeps_child) {
+                        atomic_store(&copies_lack_space, false);
+                } else {
+                        drop("c");
+                        purge("c");
+                }
+                finish_and_restart(&w, &s);
+        }
+}
+
+static void test_purge_releases_a_damaged_database(void **state) {
+        const setup s = { path, quick_io(), NULL, 0, 0 };
+        char name[DATABASE_DIRECTORY_BYTES];
+        world w;
+        (void) state;
+        begin_world();
+        begin_log();
+        const uint64_t a = create("a", NULL), other = create("other", NULL), intact = model.last;
+        world_open(&w, &s);
+        feed(&w, model.last);
+        make_durable(&w);
+        world_close(&w);
+
+        world_open(&w, &s);
+        w.may_be_damaged = true;
+        database_directory_name(a, "", name);
+        assert_int_equal(directory_remove(registry_directory_fd(router_registry(w.router)), name), RQ_OK);
+        write_to(a);
+        (void) create("fork", "a");
+        write_to(other);
+        drop("a");
+        feed(&w, model.last);
+        UNTIL(&w, summary_of(&w).damaged_count == 2);
+        purge("a");
+        feed(&w, model.last);
+        run_for_a_while(&w);
+        assert_int_equal(summary_of(&w).damaged_count, 1);
+        assert_int_equal(router_floor_index(w.router), intact); /* no floor between its write and its purge */
+        drop("fork");
+        purge("fork");
+        finish_and_restart(&w, &s);
+}
+
 static void test_a_thousand_databases(void **state) {
         const setup s = { path, quick_io(), NULL, 0, 0 };
         struct rlimit limit;
@@ -558,6 +658,8 @@ int main(int argc, char **argv) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_random_entries_come_to_the_same_with_any_threads),
                 cmocka_unit_test(test_every_crash_point_of_create_fork_drop_and_purge),
+                cmocka_unit_test(test_purge_releases_a_fork_that_lacks_space),
+                cmocka_unit_test(test_purge_releases_a_damaged_database),
                 cmocka_unit_test(test_a_thousand_databases),
         };
         if (argc > 1)
