@@ -22,8 +22,15 @@ static void on_output(void *arg, apply_output *out) {
 
 static void on_digest(void *arg, digest_result *take_result) { store_digested(arg, take_result); }
 
+_Static_assert((int) TRANSACTION_DATABASES_MAX < (int) REGISTRY_OPEN_MAX, "transactions never keep all slots");
+
+static void share_transactions(store *s) {
+        atomic_store(&s->transaction_budget.is_shared, router_catalog(s->router)->count > 0);
+}
+
 static void on_progress(void *arg) {
         store *s = arg;
+        share_transactions(s);
         router_progress(s->router);
         reads_routed(s->reads);
         store_progressed(s);
@@ -76,6 +83,7 @@ rq_err store_open_databases(store *s) {
         const rq_err r = router_open(s->router);
         if (r < 0)
                 return r;
+        share_transactions(s);
         store_read_wanted(s);
         s->furthest = (store_state) {0};
         if (router_is_active(s->router)) {

@@ -658,6 +658,8 @@ rq_err store_open_database(store *s) {
 }
 
 static database_options options_of_database(store *s) {
+        transaction_limits limits = s->config.transactions;
+        limits.budget = &s->transaction_budget;
         const int folder_fd = rq_service_folder_fd(s->service);
         return (database_options) {
                 .folder_fd = folder_fd,
@@ -672,7 +674,7 @@ static database_options options_of_database(store *s) {
                              .changes_bytes_max = s->config.changes_bytes_max,
                              .history_changes_bytes_max = s->config.history_changes_bytes_max,
                              .new_keeps_history = true },
-                .transactions = s->config.transactions,
+                .transactions = limits,
                 .applied = &s->applied,
         };
 }

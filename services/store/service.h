@@ -57,6 +57,7 @@ typedef struct store {
         ipc_link *consensus;     /* NULL: not connected */
         commit_stream stream;
         uint64_t commit_index;   /* as consensus said last; 0: it hasn't yet */
+        transaction_budget transaction_budget; /* of all databases */
         bool disk_full, told_disk_full; /* the next entry can't be applied for lack of space; and consensus knows it */
         load_shortage shortage;  /* of room for a load; consensus is to be told */
         uint64_t told_checkpoint_index;

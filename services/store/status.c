@@ -211,8 +211,6 @@ static json_t *sqlite_status(store *s, const reads_stats *reading, const files_s
 
 static json_t *queues(const store *s, const reads_stats *reading, const apply_status *apply) {
         results_stats writes;
-        transactions_stats tx;
-        transactions_stats_get(s->db.transactions, &tx);
         results_stats_get(s->results, &writes);
         const figure list[] = {
                 { "apply_records", apply->queued_records },
@@ -220,7 +218,7 @@ static json_t *queues(const store *s, const reads_stats *reading, const apply_st
                 { "reads", reading->count },
                 { "reads_waiting_for_index", reading->waiting },
                 { "reads_waiting_for_thread", reading->pool.queued },
-                { "transactions_open", tx.open },
+                { "transactions_open", atomic_load(&s->transaction_budget.open) },
                 { "results_kept", writes.kept_count },
                 { "results_kept_bytes", writes.kept_bytes },
                 { "results_flowing", writes.flow_count },

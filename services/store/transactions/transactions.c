@@ -35,6 +35,7 @@ struct transactions {
         files *files;
         const applier *applier;
         transaction_limits limits;
+        transaction_budget own_budget;
         pthread_mutex_t mutex;
         entry *first;
         open_transaction *spares[SPARES_MAX];
@@ -53,9 +54,44 @@ rq_err transactions_new(files *f, const applier *a, const transaction_limits *li
         if (t == NULL)
                 return RQ_ENOMEM;
         *t = (transactions) { .files = f, .applier = a, .limits = *limits };
+        if (limits->budget == NULL)
+                t->limits.budget = &t->own_budget;
         (void) pthread_mutex_init(&t->mutex, NULL);
         *ret = t;
         return RQ_OK;
+}
+
+static bool take_one(atomic_uint *count, uint32_t most) {
+        unsigned seen = atomic_load(count);
+        while (seen < most)
+                if (atomic_compare_exchange_weak(count, &seen, seen + 1))
+                        return true;
+        return false;
+}
+
+/* Counts a new transaction, under the mutex. Returns NULL, or why it is refused. */
+static const char *count_in(transactions *t) {
+        transaction_budget *budget = t->limits.budget;
+        const uint32_t most = t->limits.count_max;
+        if (!take_one(&budget->open, most))
+                return "too many transactions are open (-max-transactions), try again";
+        const char *refusal = NULL;
+        if (atomic_load(&budget->is_shared) && t->stats.open >= most - most / 4)
+                refusal = "too many transactions are open in this database (three quarters of -max-transactions), "
+                          "try again";
+        else if (t->stats.open == 0 && !take_one(&budget->databases, TRANSACTION_DATABASES_MAX))
+                refusal = "too many transactions are open: this node has them in too many databases, try again";
+        if (refusal != NULL)
+                (void) atomic_fetch_sub(&budget->open, 1);
+        else
+                t->stats.open++;
+        return refusal;
+}
+
+static void count_out(transactions *t) {
+        (void) atomic_fetch_sub(&t->limits.budget->open, 1);
+        if (--t->stats.open == 0)
+                (void) atomic_fetch_sub(&t->limits.budget->databases, 1);
 }
 
 transactions *transactions_free(transactions *t) {
@@ -65,6 +101,7 @@ transactions *transactions_free(transactions *t) {
                 (void) pthread_join(t->thread, NULL);
         for (entry *e = t->first, *next; e != NULL; e = next) {
                 next = e->next;
+                count_out(t);
                 (void) open_transaction_free(e->transaction);
                 free(e);
         }
@@ -84,12 +121,16 @@ static entry *find(const transactions *t, const rq_uuid *id) {
         return e;
 }
 
-static void take_out(transactions *t, entry *e) {
+static void unlink_entry(transactions *t, entry *e) {
         entry **at = &t->first;
         while (*at != e)
                 at = &(*at)->next;
         *at = e->next;
-        t->stats.open--;
+}
+
+static void take_out(transactions *t, entry *e) {
+        unlink_entry(t, e);
+        count_out(t);
 }
 
 static void remember(transactions *t, const rq_uuid *id, const char *why) {
@@ -204,21 +245,20 @@ static uint64_t written_bytes(const transactions *t) {
 /* Takes a place for a new transaction, before it gets a connection: the same BEGIN may come twice
  * at a time. */
 static step_outcome take_place(transactions *t, entry *e, step_result *result) {
-        static const char full[] = "too many transactions are open (-max-transactions), try again",
-                          twice[] = "it is being begun already";
+        static const char twice[] = "it is being begun already";
         const uint64_t now_us = rq_clock_mono_us(), written = written_bytes(t);
         *e = (entry) { .id = e->id, .begun_us = now_us, .used_us = now_us, .written_bytes = written, .busy = true };
         (void) pthread_mutex_lock(&t->mutex);
         entry *old = find(t, &e->id);
         const bool unwanted = t->unbegun > 0 && why_ended(t, &e->id) == before_it_began,
-                   taken = unwanted || (old != NULL && (old->busy || old->continued)),
-                   room = old != NULL || t->stats.open < t->limits.count_max;
+                   taken = unwanted || (old != NULL && (old->busy || old->continued));
+        const char *full = taken || old != NULL ? NULL : count_in(t);
+        const bool room = full == NULL;
         if (old != NULL && !taken)
-                take_out(t, old); /* its answer was lost on the way, so it begins anew */
+                unlink_entry(t, old); /* its answer was lost on the way, so it begins anew */
         if (!taken && room) {
                 e->next = t->first;
                 t->first = e;
-                t->stats.open++;
                 t->stats.begun++;
         }
         (void) pthread_mutex_unlock(&t->mutex);
@@ -226,7 +266,7 @@ static step_outcome take_place(transactions *t, entry *e, step_result *result) {
                 keep_connection(t, old->transaction);
                 free(old);
         }
-        result->problem = unwanted ? before_it_began : taken ? twice : full;
+        result->problem = unwanted ? before_it_began : taken ? twice : room ? "" : full;
         return taken || !room ? STEP_REFUSED : STEP_DONE;
 }
 

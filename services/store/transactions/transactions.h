@@ -5,8 +5,18 @@
 
 #include "transactions/open_transaction.h"
 
+/* An open transaction keeps its database open, so some of the registry's slots must remain for the other databases. */
+enum { TRANSACTION_DATABASES_MAX = 192 };
+
+/* What all databases of a node have open together. Begins as zeroes. */
+typedef struct transaction_budget {
+        atomic_uint open, databases; /* databases: those with an open transaction */
+        atomic_bool is_shared;       /* there are named databases: each may use three quarters of count_max */
+} transaction_budget;
+
 typedef struct transaction_limits {
-        uint32_t count_max;       /* transactions that may be open at a time */
+        transaction_budget *budget; /* borrowed; NULL: the database has its own */
+        uint32_t count_max;       /* transactions that may be open at a time in the budget */
         uint64_t idle_us, open_us; /* how long one may be open without a request; and in all */
         uint64_t wal_bytes_max;   /* what others may write while one is open, which bounds its old pages */
 } transaction_limits;

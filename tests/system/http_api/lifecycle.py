@@ -213,7 +213,37 @@ def through_the_proxy(c):
     c.check([x.values("SELECT count(*) FROM t") for x in (b, Base(proxy, "after"))] == [[count + 1], [count]], "writes after the failover")
 
 
-TESTS = [create_drop_and_restore, keys_and_permissions, forks, size_limits, calls_of_libsql, through_the_proxy]
+def is_too_many(response, word):
+    return response.status == 503 and b"too many transactions are open" in response.body and word in response.body
+
+
+def transactions_are_limited_per_node(c):
+    node = started(c, "-max-transactions", "4", "-transaction-idle-timeout", "10m", "-transaction-timeout", "10m")
+    a, b, root = made(node, "a"), made(node, "b"), Base(node)
+    for greedy in (root, a):
+        held = [greedy.json("POST", "/db/tx", [READ])["transaction"] for _ in range(3)]
+        c.check(is_too_many(greedy.ask("POST", "/db/tx", [READ]), b"in this database"), greedy.name + " cannot take all")
+        last = b.json("POST", "/db/tx", [READ])["transaction"]
+        c.check(all(is_too_many(x.ask("POST", "/db/tx", [READ]), b"(-max-transactions)") for x in (a, b, root)), "the node is at its limit")
+        c.check(root.json("GET", "/status")["store"]["queues"]["transactions_open"] == 4, "the status counts all databases")
+        for base, name in [(b, last), *((greedy, name) for name in held)]:
+            base.json("POST", "/db/tx/%s/commit" % name)
+
+
+def transactions_leave_slots_for_other_databases(c):
+    root = Base(started(c, "-transaction-idle-timeout", "10m", "-transaction-timeout", "10m"))
+    bases = [Base(root.node, "d%d" % i) for i in range(193)]
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda b: root.ask("PUT", b.prefix), bases))
+        held = list(pool.map(lambda b: b.json("POST", "/db/tx", ["SELECT 1"])["transaction"], bases[:-1]))
+    c.check(is_too_many(bases[-1].ask("POST", "/db/tx", ["SELECT 1"]), b"too many databases"), "the 193rd database is refused")
+    c.check(bases[-1].values("SELECT 1") == [1], "it serves reads")
+    bases[0].json("POST", "/db/tx/%s/commit" % held[0])
+    c.check(bases[-1].ask("POST", "/db/tx", ["SELECT 1"]).status < 300, "it begins one when another has ended")
+
+
+TESTS = [create_drop_and_restore, keys_and_permissions, forks, size_limits, transactions_are_limited_per_node,
+         transactions_leave_slots_for_other_databases, calls_of_libsql, through_the_proxy]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
