@@ -304,7 +304,8 @@ static void survey(store *s, router_position *ret_at, uint64_t *ret_taken_index)
         all->applied_index = lower(all->applied_index, s->stream.index);
         all->ranges_index = lower(all->ranges_index, s->stream.index);
         ret_at->floor_index = lower(ret_at->floor_index, all->applied_index);
-        *ret_taken_index = all->queued_bytes <= ROUTER_QUEUED_BYTES_MAX ? s->stream.index : all->applied_index;
+        const uint64_t counted = all->queued_bytes - lower(all->longest_queue_bytes, ROUTER_LONGEST_QUEUE_BYTES);
+        *ret_taken_index = counted <= ROUTER_QUEUED_BYTES_MAX ? s->stream.index : all->applied_index;
 }
 
 static void tell_applied(void *arg) {

@@ -57,6 +57,8 @@ void router_position_get(const router *r, router_position *ret_position) {
         registry_summarize(r->registry, all);
         apply_thread_status(r->main->writer, &status);
         all->queued_bytes += status.queued_bytes;
+        if (all->longest_queue_bytes < status.queued_bytes)
+                all->longest_queue_bytes = status.queued_bytes;
         all->applied_index = lower(lower(all->applied_index, of_main), routed);
         all->durable_index = lower(lower(all->durable_index, files_checkpoint_index(r->main->files)), routed);
         all->ranges_index = lower(all->ranges_index, routed);

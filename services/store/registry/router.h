@@ -6,7 +6,9 @@
 
 #include "registry/registry.h"
 
-enum { ROUTER_QUEUED_BYTES_MAX = 64 * 1024 * 1024 };
+/* The stream stops when more is queued. The longest queue has an allowance of its own, which exceeds what consensus
+ * accepts for one database: on each node, 16 MiB or a single record. */
+enum { ROUTER_QUEUED_BYTES_MAX = 64 * 1024 * 1024, ROUTER_LONGEST_QUEUE_BYTES = 256 * 1024 * 1024 };
 
 typedef struct router router;
 

@@ -116,6 +116,39 @@ def a_long_write_leaves_all_nodes_ready_and_other_databases_readable(c):
         shutil.rmtree(directory)
 
 
+def large_writes_through_three_nodes_delay_no_other_database(c):
+    directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
+    try:
+        cluster = c.started(3, bad_writes.fragile(directory))
+        wait_for("a table", LONG, lambda: execute(led(cluster), "CREATE TABLE IF NOT EXISTS t(v)"))
+        clients = [sockets.connected(node) for node in cluster]
+        slow, other = clients[0].create("slow"), clients[0].create("other")
+        for number in (slow, other):
+            clients[0].execute(number, "CREATE TABLE t(v)")
+        clients[0].begin_execute(slow, "INSERT INTO t VALUES(fragile('hold %s/release'))" % directory)
+        releases = ["%s/release.%s" % (directory, node.mark) for node in cluster]
+        wait_for("the write to run on all nodes", LONG, lambda: all(os.path.exists(path + ".running") for path in releases))
+        large = "INSERT INTO t VALUES(1) -- " + "x" * (33 << 20)
+        calls = []
+        for client in clients[1:]:
+            calls.append(client.begin_execute(slow, large))
+            c.check(refusal(lambda client=client: client.execute(slow, "SELECT 1")) == sockets.OVERLOADED, "the node refuses more for it")
+            client.execute(other, "INSERT INTO t VALUES(1)")
+        for client in clients:
+            client.execute(other, "INSERT INTO t VALUES(1)")
+        c.check(clients[-1].query(other, "SELECT count(*) FROM t") == [[5]], "the other database continues on all nodes")
+        c.check(not any(call.done.is_set() for call in calls), "the large writes have been waiting all along")
+        for path in releases:
+            open(path, "w").close()
+        for call in calls:
+            call.wait(LONG)
+        c.check(clients[-1].query(slow, "SELECT count(*) FROM t") == [[3]], "they are applied in the end")
+        for client in clients:
+            client.close()
+    finally:
+        shutil.rmtree(directory)
+
+
 def a_crash_is_blamed_on_its_own_entry(c):
     directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
     try:
@@ -186,7 +219,7 @@ def writes_are_applied_once_across_kills_of_a_service(c):
 
 TESTS = [every_node_has_every_database_after_kills, a_slow_database_gets_only_its_share, a_crash_is_blamed_on_its_own_entry,
          a_long_write_leaves_all_nodes_ready_and_other_databases_readable, a_full_database_takes_only_deletions,
-         writes_are_applied_once_across_kills_of_a_service]
+         large_writes_through_three_nodes_delay_no_other_database, writes_are_applied_once_across_kills_of_a_service]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
