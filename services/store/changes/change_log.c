@@ -192,16 +192,19 @@ change_log *change_log_free(change_log *log) {
 
 bool change_log_is_on(const change_log *log) { return atomic_load_explicit(&log->on, memory_order_relaxed); }
 
-static rq_err open_folder(change_log *log, bool make) {
+/* at_start: recover() has just made all names in the store's directory durable. */
+static rq_err open_folder(change_log *log, bool make, bool at_start) {
         const files_io *io = log->options.io;
         if (log->folder_fd >= 0 || log->options.unnamed)
                 return RQ_OK;
-        if (make && mkdirat(log->options.store_fd, FOLDER_NAME, 0750) < 0 && errno != EEXIST)
+        const bool is_new = make && mkdirat(log->options.store_fd, FOLDER_NAME, 0750) == 0;
+        if (make && !is_new && errno != EEXIST)
                 return files_io_error(errno);
         log->folder_fd = openat(log->options.store_fd, FOLDER_NAME, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (log->folder_fd < 0)
                 return files_io_error(errno);
-        return make && io->sync_folder(io->context, log->options.store_fd) < 0 ? files_io_error(errno) : RQ_OK;
+        const bool syncs = is_new || (make && !at_start);
+        return syncs && io->sync_folder(io->context, log->options.store_fd) < 0 ? files_io_error(errno) : RQ_OK;
 }
 
 static int by_number(const void *a, const void *b) {
@@ -273,7 +276,7 @@ rq_err change_log_open(change_log *log, const change_log_position *at, bool *ret
         uint64_t synced = 0;
         *ret_anew = false;
         log->database_id = at->database_id;
-        rq_err r = open_folder(log, true);
+        rq_err r = open_folder(log, true, true);
         if (r >= 0)
                 r = find_segments(log);
         if (r < 0)
@@ -304,7 +307,7 @@ rq_err change_log_open(change_log *log, const change_log_position *at, bool *ret
 
 rq_err change_log_begin(change_log *log, const rq_uuid *database_id, uint64_t after) {
         log->database_id = *database_id;
-        rq_err r = open_folder(log, true);
+        rq_err r = open_folder(log, true, false);
         if (r < 0)
                 return r;
         drop_all(log);
@@ -317,7 +320,7 @@ rq_err change_log_begin(change_log *log, const rq_uuid *database_id, uint64_t af
 
 void change_log_end(change_log *log) {
         atomic_store(&log->on, false);
-        if (log->count == 0 && (open_folder(log, false) < 0 || find_segments(log) < 0))
+        if (log->count == 0 && (open_folder(log, false, false) < 0 || find_segments(log) < 0))
                 return;
         drop_all(log);
         rq_closep(&log->folder_fd);

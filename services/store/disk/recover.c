@@ -311,6 +311,14 @@ static rq_err decide_fresh(recover_context *c) {
 
 /* Doing */
 
+/* Neither making nor deleting the mark needs a sync. After a kill, it exists only if nothing has changed since it was
+ * made. A power cut may bring it back, but then every name that exists is durable. */
+#define CLOSED_MARK_NAME "closed"
+
+void recover_mark_closed(int folder_fd) {
+        RQ_CLEANUP(rq_closep) int fd = openat(folder_fd, CLOSED_MARK_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+}
+
 static rq_err open_wal(recover_context *c) {
         if (c->found.wal_fd < 0)
                 c->found.wal_fd = open_file(c, DATABASE_WAL_NAME, O_RDWR | O_CREAT);
@@ -423,6 +431,9 @@ static rq_err finish_swap(recover_context *c) {
 
 static rq_err perform(recover_context *c) {
         rq_err r;
+        const bool was_closed = unlinkat(c->folder_fd, CLOSED_MARK_NAME, 0) == 0;
+        if (!was_closed && errno != ENOENT)
+                return files_io_error(errno);
         if (c->found.way == RECOVER_FRESH)
                 return create(c);
         if (c->found.way != RECOVER_RECORD)
@@ -431,7 +442,7 @@ static rq_err perform(recover_context *c) {
         if (r == RQ_OK && c->found.way == RECOVER_SWAP)
                 return finish_swap(c);
         swap_discard(c->io, c->folder_fd); /* no intent names it */
-        if (r == RQ_OK)
+        if (r == RQ_OK && (!was_closed || c->found.wal_fd < 0))
                 r = open_wal(c);
         const bool finish = c->found.way == RECOVER_INTENT, of_pages = finish && c->found.last.kind == INTENT_PAGES;
         if (r == RQ_OK && !of_pages)

@@ -36,6 +36,10 @@ typedef struct recovery {
 rq_err recover(const files_io *io, int folder_fd, const char *folder_path, runtime_record *record,
                const store_settings *settings, recovery *ret_recovery, rq_buf *ret_problem);
 
+/* Lets the next recover() skip its sync of the directory. The database must be closed, and all names in its directory
+ * must be durable. A failure only costs that sync. */
+void recover_mark_closed(int folder_fd);
+
 /* Closes what is open; r is RECOVERY_EMPTY afterwards. */
 void recovery_done(recovery *r);
 

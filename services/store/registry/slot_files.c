@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
+#include "disk/recover.h"
 #include "disk/state_file.h"
 #include "log/log.h"
 
@@ -36,10 +37,14 @@ static uint32_t finish_or_retry(slot *s, rq_err r, const char *what) {
         return RETRY_MS;
 }
 
-void slot_close_files(slot *s) {
+static void close_database(slot *s) {
         s->readers = reader_cache_free(s->readers);
         database_stop(&s->db);
         database_close(&s->db);
+}
+
+void slot_close_files(slot *s) {
+        close_database(s);
         rq_closep(&s->db.options.folder_fd);
 }
 
@@ -96,7 +101,12 @@ uint32_t slot_open_task(void *arg) {
 
 uint32_t slot_close_task(void *arg) {
         slot *s = arg;
-        slot_close_files(s);
+        const files_io *io = s->registry->io;
+        const bool is_sound = !files_broken(s->db.files), is_written = s->db.state.index != s->db.opened_index;
+        close_database(s);
+        if (is_sound && (!is_written || io->sync_folder(io->context, s->db.options.folder_fd) == 0))
+                recover_mark_closed(s->db.options.folder_fd);
+        rq_closep(&s->db.options.folder_fd);
         if (s->trims)
                 (void) malloc_trim(0);
         return finish(s, RQ_OK);

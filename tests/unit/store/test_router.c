@@ -604,6 +604,45 @@ static void test_purge_releases_a_damaged_database(void **state) {
         finish_and_restart(&w, &s);
 }
 
+static atomic_uint folder_syncs;
+
+static int count_folder_sync(void *context, int fd) {
+        (void) context, (void) fd;
+        (void) atomic_fetch_add(&folder_syncs, 1);
+        return 0;
+}
+
+static unsigned syncs_to_read(world *w, uint64_t number) {
+        atomic_store(&folder_syncs, 0);
+        check_database(w, number);
+        return atomic_load(&folder_syncs);
+}
+
+static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
+        files_io io = *quick_io();
+        const setup s = { path, &io, NULL, 0, 1 };
+        world w;
+        (void) state;
+        io.sync_folder = count_folder_sync;
+        begin_world();
+        begin_log();
+        const uint64_t a = create("a", NULL), b = create("b", NULL);
+        world_open(&w, &s);
+        feed(&w, model.last);
+        make_durable(&w);
+        check_database(&w, a);
+        check_database(&w, b);
+        check_database(&w, a);
+        run_for_a_while(&w);
+        world_close(&w); /* only b was closed by the registry */
+
+        world_open(&w, &s);
+        assert_int_equal(syncs_to_read(&w, b), 0);
+        assert_true(syncs_to_read(&w, a) > 0);
+        assert_int_equal(syncs_to_read(&w, b), 0);
+        world_close(&w);
+}
+
 static void test_a_thousand_databases(void **state) {
         const setup s = { path, quick_io(), NULL, 0, 0 };
         struct rlimit limit;
@@ -660,6 +699,7 @@ int main(int argc, char **argv) {
                 cmocka_unit_test(test_every_crash_point_of_create_fork_drop_and_purge),
                 cmocka_unit_test(test_purge_releases_a_fork_that_lacks_space),
                 cmocka_unit_test(test_purge_releases_a_damaged_database),
+                cmocka_unit_test(test_only_a_clean_close_saves_the_syncs_of_opening),
                 cmocka_unit_test(test_a_thousand_databases),
         };
         if (argc > 1)
