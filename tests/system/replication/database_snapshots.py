@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import database_sockets as sockets
 from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
-from replication import bad_writes, snapshots
+from replication import bad_writes, clocks, snapshots
 from rqnode import free_port
 
 LONG = 120.0
@@ -335,6 +335,26 @@ def a_log_that_contradicts_a_database_is_not_applied(c):
         c.check(b"ahead" in f.read(), "the database's file is kept")
 
 
+def a_crash_after_a_recovery_that_lowers_the_clock(c):
+    cluster, numbers = c.filled(["a"], size=1, flags=("-raft-snap-int", "1h"))
+    node = cluster[0]
+
+    def insert(value):
+        with_client(node, lambda client: client.execute(numbers["a"], "INSERT OR REPLACE INTO t(rowid, v) VALUES(%d, 'x')" % value))
+
+    node.stop()
+    clocks.start_with_clock(node, clocks.another_clock(c), 86400)
+    insert(10)
+    node.kill_tree()
+    clocks.recover([node])
+    node.start()
+    insert(11)
+    node.kill_tree()
+    node.start()
+    node.wait_ready(LONG)
+    c.check(content(node)["a"][0][0] == 4, "both writes are there")
+
+
 def poison_entries_in_a_named_database(c):
     directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
     try:
@@ -395,7 +415,8 @@ TESTS = [a_join_during_writes_creates_drops_and_forks, a_transfer_is_killed_at_e
          a_transfer_resumes_after_broken_connections, a_changed_row_is_named_and_repaired,
          the_background_check_finds_a_deleted_directory, a_single_node_serves_its_other_databases, a_recovery_keeps_every_database,
          an_outdated_log_catches_up_with_its_databases, a_log_that_contradicts_a_database_is_not_applied,
-         poison_entries_in_a_named_database, a_witness_cluster_seeds_its_other_node, a_join_with_many_databases]
+         a_crash_after_a_recovery_that_lowers_the_clock, poison_entries_in_a_named_database,
+         a_witness_cluster_seeds_its_other_node, a_join_with_many_databases]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
