@@ -93,9 +93,9 @@ rq_err store_open_databases(store *s) {
         return RQ_OK;
 }
 
-/* A log that has the furthest entry has all earlier ones of the databases, too. Terms never fall, so a higher one shows the
- * difference before the log gets that far. An outdated copy of a log may reuse a term, which the entry clock shows.
- * Clocks are compared only within a term, because a forced recovery may lower them. */
+/* A log that has the furthest entry has all earlier ones of the databases, too. Terms never fall, so a higher one
+ * shows the difference before the log gets that far. An outdated copy of a log may reuse a term, which the entry
+ * clock shows. Clocks are compared only within a term, because a forced recovery may lower them. */
 static bool contradicts(const store_state *furthest, const uint8_t *record) {
         const uint64_t index = record_peek_index(record), term = record_peek_term(record),
                        clock_us = record_peek_clock_us(record);
