@@ -290,7 +290,17 @@ static void refuse_conflicts(patch *p) {
                      others);
 }
 
-static void check_foreign_keys(patch *p) {
+static void survey_foreign_keys(patch *p, rq_buf *violations) {
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        for (uint32_t i = 0; i < p->catalog.table_count; i++)
+                if (p->subjects[i].in_patch)
+                        patch_check(p, rq_buf_append(&names, (void *) &p->catalog.tables[i].name, sizeof(char *)));
+        if (patch_continues(p))
+                patch_check_sqlite(p, undo_keys_survey(p->db, (const char *const *) (void *) names.data,
+                                                       names.size / sizeof(char *), violations));
+}
+
+static void check_foreign_keys(patch *p, const rq_buf *old_violations) {
         RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
         char problem[UNDO_PROBLEM_BYTES / 2 + UNDO_NAME_BYTES] = "";
         for (uint32_t i = 0; i < p->catalog.table_count; i++)
@@ -298,9 +308,11 @@ static void check_foreign_keys(patch *p) {
                         patch_check(p, rq_buf_append(&names, (void *) &p->catalog.tables[i].name, sizeof(char *)));
         if (patch_continues(p))
                 patch_check_sqlite(p, undo_keys_check(p->db, (const char *const *) (void *) names.data,
-                                                      names.size / sizeof(char *), problem, sizeof problem));
+                                                      names.size / sizeof(char *), old_violations, problem,
+                                                      sizeof problem));
         if (problem[0] != '\0')
-                patch_refuse(p, "%s. %s", problem,
+                patch_refuse(p, "%s. %s. If the row had no parent before, add one, or run rqctl foreign-keys off",
+                             problem,
                              patch_is_branch(p) ? "Repeat the work on a new branch"
                                                 : "Include the later requests in the undo, or choose other tables");
 }
@@ -344,6 +356,7 @@ void patch_run(const patch_input *input, undo_outcome *ret_outcome) {
                            .foreign_keys = input->foreign_keys },
                 .file = { .io = input->io, .fd = input->fd },
         };
+        RQ_CLEANUP(rq_buf_done) rq_buf old_violations = {0};
         patch *p = &r.patch;
         p->facts.base = &p->planned;
         *ret_outcome = (undo_outcome) {0};
@@ -352,10 +365,12 @@ void patch_run(const patch_input *input, undo_outcome *ret_outcome) {
                 read_catalog(p);
         if (patch_continues(p))
                 make_pass(&r, PASS_SURVEY);
+        if (patch_continues(p) && p->foreign_keys)
+                survey_foreign_keys(p, &old_violations);
         if (patch_continues(p))
                 write_rows(&r, input);
         if (patch_continues(p) && patch_is_branch(p))
                 refuse_conflicts(p);
         if (patch_continues(p) && p->foreign_keys)
-                check_foreign_keys(p);
+                check_foreign_keys(p, &old_violations);
 }

@@ -476,7 +476,7 @@ static void check_keys(undo *u) {
         for (uint32_t i = 0; i < u->subject_count; i++)
                 if (u->subjects[i].written)
                         names[count++] = u->subjects[i].name;
-        fail(u, undo_keys_check(u->db, names, count, problem, sizeof problem));
+        fail(u, undo_keys_check(u->db, names, count, NULL, problem, sizeof problem));
         free(names);
         (void) snprintf(text, sizeof text, "%s. Take the requests behind it back, too, or only other tables", problem);
         if (problem[0] != '\0')

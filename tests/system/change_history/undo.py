@@ -192,6 +192,27 @@ def keys_hold(c):
     c.check(take_back(node, index, newest(node)) == (3, []) and query(node, "SELECT count(*) FROM p") == [(0,)], "with theirs it goes")
 
 
+def old_violations(c):
+    node = c.node("n1")
+    node.wait_ready()
+    switch_on(node)
+    execute(node, "CREATE TABLE p(id INTEGER PRIMARY KEY)", 'CREATE TABLE "k""s"("p""s" REFERENCES p ON DELETE CASCADE, note)',
+            "INSERT INTO p VALUES(1), (2)", """INSERT INTO "k""s" VALUES(1, 0), (2, 0), (101, 0), ('x', 0), (1.5, 0), (102, 0)""")
+    changed = write(node, 'UPDATE "k""s" SET "p""s" = 103 WHERE "p""s" = 102')
+    c.need(rqctl(c, node, "foreign-keys", "on", "--yes")[0] == 0, "enforcement is on")
+    done = take_back(node, write(node, "DELETE FROM p"))
+    c.check(done == (4, []), "orphans that an undo doesn't touch: %s" % (done,))
+    done = take_back(node, write(node, 'UPDATE "k""s" SET note = 1'))
+    c.check(done == (6, []), "other columns of orphans: %s" % (done,))
+    for what, index in (("an orphan's key", changed), ("a deleted orphan", write(node, 'DELETE FROM "k""s" WHERE "p""s" = 101'))):
+        done, _ = take_back(node, index)
+        c.check("rqctl foreign-keys off" in str(done), "%s isn't restored: %s" % (what, done))
+    parent = write(node, "INSERT INTO p VALUES(3)")
+    execute(node, 'INSERT INTO "k""s" VALUES(3, 0)')
+    done, _ = take_back(node, parent)
+    c.check("(rowid 7)" in str(done), "a new violation among old ones: %s" % done)
+
+
 def write(node, *statements):
     return execute(node, *statements, params="raft_index")["raft_index"]
 
@@ -387,7 +408,8 @@ def random_requests(c):
     print("%d seeds" % seeds)
 
 
-TESTS = [a_hurried_day, others_go_on, what_cannot_be, typing_errors, keys_hold, tables_that_were_dropped_or_replaced, restored_tables, a_row_larger_than_a_statement,
+TESTS = [a_hurried_day, others_go_on, what_cannot_be, typing_errors, keys_hold, old_violations,
+         tables_that_were_dropped_or_replaced, restored_tables, a_row_larger_than_a_statement,
          a_period_that_is_partly_gone, while_others_write, any_node_does_it, random_requests]
 
 
