@@ -6,6 +6,7 @@
 #include "core/sql_hint.h"
 #include "messages/statement.h"
 #include "request/answers.h"
+#include "request/warnings.h"
 #include "state/gateway.h"
 
 static bool is_text_type(rq_bytes type) {
@@ -106,6 +107,14 @@ static rq_err take_sql(exchange *ex, rq_bytes sql, json_body_result *ret_result)
         return json_body_is_text(sql, ret_result->problem) ? statement_put(&ex->op->statements, sql) : RQ_OK;
 }
 
+/* No SQL begins with a bracket, and JavaScript's fetch() sends a string as text/plain by default. */
+static rq_err take_text_body(exchange *ex, json_body_result *ret_result) {
+        if (ex->body.size > 0 && ex->body.data[0] == '[')
+                warnings_add(ex->gw, ex->conn, "the body looks like JSON, but text/plain is read as SQL; send "
+                                               "Content-Type: application/json");
+        return take_sql(ex, rq_buf_bytes(&ex->body), ret_result);
+}
+
 bool sql_body_end(exchange *ex, json_body_result *ret_result) {
         sql_body *request = exchange_own(ex);
         rq_err r = RQ_OK;
@@ -113,7 +122,7 @@ bool sql_body_end(exchange *ex, json_body_result *ret_result) {
         if (request->parser != NULL)
                 r = json_body_end(request->parser, ret_result);
         else if (request->wanted)
-                r = take_sql(ex, rq_buf_bytes(&ex->body), ret_result);
+                r = take_text_body(ex, ret_result);
         else if (ex->params.has_q)
                 r = take_sql(ex, ex->params.q, ret_result);
         if (r == RQ_ETOOBIG)

@@ -59,6 +59,14 @@ def parameters(c):
     c.check(node.log().count("Request from") < 100 and "secret" not in node.log(), "the log is limited, and has no values of unknown parameters")
 
 
+def json_as_text(c):
+    node = ready(c)
+    for target in ("/db/execute", "/db/query", "/db/request?session"):
+        for body, count in (('["SELECT 1"]', 1), ("SELECT 1", 0)):
+            response = node.client(60.0).request("POST", target, body, {"Content-Type": "text/plain;charset=UTF-8"})
+            c.check(response.status == 200 and len(warnings(response)) == response.body.count(b"application/json") == count, "%s: %r" % (target, response.body))
+
+
 def usual_requests(c):
     """What rqlite's clients and our own programs send causes no warning."""
     node = ready(c)
@@ -129,4 +137,4 @@ def reused_keys_in_a_batch(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((parameters, usual_requests, reused_keys, reused_keys_in_a_batch), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((parameters, json_as_text, usual_requests, reused_keys, reused_keys_in_a_batch), cases.Case, cases.arguments(__doc__).parse_args()))
