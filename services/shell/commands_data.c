@@ -203,7 +203,8 @@ void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, 
         }
         if (s->as_rqlite && error == NULL && rows != NULL)
                 (void) printf("rows affected: %.*s\n%s\n", (int) rows->text.size, (const char *) rows->text.data, done);
-        else if (error == NULL && rows != NULL)
+        else if (error == NULL && rows != NULL && !rq_bytes_equal(path, rq_bytes_text("db/load")))
+                /* The count of an SQL file is only that of its last statement. */
                 (void) fprintf(session_notes(s), "%s %.*s row%s affected.\n", done,
                                (int) rows->text.size, (const char *) rows->text.data,
                                rq_bytes_equal(rows->text, rq_bytes_text("1")) ? "" : "s");

@@ -76,7 +76,7 @@ void session_error_with_code(session *s, error_code code, const char *format, ..
 
 void session_stop_script(session *s) {
         const bool typed = s->interactive && s->source == NULL;
-        if (s->as_rqlite || typed || s->abandon || s->stop)
+        if (s->as_rqlite || s->has_no_script || typed || s->abandon || s->stop)
                 return;
         session_error(s, "stopped here: sqlite3 would have done it, and what follows may rely on that");
         s->abandon = true;

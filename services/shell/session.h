@@ -73,6 +73,7 @@ typedef struct session {
         rq_buf last;                    /* the statement that ran last, for .watch */
         bool as_rqlite;                 /* as_rqlite/: messages have the words of rqlite's shell */
         bool json_errors;               /* rqctl --json: an error is a line {"error":"..."} on stderr */
+        bool has_no_script;             /* rqctl: no statement follows a command */
         bool unpaged;                   /* .watch shows one result after the other */
         unsigned schema_version;        /* rises when tables may have changed */
 } session;

@@ -411,6 +411,7 @@ int main(int argc, char **argv) {
         c.s.style = (row_style) { .form = ROWS_TABLE, .null_text = c.s.null_text, .table = c.s.table };
         c.folder = "cluster";
         c.bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
+        c.s.has_no_script = true;
         c.s.json_errors = connection_has_option(argc, argv, "jvh", flags, 'j');
         if (connection_options(argc, argv, &c.s, "jvh", flags, take, &c) < 0)
                 return EXIT_OPTIONS;

@@ -235,7 +235,9 @@ def cluster(t, c, started):
     t.check(c.run("leader", "transfer", target)[0] == 0 and wait_for(lambda: c.nodes()[1].get(target, {}).get("role") == "leader"), "leader transfer")
     with open(os.path.join(c.folder, "in.sql"), "w", encoding="utf-8") as f:
         f.write("CREATE TABLE t(a); INSERT INTO t VALUES(1), (2);")
-    t.check(c.run("load", "in.sql", "--yes")[0] == 0 and c.run("backup", "out.db")[0] == 0 and c.run("dump", "out.sql")[0] == 0 and c.run("snapshot")[0] == 0, "load, backup, dump, snapshot")
+    loaded = c.run("load", "in.sql", "--yes")
+    t.check("affected" not in loaded[1] + loaded[2], "the last statement's count is not shown as the file's: %r" % (loaded,))
+    t.check(loaded[0] == 0 and c.run("backup", "out.db")[0] == 0 and c.run("dump", "out.sql")[0] == 0 and c.run("snapshot")[0] == 0, "load, backup, dump, snapshot")
     with open(os.path.join(c.folder, "out.sql"), encoding="utf-8") as f:
         t.check("VALUES(2)" in f.read(), "the dump has the rows")
     t.check(c.run("debug", "bundle", "bundle.txt")[0] == 0 and os.path.getsize(os.path.join(c.folder, "bundle.txt")) > 10000, "debug bundle")
