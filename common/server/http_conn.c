@@ -370,8 +370,12 @@ void conn_service(http_conn *conn) {
                 server_dirty(conn->server, conn); /* it had too many answers to read */
 
         size_t queued = transport_queued(&conn->transport);
-        if (conn->answer == ANSWER_STREAMING && queued < HTTP_QUEUE_LOW_BYTES && conn->told)
+        if (conn->answer == ANSWER_STREAMING && queued < HTTP_QUEUE_LOW_BYTES && conn->told) {
                 conn->server->handlers.on_drained(conn->server->handlers.arg, conn);
+                if (conn->state == CONN_DEAD)
+                        return;
+                queued = transport_queued(&conn->transport); /* the handler may have queued the end of the response */
+        }
         if (queued > 0)
                 return;
         if (conn->answer == ANSWER_DONE && conn->close_after)
