@@ -147,6 +147,8 @@ static void commit(http_conn *conn, const char *end) {
         server_dirty(conn->server, conn);
 }
 
+static char *put_length(char *p, size_t size) { return put(put_decimal(put(p, "Content-Length: "), size), "\r\n\r\n"); }
+
 void http_answer(http_conn *conn, const http_head *head, rq_bytes first, rq_bytes second) {
         rq_assert(conn->answer == ANSWER_NONE);
         if (encoding_wanted(conn, head, first.size + second.size) && encoding_begin(conn)) {
@@ -160,9 +162,10 @@ void http_answer(http_conn *conn, const http_head *head, rq_bytes first, rq_byte
         char *p = put_head(conn, head, size);
         if (p == NULL)
                 return;
-        p = put(put_decimal(put(p, "Content-Length: "), size), "\r\n\r\n");
         if (!conn->no_body)
-                p = put_bytes(put_bytes(p, first), second);
+                p = put_bytes(put_bytes(put_length(p, size), first), second);
+        else
+                p = head->is_relayed ? put(p, "\r\n") : put_length(p, size);
         commit(conn, p);
         conn_answered(conn);
 }

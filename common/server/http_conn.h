@@ -49,7 +49,8 @@ typedef struct http_head {
         uint64_t index;            /* X-Rq-Index: the index of the state that the body shows; 0: none */
         bool authenticate;         /* ask for user and password */
         const char *fields;        /* more fields, each with its end of line; NULL: none */
-        bool is_relayed;           /* fields has another server's X-Rq-Error and X-Request-Id: none is added */
+        bool is_relayed;           /* fields has another server's X-Rq-Error, X-Request-Id and, for HEAD,
+                                    * Content-Length: none is added */
         bool close;                /* end the connection after this answer */
 } http_head;
 

@@ -32,6 +32,12 @@ static void on_headers(void *arg, http_conn *conn) {
         case TRAFFIC_PROXY_UNKNOWN:
                 status_respond(p, conn, t.kind);
                 return;
+        case TRAFFIC_ONE_NODE:
+                http_refuse(conn, 400, ERROR_UNSUPPORTED,
+                            "nothing was done: this request concerns one node, and this address is an rq-proxy, which "
+                            "switches between nodes. Send it to the node's own address (rqctl -H ADDRESS); /nodes "
+                            "lists the addresses");
+                return;
         case TRAFFIC_CHANGES:
                 if (changes_begin(p, conn, &t))
                         return;

@@ -5,6 +5,7 @@
 #include "api/sql_body.h"
 #include "base/cleanup.h"
 #include "cluster/backend.h"
+#include "hrana/lost_transaction.h"
 #include "hrana/streams.h"
 #include "json/json_results.h"
 #include "json/json_writer.h"
@@ -19,6 +20,7 @@ typedef struct session_request {
         named_lock lock;
         hrana_stream stream;     /* a session without a URL. With a transaction, its text is a baton */
         bool may_write, pretty;
+        bool is_failed_over;     /* a proxy has sent the token of a transaction that this node does not hold */
         rq_bytes run;            /* its statements, */
         size_t at, next;         /* and those at hand */
         rq_buf results;          /* "{...},{...}" */
@@ -196,6 +198,10 @@ static void on_result(session_work *work, const session_result *result) {
         if (result->refusal != NULL && result->status != 0 && r->at == 0) {
                 refuse_all(r, result->status, result->is_partial ? ERROR_OUTCOME_UNKNOWN : result->error,
                            result->refusal);
+        } else if (result->refusal != NULL && result->status == 0 && result->code == ERROR_SQLITE_ABORT &&
+                   r->is_failed_over) {
+                e = add_refusal(r, &(session_result) { .refusal = LOST_TRANSACTION_TEXT, .code = ERROR_SQLITE_BUSY,
+                                                       .error = ERROR_NOT_COMMITTED });
         } else if (result->refusal != NULL) {
                 e = add_refusal(r, result);
                 if (result->status != 0)
@@ -360,6 +366,7 @@ static void enter(exchange *ex, session_request *r) {
                         on_granted(&r->work, &refusal);
         } else if (text.size == 0 || session_restore_state(&r->stream.session, text) ||
                    hrana_streams_take(ex->gw, text, &r->stream)) {
+                r->is_failed_over = ex->op->attempt != 0 && r->stream.session.phase == PHASE_IN_DOUBT;
                 resume(&r->work);
         } else {
                 api_refuse_invalid(ex, API_BAD_SESSION);

@@ -4,6 +4,7 @@
 
 #include "cluster/idempotency.h"
 #include "hrana/look_ahead.h"
+#include "hrana/lost_transaction.h"
 #include "hrana/results.h"
 #include "messages/statement.h"
 
@@ -252,10 +253,7 @@ static void on_result(session_work *work, const session_result *result) {
                              ERROR_OUTCOME_UNKNOWN, ERROR_OUTCOME_UNKNOWN);
         else if (result->code == ERROR_SQLITE_ABORT && !rq_uuid_is_zero(&run->lost) &&
             rq_uuid_equal(&run->lost, &work->session->transaction))
-                step_refused(run,
-                             "database is locked: the transaction was lost with the connection to its node, and none "
-                             "of it was committed. Roll it back, and run it again",
-                             ERROR_SQLITE_BUSY, ERROR_NOT_COMMITTED);
+                step_refused(run, LOST_TRANSACTION_TEXT, ERROR_SQLITE_BUSY, ERROR_NOT_COMMITTED);
         else if (result->refusal != NULL)
                 step_refused(run, result->refusal, result->code, result->error);
         else if (result->document.size == 0)

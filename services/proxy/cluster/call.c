@@ -277,7 +277,8 @@ static void on_head(void *arg, unsigned status, rq_bytes lines) {
                         lineage_note_token(&c->p->nodes->lineage, line.value);
                 else if (header_is(&line, "x-rq-error"))
                         c->error = error_code_parse(line.value);
-                else if (header_is_hop_by_hop(&line) || header_is(&line, "date"))
+                else if (header_is(&line, "content-length") ? strcmp(c->request.method, "HEAD") != 0
+                                                            : header_is_hop_by_hop(&line) || header_is(&line, "date"))
                         continue;
                 (void) rq_buf_append_bytes(&c->fields, line.text);
         }

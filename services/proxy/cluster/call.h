@@ -43,7 +43,7 @@ typedef struct call_response {
         unsigned attempts;
         unsigned status;
         error_code error;     /* X-Rq-Error */
-        rq_bytes fields;      /* header lines, without framing and hop-by-hop fields */
+        rq_bytes fields;      /* header lines, without hop-by-hop fields; Content-Length only for HEAD */
         rq_bytes body;
         spool *spool;         /* holds a complete body; the handler may take it. May be NULL */
         bool is_partial;      /* body is only the beginning: on_piece and on_end follow */

@@ -106,8 +106,11 @@ static void apply(members *m, json_t *list) {
 static void on_response(void *arg, const upstream_failure *failure) {
         members *m = arg;
         if (failure == NULL && m->request.status == 401)
-                set_problems(m, json_pack("[s]", "Only the nodes in -nodes are used: discovering the others takes a "
-                                                 "-user with the permission status"));
+                set_problems(m, json_pack("[s+]", "Only the nodes in -nodes are used: ",
+                                          m->all->config->authorization.size == 0
+                                                  ? "discovering the others takes a -user with the permission status"
+                                                  : "the nodes reject -user. Check its password, and that it has the "
+                                                    "permission status"));
         if (failure != NULL || m->request.status != 200)
                 return;
         json_t *document = json_loadb((const char *) m->request.body.data, m->request.body.size, 0, NULL);

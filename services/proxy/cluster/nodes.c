@@ -424,10 +424,14 @@ static void on_timer(void *arg) {
                 rq_timer_set(&n->timer, PROBE_INTERVAL_US);
         } else if (n->step != PROBE_IDLE && !n->is_overdue) {
                 n->is_overdue = n->was_probed = true;
+                n->all->roster.nodes[n->slot].is_in_grace = is_reachable(n);
                 elect(n);
                 report(n, NODE_SILENT, false, "no %s within %" PRIu64 " ms",
                        n->addresses.count > 0 ? "response to a health check" : "address from DNS", timeout_us / 1000);
-                rq_timer_set(&n->timer, (OVERDUE_FACTOR - 1) * timeout_us);
+                rq_timer_set(&n->timer, node_health(n)->is_in_grace ? timeout_us : (OVERDUE_FACTOR - 1) * timeout_us);
+        } else if (n->step != PROBE_IDLE && node_health(n)->is_in_grace) {
+                n->all->roster.nodes[n->slot].is_in_grace = false;
+                rq_timer_set(&n->timer, (OVERDUE_FACTOR - 2) * timeout_us);
         } else {
                 if (n->step != PROBE_IDLE) {
                         fetch_cancel(&n->probe);

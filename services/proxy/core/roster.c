@@ -57,6 +57,8 @@ bool roster_is_lost(const roster *r, int slot) {
         const roster_node *n = &r->nodes[slot];
         if (n->state == NODE_REJECTED)
                 return true;
+        if (n->state == NODE_SILENT && n->is_in_grace)
+                return false;
         return roster_is_superseded(r, slot) && (n->state != NODE_UNREADY || n->probed_us > n->superseded_us);
 }
 

@@ -27,6 +27,7 @@ typedef struct roster_node {
         node_id id;         /* NODE_ANY: the slot is free */
         node_state state;
         bool leads;
+        bool is_in_grace;   /* it has only just fallen silent, so its state is not lost yet. The prober sets this */
         uint64_t since_us;  /* start of the first probe in the current series of successes or failures */
         uint64_t probed_us; /* start of the last probe that has a result */
         uint64_t superseded_us; /* when another node first passed a probe during these failures; 0: none has */

@@ -11,6 +11,7 @@
 enum { NAME_BYTES = 256, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
 enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
 enum { EXACT = 1, DATA = 2, PROTOBUF = 4 };
+enum { HRANA_1 = 64, BEFORE_HRANA = 128 }; /* further flags */
 
 /* The first match counts. As in a node, most paths match as prefixes. */
 static const struct route {
@@ -27,9 +28,9 @@ static const struct route {
         { "/v3/cursor",            POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT },
         { "/v3-protobuf/pipeline", POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT | PROTOBUF },
         { "/v3-protobuf/cursor",   POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT | PROTOBUF },
-        { "/v1/execute",           POST,       TRAFFIC_WRITE,          DATA | EXACT },
-        { "/v1/batch",             POST,       TRAFFIC_WRITE,          DATA | EXACT },
-        { "/",                     POST,       TRAFFIC_WRITE,          DATA | EXACT },
+        { "/v1/execute",           POST,       TRAFFIC_WRITE,          DATA | EXACT | HRANA_1 },
+        { "/v1/batch",             POST,       TRAFFIC_WRITE,          DATA | EXACT | HRANA_1 },
+        { "/",                     POST,       TRAFFIC_WRITE,          DATA | EXACT | BEFORE_HRANA },
         { "/db/tx",                POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
         { "/db/tx/",               POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
         { "/db/tx/",               POST,       TRAFFIC_TX_STEP,        0 },
@@ -38,6 +39,12 @@ static const struct route {
         { "/session/",             DELETE,     TRAFFIC_SESSION_END,    0 },
         { "/db/branches",          POST,       TRAFFIC_BRANCH_NEW,     DATA | EXACT },
         { "/db/changes",           GET,        TRAFFIC_CHANGES,        EXACT },
+        { "/drain",                GET | POST | DELETE, TRAFFIC_ONE_NODE, EXACT },
+        { "/consistency",          GET | POST, TRAFFIC_ONE_NODE,       EXACT },
+        { "/requests",             GET | DELETE, TRAFFIC_ONE_NODE,     0 },
+        { "/snapshot",             POST,       TRAFFIC_ONE_NODE,       EXACT },
+        { "/db/stats",             DELETE,     TRAFFIC_ONE_NODE,       EXACT },
+        { "/metrics",              GET,        TRAFFIC_ONE_NODE,       EXACT },
         { "/db/sql",               POST,       TRAFFIC_LOOKUP,         0 },
         { "/db/load",              POST | PUT, TRAFFIC_UPLOAD,         0 },
         { "/boot",                 POST | PUT, TRAFFIC_UPLOAD,         EXACT },
@@ -124,6 +131,8 @@ static void read_route(traffic *t, unsigned method, rq_bytes path) {
                 rest = path;
                 r++;
         }
+        t->errors = (r->flags & HRANA_1) != 0        ? ERRORS_HRANA
+                    : (r->flags & BEFORE_HRANA) != 0 ? ERRORS_BEFORE_HRANA : ERRORS_TEXT;
         t->kind = r->kind;
         t->is_data = (r->flags & DATA) != 0;
         t->is_protobuf = (r->flags & PROTOBUF) != 0;

@@ -19,6 +19,7 @@ typedef enum traffic_kind {
         TRAFFIC_DOWNLOAD,
         TRAFFIC_LOOKUP,          /* status, the console, preflight requests */
         TRAFFIC_ADMINISTRATION,  /* and everything unknown */
+        TRAFFIC_ONE_NODE,        /* concerns the node that gets it, so the proxy must not choose one */
         TRAFFIC_HRANA_PIPELINE,
         TRAFFIC_HRANA_CURSOR,
         TRAFFIC_HRANA_SOCKET,
@@ -38,6 +39,9 @@ typedef enum traffic_state {
         STATE_TEMPORARY_TABLES,    /* likewise */
 } traffic_state;
 
+/* The format in which a client expects an error. */
+typedef enum traffic_errors { ERRORS_TEXT, ERRORS_HRANA, ERRORS_BEFORE_HRANA } traffic_errors;
+
 /* The slices point into the target. */
 typedef struct traffic {
         traffic_kind kind;
@@ -48,6 +52,7 @@ typedef struct traffic {
         bool is_session_url;  /* the state is on one node: use sessions_node() and pin the call */
         bool has_session;     /* the parameter */
         bool is_data;         /* the node accepts min_index */
+        traffic_errors errors; /* of requests that hrana/ does not handle */
         traffic_state state;
         uint64_t state_key;   /* names that state; 0 with STATE_NONE */
         uint64_t timeout_us;  /* the parameter; 0: none */

@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "core/header_lines.h"
+#include "hrana/lost_transaction.h"
 #include "hrana/relayed.h"
 #include "relay/sessions.h"
 
@@ -66,11 +67,24 @@ static void free_large(proxy *p, large_response *large) {
         free(large);
 }
 
+static void count_if_lost(stream_call *c, const call_response *response, const stream_failure *failure) {
+        static const char text[] = "\"message\":\"" LOST_TRANSACTION_TEXT;
+        uint64_t key = 0;
+        if (traffic_state_of_session(rq_bytes_text(c->from.baton), &key) != STATE_SESSION_TRANSACTION)
+                return;
+        if (response == NULL ? failure->error != ERROR_OUTCOME_UNKNOWN
+                             : response->body.size > 0 &&
+                                       memmem(response->body.data, response->body.size, text, strlen(text)) != NULL)
+                sessions_count_lost(c->hrana->proxy, key);
+}
+
 /* response: NULL if there is a failure. */
 static void finish(stream_call *c, const call_response *response, const stream_failure *failure) {
         proxy *p = c->hrana->proxy;
         large_response *large = RQ_TAKE(c->large, NULL);
         spool_done(&c->body);
+        if (baton_has_transaction(c->from.baton))
+                count_if_lost(c, response, failure);
         if (baton_has_transaction(c->from.baton) && (response == NULL || response->node != c->from.node))
                 stream_call_discard(c->hrana, c->scope, &c->from, rq_bytes_text(STREAM_CLOSE_MEMBERS));
         c->done(c->arg, response, failure);

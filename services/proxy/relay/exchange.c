@@ -2,6 +2,8 @@
 
 #include "base/cleanup.h"
 #include "core/header_lines.h"
+#include "hrana/before_hrana.h"
+#include "hrana/results.h"
 
 enum { QUEUED_BYTES_MAX = 256 * 1024, FIELDS_BYTES = 2048 };
 
@@ -80,10 +82,29 @@ static bool send_from_spool(proxy *p, http_conn *conn, const http_head *head, sp
 
 /* --- responses ---------------------------------------------------------------- */
 
+/* Responds with an error of the proxy's own, in the format of the request's protocol. code: for Hrana. */
+static void respond_error(http_conn *conn, http_head head, const char *code, const char *text) {
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        const http_request *request = http_conn_request(conn);
+        const traffic t = traffic_classify(request->method, rq_bytes_of(request->target, request->target_size), false);
+        rq_err r = RQ_OK;
+        if (t.errors == ERRORS_HRANA)
+                r = hrana_error_append_text(&body, rq_bytes_text(text), code, head.error);
+        else if (t.errors == ERRORS_BEFORE_HRANA)
+                r = before_hrana_refusal(&body, text);
+        if (r < 0 || body.size == 0) {
+                http_refuse_with(conn, head, text);
+                return;
+        }
+        head.content_type = "application/json";
+        http_answer(conn, &head, rq_buf_bytes(&body), (rq_bytes) {0});
+}
+
 static void respond_failure(http_conn *conn, const call_response *response) {
         const bool is_unknown = response->failure == ERROR_OUTCOME_UNKNOWN;
-        http_refuse_with(conn, (http_head) { .status = is_unknown ? 504 : 503, .error = response->failure,
-                                             .retry_after_s = is_unknown ? 0 : 1 }, response->problem);
+        respond_error(conn, (http_head) { .status = is_unknown ? 504 : 503, .error = response->failure,
+                                          .retry_after_s = is_unknown ? 0 : 1 },
+                      is_unknown ? "OUTCOME_UNKNOWN" : "SQLITE_BUSY", response->problem);
 }
 
 bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, rq_bytes first, rq_bytes second) {
@@ -129,13 +150,15 @@ void exchange_refuse(proxy *p, http_conn *conn, rq_err r) {
         char text[256];
         p->counters.refused++;
         if (r == RQ_ETOOBIG) {
-                http_refuse(conn, 413, ERROR_REQUEST_TOO_LARGE,
-                            "the request is larger than the 64 MiB that rq-proxy buffers; use /db/load for bulk data");
+                respond_error(conn, (http_head) { .status = 413, .error = ERROR_REQUEST_TOO_LARGE }, "SQLITE_TOOBIG",
+                              "the request is larger than the 64 MiB that rq-proxy buffers; "
+                              "use /db/load for bulk data");
                 return;
         }
         (void) snprintf(text, sizeof text, "nothing was done: rq-proxy cannot buffer the request: %s",
                         r == RQ_EFULL ? "other requests are using its 256 MiB of buffers" : rq_err_text(r));
         if (r != RQ_EFULL && r != RQ_ENOMEM)
                 rq_log_warning("Cannot buffer a request in %s (-buffer-dir): %s", p->buffers.directory, rq_err_text(r));
-        http_refuse_with(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1 }, text);
+        respond_error(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1 }, "SQLITE_BUSY",
+                      text);
 }

@@ -2,6 +2,7 @@
 
 #include "core/json_peek.h"
 #include "core/query.h"
+#include "hrana/lost_transaction.h"
 
 #define JSON "application/json; charset=utf-8"
 
@@ -35,6 +36,27 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request) {
         }
         request->searches = t->state == STATE_BRANCH && request->node == NODE_ANY;
         return true;
+}
+
+static void count_lost(proxy *p) {
+        p->counters.transactions_lost++;
+        rq_log_notice("A transaction was lost with the connection to its node, and was not committed");
+}
+
+/* Each statement of a lost transaction fails, so the transaction is remembered, under a key that no request has. */
+void sessions_count_lost(proxy *p, uint64_t state_key) {
+        const uint64_t key = traffic_state_key(STATE_NONE, rq_bytes_of(&state_key, sizeof state_key));
+        affinity_mark mark;
+        (void) affinity_get(&p->owners, key, &mark);
+        if (mark == AFFINITY_LOST)
+                return;
+        (void) affinity_put(&p->owners, key, NODE_ANY, AFFINITY_LOST);
+        count_lost(p);
+}
+
+static bool reports_loss(const call_response *response) {
+        static const char text[] = "\"error\":\"" LOST_TRANSACTION_TEXT;
+        return response->body.size > 0 && memmem(response->body.data, response->body.size, text, strlen(text)) != NULL;
 }
 
 static void learn_name(proxy *p, const call_response *response, traffic_state state, const char *member) {
@@ -86,6 +108,8 @@ bool sessions_learn(proxy *p, const traffic *t, const call_request *request, con
         if (response->failure == ERROR_NONE && response->status == 200 && !response->is_partial &&
             (t->state != STATE_NONE || sessions_read_response(t)))
                 learn_from_success(p, t, response);
+        if (t->state == STATE_SESSION_TRANSACTION && reports_loss(response))
+                sessions_count_lost(p, t->state_key);
         if (t->state != STATE_TRANSACTION)
                 return false;
         if (t->kind == TRAFFIC_TX_COMMIT) {
@@ -93,14 +117,15 @@ bool sessions_learn(proxy *p, const traffic *t, const call_request *request, con
                 const bool has_moved = response->node != request->node || response->attempts > 1;
                 const bool is_lost = request->node != NODE_ANY && has_moved && response->failure == ERROR_NONE &&
                                      response->status == 404 && response->error == ERROR_NOT_COMMITTED;
-                p->counters.transactions_lost += is_lost;
+                if (is_lost)
+                        count_lost(p);
                 return is_lost;
         }
         if (response->failure == ERROR_NONE || affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY ||
             mark != AFFINITY_OPEN)
                 return false;
         (void) affinity_put(&p->owners, t->state_key, request->node, AFFINITY_LOST);
-        p->counters.transactions_lost++;
+        count_lost(p);
         roll_back(p, t, request);
         return true;
 }

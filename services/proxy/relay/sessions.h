@@ -17,6 +17,9 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request);
  * case sessions_respond_lost() replaces the response. */
 bool sessions_learn(proxy *p, const traffic *t, const call_request *request, const call_response *response);
 
+/* Counts and logs the loss of the transaction of a session token or a baton, once. */
+void sessions_count_lost(proxy *p, uint64_t state_key);
+
 void sessions_respond_lost(http_conn *conn, const traffic *t);
 
 /* A node with -http-self-url returns a session URL that leads past the proxy. Writes a body with a path instead, and

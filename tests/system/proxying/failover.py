@@ -181,8 +181,9 @@ def a_lost_transaction_never_commits(c):
     faults.arm("response")
     for statement in ("INSERT INTO t(v) VALUES('lost')", "INSERT INTO t(v) VALUES('lost')", "COMMIT"):
         reply = json.loads(post(proxy, "/db/request?session=" + token, statement).body)
-        c.check("error" in reply["results"][0], "%s: %s" % (statement, reply))
+        c.check(reply["results"][0].get("error", "").startswith("database is locked"), "%s: %s" % (statement, reply))
         token = reply["session"]
+    c.check(proxy.status()["transactions_lost"] == 2, "each is counted once: %s" % proxy.status())
     token = document(post(proxy, "/db/request?session=" + token, "BEGIN", "INSERT INTO t(v) VALUES('kept')"))["session"]
     faults.arm("response")
     token = document(post(proxy, "/db/request?session=" + token, "COMMIT"))["session"]
@@ -192,8 +193,18 @@ def a_lost_transaction_never_commits(c):
     c.check(response.status == 504, "statements after a COMMIT are not sent again: %s" % response.body)
 
     names = [begin(proxy, "SELECT 1"), begin(proxy, "INSERT INTO t(v) VALUES('killed')")]
+    token = document(post(proxy, "/db/request?session", "BEGIN", "SELECT 1"))["session"]
+    reads = [{"type": "execute", "stmt": {"sql": sql}} for sql in ("BEGIN", "SELECT 1")]
+    baton = document(ask(proxy, "POST", "/v2/pipeline", {"requests": reads}))["baton"]
     owner = proxy.current(cluster)
     owner.kill_tree()
+    before = proxy.status()["transactions_lost"]
+    for statements in (["INSERT INTO t(v) VALUES('killed')"], ["SELECT 1", "INSERT INTO t(v) VALUES('killed')"], ["COMMIT"]):
+        reply = json.loads(post(proxy, "/db/request?typed&session=" + token, *statements).body)
+        c.check({result.get("code") for result in reply["results"]} == {"SQLITE_BUSY"}, "%s: %s" % (statements, reply))
+        token = reply["session"]
+        baton = json.loads(ask(proxy, "POST", "/v2/pipeline", {"baton": baton, "requests": reads[1:]}, LONG).body)["baton"]
+    c.check(proxy.status()["transactions_lost"] == before + 2 and proxy.log_says("A transaction was lost"), "counted: %s" % proxy.status())
     for target, *body in ((names[0], "INSERT INTO t(v) VALUES('killed')"), (names[1] + "/commit",)):
         response = post(proxy, target, *body)
         c.check(response.status == 409 and b"database is locked" in response.body, "after a kill: %s" % response.body)
@@ -252,6 +263,22 @@ def nodes_die_and_fall_silent(c):
                 load.advances()
                 signal_all(paused, signal.SIGCONT)
             all_healthy(proxy, 3)
+    stops_cleanly(c, proxy)
+
+
+def a_short_silence_costs_no_transaction(c):
+    cluster, proxy = started(c, ("-probe-timeout", "4s"), PATIENT)
+    name = begin(proxy, "INSERT INTO t(v) VALUES('first')")
+    node = proxy.current(cluster)
+    paused = processes(node, "rq-gateway")
+    signal_all(paused, signal.SIGSTOP)
+    wait_for("it is silent", LONG, lambda: proxy.states()[node.node_id] == "silent", 0.05)
+    threading.Timer(0.7, signal_all, (paused, signal.SIGCONT)).start()
+    time.sleep(0.4)     # other nodes pass a probe meanwhile
+    for target, *body in ((name, "INSERT INTO t(v) VALUES('second')"), (name + "/commit",)):
+        response = post(proxy, target, *body)
+        c.check(response.status == 200, "%s: %s" % (target, response.body))
+    c.check(values(proxy) == ["first", "second"], "rows: %s" % values(proxy))
     stops_cleanly(c, proxy)
 
 
@@ -441,6 +468,7 @@ def rolling_upgrade_from_0_3(c):
 
 
 TESTS = [a_write_cut_at_every_byte, a_commit_cut_at_every_byte, a_late_copy_writes_nothing, a_lost_transaction_never_commits,
+         a_short_silence_costs_no_transaction,
          state_stays_with_its_node, nodes_die_and_fall_silent, a_busy_node_keeps_its_queries, nodes_are_cut_off, without_a_majority,
          members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
 

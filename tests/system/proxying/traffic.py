@@ -118,6 +118,49 @@ def responses_are_the_nodes(c):
     stop_all(c)
 
 
+def requests_for_one_node(c):
+    node = one_node(c)
+    proxy = rqproxy.started(c, [node], *CALM)
+    for method, target in (("POST", "/drain"), ("GET", "/drain"), ("DELETE", "/%64rain?pretty"), ("POST", "/consistency"), ("GET", "/consistency"),
+                           ("GET", "/requests"), ("DELETE", "/requests/1"), ("POST", "/snapshot"), ("DELETE", "/db/stats"), ("GET", "/metrics")):
+        response = ask(proxy, method, target)
+        c.check(response.status == 400 and b"node's own address" in response.body, "%s %s: %s" % (method, target, response.body[:200]))
+    for words in ("node drain", "node undrain", "consistency", "requests"):
+        done = subprocess.run([os.path.join(os.path.dirname(proxy.binary), "rqctl"), "-H", proxy.url, *words.split()],
+                              capture_output=True, text=True, timeout=LONG, check=False)
+        c.check(done.returncode != 0 and "node's own address" in done.stderr, "rqctl %s: %s" % (words, done.stderr))
+    c.check(not document(ask(node, "GET", "/drain"))["draining"], "the node is not drained")
+    stop_all(c)
+
+
+def framing(c):
+    node = one_node(c)
+    proxy = rqproxy.started(c, [node], *CALM)
+    for size in (300_000, 500_000, 3_000_000):
+        sql = "SELECT printf('%%.*c', %d, 'y')" % size
+        for target, body in ((b"/db/query", [sql]), (b"/v2/pipeline", {"requests": [{"type": "execute", "stmt": {"sql": sql}}]})):
+            for version in (b"HTTP/1.1\r\nConnection: close", b"HTTP/1.0"):
+                with socket.create_connection((proxy.host, proxy.port)) as client:
+                    client.sendall(request_bytes(target, json.dumps(body).encode()).replace(b"HTTP/1.1", version))
+                    c.check("y" * size in str(json.load(response_of(client))), "%d bytes from %s with %s" % (size, target, version))
+    client = proxy.client(LONG)
+    for target in ("/console/", "/version", "/nothing"):
+        lengths = [via.request("HEAD", target).get("Content-Length") for via in (client, node.client(LONG))]
+        c.check(lengths[0] == lengths[1], "HEAD %s: Content-Length %s" % (target, lengths))
+    stop_all(c)
+
+
+def errors_in_the_protocols_format(c):
+    proxy = running(c, ["http://%s:%d" % (HOST, free_port())])
+    for target, member in (("/v1/execute", "message"), ("/v1/batch", "message"), ("/", "error")):
+        response = ask(proxy, "POST", target + "?timeout=50ms", {}, LONG)
+        error = json.loads(response.body)
+        c.check(response.status == 503 and "nothing was done" in error[member] and (target == "/" or error["code"] == "SQLITE_BUSY"), "%s: %s" % (target, error))
+        response = proxy.client().raw(request_bytes(target.encode(), b"", 64 * MIB + 1), time.monotonic() + LONG)
+        c.check(response.status == 413 and "64 MiB" in json.loads(response.body)[member], "%s: %s" % (target, response.body))
+    stop_all(c)
+
+
 def credentials(c):
     proxy = unstarted(c, [])
     users, password = (os.path.join(proxy.work_dir, name) for name in ("users.json", "password"))
@@ -141,11 +184,14 @@ def credentials(c):
     for origin, more, status in (("http://other.example", {}, 403), ("http://other.example", {"Connection": "origin"}, 403), (proxy.url, {}, 200)):
         found = client.request("POST", "/db/execute", write, {**app, **more, "Origin": origin, "Content-Type": "text/plain"})
         c.check(found.status == status and found.get("Access-Control-Allow-Origin") is None, "a page of %s: %d" % (origin, found.status))
+    done = subprocess.run([os.path.join(os.path.dirname(proxy.binary), "rqctl"), "-H", proxy.url, "-u", "app:a", "foreign-keys", "off", "--yes"],
+                          capture_output=True, text=True, timeout=LONG, check=False)
+    c.check(done.stderr.count("Error:") == 1 and "permission" in done.stderr, "rqctl reports a refusal once: %s" % done.stderr)
     follower = next(node for node in cluster if node is not proxy.current(cluster))
     limited = running(c, [follower], "-user", "probe", "-password-file", password)
     c.check(limited.client(LONG).request("POST", "/db/execute?redirect", write, app).status == 200, "no redirect leads past the proxy")
     problems = wait_for("a problem", LONG, lambda: limited.status()["problems"])
-    c.check("permission status" in problems[0] and len(limited.states()) == 1, "without status: %s" % limited.status())
+    c.check("permission status" in problems[0] and "Check its password" in problems[0] and len(limited.states()) == 1, "without status: %s" % limited.status())
     c.check(problem_of(running(c, [follower]), "pass -user"), "without a user")
     stop_all(c)
 
@@ -348,5 +394,5 @@ def sockets_and_supervision(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([flags, responses_are_the_nodes, credentials, another_cluster, advertised_addresses, tls,
-                         large_bodies_and_slow_clients, sockets_and_supervision], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([flags, responses_are_the_nodes, requests_for_one_node, framing, errors_in_the_protocols_format, credentials,
+                         another_cluster, advertised_addresses, tls, large_bodies_and_slow_clients, sockets_and_supervision], cases.Case, cases.arguments(__doc__).parse_args()))

@@ -7,6 +7,7 @@ import { openSql } from "../sql/page.js";
 import { showPlan } from "../sql/plan.js";
 
 const SHORTEST_S = 0.2; // what is shorter would only flicker
+const NOTHING = `Nothing has been running for more than ${SHORTEST_S} s.`;
 
 export class Running {
   /** @param {(sql: string) => boolean} isListed */
@@ -15,7 +16,7 @@ export class Running {
     this.rows = h("tbody");
     this.message = h("p.message", { role: "status", hidden: true });
     this.table = h("table.statements.stacked", {}, h("thead", {}, h("tr", {}, ["Duration", "Statement", "Client", "State"].map((t) => h("th", {}, t)), h("td"))), this.rows);
-    this.none = h("p.quiet", {}, `Nothing has been running for more than ${SHORTEST_S} s.`);
+    this.none = h("p.quiet", {}, NOTHING);
     this.element = h("div", {}, this.message, this.none, h("div.wide", {}, this.table));
     /** @type {Map<string, HTMLElement>} */
     this.shown = new Map();
@@ -27,7 +28,11 @@ export class Running {
   }
 
   async look() {
-    const { requests } = await json("/requests"), ids = new Set();
+    const { requests } = await json("/requests").catch((e) => {
+      this.none.textContent = `Cannot list the running requests: ${e.message}`;
+      throw e;
+    }), ids = new Set();
+    this.none.textContent = NOTHING;
     for (const r of requests) {
       if (r.sql === undefined || r.seconds < SHORTEST_S || !this.isListed(r.sql)) continue;
       ids.add(r.id);
