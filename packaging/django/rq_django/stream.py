@@ -32,12 +32,20 @@ def error_of(failure: Json) -> sqlite3.Error:
     return error(failure.get("code") or "SQLITE_ERROR", failure["message"])
 
 
+def tls_context(ca_file: str | None) -> ssl.SSLContext:
+    try:
+        return ssl.create_default_context(cafile=ca_file)
+    except OSError as e:
+        raise error("SQLITE_CANTOPEN", f"cannot load the CA certificate {ca_file}: {e}. Check ca_file in OPTIONS") from e
+
+
 class Endpoint:
     """A keep-alive connection to one URL."""
 
     def __init__(self, url: str, timeout: float | None, tls: ssl.SSLContext | None) -> None:
         parts = urlsplit(url)
         self.url = url
+        self.has_responded = False
         self.path = parts.path.rstrip("/") + "/v3/pipeline" + ("?" + parts.query if parts.query else "")
         self.http = (http.client.HTTPSConnection(parts.netloc, timeout=timeout, context=tls) if tls
                      else http.client.HTTPConnection(parts.netloc, timeout=timeout))
@@ -61,11 +69,13 @@ class Endpoint:
         try:
             self.http.request("POST", self.path, body, headers)
             response = self.http.getresponse()
+            self.has_responded = True
             return response.status, response.read()
         except BaseException as e:
             self.http.close()  # also after a signal: the next request must not read this one's response
             if isinstance(e, OSError | http.client.HTTPException):
-                raise error("OUTCOME_UNKNOWN", f"no response from rq at {self.url}: {e}. "
+                hint = "" if self.has_responded else "Check that NAME has the scheme and port of the HTTP API, not the Raft port. "
+                raise error("OUTCOME_UNKNOWN", f"no response from rq at {self.url}: {e}. {hint}"
                             "A write or COMMIT may have been applied. Connect through rq-proxy to retry safely") from e
             raise
 
@@ -77,7 +87,7 @@ class Stream:
         self.in_transaction = False
         self._baton: str | None = None
         self._timeout = timeout
-        self._tls = ssl.create_default_context(cafile=ca_file) if urlsplit(url).scheme == "https" else None
+        self._tls = tls_context(ca_file) if urlsplit(url).scheme == "https" else None
         self._home = Endpoint(url, timeout, self._tls)
         self._owner: Endpoint | None = None  # the node that has the transaction, if it announces its own URL
         self._headers = {"Content-Type": "application/json"}
@@ -138,7 +148,11 @@ class Stream:
             self._baton = document.get("baton")
             return document
         detail = document.get("message") or text.decode(errors="replace").strip()[:500]
+        if status == 401 and "Authorization" not in self._headers:
+            raise error("SQLITE_AUTH", f"rq at {endpoint.url} requires credentials. Set USER and PASSWORD")
         if status == 401:
             raise error("SQLITE_AUTH", f"rq at {endpoint.url} rejected the request: {detail or 'wrong credentials'}. Check USER and PASSWORD")
+        if document.get("code") and document.get("message"):
+            raise error(document["code"], f"{detail} (HTTP {status} from rq at {endpoint.url})")
         code = document.get("code") or ("OUTCOME_UNKNOWN" if status >= 500 else "SQLITE_ERROR")
         raise error(code, f"unexpected response from rq at {endpoint.url}: HTTP {status} {detail}")

@@ -102,6 +102,23 @@ def with_a_private_ca(c):
         c.check("CERTIFICATE_VERIFY_FAILED" in said and "was not sent" in said, "without the CA: " + said[-300:])
 
 
+def wrong_settings(c):
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as users:
+        json.dump([{"username": "app", "password": "secret", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}], users)
+        users.flush()
+        node = c.node("a", "-auth", users.name)
+        node.wait_ready()
+        proxy = rqproxy.started(c, [node], "-timeout", "1s", "-probe-timeout", "10s")
+        for expected, settings in (("Set USER and PASSWORD", {"NAME": "http://" + node.address()}),
+                                   ("not the Raft port", {"NAME": "http://%s:%d" % (node.host, node.raft_port)}),
+                                   ("Check ca_file", {"NAME": "https://" + node.address(), "OPTIONS": {"ca_file": users.name + ".missing"}})):
+            said = transaction(c, **settings)
+            c.check(expected in said.splitlines()[-1], "%s: %s" % (settings, said[-300:]))
+        node.stop()
+    said = transaction(c, NAME=proxy.url)
+    c.check("OperationalError: database is locked" in said.splitlines()[-1], "without a node: " + said[-300:])
+
+
 def behind_a_round_robin_balancer(c):
     """A transaction continues at the URL that its node announces."""
     cluster = Cluster(c.args.rqd, 3, c.args.dir, c.args.flag)
@@ -222,7 +239,7 @@ def main():
     os.environ["PYTHONPATH"] = args.work + os.pathsep + SOURCES
     args.label = args.label or (LONG if args.long else SHORT)
     args.only = args.only and ["from_a_path", *args.only]
-    tests = [installs_from_a_path, own_tests, through_the_proxy, djangos_tests_as_on_sqlite]
+    tests = [installs_from_a_path, own_tests, wrong_settings, through_the_proxy, djangos_tests_as_on_sqlite]
     if args.long:
         tests += [installs_from_a_git_url, with_a_private_ca, behind_a_round_robin_balancer]
     return cases.main(tests, cases.Case, args)
