@@ -133,9 +133,9 @@ def large_writes_through_three_nodes_delay_no_other_database(c):
         for client in clients[1:]:
             calls.append(client.begin_execute(slow, large))
             c.check(refusal(lambda client=client: client.execute(slow, "SELECT 1")) == sockets.OVERLOADED, "the node refuses more for it")
-            client.execute(other, "INSERT INTO t VALUES(1)")
+            client.begin_execute(other, "INSERT INTO t VALUES(1)").wait(2 * LONG)
         for client in clients:
-            client.execute(other, "INSERT INTO t VALUES(1)")
+            client.begin_execute(other, "INSERT INTO t VALUES(1)").wait(2 * LONG)
         c.check(clients[-1].query(other, "SELECT count(*) FROM t") == [[5]], "the other database continues on all nodes")
         c.check(not any(call.done.is_set() for call in calls), "the large writes have been waiting all along")
         for path in releases:
@@ -179,6 +179,36 @@ def a_crash_is_blamed_on_its_own_entry(c):
         shutil.rmtree(directory)
 
 
+def a_purge_releases_a_damaged_database(c):
+    cluster = c.started(1)
+    node = cluster[0]
+    client = sockets.connected(node)
+    lost, other = client.create("lost"), client.create("other")
+    for number in (lost, other):
+        client.execute(number, "CREATE TABLE t(v)")
+    client.close()
+    cluster.stop()
+    directory = os.path.join(node.data_dir, "store", "databases", str(lost))
+    os.remove(os.path.join(directory, "db.sqlite"))
+    cluster.start()
+    cluster.wait_ready(LONG)
+
+    def alarms():
+        return ask(node, "GET", "/status?key=alarms").body
+
+    client = sockets.connected(node)
+    client.begin_execute(lost, "INSERT INTO t VALUES(1)")
+    wait_for("the alarm", LONG, lambda: b"database_damaged" in alarms(), 0.2)
+    c.check("drop and purge the database" in node.log(), "the log names the remedy")
+    client.change(sockets.DROP, "lost")
+    client.change(sockets.PURGE, "lost")
+    wait_for("the floor to pass the purge, which deletes the directory", LONG, lambda: not os.path.exists(directory), 0.2)
+    wait_for("the end of the alarms", LONG, lambda: b"database_damaged" not in alarms() and b"apply_stopped" not in alarms(), 0.2)
+    client.execute(other, "INSERT INTO t VALUES(1)")
+    c.check(client.query(other, "SELECT count(*) FROM t") == [[1]], "the other database continues")
+    client.close()
+
+
 def a_full_database_takes_only_deletions(c):
     client = sockets.connected(c.started(1)[0])
     small, other = client.create("small", size_limit=100_000), client.create("other")
@@ -219,7 +249,8 @@ def writes_are_applied_once_across_kills_of_a_service(c):
 
 TESTS = [every_node_has_every_database_after_kills, a_slow_database_gets_only_its_share, a_crash_is_blamed_on_its_own_entry,
          a_long_write_leaves_all_nodes_ready_and_other_databases_readable, a_full_database_takes_only_deletions,
-         large_writes_through_three_nodes_delay_no_other_database, writes_are_applied_once_across_kills_of_a_service]
+         large_writes_through_three_nodes_delay_no_other_database, a_purge_releases_a_damaged_database,
+         writes_are_applied_once_across_kills_of_a_service]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -491,7 +491,8 @@ static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
                 if (in_child(&code)) {
                         static crash_tree tree;
                         tree_init(&tree, seed + point, point, how, open(path, O_RDONLY), open(image_path, O_RDONLY));
-                        run_to_the_end(&(setup) { path, &tree.io, "first", 0, 0 }, stops, count);
+                        const uint32_t open_max = (uint32_t) ((seed + point) % 2); /* 1: they are closed in between */
+                        run_to_the_end(&(setup) { path, &tree.io, "first", 0, open_max }, stops, count);
                         _exit(0);
                 }
                 const bool lost_power = code == TREE_CRASH_EXIT && how != TREE_KILL;
@@ -604,18 +605,21 @@ static void test_purge_releases_a_damaged_database(void **state) {
         finish_and_restart(&w, &s);
 }
 
-static atomic_uint folder_syncs;
+static atomic_uint sync_count;
+static atomic_bool counts_files = true;
 
-static int count_folder_sync(void *context, int fd) {
+static int count_sync(void *context, int fd) {
         (void) context, (void) fd;
-        (void) atomic_fetch_add(&folder_syncs, 1);
+        (void) atomic_fetch_add(&sync_count, 1);
         return 0;
 }
 
+static int count_file_sync(void *context, int fd) { return atomic_load(&counts_files) ? count_sync(context, fd) : 0; }
+
 static unsigned syncs_to_read(world *w, uint64_t number) {
-        atomic_store(&folder_syncs, 0);
+        atomic_store(&sync_count, 0);
         check_database(w, number);
-        return atomic_load(&folder_syncs);
+        return atomic_load(&sync_count);
 }
 
 static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
@@ -623,7 +627,8 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
         const setup s = { path, &io, NULL, 0, 1 };
         world w;
         (void) state;
-        io.sync_folder = count_folder_sync;
+        io.sync = count_file_sync;
+        io.sync_folder = count_sync;
         begin_world();
         begin_log();
         const uint64_t a = create("a", NULL), b = create("b", NULL);
@@ -639,6 +644,7 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
         world_open(&w, &s);
         assert_int_equal(syncs_to_read(&w, b), 0);
         assert_true(syncs_to_read(&w, a) > 0);
+        atomic_store(&counts_files, false); /* closing a, to free its slot, syncs a file */
         assert_int_equal(syncs_to_read(&w, b), 0);
         world_close(&w);
 }
