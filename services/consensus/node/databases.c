@@ -30,6 +30,7 @@ rq_err databases_on_full(void *arg, ipc_link *link, const ipc_frame *frame) {
         return is_valid ? RQ_OK : RQ_EPROTO;
 }
 
+/* services/gateway/cluster/queue.c has the same rule for queued writes. */
 static bool is_harmless(rq_bytes first_word) {
         static const char *const words[] = { "DELETE", "DROP", "VACUUM", "SELECT", "PRAGMA", "BEGIN", "COMMIT", "END",
                                              "ROLLBACK", "SAVEPOINT", "RELEASE" };
@@ -55,7 +56,8 @@ static bool text_may_grow(rq_bytes sql) {
 static bool entry_may_grow(consensus *c, rq_bytes body) {
         const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(c->arena), body.size, body.data);
         bool grows = entry == NULL;
-        for (size_t i = 0; !grows && i < entry->n_statements; i++)
+        /* Groups are queued writes. The gateway applied the limit before it acknowledged them. */
+        for (size_t i = 0; !grows && entry->n_groups == 0 && i < entry->n_statements; i++)
                 grows = text_may_grow(rq_bytes_of(entry->statements[i]->sql.data, entry->statements[i]->sql.len));
         rq_arena_reset(c->arena);
         return grows;

@@ -78,6 +78,7 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
         if (entry != NULL) {
                 ex->params.database = entry->number;
                 ex->op->size_limit = entry->size_limit;
+                ex->op->is_above_limit = entry->size_limit != 0 && entry->bytes > entry->size_limit;
                 remember(ex->gw->names, name, entry->number);
         } else if (refusal == NULL) {
                 free(rq_table_remove(&ex->gw->names->by_hash, hash_of(ex->gw->names, name)));

@@ -65,6 +65,7 @@ struct operation {
         uint64_t key_deadline_us; /* cluster time after which it writes nothing under that key; 0: it has no key */
         uint16_t attempt;       /* X-Rq-Attempt; 0: none */
         bool has_deadline;      /* key_deadline_us is the client's X-Rq-Deadline, not derived from the arrival */
+        bool is_above_limit;    /* its database exceeds size_limit */
         message_interactive interactive;   /* a step of a transaction that the store keeps open */
         char session[SESSION_NOTES_BYTES]; /* the session state that its statements begin with; empty: no session */
         /* Sends a write that isn't statements. NULL: it is statements. */

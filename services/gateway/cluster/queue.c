@@ -9,11 +9,14 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/sql_scan.h"
 #include "cluster/backend.h"
+#include "cluster/catalog_requests.h"
 #include "cluster/leader_wait.h"
 #include "json/json_seconds.h"
 #include "json/json_writer.h"
 #include "messages/message.h"
+#include "messages/statement.h"
 #include "request/answers.h"
 #include "cluster/idempotency.h"
 #include "request/warnings.h"
@@ -23,7 +26,7 @@
  * have a key. One that had to wait for older members would hold up all behind it. */
 enum { KEYS_LEVEL = 3 };
 
-enum { SWEEP_US = 1000 * 1000 };
+enum { SWEEP_US = 1000 * 1000, DROPPED_PAUSE_US = 1000 * 1000 };
 
 static void run(queue_state *q);
 static void on_timer(void *arg) {
@@ -320,7 +323,7 @@ static void try_again(queue_state *q, bool alone) {
         q->not_before_us = alone ? 0 : rq_clock_mono_us() + QUEUE_PAUSE_MS * 1000;
 }
 
-/* Drops a write that is refused even alone, or a batch whose database was dropped: no other node would take it. */
+/* Drops a write that is refused even alone, or a batch whose database is gone: no other node would take it. */
 static void drop_refused(queue_state *q, unsigned status, error_code error, rq_bytes why) {
         gateway *gw = q->gw;
         char text[256];
@@ -355,10 +358,56 @@ static void try_again_in_doubt(queue_state *q) {
         try_again(q, false);
 }
 
+/* A dropped database can be restored, so acknowledged writes are kept. Clients that still wait are refused. */
+static void keep_for_undrop(queue_state *q) {
+        batch_end end = { .kind = BATCH_REFUSED, .status = 404, .error = ERROR_NO_DATABASE,
+                          .why = FAILURE_DROPPED_TEXT };
+        write_queue_put_back(&q->writes, false);
+        q->is_dropped = true;
+        q->not_before_us = rq_clock_mono_us() + DROPPED_PAUSE_US;
+        for (rq_list *at = q->writes.waiting.next, *next; at != &q->writes.waiting; at = next) {
+                queued_write *w = RQ_LIST_ENTRY(at, queued_write, node);
+                exchange *waiter = waiter_of(q->gw, w);
+                next = at->next;
+                if (waiter == NULL)
+                        continue;
+                if (w->statement_count > 0)
+                        count_end(q->gw, w, BATCH_REFUSED, (write_error) {0});
+                tell_waiter(waiter, w, &end, (write_error) {0});
+                write_queue_cancel(&q->writes, w);
+        }
+}
+
+static void after_batch(queue_state *q, exchange *ex) {
+        gateway *gw = q->gw;
+        exchange_free(ex);
+        run(q);
+        if (gw->queues->on_progress != NULL)
+                gw->queues->on_progress(gw);
+}
+
+static void on_dropped_checked(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        queue_state *q = find(ex->gw, ex->params.database);
+        const catalog_entry *entry = NULL;
+        for (size_t i = 0; refusal == NULL && i < catalog->count; i++)
+                if (catalog->entries[i].number == q->database)
+                        entry = &catalog->entries[i];
+        q->batch = NULL;
+        if (entry != NULL && entry->state != DATABASE_DROPPED) {
+                q->is_dropped = false;
+                write_queue_put_back(&q->writes, false);
+        } else if (ex->gw->stopping || (refusal == NULL && entry == NULL)) {
+                drop_refused(q, 404, ERROR_NO_DATABASE, rq_bytes_text(FAILURE_DROPPED_TEXT));
+        } else {
+                keep_for_undrop(q);
+        }
+        after_batch(q, ex);
+}
+
 static void on_batch_done(exchange *ex, unsigned status, rq_bytes result) {
         gateway *gw = ex->gw;
         queue_state *q = find(gw, ex->params.database);
-        const bool is_invalid = ex->op->failed_for == FAILED_INVALID || ex->op->failed_for == FAILED_DATABASE_FULL;
+        const bool is_invalid = ex->op->failed_for == FAILED_INVALID;
         q->batch = NULL;
         if (status == 200)
                 end_writes(q, &(batch_end) { .kind = BATCH_DONE, .answer = result, .index = ex->op->done_index });
@@ -368,14 +417,13 @@ static void on_batch_done(exchange *ex, unsigned status, rq_bytes result) {
                 end_writes(q, &(batch_end) { .kind = BATCH_LOST, .index = ex->op->done_index });
         else if (ex->op->failed_how == FAILED_UNKNOWN)
                 give_up(q);
-        else if (ex->op->failed_for == FAILED_NO_DATABASE || (is_invalid && q->writes.in_flight_count == 1))
+        else if (ex->op->failed_for == FAILED_NO_DATABASE)
+                keep_for_undrop(q);
+        else if (is_invalid && q->writes.in_flight_count == 1)
                 drop_refused(q, status, ex->op->error, result);
         else
                 try_again(q, is_invalid);
-        exchange_free(ex);
-        run(q);
-        if (gw->queues->on_progress != NULL)
-                gw->queues->on_progress(gw);
+        after_batch(q, ex);
 }
 
 static rq_err fill_batch(const queue_state *q, exchange *ex) {
@@ -401,6 +449,12 @@ static void send_batch(queue_state *q) {
                 try_again(q, false);
                 return;
         }
+        ex->params.database = q->database;
+        if (q->is_dropped) {
+                q->batch = ex;
+                catalog_read(ex, "", READ_NONE, on_dropped_checked);
+                return;
+        }
         const rq_err r = fill_batch(q, ex);
         if (r < 0 || ex->op->more.size == 0) { /* there are only marks: all writes before them have ended */
                 exchange_free(ex);
@@ -412,7 +466,6 @@ static void send_batch(queue_state *q) {
         }
         q->batch = ex;
         gw->metrics.queue.batches++;
-        ex->params.database = q->database;
         ex->op->kind = EXCHANGE_BATCH;
         backend_start_write(ex, on_batch_done);
 }
@@ -504,8 +557,40 @@ static void run(queue_state *q) {
         }
 }
 
+/* The rule of services/consensus/node/databases.c, which exempts queued writes because they are acknowledged. */
+static bool is_harmless(rq_bytes first_word) {
+        static const char *const words[] = { "DELETE", "DROP", "VACUUM", "SELECT", "PRAGMA", "BEGIN", "COMMIT", "END",
+                                             "ROLLBACK", "SAVEPOINT", "RELEASE" };
+        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+                if (sql_word_is(first_word, words[i]))
+                        return true;
+        return false;
+}
+
+static bool may_grow(rq_bytes statements) {
+        rq_bytes sql;
+        for (size_t next = 0; statements_next(statements, &next, &sql);) {
+                bool at_start = true;
+                for (size_t at = 0; (at = sql_scan_skip_space(sql, at)) < sql.size;) {
+                        const size_t end = sql_scan(sql, at).end;
+                        const bool ends = sql.data[at] == ';';
+                        if (at_start && !ends && !is_harmless(rq_bytes_of(sql.data + at, end - at)))
+                                return true;
+                        at_start = ends;
+                        at = end;
+                }
+        }
+        return false;
+}
+
 void queue_accept(exchange *ex) {
         gateway *gw = ex->gw;
+        if (ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements))) {
+                api_refuse(ex, 507, ERROR_DATABASE_FULL,
+                           "nothing was done: the database is larger than its size limit: delete rows, drop tables, "
+                           "or raise the limit");
+                return;
+        }
         queue_state *q = find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
         gw->metrics.http.queued_executions_wait += ex->params.wait;

@@ -17,6 +17,7 @@ typedef struct queue_state {
         write_queue writes;
         rq_timer timer;
         bool timer_set;
+        bool is_dropped;              /* its writes are kept until the database is restored or purged */
         exchange *batch;              /* the batch on its way; NULL: there is none */
         rq_list parked;               /* exchanges that wait for room, or for a leader */
         uint64_t not_before_us;       /* the last batch was refused: nothing is sent sooner */

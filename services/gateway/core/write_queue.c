@@ -95,6 +95,13 @@ void write_queue_put_back(write_queue *q, bool alone) {
         q->in_flight_count = 0;
 }
 
+void write_queue_cancel(write_queue *q, queued_write *w) {
+        rq_list_remove(&w->node);
+        q->count--;
+        q->bytes -= w->statements.size;
+        write_queue_free_write(w);
+}
+
 queued_write *write_queue_next_ended(write_queue *q) {
         queued_write *w = first_of(&q->in_flight);
         if (w == NULL)

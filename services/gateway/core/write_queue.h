@@ -71,6 +71,9 @@ size_t write_queue_take(write_queue *q);
  * taken. alone: they go one by one. */
 void write_queue_put_back(write_queue *q, bool alone);
 
+/* Takes out a write that waits, and frees it. */
+void write_queue_cancel(write_queue *q, queued_write *w);
+
 /* The batch has ended. Returns its writes, one after the other, for the caller to free; NULL: there
  * are no more. */
 queued_write *write_queue_next_ended(write_queue *q);
