@@ -4,6 +4,7 @@
 
 #include "api/hrana_socket.h"
 #include "base/cleanup.h"
+#include "cluster/catalog_requests.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
 #include "request/endpoint.h"
@@ -233,7 +234,7 @@ static void on_drained(exchange *ex) {
                 take_messages(ex);
 }
 
-static void complete(exchange *ex) {
+static void upgrade(exchange *ex) {
         const http_request *request = http_conn_request(ex->conn);
         const char *protocol = hrana_socket_protocol(request->websocket_protocols);
         hrana_socket *s = protocol != NULL && request->websocket_key.size > 0 ? calloc(1, sizeof *s) : NULL;
@@ -251,6 +252,45 @@ static void complete(exchange *ex) {
         ex->gw->idle_exchanges++;
         rq_list_init(&s->streams);
         websocket_upgrade(ex->conn, protocol);
+}
+
+/* The first segment of the handshake's path. False: it cannot be a database's name. */
+static bool read_first_segment(const http_request *request, database_name *ret_name) {
+        const char *at = request->target, *end = at + request->target_size;
+        while (at < end && *at == '/')
+                at++;
+        const char *stop = at;
+        while (stop < end && *stop != '/' && *stop != '?')
+                stop++;
+        return database_name_read(rq_bytes_of(at, (size_t) (stop - at)), ret_name);
+}
+
+static void refuse_path(exchange *ex) {
+        api_refuse(ex, 404, ERROR_NOT_FOUND,
+                   "the path of a WebSocket must begin with /databases/NAME/ to name a database");
+}
+
+static void on_segment_looked_up(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        if (refusal != NULL)
+                api_refuse_failed(ex, refusal);
+        else if (catalog->count > 0)
+                refuse_path(ex);
+        else
+                upgrade(ex);
+}
+
+/* Any path reaches the default database, as in version 0.3, unless it is evidently meant for a named one. */
+static void complete(exchange *ex) {
+        const http_request *request = http_conn_request(ex->conn);
+        database_name first;
+        if (ex->params.database_name.size > 0 || ex->params.named.size > 0 || request->namespaces.size > 0 ||
+            !hrana_socket_is_offered(request) || !read_first_segment(request, &first) ||
+            strcmp(first.text, DEFAULT_DATABASE_NAME) == 0)
+                upgrade(ex);
+        else if (strcmp(first.text, "database") == 0)
+                refuse_path(ex);
+        else
+                catalog_read(ex, first.text, READ_NONE, on_segment_looked_up);
 }
 
 static void gone(exchange *ex) { exchange_free(ex); }

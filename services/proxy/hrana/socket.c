@@ -1,7 +1,11 @@
 #include "hrana/socket.h"
 
 #include "base/cleanup.h"
+#include "catalog.h"
 #include "core/header_lines.h"
+#include "core/query.h"
+#include "database_mark.h"
+#include "hrana/node_response.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
 #include "server/websocket_conn.h"
@@ -9,6 +13,10 @@
 enum { TOKEN_BYTES_MAX = 1024 };
 
 static const char no_memory[] = "rq-proxy could not buffer this message, try again";
+static const stream_failure misplaced = {
+        404, ERROR_NOT_FOUND, "SQLITE_ERROR",
+        "the path of a WebSocket must begin with /databases/NAME/ to name a database",
+};
 
 /* Sends a pipeline without requests. Its status tells whether the node accepts the header lines and the URL. */
 static rq_err start_check(client_socket *s, stream_call_done *done) {
@@ -27,7 +35,8 @@ static void refuse_hello(client_socket *s, const call_response *response, const 
         };
         RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
-        const bool is_transient = failure != NULL || response->status == 503 || response->status == 429;
+        const bool is_transient =
+                failure != NULL ? failure != &misplaced : response->status == 503 || response->status == 429;
         if (failure == NULL && (response->status == 401 || response->status == 429))
                 failure = response->status == 401 ? &unauthorized : &slowed;
         rq_err r = socket_put_error(&error, response, failure);
@@ -37,15 +46,48 @@ static void refuse_hello(client_socket *s, const call_response *response, const 
         socket_end(s, is_transient ? WEBSOCKET_TRY_LATER : WEBSOCKET_NORMAL, "");
 }
 
+/* As on a node, a socket never follows a name to a newer database. */
+static void bind_database(client_socket *s, const call_response *response) {
+        node_response from = { .body = response->body };
+        stream_position start = {0};
+        if (s->start.baton[0] == '\0' && !s->scope.is_session_url && node_response_end(&from, start.baton) &&
+            database_mark_of(rq_bytes_text(start.baton)) != 0 && baton_is_portable(start.baton))
+                s->start = start;
+}
+
 static void on_hello_checked(void *arg, const call_response *response, const stream_failure *failure) {
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
         client_socket *s = arg;
         socket_enter(s);
         s->is_greeted = failure == NULL && response->status == 200;
-        if (s->is_greeted)
+        if (s->is_greeted) {
+                bind_database(s, response);
                 socket_send(s, hrana_message_hello_ok(&message, s->encoding), &message);
-        else
+        } else {
                 refuse_hello(s, response, failure);
+        }
+        socket_leave(s);
+}
+
+static void swap_prefix(client_socket *s) {
+        const rq_buf prefix = s->scope.prefix;
+        s->scope.prefix = s->suspect;
+        s->suspect = prefix;
+}
+
+/* Status 404: no database has that name, so the path means the default database. */
+static void on_suspect_checked(void *arg, const call_response *response, const stream_failure *failure) {
+        client_socket *s = arg;
+        socket_enter(s);
+        swap_prefix(s);
+        if (failure != NULL || response->status != 404) {
+                refuse_hello(s, response, failure == NULL && response->status == 200 ? &misplaced : failure);
+        } else {
+                rq_buf_done(&s->suspect);
+                s->suspect = (rq_buf) {0};
+                if (start_check(s, on_hello_checked) < 0)
+                        socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+        }
         socket_leave(s);
 }
 
@@ -63,7 +105,10 @@ static void take_hello(client_socket *s, rq_bytes token) {
         if (fits_header(token))
                 r = rq_buf_printf(&s->scope.fields, "Authorization: Bearer %.*s\r\n", (int) token.size,
                                   (const char *) token.data);
-        if (r < 0 || start_check(s, on_hello_checked) < 0)
+        const bool is_suspect = s->suspect.size > 0; /* a node looks up names only for a client with credentials */
+        if (is_suspect)
+                swap_prefix(s);
+        if (r < 0 || start_check(s, is_suspect ? on_suspect_checked : on_hello_checked) < 0)
                 socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
 }
 
@@ -136,6 +181,7 @@ static void free_socket(client_socket *s) {
         hrana_texts_done(&s->texts);
         websocket_done(&s->frames);
         scope_done(&s->scope);
+        rq_buf_done(&s->suspect);
         free(s);
 }
 
@@ -221,6 +267,25 @@ static void remove_handshake_fields(client_socket *s) {
                 header_remove(&s->scope.fields, names[i]);
 }
 
+/* As on a node, any path reaches the default database unless it is evidently meant for a named one.
+ * Errors: RQ_EINVAL if it begins with /database, RQ_ENOMEM. */
+static rq_err read_suspect(client_socket *s, const traffic *t) {
+        char name[DATABASE_NAME_BYTES_MAX + 1];
+        rq_bytes path, query;
+        if (t->prefix.size > 0 || header_value(rq_buf_bytes(&s->scope.fields), "x-namespace").size > 0)
+                return RQ_OK;
+        query_split(t->target, &path, &query);
+        while (query_take_prefix(&path, "/"))
+                continue;
+        const uint8_t *slash = path.size > 0 ? memchr(path.data, '/', path.size) : NULL;
+        if (slash != NULL)
+                path.size = (size_t) (slash - path.data);
+        if (query_decode(path, name, sizeof name).size == 0 || !database_name_is_valid(name) ||
+            strcmp(name, DEFAULT_DATABASE_NAME) == 0)
+                return RQ_OK;
+        return strcmp(name, "database") == 0 ? RQ_EINVAL : rq_buf_printf(&s->suspect, "/databases/%s", name);
+}
+
 void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         static const exchange_events events = {
                 .on_body = on_body, .on_complete = on_complete, .on_drained = on_drained, .on_gone = on_gone,
@@ -242,9 +307,15 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         };
         rq_list_init(&s->streams);
         rq_list_append(&h->sockets, &s->node);
-        if (scope_init(&s->scope, h->proxy, conn, t) < 0) {
+        rq_err r = scope_init(&s->scope, h->proxy, conn, t);
+        if (r >= 0)
+                r = read_suspect(s, t);
+        if (r < 0) {
                 free_socket(s);
-                exchange_refuse(h->proxy, conn, RQ_ENOMEM);
+                if (r == RQ_EINVAL)
+                        http_refuse(conn, misplaced.status, misplaced.error, misplaced.text);
+                else
+                        exchange_refuse(h->proxy, conn, RQ_ENOMEM);
                 return;
         }
         remove_handshake_fields(s);

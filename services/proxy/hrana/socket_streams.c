@@ -68,8 +68,11 @@ static void drop_entries(socket_stream *stream) {
 
 /* Appends the member that makes a node treat a body as part of a WebSocket. */
 static rq_err put_relay(const socket_stream *stream, rq_buf *members) {
+        const char *baton = stream->position.baton;
+        const bool is_new = baton[0] != '\0' && stream->position.node == stream->socket->start.node &&
+                            strcmp(baton, stream->socket->start.baton) == 0;
         const socket_relay relay = { .lost = stream->socket->lost_sequels,
-                                     .shares = stream->statement_requests <= 1 && !stream->had_batch };
+                                     .shares = is_new || (stream->statement_requests <= 1 && !stream->had_batch) };
         return socket_relay_append(members, &relay);
 }
 
@@ -240,7 +243,7 @@ static void open_stream(client_socket *s, const hrana_request *request) {
                 return;
         }
         *stream = (socket_stream) {
-                .socket = s, .id = request->stream,
+                .socket = s, .id = request->stream, .position = s->start,
                 .call = { .hrana = s->hrana, .scope = &s->scope, .done = on_done, .arg = stream },
         };
         rq_list_append(&s->streams, &stream->node);

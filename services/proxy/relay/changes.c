@@ -12,6 +12,8 @@ enum { RECONNECT_PAUSE_US = 50 * 1000, FULL_PAUSE_US = 1000 * 1000 };
         "{\"error\":\"the cluster was recovered by force, and may have lost changes: read the tables again\","         \
         "\"code\":\"GONE\"}\n"
 
+#define DROPPED "\"code\":\"NO_DATABASE\""
+
 typedef struct stream {
         exchange exchange;       /* the first member */
         proxy *p;
@@ -30,6 +32,7 @@ typedef struct stream {
         bool has_begun;          /* the client has the head of the response */
         bool has_error;          /* the node has ended its stream with one */
         spool event;             /* the incomplete one */
+        bool is_dropped;         /* that error is NO_DATABASE */
         bool is_writing;         /* on_gone must not free the stream */
 } stream;
 
@@ -91,11 +94,14 @@ static void cut(stream *s) {
 }
 
 /* Without a start of the client's, the response begins only once its position is known. Otherwise a failover just after
- * the head would skip changes. An error is not passed on, because another node may not have it. */
+ * the head would skip changes. An error is not passed on, because another node may not have it. A drop is final,
+ * since the name may belong to another database by now. */
 static void pass_event(stream *s, rq_bytes text) {
         char heartbeat[CHANGE_HEARTBEAT_BYTES];
         const change_event event = change_event_parse(text);
         s->has_error |= event.is_error;
+        if (event.is_error && event.data.size > 0 && memmem(event.data.data, event.data.size, DROPPED, strlen(DROPPED)))
+                s->is_dropped = true;
         if (event.is_error || event.id.size == 0)
                 return;
         memcpy(s->id, event.id.data, event.id.size);
@@ -179,7 +185,9 @@ static void on_response(void *arg, const call_response *response) {
 static void on_end(void *arg, bool is_complete) {
         stream *s = arg;
         s->call = NULL;
-        if (is_complete && s->is_once && !s->has_error)
+        if (s->is_dropped)
+                end(s, rq_bytes_text("{\"error\":\"the database was dropped\"," DROPPED "}\n"));
+        else if (is_complete && s->is_once && !s->has_error)
                 end(s, (rq_bytes) {0});
         else
                 rq_timer_set(&s->reconnect, RECONNECT_PAUSE_US);

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Creates, forks, drops and restores databases over HTTP, directly and through rq-proxy."""
 
+import http.client
 import json
 import os
+import pathlib
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,7 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from cluster_nodes import document, wait_for
-from http_api.base_urls import READ, READS, SERVED, WRITE, WRITES, Base, outcome, refusal, started
+from http_api.base_urls import READ, READS, SERVED, WRITE, WRITES, Base, outcome, refusal, started, touched, waits
 from session.hrana_socket import Socket
 
 BLOBS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d) INSERT INTO t(v) SELECT printf('%%.10000c', i) FROM n"
@@ -140,10 +142,88 @@ def size_limits(c):
     small.execute(BLOBS % 50)
     wait_for("writes are refused", 60, lambda: refusal(small.ask("POST", "/db/execute", [WRITE])) == (507, "DATABASE_FULL"))
     c.check(refusal(small.ask("POST", "/db/execute?queue&wait", [WRITE])) == (507, "DATABASE_FULL"), "a queued write is refused, and blocks no other")
+    c.check(refusal(small.ask("POST", "/db/execute?queue", ["DELETE FROM t WHERE 0", WRITE])) == (507, "DATABASE_FULL"), "also one that doesn't wait")
     small.execute("DELETE FROM t WHERE id = 1", params="queue&wait")
     c.check(b"DATABASE_FULL" in small.pipeline(WRITE, close=True).body and small.values(READ) == [small.secret], "Hrana is told, and reads continue")
     c.check(root.json("PUT", "/databases/small/size-limit", {"size_limit": 0})["size_limit"] == 0, "the limit is lifted")
     wait_for("writes continue", 60, lambda: small.ask("POST", "/db/execute", [WRITE]).status == 200)
+
+
+def acknowledged_queued_writes(c):
+    node = started(c, "-transaction-turn-timeout", "1h", "-transaction-idle-timeout", "1h")
+    root, b = Base(node), made(node, "shop")
+
+    def queue_behind_lock():
+        tx = b.json("POST", "/db/tx?write", [READ])["transaction"]
+        b.execute(WRITE, params="queue")
+        return tx
+
+    def written():
+        b.execute("DELETE FROM t WHERE 0", params="queue&wait")
+        return b.values("SELECT count(*) FROM t WHERE v = 'written'")[0]
+
+    b.execute(BLOBS % 50)
+    tx = queue_behind_lock()
+    root.json("PUT", "/databases/shop/size-limit", {"size_limit": 100_000})
+    wait_for("queued writes are refused", 60, lambda: b.ask("POST", "/db/execute?queue", ["UPDATE t SET v = 1 WHERE 0"]).status == 507)
+    b.ask("DELETE", "/db/tx/" + tx)
+    c.check(written() == 1, "a write that was acknowledged below the limit is applied")
+    root.json("PUT", "/databases/shop/size-limit", {"size_limit": 0})
+    for purge in (False, True):
+        tx = queue_behind_lock()
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(b.ask, "POST", "/db/execute?queue&wait&timeout=2m", [WRITE])
+            waits(node, 1)
+            root.json("DELETE", "/databases/shop")
+            b.ask("DELETE", "/db/tx/" + tx)
+            c.check(refusal(waiting.result()) == (404, "NO_DATABASE"), "a client that waits is told of the drop")
+        root.json("POST", "/databases/shop/" + ("purge" if purge else "undrop"))
+        c.check(purge or written() == 2, "an acknowledged write is applied after the undrop")
+    wait_for("a purge ends the write", 60, lambda: b"is refused" in pathlib.Path(node.log_path).read_bytes())
+
+
+def socket_paths(c):
+    cluster = c.started(1, [])
+    node, proxy = cluster.leader(), rqproxy.started(c, cluster, "-probe-timeout", "3s")
+    Base(node).fill()
+
+    def reaches_default(at, path):
+        s = Socket(at, path=path)
+        try:
+            return b" 101 " in s.head[0] and "hello_ok" in str(s.hello()) and "secret-of-default" in str(
+                s.ask({"type": "open_stream"}, {"type": "execute", "stmt": {"sql": READ}}))
+        finally:
+            s.socket.close()
+
+    c.check(all(reaches_default(at, "/shop/") for at in (node, proxy)), "any path will do, as in version 0.3")
+    made(node, "shop")
+    for at in (node, proxy):
+        for path in ("/", "/v2", "/some/path", "/default", "/shop", "/shop/", "//shop?timeout=1m", "/database/shop/"):
+            c.check(reaches_default(at, path) == ("shop" not in path), "a WebSocket at " + path)
+        for name in ("db", "database"):
+            c.check(b"/databases/NAME/" in Base(at).ask("POST", "/db/query?%s=shop" % name, [READ]).body, "the warning about ?" + name)
+
+
+def proxy_reports_a_drop(c):
+    cluster = c.started(1, [])
+    proxy, root = rqproxy.started(c, cluster, "-probe-timeout", "3s"), Base(cluster.leader())
+    b = made(proxy, "shop")
+    b.json("PUT", "/db/changes")
+    s, feed = b.socket(), http.client.HTTPConnection(proxy.host, proxy.http_port, timeout=120)
+    s.hello()
+    write = {"type": "execute", "stmt": {"sql": WRITE}}
+    c.check("message" not in s.ask({"type": "open_stream"}, write)[1], "a write before the drop")
+    feed.request("GET", "/databases/shop/db/changes?from=%d" % touched(b))
+    changes = feed.getresponse()
+    changes.readline()
+    root.json("DELETE", "/databases/shop")
+    made(root.node, "shop").json("PUT", "/db/changes")
+    last = changes.read().splitlines()[-1]
+    c.check(json.loads(last)["code"] == "NO_DATABASE", "the change stream ends with the drop: %s" % last)
+    result = s.ask({"type": "open_stream", "stream_id": 2}, {**write, "stream_id": 2})[1]
+    c.check("dropped" in result.get("message", "") and b.values("SELECT count(*) FROM t") == [0], "a new stream of the old socket: %s" % result)
+    s.socket.close()
+    feed.close()
 
 
 def calls_of_libsql(c):
@@ -242,7 +322,8 @@ def transactions_leave_slots_for_other_databases(c):
     c.check(bases[-1].ask("POST", "/db/tx", ["SELECT 1"]).status < 300, "it begins one when another has ended")
 
 
-TESTS = [create_drop_and_restore, keys_and_permissions, forks, size_limits, transactions_are_limited_per_node,
+TESTS = [create_drop_and_restore, keys_and_permissions, forks, size_limits, acknowledged_queued_writes, socket_paths,
+         proxy_reports_a_drop, transactions_are_limited_per_node,
          transactions_leave_slots_for_other_databases, calls_of_libsql, through_the_proxy]
 
 if __name__ == "__main__":
