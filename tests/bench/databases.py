@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""Named databases against their targets, on one node. Takes under two minutes. Exits with 1 if a target is missed.
+
+costs.py checks the remaining target: the instruction budgets of the default database.
+"""
+
+import argparse
+import os
+import statistics
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../system"))
+from cluster_nodes import ask, document, wait_for
+from rqnode import Node, exit_on_sigterm
+
+PATIENCE = 300
+IDLE_SECONDS = 32       # An unused database is closed after 30 s.
+TABLE, INSERT, SELECT = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t(v) VALUES('fiona')", "SELECT v FROM t WHERE id = 1"
+HEAVY = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d) INSERT INTO t(v) SELECT sum(i) FROM n"
+
+
+def report(name, value, unit, target, more="", at_least=False):
+    is_met = value >= target if at_least else value <= target
+    print("%-52s %8.2f %-5s (target %s %g)%s %s" % (name, value, unit, "at least" if at_least else "at most", target, "" if is_met else " MISSED", more), flush=True)
+    return is_met
+
+
+def p99(values):
+    return sorted(values)[len(values) * 99 // 100]
+
+
+def milliseconds(call, *arguments):
+    begin = time.monotonic()
+    call(*arguments)
+    return (time.monotonic() - begin) * 1000
+
+
+class Client:
+    def __init__(self, node):
+        self.node, self.connection = node, node.client(PATIENCE)
+
+    def run(self, name, *statements, route="execute"):
+        return document(ask(self.node, "POST", "/databases/%s/db/%s?timeout=%ds" % (name, route, PATIENCE), list(statements), PATIENCE, self.connection))
+
+    def read(self, name):
+        self.run(name, SELECT, route="query")
+
+    def create(self, name):
+        """Includes the first write, because the files are made after the response to PUT."""
+        response = ask(self.node, "PUT", "/databases/" + name, None, PATIENCE, self.connection)
+        if response.status != 201:
+            raise SystemExit("PUT /databases/%s: %d %s" % (name, response.status, response.body))
+        self.run(name, TABLE, INSERT)
+
+
+def started(args, nodes, *flags):
+    nodes.append(Node(args.rqd, args.dir, list(flags)))
+    nodes[-1].start()
+    nodes[-1].wait_ready(PATIENCE)
+    return nodes[-1]
+
+
+def restart_seconds(node, name):
+    """From the start of the process to the first result."""
+    node.stop(PATIENCE)
+    begin = time.monotonic()
+    node.start()
+    wait_for("a read", PATIENCE, lambda: Client(node).run(name, SELECT, route="query"), 0.005)
+    return time.monotonic() - begin
+
+
+def measure_idle(args, nodes):
+    """A node with a tenth of the databases idles at the same time, for comparison."""
+    counts = args.databases // 10, args.databases
+    pair = [started(args, nodes) for _ in counts]
+    names = [["d%d" % i for i in range(count)] for count in counts]
+    creations = [[milliseconds(client.create, name) for name in own] for client, own in zip(map(Client, pair), names)]
+    yield report("create a database and write to it, median", statistics.median(creations[1]), "ms", 20, "p99 %.1f ms" % p99(creations[1]))
+    time.sleep(IDLE_SECONDS)
+    before = [node.cpu_seconds_exact() for node in pair]
+    time.sleep(5)
+    cpu = [(node.cpu_seconds_exact() - then) / 5 * 100 for node, then in zip(pair, before)]
+    memory = [node.pss_kib() / 1024 for node in pair]
+    yield report("%d idle databases: memory (PSS)" % counts[1], memory[1], "MiB", 150, "RSS %.0f MiB" % (pair[1].rss_kib() / 1024))
+    yield report("%d idle databases: CPU" % counts[1], cpu[1], "%", 0.5, "%d databases: %.2f %%" % (counts[0], cpu[0]))
+    client = Client(pair[1])
+    reads = [milliseconds(client.read, name) for name in names[1][::5]]
+    yield report("first read of a closed database, median", statistics.median(reads), "ms", 5, "p99 %.1f ms" % p99(reads))
+    restarts = [restart_seconds(node, own[-1]) for node, own in zip(pair, names)]
+    yield report("%d databases: restart" % counts[1], restarts[1], "s", 2)
+    for name, (few, many) in (("time to create all", map(sum, creations)), ("memory", memory), ("restart", restarts)):
+        yield report("%d compared with %d: %s" % (counts[1], counts[0], name), many / few, "times", 10)
+
+
+def prepared(args, nodes):
+    """A node with the databases a and b, and the rows that HEAVY counts in a second."""
+    client = Client(started(args, nodes, "-write-step-budget", str(10**12)))
+    for name in "ab":
+        client.create(name)
+    return client.node, 2_000_000 * 1000 / milliseconds(client.run, "a", HEAVY % 2_000_000)
+
+
+def writes(node, name, sql, is_over):
+    """The latency of each of one client's writes."""
+    client, times = Client(node), []
+    while not times or not is_over():
+        times.append(milliseconds(client.run, name, sql))
+    return times
+
+
+def after(seconds):
+    deadline = time.monotonic() + seconds
+    return lambda: time.monotonic() > deadline
+
+
+def measure_isolation(args, nodes):
+    node, rate = prepared(args, nodes)
+    alone = writes(node, "b", INSERT, after(args.seconds))
+    with ThreadPoolExecutor() as pool:
+        long_write = pool.submit(milliseconds, Client(node).run, "a", HEAVY % (rate * args.long_write))
+        during = writes(node, "b", INSERT, long_write.done)
+    yield report("p99 of writes to B during a %.0f s write to A" % (long_write.result() / 1000), p99(during) / p99(alone), "times", 3,
+                 "%.2f ms instead of %.2f ms; maximum %.1f ms" % (p99(during), p99(alone), max(during)))
+
+
+def measure_throughput(args, nodes):
+    node, rate = prepared(args, nodes)
+
+    def per_second(names):
+        """Four clients send writes of 20 ms."""
+        begin, is_over = time.monotonic(), after(args.seconds)
+        with ThreadPoolExecutor(len(names)) as pool:
+            count = sum(pool.map(lambda name: len(writes(node, name, HEAVY % (rate / 50), is_over)), names))
+        return count / (time.monotonic() - begin)
+    one, two = per_second("aaaa"), per_second("aabb")
+    yield report("CPU-heavy writes, two databases compared with one", two / one, "times", 1.5, "%.0f instead of %.0f per second" % (two, one), at_least=True)
+
+
+def main():
+    parts = {"idle": measure_idle, "isolation": measure_isolation, "throughput": measure_throughput}
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
+    parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
+    parser.add_argument("--only", choices=parts, action="append")
+    parser.add_argument("--databases", type=int, default=1000)
+    parser.add_argument("--seconds", type=float, default=4, help="of each load")
+    parser.add_argument("--long-write", type=float, default=30, metavar="SECONDS")
+    args = parser.parse_args()
+    exit_on_sigterm()
+    met = []
+    for name in args.only or parts:
+        nodes = []
+        try:
+            met += parts[name](args, nodes)
+        finally:
+            for node in nodes:
+                node.remove()
+    return 0 if all(met) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
