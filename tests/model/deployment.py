@@ -26,7 +26,7 @@ class Reply:
 
     def error(self):
         """Why the request was refused, or None."""
-        if self.status != 200:
+        if self.status not in (200, 201):
             return "%d %s" % (self.status, self.body.decode(errors="replace").strip()[:400])
         document = self.json()
         return document.get("error") or next((result["error"] for result in document.get("results", []) if "error" in result), None)
@@ -50,12 +50,6 @@ class Deployment:
         for node in nodes:
             node.wait_ready(PATIENCE)
         led(self.nodes, PATIENCE)
-
-    def switch_foreign_keys(self, node, on):
-        reply = self.request(node, "PUT" if on else "DELETE", "/db/foreign-keys")
-        if reply.error():
-            raise Fault("switch-keys: refused without cause", reply.error())
-        self.foreign_keys, self.switched = on, True
 
     def add_replica(self):
         """After a switch of foreign keys, its -fk differs from the other nodes'."""
@@ -117,11 +111,6 @@ class Deployment:
     def command(self, program, node, *words):
         return [os.path.join(os.path.dirname(self.rqd), program), "-H", node.host, "-p", str(node.http_port), *words]
 
-    def run(self, program, node, *words):
-        """The exit status, standard output and standard error of rqctl or rqsql."""
-        ran = subprocess.run(self.command(program, node, *words), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE, check=False, env={**os.environ, "TZ": "UTC"})
-        return ran.returncode, ran.stdout, ran.stderr
-
     def require_no_crash(self):
         for node in self.nodes:
             with open(node.log_path, "rb") as log:
@@ -143,7 +132,7 @@ class Pool:
 
     @staticmethod
     def kind(setup):
-        return setup.get("nodes", 1), bool(setup.get("fk")), bool(setup.get("short_memory"))
+        return setup.get("nodes", 1), bool(setup.get("fk")), bool(setup.get("short_memory")), bool(setup.get("databases"))
 
     def take(self, setup):
         return self.idle.pop(self.kind(setup), None) or Deployment(self.rqd, self.directory, setup)

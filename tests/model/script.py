@@ -11,12 +11,13 @@ from cluster_nodes import Refused
 from content import Fault
 from rqnode import HttpFailure, NodeError
 from steps import ACTIONS, GENERATORS
-from trial import Trial, Unsound
+from steps.databases import new_database, purge_all
+from trial import DEFAULT, Unsound, World
 
 Result = namedtuple("Result", "setup steps counts fault")
 # The share of seeds that have each feature. The costly ones are rare.
 FEATURES = {"fk": 0.4, "migrations": 0.7, "branches": 0.45, "loads": 0.35, "backups": 0.15, "sessions": 0.15, "stream": 0.3, "timed": 0.1, "clients": 0.1,
-            "mirror": 0.06, "restarts": 0.05, "nodes": 0.05, "short_memory": 0.03, "sizes": 0.03, "switches": 0.25}
+            "mirror": 0.06, "restarts": 0.05, "nodes": 0.05, "short_memory": 0.03, "sizes": 0.03, "switches": 0.25, "databases": 0.25}
 # Faults after which a deployment is not used again.
 FATAL = ("no response", "a service crashes", "a node fails", "fills the disk", "server error", "restart")
 
@@ -34,8 +35,7 @@ def draw_setup(rng, forced, limits):
     return setup
 
 
-def generated_steps(rng, trial, omitted):
-    """Each step is drawn after the one before has run, because it depends on the state."""
+def first_tables(rng, trial):
     for _ in range(rng.randint(1, 3)):
         known = set(trial.model.tables)
         yield {"do": "write", "sql": [generate_sql.create_table(rng, trial.model)]}
@@ -43,17 +43,33 @@ def generated_steps(rng, trial, omitted):
             yield {"do": "write", "sql": [generate_sql.Writer(rng, trial.model, trial.model.tables[serial]).populate()]}
     if trial.setup.get("short_memory"):
         yield {"do": "write", "sql": ['CREATE TABLE "filler"("body" TEXT)']}
-    usable = [(generate, weight) for generate, weight, needs in GENERATORS if needs is None or trial.setup.get(needs)]
-    length = rng.randint(12, 20) if trial.setup.get("sizes") else rng.randint(25, 45)
-    while len(trial.steps) < length:
-        drawn = rng.choices(*zip(*usable))[0](rng, trial) or []
-        for step in drawn if isinstance(drawn, list) else [drawn]:
-            nodes = len(trial.deployment.nodes)
+
+
+def generated_steps(rng, world, omitted):
+    """Each step is drawn after the one before has run, because it depends on the state."""
+    usable = [(generate, weight) for generate, weight, needs in GENERATORS if needs is None or world.setup.get(needs)]
+    length = rng.randint(12, 20) if world.setup.get("sizes") else rng.randint(25, 45) + 15 * bool(world.setup.get("databases"))
+    trial = world.live[DEFAULT]
+    while len(world.steps) < length:
+        if trial not in world.live.values() or rng.random() < 0.3:
+            trial = rng.choice(list(world.live.values()))
+        if len(trial.history) == 1 and not trial.model.tables:
+            drawn = first_tables(rng, trial)
+        elif world.setup.get("databases") and len(world.trials()) == 1 and rng.random() < 0.5:
+            drawn = new_database(rng, trial)
+        else:
+            drawn = rng.choices(*zip(*usable))[0](rng, trial) or []
+        for step in [drawn] if isinstance(drawn, dict) else drawn:
+            nodes = len(world.deployment.nodes)
             if step["do"] not in omitted:
-                yield {**step, "node": rng.randrange(nodes)} if nodes > 1 else step
+                yield {**({"in": trial.name} if trial.number else {}), **step, **({"node": rng.randrange(nodes)} if nodes > 1 else {})}
 
 
-def perform(trial, step):
+def perform(world, step):
+    trial = world.live.get(step.get("in", DEFAULT))
+    if not trial:       # Shrinking has removed the step that created it.
+        world.steps.append(step)
+        return
     # Blames a wrong write on the write, and waits until a follower has applied the requests that the step refers to.
     if step["do"] != "write" and (not trial.verified or len(trial.deployment.nodes) > 1):
         trial.verify("write", trial.node(step))
@@ -62,24 +78,26 @@ def perform(trial, step):
         time.sleep(0.003)
         trial.began = time.time()
         time.sleep(0.003)
-    trial.counts[step["do"], ACTIONS[step["do"]](trial, step)] += 1
+    world.counts[step["do"], ACTIONS[step["do"]](trial, step)] += 1
+    world.verify_others(step, trial)
 
 
 def run(pool, setup, steps_of, verbose=False):
-    """steps_of(trial) yields the steps. Raises Unsound."""
+    """steps_of(world) yields the steps. Raises Unsound."""
     deployment = pool.take(setup)
-    trial, fault, healthy = Trial(deployment, setup, pool.directory), None, False
+    world, fault, healthy = World(deployment, setup, pool.directory), None, False
     try:
-        with trial.cleanup:
+        with world.cleanup:
             try:
-                trial.begin()
-                for step in steps_of(trial):
-                    step = {"id": len(trial.steps) + 1, **step}
+                purge_all(world)
+                world.live[DEFAULT].begin()
+                for step in steps_of(world):
+                    step = {"id": len(world.steps) + 1, **step}
                     if verbose:
                         print(json.dumps(step, ensure_ascii=False), flush=True)
-                    perform(trial, step)
+                    perform(world, step)
                 for node in deployment.nodes:
-                    trial.verify("write", node)
+                    world.verify("write", node)
                 deployment.require_no_crash()
             except Fault as e:
                 fault = e
@@ -92,16 +110,16 @@ def run(pool, setup, steps_of, verbose=False):
     finally:
         deployment.reusable &= healthy and not setup.get("sizes")
         pool.give_back(setup, deployment)
-    return Result(setup, trial.steps, trial.counts, fault)
+    return Result(setup, world.steps, world.counts, fault)
 
 
 def run_seed(pool, seed, forced=(), omitted=(), limits=False, verbose=False):
     rng = random.Random(seed)
-    return run(pool, draw_setup(rng, forced, limits), lambda trial: generated_steps(rng, trial, omitted), verbose)
+    return run(pool, draw_setup(rng, forced, limits), lambda world: generated_steps(rng, world, omitted), verbose)
 
 
 def replay(pool, setup, steps, verbose=False):
-    return run(pool, setup, lambda trial: steps, verbose)
+    return run(pool, setup, lambda world: steps, verbose)
 
 
 def text_of(setup, steps):

@@ -1,18 +1,22 @@
-"""One run of a script: the model, the deployment, and the history of what both have done."""
+"""One run of a script: for each database, its model and the history of what the model and the product have done."""
 
 import contextlib
+import os
 import sqlite3
+import subprocess
 import tempfile
 import time
 from collections import Counter, namedtuple
 
 import content
 from content import Fault
+from deployment import PATIENCE
 from model import Model
 
 # A step that wrote. first, last: its log indexes. began: a time before it. model, begin, end: its part of a timeline.
 # content, image, bookmark: the model after it. kind: "rows", "schema", "vacuum", "reload", or "opaque" if the model didn't run it.
 Entry = namedtuple("Entry", "id kind first last began model begin end content image bookmark")
+DEFAULT = "default"
 
 
 class Unsound(Exception):
@@ -25,22 +29,55 @@ def empty_image():
     return db.serialize()
 
 
-class Trial:
+class World:
+    """What the databases of a script share."""
+
     def __init__(self, deployment, setup, directory):
         self.deployment, self.setup = deployment, setup
         self.cleanup = contextlib.ExitStack()
         self.directory = self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="rqtest-", dir=directory))
-        self.model = Model(bool(setup.get("fk")))
         self.steps = []                 # The script so far.
-        self.history = []
         self.counts = Counter()         # {(step, outcome): how often}
-        self.index = 0                  # The last log index that is known to be applied.
+        self.backups = {}
+        self.live = {DEFAULT: Trial(self, DEFAULT, 0, Model(bool(setup.get("fk"))))}
+        self.dropped = {}               # {the id of the step that dropped it: Trial}
+
+    def trials(self):
+        return [*self.live.values(), *self.dropped.values()]
+
+    def verify(self, what, node=None):
+        for trial in self.live.values():
+            trial.verify(what, node)
+
+    def verify_others(self, step, written):
+        for trial in self.live.values():
+            if trial is not written:
+                trial.verify("%s changes another database" % step["do"], trial.node(step))
+                trial.foreign_index = trial.index
+
+    def keep_from(self, node):
+        """The node may lack the changes and past states of all that has happened so far."""
+        index = max(trial.index for trial in self.trials()) + 1
+        for trial in self.trials():
+            trial.kept_from[node] = index
+
+
+class Trial:
+    """One database."""
+
+    def __init__(self, world, name, number, model):
+        self.world, self.name, self.number, self.model = world, name, number, model
+        self.deployment, self.setup, self.cleanup, self.steps, self.backups = world.deployment, world.setup, world.cleanup, world.steps, world.backups
+        self.directory = tempfile.mkdtemp(prefix=os.path.basename(world.directory), dir=world.directory)
+        self.base = "/databases/" + name if number else ""
+        self.history = []
+        self.index = number             # The last log index that is known to be applied.
+        self.foreign_index = 0          # The entries after its last step and up to this index belong to other databases.
         self.verified = False           # The product's content was compared after the last write.
         self.began = time.time()
         self.session = None             # The text of the session at the first node.
         self.branch = None
         self.mirror = None
-        self.backups = {}
         self.kept_from = {}             # {node: the index before which it may lack changes and past states}
         self.killed_at = 0              # Past states up to this index may have been lost in a crash.
         self.identity_known_from = 0    # Before this index, the oracle couldn't tell equal rows apart.
@@ -49,7 +86,7 @@ class Trial:
         node = self.node()
         self.require_done("setup", self.request(node, "PUT" if self.setup.get("stream") else "DELETE", "/db/changes"), parse=False)
         if self.deployment.foreign_keys != self.model.foreign_keys:     # An earlier script has switched them.
-            self.deployment.switch_foreign_keys(node, self.model.foreign_keys)
+            self.switch_foreign_keys(node, self.model.foreign_keys)
         self.require_done("setup", self.request(node, "POST", "/db/load", empty_image()))
         self.record({"id": 0}, "reload")
 
@@ -57,8 +94,23 @@ class Trial:
         nodes = self.deployment.nodes
         return nodes[(step or {}).get("node", 0) % len(nodes)]
 
-    def request(self, *arguments, **parameters):
-        return self.deployment.request(*arguments, **parameters)
+    def request(self, node, method, path, *arguments, **parameters):
+        """The routes of a database get its base URL. The path of a session has it already."""
+        return self.deployment.request(node, method, self.base + path if path.startswith("/db/") or path == "/session" else path, *arguments, **parameters)
+
+    def command(self, program, node, *words):
+        is_local = words[:2] == ("mirror", "wait")      # It reads only the file, and refuses --database.
+        return self.deployment.command(program, node, *(["--database", self.name] if self.number and not is_local else []), *words)
+
+    def run(self, program, node, *words):
+        """The exit status, standard output and standard error of rqctl or rqsql."""
+        ran = subprocess.run(self.command(program, node, *words), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE, check=False, env={**os.environ, "TZ": "UTC"})
+        return ran.returncode, ran.stdout, ran.stderr
+
+    def switch_foreign_keys(self, node, on):
+        self.require_done("switch-keys", self.request(node, "PUT" if on else "DELETE", "/db/foreign-keys"))
+        if not self.number:
+            self.deployment.foreign_keys, self.deployment.switched = on, True
 
     @staticmethod
     def require_done(what, reply, parse=True):
@@ -88,7 +140,7 @@ class Trial:
         if indexes is None:
             content.require_same(step.get("do", "setup"), expected, actual or self.observe())
         self.verified = indexes is None
-        first, self.index = indexes or (last.last + 1 if last else self.index, self.index)
+        first, self.index = indexes or (max(last.last, self.foreign_index) + 1 if last else self.index, self.index)
         begin = last.end if last and last.model is self.model else 0
         self.history.append(Entry(step["id"], kind, first, self.index, self.began, self.model, begin, len(self.model.timeline) - 1, expected, self.model.image(), self.model.bookmark()))
 

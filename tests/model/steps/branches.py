@@ -11,6 +11,7 @@ from oracle import Plan
 from steps import action, generator
 from steps.undo import adopt, recent
 from steps.writes import compare_results, send
+from trial import DEFAULT
 
 
 class Branch:
@@ -139,5 +140,5 @@ def branch_step(rng, trial):
 
 @generator(2, needs="branches")
 def same_write_on_both_sides(rng, trial):
-    last = next((step for step in reversed(trial.steps) if step["do"] == "branch-write"), None)
+    last = next((step for step in reversed(trial.steps) if step["do"] == "branch-write" and step.get("in", DEFAULT) == trial.name), None)
     return {"do": "write", "sql": last["sql"]} if last and trial.branch and not trial.branch.applied and not trial.branch.migrated else None

@@ -22,7 +22,7 @@ def shell(trial, lines, *options):
     path = trial.directory + "/script.sql"
     with open(path, "w", encoding="utf-8") as file:
         file.writelines(line + ("\n" if line.startswith(".") else ";\n") for line in lines)
-    return trial.deployment.run("rqsql", trial.node(), "-list", "-noheader", "-bail", "-f", path, *options)
+    return trial.run("rqsql", trial.node(), "-list", "-noheader", "-bail", "-f", path, *options)
 
 
 @action("shell-import", often_refused=True)
@@ -122,6 +122,11 @@ def mistake(trial, step):
     node, statements = trial.node(), step["sql"]
     if "parameters" in step:
         reply = trial.request(node, "POST", "/db/request", statements, typed=True, **step["parameters"])
+        if trial.number:        # A base URL refuses it instead.
+            trial.verify("refused mistake")
+            if reply.status != 400:
+                raise Fault("mistake: not refused", reply.error() or "success")
+            return "exact"
         compare_results("mistake", statements, trial.model.request(statements), reply)
     else:
         key = {"Idempotency-Key": "%s-%d" % (trial.directory.rpartition("/")[2], step["id"])}

@@ -34,7 +34,7 @@ def check_keys(trial, step):
 @action("switch-keys")
 def switch_keys(trial, step):
     """on: whether they are enforced afterwards. An open branch follows the database."""
-    trial.deployment.switch_foreign_keys(trial.node(step), step["on"])
+    trial.switch_foreign_keys(trial.node(step), step["on"])
     trial.model.foreign_keys = step["on"]
     if trial.branch:
         trial.branch.model.foreign_keys = step["on"]

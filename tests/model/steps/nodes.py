@@ -6,11 +6,12 @@ from deployment import PATIENCE
 from steps import action, generator
 
 
-def lose_memory(trial, killed):
-    trial.end_session()
-    trial.branch_may_end()
-    if killed:
-        trial.killed_at = trial.index
+def lose_memory(world, killed):
+    for trial in world.trials():
+        trial.end_session()
+        trial.branch_may_end()
+        if killed:
+            trial.killed_at = trial.index
 
 
 @action("restart")
@@ -21,7 +22,7 @@ def restart(trial, step):
         node.kill_tree()
     elif (status := node.stop(PATIENCE)) != 0:
         raise Fault("restart: the node doesn't stop cleanly", "exit status %s" % status)
-    lose_memory(trial, step.get("kill"))
+    lose_memory(trial.world, step.get("kill"))
     trial.deployment.start([node])
     trial.verify("restart", node)
     return "exact"
@@ -40,10 +41,10 @@ def failover(trial, step):
     nodes = trial.deployment.nodes
     leader = led(nodes, PATIENCE)
     leader.kill_tree()
-    lose_memory(trial, True)
-    trial.verify("failover", led([node for node in nodes if node is not leader], PATIENCE))
+    lose_memory(trial.world, True)
+    trial.world.verify("failover", led([node for node in nodes if node is not leader], PATIENCE))
     trial.deployment.start([leader])
-    trial.verify("failover", leader)
+    trial.world.verify("failover", leader)
     return "exact"
 
 
@@ -68,7 +69,8 @@ def overflow(trial, step):
         return "skipped"
     write_filler(trial)
     trial.record(step, "rows")
-    trial.kept_from.update((node, trial.index + 1) for node in trial.deployment.nodes)
+    for node in trial.deployment.nodes:
+        trial.world.keep_from(node)
     return "exact"
 
 
@@ -85,7 +87,8 @@ def join(trial, step):
     wait_for("a truncated log", PATIENCE, truncated, 0.05)
     node = trial.deployment.add_replica()
     trial.record(step, "rows", actual=trial.observe(node))
-    trial.kept_from[node] = trial.index + 1
+    trial.world.verify("join", node)
+    trial.world.keep_from(node)
     return "exact"
 
 

@@ -107,13 +107,13 @@ def stop_mirror(process):
 @action("mirror")
 def mirror(trial, step):
     """Starts a mirror, which then follows the rest of the script, or waits for it. once: updates another file with --once."""
-    deployment, node = trial.deployment, trial.node()
+    node = trial.node()
     path = trial.directory + ("/once.db" if step.get("once") else "/mirror.db")
     if not step.get("once") and not trial.mirror:
-        trial.mirror = subprocess.Popen(deployment.command("rqctl", node, "mirror", path), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        trial.mirror = subprocess.Popen(trial.command("rqctl", node, "mirror", path), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         trial.cleanup.callback(stop_mirror, trial.mirror)
-        wait_for("the mirror's first copy", PATIENCE, lambda: deployment.run("rqctl", node, "mirror", "wait", path, "1")[0] == 0, 0.05)
-    status, _, errors = deployment.run("rqctl", node, "mirror", *(["--once", path] if step.get("once") else ["wait", path, str(trial.history[-1].last)]))
+        wait_for("the mirror's first copy", PATIENCE, lambda: trial.run("rqctl", node, "mirror", "wait", path, "1")[0] == 0, 0.05)
+    status, _, errors = trial.run("rqctl", node, "mirror", *(["--once", path] if step.get("once") else ["wait", path, str(trial.history[-1].last)]))
     if status:
         raise Fault("mirror: fails", errors.strip())
     file = sqlite3.connect("file:%s?mode=ro" % path, PATIENCE, uri=True)

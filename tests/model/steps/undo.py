@@ -124,7 +124,7 @@ def undo(trial, step):
         if any(entry.kind in ("schema", "opaque") for entry in trial.history if entry.first >= first.first):
             return "skipped"
         since = datetime.datetime.fromtimestamp(first.began, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-        status, output, errors = trial.deployment.run("rqctl", node, "undo", "--yes", "--from", since, *(["--table", ",".join(names)] if names else []))
+        status, output, errors = trial.run("rqctl", node, "undo", "--yes", "--from", since, *(["--table", ",".join(names)] if names else []))
         named = rows_named_by_rqctl(output)
         return judge(trial, step, first, last, only, errors if status and not named else None, named)
     reply = trial.deployment.bounded("undo", node, lambda: trial.request(node, "POST", "/db/undo", from_=first.first, to=last.last, tables=names and ",".join(names)))
@@ -192,7 +192,7 @@ def undo_drop(trial, step):
         return "skipped"        # The table was back, and has been dropped again.
     if any(serial in trial.model.tables and trial.model.serial_of(table.name) is None for serial, table in losses(entry).items()):
         return "skipped"        # The table was renamed since, so its old state may come back next to it.
-    status, output, errors = trial.deployment.run("rqctl", trial.node(step), "undo", "--yes", str(entry.first))
+    status, output, errors = trial.run("rqctl", trial.node(step), "undo", "--yes", str(entry.first))
     said, actual, old = output + errors, trial.observe(), content.opened(before.image)
     revived = False
     for serial, table in losses(entry).items():
