@@ -9,7 +9,10 @@
 #include "log/log_fields.h"
 #include "snapshot/snapshot_out.h"
 
-enum { RECHECK_US = 60 * 1000 * 1000 }; /* how long a disputed database stays so without another comparison */
+enum {
+        RECHECK_US = 60 * 1000 * 1000, /* how long a disputed database stays so without another comparison */
+        ABSENCE_US = 60 * 1000 * 1000, /* how long a comparison or its result is kept for a disconnected receiver */
+};
 
 typedef enum check_state {
         CHECK_NONE,
@@ -24,6 +27,8 @@ struct source_check {
         raft_term term;
         uint64_t disputed_us;
         uint64_t compared_ids; /* survey.current_ids when the last comparison began */
+        raft_id receiver;      /* the last survey.receiver, and when it was last connected */
+        uint64_t receiver_us;
 };
 
 /* The other members that have a store. */
@@ -114,6 +119,14 @@ static bool has_other_database(const consensus *c, const membership *m) {
         return false;
 }
 
+/* Whether the check is kept although no receiver is connected. If each reconnect restarted it, a comparison that takes
+ * longer than the receiver's connections last would never end. */
+static bool awaits_receiver(const consensus *c) {
+        const source_check *s = c->source_check;
+        return s->state != CHECK_NONE && s->state != CHECK_DISPUTED &&
+               snapshot_sends_is_needed(c->sends, s->receiver) && rq_clock_mono_us() - s->receiver_us < ABSENCE_US;
+}
+
 static check_state next_state(consensus *c, const membership *m) {
         source_check *s = c->source_check;
         const survey found = survey_members(c, m);
@@ -126,7 +139,9 @@ static check_state next_state(consensus *c, const membership *m) {
                         return CHECK_DISPUTED;
         }
         if (found.receiver == NULL)
-                return CHECK_NONE;
+                return awaits_receiver(c) ? s->state : CHECK_NONE;
+        s->receiver = membership_raft_id(&found.receiver->disk_uuid);
+        s->receiver_us = rq_clock_mono_us();
         if (s->state == CHECK_PASSED || s->state == CHECK_UNVERIFIED)
                 return s->state;
         if (!can_compare && !has_other_database(c, m))

@@ -149,6 +149,10 @@ static void on_answer(void *arg, rq_err err, const peer_addresses *addresses) {
 
 /* Begins to connect. Names are resolved each time: an address may have moved. */
 static void begin(peer_dial *dial) {
+        if (!dial->handlers->may_connect(dial->owner)) {
+                back_off(dial, false);
+                return;
+        }
         if (peer_resolve_literal(dial->host, dial->port, &dial->addresses)) {
                 try_addresses(dial);
                 return;

@@ -21,6 +21,8 @@ typedef struct peer_dial_handlers {
         /* The dial goes on by itself. problem: static text. refused: the machine is there, but
          * nobody listens. */
         void (*on_failed)(void *owner, const char *problem, bool refused);
+        /* Asked before each attempt. false: the attempt is skipped, and it is asked again after the back-off. */
+        bool (*may_connect)(void *owner);
 } peer_dial_handlers;
 
 /* address: host:port, copied. The new dial rests. Errors: RQ_EINVAL (address), RQ_ENOMEM. */

@@ -14,6 +14,8 @@ enum {
         NUDGE_INTERVAL_US   = 500000, /* otherwise two nodes that refuse each other would do nothing else */
 };
 
+static const char address_taken[] = "another node, or one with an empty folder, answers at its address";
+
 static bool is_same(const peer_hello *hello, const peer_hello *self) {
         return strcmp(hello->raft_addr, self->raft_addr) == 0 && strcmp(hello->node_id, self->node_id) == 0;
 }
@@ -152,7 +154,7 @@ static rq_err on_hello(void *owner, peer_link *link, const peer_hello *hello) {
         if (r->id == 0)
                 return meet_seed(out, hello);
         if (!rq_uuid_equal(&hello->disk_uuid, &r->disk_uuid)) {
-                r->problem = "another node, or one with an empty folder, answers at its address";
+                r->problem = address_taken;
                 if (rq_log_allowed(&p->limit_foreign, &more))
                         rq_log_event(LOG_WARNING, RQ_MSG_NODE_FOREIGN,
                                      "At %s node \"%s\" was expected, but a node \"%s\" with another disk uuid "
@@ -354,8 +356,24 @@ static void on_dial_failed(void *owner, const char *problem, bool refused) {
         peers_touch(out->p, false);
 }
 
+/* A member is not dialled while another one is connected at its address, as when a new disk replaces it. HELLO doesn't
+ * name the node that it is meant for, so the other member would close its working connection in favor of this one. */
+static bool may_connect(void *owner) {
+        const outbound *out = owner;
+        remote *r = out->remote;
+        for (size_t i = 0; r->id != 0 && i < out->p->member_count; i++) {
+                const remote *other = out->p->members[i];
+                if (other->id != r->id && other->up && strcmp(other->address, r->address) == 0) {
+                        r->problem = address_taken;
+                        r->refused_us = 0;
+                        return false;
+                }
+        }
+        return true;
+}
+
 rq_err peers_out_begin(peers *p, remote *r, peer_class class, outbound *out) {
-        static const peer_dial_handlers handlers = { on_connected, on_dial_failed };
+        static const peer_dial_handlers handlers = { on_connected, on_dial_failed, may_connect };
         *out = (outbound) { .p = p, .remote = r, .class = class };
         rq_err err = peer_dial_new(p->o.loop, p->resolver, r->address, &handlers, out, &out->dial);
         if (err >= 0)

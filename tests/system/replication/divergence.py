@@ -21,6 +21,7 @@ from rqnode import HttpFailure
 from replication.snapshots import Case, Load, fill, first_index, last_index, leave_behind
 
 LONG = 60.0
+COMPARING = "Comparing the database with other nodes"
 EXTENSION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../unit/store/extension/rot13.c")
 
 
@@ -271,6 +272,42 @@ def a_disputed_database_is_not_copied(c):
         c.nodes.clear()
 
 
+def during_a_slow_comparison(c, wipe, meanwhile):
+    """n3 returns with a new disk at its old address. The comparison waits for n2's stopped store, about 8 s."""
+    cluster = leader, slow, receiver = c.cluster()
+    make_leader(leader)
+    receiver.stop()
+    leave_behind(c, [leader], last_index(leader))
+    wipe(receiver)
+    held = processes(slow, "rq-store")
+    signal_all(held, signal.SIGSTOP)
+    try:
+        receiver.start()
+        wait_for("the comparison", LONG, lambda: COMPARING in leader.log(), 0.05)
+        meanwhile(leader, receiver)
+        wait_for("its end", LONG, lambda: "Sending a snapshot" in leader.log() or leader.log().count(COMPARING) > 2, 0.1)
+    finally:
+        signal_all(held, signal.SIGCONT)
+    during = leader.log().split(COMPARING, 1)[1].split("Sending a snapshot")[0]
+    c.need(COMPARING not in during, "the comparison was restarted")
+    receiver.wait_ready(LONG)
+    c.same_everywhere(cluster)
+    return during
+
+
+def a_replaced_node_stays_connected_during_a_slow_comparison(c):
+    during = during_a_slow_comparison(c, lambda node: shutil.rmtree(node.data_dir), lambda leader, receiver: None)
+    c.check(during.count('Lost node "n3"') <= 1, "calls to the old disk broke the connection: %s" % during)  # one may be under way
+
+
+def a_slow_comparison_survives_a_restart_of_the_rebuilt_node(c):
+    def restart(_, receiver):
+        receiver.kill_tree()
+        receiver.start()
+    during_a_slow_comparison(
+        c, lambda node: subprocess.run([c.args.rqd, "recover", "--rebuild", node.data_dir], capture_output=True, check=True), restart)
+
+
 def copy_of(node, about=None):
     return status_nodes(node)[(about or node).node_id].get("unverified_copy_of")
 
@@ -428,6 +465,7 @@ def nothing_else_looks_like_it(c):
 
 TESTS = [noticed_and_seeded_anew, what_no_write_meets, it_differs_again, a_leader_that_is_wrong, without_a_majority,
          a_disputed_database_is_not_copied, unverified_copies_outvote_nobody, an_unverified_copy_gets_its_vote,
+         a_replaced_node_stays_connected_during_a_slow_comparison, a_slow_comparison_survives_a_restart_of_the_rebuilt_node,
          with_other_extensions_it_is_told_only, nothing_else_looks_like_it]
 
 
