@@ -375,6 +375,7 @@ def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", help="where packages and programs are kept (default: build/languages, build/setups)")
     parser.add_argument("--setups", action="store_true", help="the examples of ORMs and migration tools, and those for production, in place of the others")
+    parser.add_argument("--without", action="append", default=[], help="leave out the tests of this language, such as rust")
     args = parser.parse_args()
     # Both may run at the same time, and one folder has one program's packages.
     args.work = os.path.abspath(args.work or os.path.join(cases.ROOT, "build", "setups" if args.setups else "languages"))
@@ -384,6 +385,7 @@ def main():
                   python_with_an_authority, drizzle_kit)
     else:
         tests += javascript_behind_a_load_balancer, *connections.TESTS, clients_through_the_proxy
+    tests = [test for test in tests if test.__name__.removeprefix("connection_of_") not in args.without]
 
     def skip(test):
         if test is clients_through_the_proxy:
