@@ -14,6 +14,7 @@
 #include "base/health.h"
 #include "compare/comparison.h"
 #include "compare/divergence.h"
+#include "compare/source_check.h"
 #include "feed.h"
 #include "json/json_figures.h"
 #include "membership/apart.h"
@@ -206,6 +207,8 @@ static json_t *progress_list(const consensus *c) {
                                            number(now_us - (p.contact_us != 0 ? p.contact_us : p.since_us)));
                 if (peers_view_of(c->peers, id, &view) && !view.up && view.refused)
                         (void) json_object_set_new(o, "refused", json_true());
+                if (source_check_delays(c, id))
+                        (void) json_object_set_new(o, "waits_for_comparison", json_true());
                 uint64_t offset, bytes;
                 if (snapshot_sends_view(c->sends, id, &offset, &bytes)) {
                         (void) json_object_set_new(o, "snapshot_sent_bytes", number(offset));

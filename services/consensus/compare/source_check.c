@@ -159,6 +159,11 @@ static check_state next_state(consensus *c, const membership *m) {
         return conclude(c, found.receiver);
 }
 
+bool source_check_delays(const consensus *c, raft_id id) {
+        return c->source_check->state == CHECK_RUNNING && peers_is_up(c->peers, id) &&
+               snapshot_sends_is_needed(c->sends, id);
+}
+
 void source_check_turn(consensus *c) {
         source_check *s = c->source_check;
         const raft *r = driver_raft(c->driver);

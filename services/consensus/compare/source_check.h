@@ -13,4 +13,7 @@ source_check *source_check_new(void); /* NULL: out of memory. Freed with free() 
 /* Sets c->snapshots_held and c->snapshots_unverified. To be called before snapshot_sends_turn(). */
 void source_check_turn(consensus *c);
 
+/* Whether this member is connected, and its snapshot waits for the comparison. */
+bool source_check_delays(const consensus *c, raft_id id);
+
 #endif

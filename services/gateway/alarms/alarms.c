@@ -243,14 +243,47 @@ static int certificate_misfit(const alarm_facts *f, char text[static ALARM_TEXT_
         return has_others ? RQ_HEALTH_CRITICAL : RQ_HEALTH_WARNING;
 }
 
+static bool is_away(const json_t *peer) {
+        const json_t *contact = json_object_get(peer, "contact_us");
+        return contact == NULL || json_integer_value(contact) >= AWAY_US;
+}
+
+/* A lost disk stays a member until its replacement, which has the same node ID, has caught up. NULL: this member has no
+ * replacement that the leader reaches. */
+static const json_t *replacement_of(const json_t *progress, const json_t *lost) {
+        json_t *peer;
+        size_t i;
+        json_array_foreach(progress, i, peer)
+                if (!is_away(peer) && json_equal(json_object_get(peer, "id"), json_object_get(lost, "id")))
+                        return peer;
+        return NULL;
+}
+
+static int member_rebuilding(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        json_t *progress = json_find(f->consensus, "raft.progress"), *peer;
+        size_t i;
+        json_array_foreach(progress, i, peer) {
+                const json_t *next = is_away(peer) ? replacement_of(progress, peer) : NULL;
+                const char *id = json_string_value(json_object_get(next, "id")), *phase = "it has not caught up yet";
+                if (id == NULL)
+                        continue;
+                if (json_is_true(json_object_get(next, "waits_for_comparison")))
+                        phase = "its snapshot waits until the leader has compared its data with the other nodes";
+                else if (json_object_get(next, "snapshot_bytes") != NULL)
+                        phase = "it is receiving a snapshot";
+                (void) snprintf(text, ALARM_TEXT_BYTES, "%.100s is being rebuilt: %s", id, phase);
+                return RQ_HEALTH_CRITICAL;
+        }
+        return f->consensus == NULL ? UNKNOWN : RQ_HEALTH_OK;
+}
+
 /* The leader knows it. */
 static int member_away(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
         json_t *progress = json_find(f->consensus, "raft.progress"), *peer;
         size_t i, used = 0, refused = 0, away = 0;
         json_array_foreach(progress, i, peer) {
-                const json_t *contact = json_object_get(peer, "contact_us");
                 const char *id = json_string_value(json_object_get(peer, "id"));
-                if ((contact != NULL && json_integer_value(contact) < AWAY_US) || id == NULL ||
+                if (!is_away(peer) || id == NULL || replacement_of(progress, peer) != NULL ||
                     used > ALARM_TEXT_BYTES / 2)
                         continue;
                 used += (size_t) snprintf(text + used, ALARM_TEXT_BYTES - used, "%s%.100s", used > 0 ? ", " : "", id);
@@ -340,6 +373,10 @@ static const row rows[] = {
           "run rqd doctor on that machine to find the cause, such as a missing data disk. If it is permanently lost, "
           "run rqctl node remove",
           .judge = member_away, .of_cluster = true },
+        { "member_rebuilding", "a member has a new data directory, and has not caught up yet",
+          "keep the other nodes running, and wait. If it makes no progress, see journalctl -t rq-consensus on the "
+          "leader",
+          .judge = member_rebuilding, .of_cluster = true },
         { "service_down", "a service is not responding", "see journalctl -t rq-consensus -t rq-store",
           .judge = service_down },
         { "no_cluster", "this node has not joined a cluster yet",

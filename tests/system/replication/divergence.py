@@ -296,7 +296,11 @@ def during_a_slow_comparison(c, wipe, meanwhile):
 
 
 def a_replaced_node_stays_connected_during_a_slow_comparison(c):
-    during = during_a_slow_comparison(c, lambda node: shutil.rmtree(node.data_dir), lambda leader, receiver: None)
+    def look(leader, _):
+        progress = json.loads(ask(leader, "GET", "/status?key=store.raft.progress").body)
+        waiting = [p["id"] for p in progress if p.get("waits_for_comparison")]
+        c.check(waiting == ["n3"] or "Sending a snapshot" in leader.log(), "the leader reports who waits: %s" % progress)
+    during = during_a_slow_comparison(c, lambda node: shutil.rmtree(node.data_dir), look)
     c.check(during.count('Lost node "n3"') <= 1, "calls to the old disk broke the connection: %s" % during)  # one may be under way
 
 

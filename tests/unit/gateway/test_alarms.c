@@ -120,6 +120,18 @@ static void a_machine_whose_node_does_not_run(void **state) {
                "n2 cannot be reached by the leader: the machine is up, but the node is not running");
 }
 
+static void a_node_whose_disk_is_replaced(void **state) {
+        (void) state;
+        judged j = judge("{\"raft\":{\"progress\":[{\"id\":\"n3\"},{\"id\":\"n3\",\"contact_us\":9,"
+                         "\"snapshot_bytes\":1}]}}", NULL, NULL, (alarm_facts) { .ready = true });
+        expect(&j, 0, "member_rebuilding", RQ_HEALTH_CRITICAL, "n3 is being rebuilt: it is receiving a snapshot");
+        assert_int_equal(j.raised, 1);
+        j = judge("{\"raft\":{\"progress\":[{\"id\":\"n3\"},{\"id\":\"n3\"}]}}", NULL, NULL,
+                  (alarm_facts) { .ready = true });
+        assert_string_equal(j.list[0].name, "member_away");
+        assert_int_equal(j.raised, 1);
+}
+
 /* A node itself reports each fault that rqd doctor calls critical. */
 static void what_the_doctor_finds(void **state) {
         (void) state;
@@ -217,6 +229,7 @@ int main(void) {
                 cmocka_unit_test(clocks_that_nobody_can_judge),
                 cmocka_unit_test(members),
                 cmocka_unit_test(a_machine_whose_node_does_not_run),
+                cmocka_unit_test(a_node_whose_disk_is_replaced),
                 cmocka_unit_test(what_the_doctor_finds),
                 cmocka_unit_test(authorities_and_addresses),
                 cmocka_unit_test(of_all_members),
