@@ -219,6 +219,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/readyz", RQ_MAY_READY }, { "/console/", RQ_MAY_UI }, { "/console", ROUTE_OPEN },
                 { "/", ROUTE_OPEN }, { "", ROUTE_OPEN }, { "/version", ROUTE_OPEN },
                 { "/info", RQ_MAY_QUERY }, { "/export/1", RQ_MAY_QUERY },
+                { "/databases", RQ_MAY_QUERY }, { "/databases/x", RQ_MAY_QUERY }, { "/v1/namespaces/x", RQ_MAY_ALL },
         };
         const endpoint *e;
         (void) state;
@@ -238,6 +239,9 @@ static void test_every_route_has_a_permission(void **state) {
         }
         for (size_t k = 0; k < sizeof rows / sizeof rows[0]; k++)
                 assert_int_equal(endpoint_find(rq_bytes_text(rows[k].path), METHOD_ANY)->route.needs, rows[k].needs);
+        assert_int_equal(endpoint_find(rq_bytes_text("/databases/x"), METHOD_PUT)->route.needs, RQ_MAY_ALL);
+        assert_int_equal(endpoint_find(rq_bytes_text("/databases/x"), METHOD_POST)->route.needs, RQ_MAY_ALL);
+        assert_int_equal(endpoint_find(rq_bytes_text("/databases/x"), METHOD_DELETE)->route.needs, RQ_MAY_ALL);
 }
 
 int main(void) {
