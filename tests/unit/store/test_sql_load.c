@@ -52,6 +52,7 @@ static void bed_open(bed *b) {
         assert_int_equal(obstacle_open(&b->obstacle, &b->io, b->p->folder_fd, NULL, 0, 0), RQ_OK);
         assert_int_equal(entry_context_init(&b->context, b->p->writer, b->p->files, &b->obstacle, &options), RQ_OK);
         entry_set_level(&b->context, SQL_RULES_0_2);
+        entry_set_foreign_keys(&b->context, true);
 }
 
 static void bed_close(bed *b) {
