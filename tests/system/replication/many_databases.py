@@ -10,7 +10,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import database_sockets as sockets
-from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
+from cluster_nodes import PATIENT, ask, execute, led, processes, query, signal_all, wait_for
 from replication import bad_writes
 
 LONG = 120.0
@@ -87,7 +87,7 @@ def a_slow_database_gets_only_its_share(c):
 def a_long_write_leaves_all_nodes_ready_and_other_databases_readable(c):
     directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
     try:
-        cluster = c.started(3, bad_writes.fragile(directory))
+        cluster = c.started(3, [*bad_writes.fragile(directory), *PATIENT])
         leader = led(cluster)
         wait_for("a table", LONG, lambda: execute(leader, "CREATE TABLE IF NOT EXISTS t(v)"))
         clients = [sockets.connected(node, "gateway") for node in cluster]
@@ -119,7 +119,7 @@ def a_long_write_leaves_all_nodes_ready_and_other_databases_readable(c):
 def large_writes_through_three_nodes_delay_no_other_database(c):
     directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
     try:
-        cluster = c.started(3, bad_writes.fragile(directory))
+        cluster = c.started(3, [*bad_writes.fragile(directory), *PATIENT])
         wait_for("a table", LONG, lambda: execute(led(cluster), "CREATE TABLE IF NOT EXISTS t(v)"))
         clients = [sockets.connected(node) for node in cluster]
         slow, other = clients[0].create("slow"), clients[0].create("other")
