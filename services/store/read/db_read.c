@@ -655,15 +655,17 @@ static void renew_statistics(db_reader *r) {
 }
 
 /* Begins the transaction again until no commit was under way meanwhile. Then the transaction sees
- * exactly one index, and not just at most one (hazard 21). */
+ * exactly one index, and not just at most one (hazard 21). Sets r->index, since the writer may move on at once. */
 static bool begin_exactly(db_reader *r) {
         for (uint64_t until_us = rq_clock_mono_us() + EXACT_US; rq_clock_mono_us() < until_us && !is_stopped(r);) {
                 (void) sqlite3_reset(r->snapshot);
                 uint64_t index = applier_lo(r->applier);
                 if (!begin_snapshot(r))
                         return false;
-                if (applier_hi(r->applier) == index)
+                if (applier_hi(r->applier) == index) {
+                        r->index = index;
                         return true;
+                }
                 (void) usleep(EXACT_PAUSE_US);
         }
         return false;
@@ -690,19 +692,21 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
         sqlite_memory_read_begin();
         db_read_outcome outcome;
         const char *problem = enter_session(r);
+        const bool exact = copy_answer_gives(query) && r->past == NULL;
         if (problem != NULL || has_disallowed_pragma(r, query)) {
                 r->index = applier_lo(r->applier);
                 json_end(r->json, problem != NULL ? problem : fail_request(r, ERROR_SQLITE_AUTH, "disallowed pragma"));
                 outcome = json_failed(r->json) ? fail(r, "out of memory") : DB_READ_DONE;
         } else if (!begin_snapshot(r)) {
                 outcome = is_stopped(r) ? DB_READ_STOPPED : fail(r, sqlite3_errmsg(r->db));
-        } else if (copy_answer_gives(query) && r->past == NULL && !begin_exactly(r)) {
+        } else if (exact && !begin_exactly(r)) {
                 outcome = is_stopped(r) ? DB_READ_STOPPED
                                         : fail(r, "no moment between two writes was found for the backup, try again");
         } else {
                 /* Everything that the transaction can see was about to be committed before now
                  * (hazard 21). */
-                r->index = r->past != NULL ? r->past_index : applier_hi(r->applier);
+                if (!exact)
+                        r->index = r->past != NULL ? r->past_index : applier_hi(r->applier);
                 if (!r->trying)
                         r->schema_index = applied_index;
                 outcome = run_in_snapshot(r);
