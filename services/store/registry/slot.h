@@ -87,7 +87,7 @@ struct registry {
 
 #define EACH_SLOT(list, s)                                                                                             \
         for (rq_list *at_ = (list)->next, *next_ = at_->next; at_ != (list); at_ = next_, next_ = at_->next)           \
-                for (slot *s = RQ_LIST_ENTRY(at_, slot, node); s != NULL; s = NULL)
+                for (slot *(s) = RQ_LIST_ENTRY(at_, slot, node); (s) != NULL; (s) = NULL)
 
 static inline bool slot_is_busy(const slot *s) { return s->last_index > s->applied_index; }
 static inline bool slot_has_writer(const slot *s) { return s->phase == SLOT_RUNNING || s->phase == SLOT_DRAINING; }
