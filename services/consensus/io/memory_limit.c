@@ -73,7 +73,7 @@ uint64_t memory_limit_of_cgroups(const char *list_path, const char *mount_path) 
         return limit;
 }
 
-static uint64_t left_by_rlimit(int resource, uint64_t used_bytes) {
+static uint64_t left_by_rlimit(unsigned resource, uint64_t used_bytes) {
         struct rlimit limit;
         if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
                 return UINT64_MAX;

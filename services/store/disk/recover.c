@@ -316,7 +316,9 @@ static rq_err decide_fresh(recover_context *c) {
 #define CLOSED_MARK_NAME "closed"
 
 void recover_mark_closed(int folder_fd) {
-        RQ_CLEANUP(rq_closep) int fd = openat(folder_fd, CLOSED_MARK_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+        const int fd = openat(folder_fd, CLOSED_MARK_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+        if (fd >= 0)
+                (void) close(fd);
 }
 
 static rq_err open_wal(recover_context *c) {
