@@ -1,5 +1,6 @@
 /* Answers of http_conn.h: what goes out. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/assert.h"
 #include "server/http_conn.h"
@@ -80,9 +81,13 @@ static char *put_head(http_conn *conn, const http_head *head, size_t body_size) 
         const size_t values_size = size_of(head->location) + size_of(head->fields) + size_of(head->content_type) +
                                    size_of(head->allow) + conn->request.request_id.size +
                                    (head->status >= 400 || head->error != ERROR_NONE ? ERROR_BYTES_MAX : 0);
+        const size_t wanted = HEAD_BYTES_MAX + values_size + server->common.size + server->served_by.size +
+                              conn->warnings.size + body_size;
 
-        if (rq_buf_reserve(out, HEAD_BYTES_MAX + values_size + server->common.size +
-                                        server->served_by.size + conn->warnings.size + body_size) < 0) {
+        /* An idle connection keeps its buffer, so the first one is no larger than needed. */
+        if (out->data == NULL && (out->data = malloc(wanted)) != NULL)
+                out->capacity = wanted;
+        if (rq_buf_reserve(out, wanted) < 0) {
                 conn_lost(conn);
                 return NULL;
         }
