@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "base/sql_scan.h"
 #include "catalog.h"
 #include "load_chunk.h"
 #include "log_entry.pb-c.h"
+#include "size_limit.h"
 
 struct full_databases {
         uint64_t numbers[DATABASES_MAX];
@@ -30,35 +30,12 @@ rq_err databases_on_full(void *arg, ipc_link *link, const ipc_frame *frame) {
         return is_valid ? RQ_OK : RQ_EPROTO;
 }
 
-/* services/gateway/cluster/queue.c has the same rule for queued writes. */
-static bool is_harmless(rq_bytes first_word) {
-        static const char *const words[] = { "DELETE", "DROP", "VACUUM", "SELECT", "PRAGMA", "BEGIN", "COMMIT", "END",
-                                             "ROLLBACK", "SAVEPOINT", "RELEASE" };
-        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-                if (sql_word_is(first_word, words[i]))
-                        return true;
-        return false;
-}
-
-static bool text_may_grow(rq_bytes sql) {
-        bool at_start = true;
-        for (size_t at = 0; (at = sql_scan_skip_space(sql, at)) < sql.size;) {
-                const size_t end = sql_scan(sql, at).end;
-                const bool ends = sql.data[at] == ';';
-                if (at_start && !ends && !is_harmless(rq_bytes_of(sql.data + at, end - at)))
-                        return true;
-                at_start = ends;
-                at = end;
-        }
-        return false;
-}
-
 static bool entry_may_grow(consensus *c, rq_bytes body) {
         const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(c->arena), body.size, body.data);
         bool grows = entry == NULL;
         /* Groups are queued writes. The gateway applied the limit before it acknowledged them. */
         for (size_t i = 0; !grows && entry->n_groups == 0 && i < entry->n_statements; i++)
-                grows = text_may_grow(rq_bytes_of(entry->statements[i]->sql.data, entry->statements[i]->sql.len));
+                grows = size_limit_refuses(rq_bytes_of(entry->statements[i]->sql.data, entry->statements[i]->sql.len));
         rq_arena_reset(c->arena);
         return grows;
 }

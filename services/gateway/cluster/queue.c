@@ -9,7 +9,6 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/duration.h"
-#include "base/sql_scan.h"
 #include "cluster/backend.h"
 #include "cluster/catalog_requests.h"
 #include "cluster/leader_wait.h"
@@ -20,6 +19,7 @@
 #include "request/answers.h"
 #include "cluster/idempotency.h"
 #include "request/warnings.h"
+#include "size_limit.h"
 #include "state/gateway.h"
 
 /* From this feature level on (services/consensus/membership/feature_level.h) a request in an entry of several can
@@ -557,29 +557,12 @@ static void run(queue_state *q) {
         }
 }
 
-/* The rule of services/consensus/node/databases.c, which exempts queued writes because they are acknowledged. */
-static bool is_harmless(rq_bytes first_word) {
-        static const char *const words[] = { "DELETE", "DROP", "VACUUM", "SELECT", "PRAGMA", "BEGIN", "COMMIT", "END",
-                                             "ROLLBACK", "SAVEPOINT", "RELEASE" };
-        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-                if (sql_word_is(first_word, words[i]))
-                        return true;
-        return false;
-}
-
+/* Consensus exempts queued writes from the size limit, because they are already acknowledged. */
 static bool may_grow(rq_bytes statements) {
         rq_bytes sql;
-        for (size_t next = 0; statements_next(statements, &next, &sql);) {
-                bool at_start = true;
-                for (size_t at = 0; (at = sql_scan_skip_space(sql, at)) < sql.size;) {
-                        const size_t end = sql_scan(sql, at).end;
-                        const bool ends = sql.data[at] == ';';
-                        if (at_start && !ends && !is_harmless(rq_bytes_of(sql.data + at, end - at)))
-                                return true;
-                        at_start = ends;
-                        at = end;
-                }
-        }
+        for (size_t next = 0; statements_next(statements, &next, &sql);)
+                if (size_limit_refuses(sql))
+                        return true;
         return false;
 }
 
