@@ -1,7 +1,7 @@
 # Options, warnings, sanitizer presets, and the folders; nothing else.
 cmake_minimum_required(VERSION 3.25)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "As in the packages: -O3 only takes longer to compile")
-set(RQ_VERSION 0.4.0 CACHE STRING "Version of programs and packages")
+set(RQ_VERSION 0.5.0 CACHE STRING "Version of programs and packages")
 project(rq VERSION ${RQ_VERSION} LANGUAGES C)
 include(GNUInstallDirs)
 
@@ -14,14 +14,16 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 option(RQ_TESTS "Build the tests" OFF)
+option(RQ_WERROR "Treat compiler warnings as errors, as the tests and packages do" ${RQ_TESTS})
 option(RQ_LIBSYSTEMD "Use libsystemd; OFF for containers, where rq implements its notification protocol itself" ON)
 set(RQ_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize= (address,undefined or thread)")
 
-add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Werror
+include(packaging/UserFlags.cmake)
+add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes $<$<BOOL:${RQ_WERROR}>:-Werror>
                     -fstack-protector-strong -fno-strict-aliasing -fno-common)
 add_compile_definitions(_GNU_SOURCE RQ_VERSION="${PROJECT_VERSION}")
 if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-  add_compile_definitions(_FORTIFY_SOURCE=2)
+  add_compile_definitions(${fortify})
 endif()
 if(RQ_SANITIZE)
   add_compile_options(-fsanitize=${RQ_SANITIZE} -fno-omit-frame-pointer)
@@ -51,6 +53,7 @@ if(RQ_LIBSYSTEMD)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 endif()
 include(packaging/Portable.cmake)
+include(packaging/Sources.cmake)
 include(packaging/Sqlite.cmake)
 include(packaging/Math.cmake)
 include(packaging/Llhttp.cmake)

@@ -456,6 +456,446 @@ paths:
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /access:
+    get:
+      operationId: accessStatus
+      summary: Show whether access control is enabled
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The state, and how many of each there are
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessStatus'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    put:
+      operationId: enableAccess
+      summary: Enable access control. Every full node must respond, have a file user with `all`, and give `*` no access to data
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    delete:
+      operationId: disableAccess
+      summary: Disable access control. The catalog is kept. Every full node must respond, and have a file user with `all`
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/me:
+    get:
+      operationId: ownRights
+      summary: Show the client's own effective rights
+      security: [{basic: []}, {token: []}, {}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As this node enforces them
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/OwnRights'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/check:
+    get:
+      operationId: checkAccess
+      summary: List ineffective grants and other problems
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The problems
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessProblems'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/export:
+    get:
+      operationId: exportAccess
+      summary: Export roles, users and JWT keys, without hashes or tokens
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The export
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessExport'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/import:
+    post:
+      operationId: importAccess
+      summary: Replace roles, users and JWT keys. Users that remain keep their passwords and tokens
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/AccessExport'}}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/roles:
+    get:
+      operationId: listRoles
+      summary: List the roles
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The roles
+          content:
+            application/json: {schema: {type: object, required: [roles], properties: {roles: {type: array, items: {$ref: '#/components/schemas/Role'}}}}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/roles/{name}:
+    get:
+      operationId: getRole
+      summary: Describe a role
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The role
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Role'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    put:
+      operationId: createRole
+      summary: Create a role
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/RoleRights'}}
+      responses:
+        '201':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    delete:
+      operationId: dropRole
+      summary: Delete a role that no user or key has
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/roles/{name}/grant:
+    post:
+      operationId: grant
+      summary: Add privileges or permissions to a role
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {anyOf: [{$ref: '#/components/schemas/Grant'}, {$ref: '#/components/schemas/RoleRights'}]}}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/roles/{name}/revoke:
+    post:
+      operationId: revoke
+      summary: Remove exactly these privileges or permissions from a role
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {anyOf: [{$ref: '#/components/schemas/Grant'}, {$ref: '#/components/schemas/RoleRights'}]}}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/users:
+    get:
+      operationId: listUsers
+      summary: List the cluster's users
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The users
+          content:
+            application/json: {schema: {type: object, required: [users], properties: {users: {type: array, items: {$ref: '#/components/schemas/User'}}}}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/users/{name}:
+    get:
+      operationId: getUser
+      summary: Describe a user
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The user
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/User'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    put:
+      operationId: createUser
+      summary: Create a user
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/UserSettings'}}
+      responses:
+        '201':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    post:
+      operationId: changeUser
+      summary: Replace a user's password, roles, or both
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/UserSettings'}}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    delete:
+      operationId: dropUser
+      summary: Delete a user, and revoke its tokens
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/users/{name}/tokens:
+    get:
+      operationId: listUserTokens
+      summary: List a user's tokens
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The tokens
+          content:
+            application/json: {schema: {type: object, required: [tokens], properties: {tokens: {type: array, items: {$ref: '#/components/schemas/Token'}}}}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/tokens:
+    get:
+      operationId: listTokens
+      summary: List the tokens, without their secrets
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The tokens
+          content:
+            application/json: {schema: {type: object, required: [tokens], properties: {tokens: {type: array, items: {$ref: '#/components/schemas/Token'}}}}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    post:
+      operationId: createToken
+      summary: Create a token. A retry with the same Idempotency-Key creates none, and gets 409 ALREADY_APPLIED
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [user, expires]
+              properties:
+                user: {$ref: '#/components/schemas/AccessName'}
+                expires: {$ref: '#/components/schemas/Expiry'}
+                comment: {type: string, maxLength: 255}
+      responses:
+        '201':
+          description: The only response that contains the secret
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Token'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/tokens/{name}:
+    get:
+      operationId: getToken
+      summary: Describe the token with this id
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The token
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Token'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    delete:
+      operationId: revokeToken
+      summary: Revoke the token with this id
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/jwt-keys:
+    get:
+      operationId: listJwtKeys
+      summary: List the keys that verify JWTs
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The keys
+          content:
+            application/json: {schema: {type: object, required: [jwt_keys], properties: {jwt_keys: {type: array, items: {$ref: '#/components/schemas/JwtKey'}}}}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/jwt-keys/{name}:
+    get:
+      operationId: getJwtKey
+      summary: Describe a key
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The key
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/JwtKey'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    put:
+      operationId: addJwtKey
+      summary: Accept JWTs for an Ed25519 public key
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [public_key, role]
+              properties:
+                public_key: {type: string, description: 'PEM, or 32 bytes in base64url'}
+                role: {$ref: '#/components/schemas/AccessName'}
+                claims: {type: array, items: {type: string, minLength: 1, maxLength: 255}, description: Unregistered claims that its JWTs may have}
+      responses:
+        '201':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+    delete:
+      operationId: removeJwtKey
+      summary: Remove a key, and so revoke all its JWTs
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
+  /access/jwt-keys/{name}/revoke:
+    post:
+      operationId: revokeJwt
+      summary: Refuse the key's JWTs with this jti
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/path_access_name'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [jti]
+              properties:
+                jti: {type: string, minLength: 1, maxLength: 255}
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
   /databases:
     get:
       operationId: listDatabases
@@ -524,6 +964,8 @@ paths:
               properties:
                 foreign_keys: {type: boolean, default: true}
                 size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
+                owner: {$ref: '#/components/schemas/AccessName', description: 'Also create a role and a user of this name, with all privileges in the database, and a token'}
+                expires: {$ref: '#/components/schemas/Expiry', description: "Of the owner's token; default: never"}
       responses:
         '201':
           description: The new database
@@ -1997,6 +2439,17 @@ paths:
           description: The WebSocket is open
         '400': {$ref: '#/components/responses/BadRequest'}
         '403': {$ref: '#/components/responses/Foreign'}
+  /console/rights:
+    get:
+      operationId: consoleRights
+      summary: Show the rights of the user who is logged in to the web console
+      security: [{basic: [ui]}, {token: [ui]}]
+      responses:
+        '200':
+          description: The same document as `/access/me`
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/OwnRights'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
   /console/:
     get:
       operationId: console
@@ -2353,7 +2806,7 @@ components:
     as_of:
       name: as_of
       in: query
-      description: Read the database as it was. The index of a request, a time before now, or an RFC 3339 timestamp (UTC unless it has an offset). Needs the permission `past`, too
+      description: Read the database as it was. The index of a request, a time before now, or an RFC 3339 timestamp (UTC unless it has an offset). Needs the permission `past`, too. If the node has only an earlier state, a fork gets 410, and the field `as_of` of a query or a branch has `incomplete`
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     branch:
       name: branch
@@ -2415,6 +2868,11 @@ components:
       in: path
       required: true
       schema: {type: string, pattern: '^[a-z0-9][a-z0-9_-]{0,62}$'}
+    path_access_name:
+      name: name
+      in: path
+      required: true
+      schema: {$ref: '#/components/schemas/AccessName'}
     path_fork:
       name: fork
       in: path
@@ -2498,6 +2956,7 @@ components:
         Www-Authenticate: {schema: {type: string}}
     Foreign:
       description: A web page of another site may not write here
+    AccessRefused: {description: 'One line of text, with its code in X-Rq-Error. 409 CONFLICT: the name exists, the role is in use, a limit is reached, or a node is not fit'}
     NoDatabase:
       description: There is no such database
     Late:
@@ -2532,7 +2991,7 @@ components:
         DATABASE_EXISTS, DATABASE_FULL, NO_DATABASE, TOO_MANY_DATABASES,
         NO_OTHER_VOTER, UNCLASSIFIED, QUERY_TIMEOUT, READ_MEMORY_EXCEEDED, RESULT_TOO_LARGE,
         STEP_BUDGET_EXCEEDED, TRANSACTION_LEFT_OPEN, WRITE_IN_QUERY, DISK_FULL, LEADER_CHANGED, LOAD_ABORTED, NO_LEADER, OVERLOADED,
-        RATE_LIMITED, STALE_READ, STOPPING, TIMEOUT, TRANSACTION_CONFLICT, UNAVAILABLE, UPGRADE_PENDING, CANCELED, CONFLICT, FORBIDDEN,
+        RATE_LIMITED, STALE_READ, STALE_RIGHTS, STOPPING, TIMEOUT, TRANSACTION_CONFLICT, UNAVAILABLE, UPGRADE_PENDING, CANCELED, CONFLICT, FORBIDDEN,
         GONE, INVALID_REQUEST, KEY_OF_OTHER_USER, METHOD_NOT_ALLOWED, NOT_COMMITTED, NOT_FOUND, NO_TRANSACTION,
         REQUEST_TOO_LARGE, SESSION_EXPIRED, UNAUTHORIZED, UNSUPPORTED, WRITE_SKIPPED, WRONG_EPOCH, WRONG_NODE, INTERNAL,
         OUTCOME_UNKNOWN, ALREADY_APPLIED, RESULT_LOST, DEADLINE_PASSED, SUPERSEDED]
@@ -2645,6 +3104,124 @@ components:
         problem: {type: string}
         databases: {type: integer, description: How many were compared. Absent without named databases}
         differences: {type: array, items: {type: object}, description: 'Each has table and nodes, and database unless it is the default one'}
+    AccessName: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9_.@-]{0,63}$'}
+    Expiry: {type: string, description: 'A duration (30d, 12h), a date, a time with its zone, or never', examples: [30d]}
+    AccessStatus:
+      type: object
+      required: [enabled, index, users, roles, tokens, jwt_keys]
+      properties:
+        enabled: {type: boolean}
+        index: {type: integer, description: The log entry that last changed the catalog}
+        users: {type: integer}
+        roles: {type: integer}
+        tokens: {type: integer}
+        jwt_keys: {type: integer}
+    AccessChanged:
+      type: object
+      required: [index]
+      properties:
+        index: {type: integer}
+        unconfirmed:
+          type: array
+          items: {type: string}
+          description: If the change can remove rights, the nodes that did not confirm it within 5 seconds
+        warnings:
+          type: array
+          items: {type: string}
+          description: A role did not have a revoked privilege, or still has it; or a new user's name is also in the -auth file
+    Grant:
+      type: object
+      additionalProperties: false
+      required: [database, privileges]
+      properties:
+        database: {type: [string, 'null'], description: The default database is called default}
+        table: {type: string, minLength: 1, maxLength: 255, description: 'A table or view. Absent: the whole database'}
+        privileges: {type: array, minItems: 1, items: {enum: [select, insert, update, delete, schema, past, branch, backup, load]}}
+        database_id: {type: integer, minimum: 1, description: 'Of a dropped database. Among requests, only a revocation takes it'}
+        dropped: {type: boolean}
+    ClusterPermissions:
+      type: array
+      items: {enum: [all, access, status, ready, ui, snapshot, remove, leader-ops, join, join-read-replica]}
+    RoleRights:
+      type: object
+      additionalProperties: false
+      properties:
+        permissions: {$ref: '#/components/schemas/ClusterPermissions'}
+        audit: {type: boolean, description: 'Log the statements of its users. In grant and revoke, only true'}
+        grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
+    Role:
+      type: object
+      required: [name]
+      properties:
+        name: {$ref: '#/components/schemas/AccessName'}
+        permissions: {$ref: '#/components/schemas/ClusterPermissions'}
+        audit: {type: boolean}
+        grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
+    UserSettings:
+      type: object
+      additionalProperties: false
+      properties:
+        password: {type: [string, 'null'], minLength: 1, maxLength: 255, description: 'null: only tokens are accepted'}
+        roles: {type: array, items: {$ref: '#/components/schemas/AccessName'}}
+    User:
+      type: object
+      required: [name]
+      properties:
+        name: {$ref: '#/components/schemas/AccessName'}
+        roles: {type: array, items: {$ref: '#/components/schemas/AccessName'}}
+        has_password: {type: boolean, description: Not in an export}
+    Token:
+      type: object
+      required: [id, user, comment, created, expired]
+      properties:
+        id: {type: string}
+        user: {$ref: '#/components/schemas/AccessName'}
+        comment: {type: string}
+        created: {type: string, format: date-time}
+        expires: {type: string, format: date-time, description: 'Absent: never'}
+        expired: {type: boolean}
+        token: {type: string, description: 'The secret, only in the response that creates it'}
+    JwtKey:
+      type: object
+      required: [name, role, public_key]
+      properties:
+        name: {$ref: '#/components/schemas/AccessName'}
+        role: {$ref: '#/components/schemas/AccessName'}
+        public_key: {type: string, description: 32 bytes in base64url}
+        claims: {type: array, items: {type: string}}
+        revoked: {type: array, items: {type: string}, description: Values of the claim jti}
+    AccessExport:
+      type: object
+      additionalProperties: false
+      required: [format, roles, users, jwt_keys]
+      properties:
+        format: {const: 1}
+        roles: {type: array, items: {$ref: '#/components/schemas/Role'}}
+        users: {type: array, items: {$ref: '#/components/schemas/User'}}
+        jwt_keys: {type: array, items: {$ref: '#/components/schemas/JwtKey'}}
+    AccessProblems:
+      type: object
+      required: [enabled, problems]
+      properties:
+        enabled: {type: boolean}
+        problems:
+          type: array
+          items:
+            type: object
+            description: Also has role, database, database_id, table, user, token or node, where they apply
+            required: [kind, message]
+            properties:
+              kind: {enum: [no_table, no_database, no_effect, no_roles, also_in_file, expired_token, unchecked, silent_member, member_behind, no_file_admin, open_to_everybody]}
+              message: {type: string}
+    OwnRights:
+      type: object
+      required: [user, source, enabled, permissions, grants]
+      properties:
+        user: {type: [string, 'null'], description: 'For a JWT, the name of its key'}
+        source: {enum: [file, catalog, jwt, anonymous]}
+        enabled: {type: boolean}
+        permissions: {type: array, items: {type: string}, description: 'With all, every name. Those of a file user apply to all databases'}
+        grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
     Database:
       type: object
       description: The default database has only name, id and state
@@ -2653,12 +3230,13 @@ components:
         name: {type: string}
         id: {type: integer, description: Never reused; 0 for the default database}
         state: {enum: [live, dropped, staged]}
-        bytes: {type: integer, description: 'Its size on this node, without free pages'}
+        bytes: {type: integer, description: 'Its size on this node, without free pages. Absent for a user without select on the database'}
         size_limit: {type: integer, description: 'Bytes; 0 for no limit'}
         created: {type: string, format: date-time}
         forked_from: {type: integer, description: The id of its source. Absent for a fork of a past state}
         dropped: {type: string, format: date-time}
         expires: {type: string, format: date-time, description: When it is deleted for good}
+        owner: {$ref: '#/components/schemas/Token', description: Only in the response that creates it}
     Databases:
       type: object
       required: [databases, dropped]

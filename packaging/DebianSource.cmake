@@ -1,17 +1,4 @@
-# Where source that isn't ours comes from, and stays.
-
-# The folder that all builds of this user share.
-function(source_cache result)
-  if(DEFINED ENV{XDG_CACHE_HOME})
-    set(cache $ENV{XDG_CACHE_HOME}/rq)
-  elseif(DEFINED ENV{HOME})
-    set(cache $ENV{HOME}/.cache/rq)
-  else()
-    set(cache ${CMAKE_BINARY_DIR}/cache)
-  endif()
-  file(MAKE_DIRECTORY ${cache})
-  set(${result} ${cache} PARENT_SCOPE)
-endfunction()
+# Downloads packages of any Debian suite from the mirror that this machine uses.
 
 # Sets result to a command that gets packages of a Debian suite, kind deb or deb-src, from the mirror that this machine uses, by
 # an apt configuration of its own: the machine's stays as it is. Empty: there is no apt, or no mirror of Debian.
@@ -45,31 +32,28 @@ function(debian_apt kind suite work result)
   set(${result} "${apt}" PARENT_SCOPE)
 endfunction()
 
-# Sets result to the file of PACKAGE that COMMAND of apt, source or download, brings. Empty: it can't be had.
-function(debian_get command package kind suite work pattern result)
-  set(${result} "" PARENT_SCOPE)
-  debian_apt(${kind} ${suite} ${work} apt)
+# Downloads a binary package, or the upstream archive of a source package. kind: binary or source. Sets ret_archive or ret_problem.
+function(debian_get kind package suite work ret_archive ret_problem)
+  if(kind STREQUAL "source")
+    debian_apt(deb-src ${suite} ${work} apt)
+    set(command source --download-only)
+    set(pattern *.orig.tar.[gx]z)
+  else()
+    debian_apt(deb ${suite} ${work} apt)
+    set(command download)
+    set(pattern *.deb)
+  endif()
   if(NOT apt)
+    set(${ret_problem} "this machine has no Debian mirror" PARENT_SCOPE)
     return()
   endif()
   execute_process(COMMAND ${apt} ${command} ${package} WORKING_DIRECTORY ${work}/package
-                  OUTPUT_QUIET ERROR_VARIABLE errors RESULT_VARIABLE code)
+                  OUTPUT_QUIET ERROR_VARIABLE errors ERROR_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE code)
   file(GLOB archive ${work}/package/${package}_${pattern})
+  set(problem "")
   if(NOT code EQUAL 0 OR NOT archive)
-    message(STATUS "${package}: not from Debian's ${suite}: ${errors}")
-    return()
+    set(problem "apt-get cannot download ${package}: ${errors}")
   endif()
-  set(${result} ${archive} PARENT_SCOPE)
-endfunction()
-
-# The source archive of a Debian source package.
-function(debian_source package suite work result)
-  debian_get("source;--download-only" ${package} deb-src ${suite} ${work} "*.orig.tar.[gx]z" archive)
-  set(${result} "${archive}" PARENT_SCOPE)
-endfunction()
-
-# A Debian package itself.
-function(debian_package package suite work result)
-  debian_get(download ${package} deb ${suite} ${work} "*.deb" archive)
-  set(${result} "${archive}" PARENT_SCOPE)
+  set(${ret_archive} "${archive}" PARENT_SCOPE)
+  set(${ret_problem} "${problem}" PARENT_SCOPE)
 endfunction()

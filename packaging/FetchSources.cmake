@@ -1,5 +1,15 @@
-# cmake -DWHAT=sqlite|musl|llhttp -P: gets that source before the build asks for it, while other packages are installed.
-foreach(name DebianSource SqliteSource Math Llhttp)
-  include(${CMAKE_CURRENT_LIST_DIR}/${name}.cmake)
-endforeach()
-cmake_language(CALL ${WHAT}_source folder origin)
+# cmake -DWHAT=sqlite|musl|llhttp [-DINTO=DIR] -P FetchSources.cmake
+# Puts that source into the cache before the build needs it. With INTO, creates DIR with the verified source tree instead.
+cmake_minimum_required(VERSION 3.25)
+include(${CMAKE_CURRENT_LIST_DIR}/Sources.cmake)
+if(NOT DEFINED ${WHAT}_locations)
+  message(FATAL_ERROR "Unknown source \"${WHAT}\". Pass -DWHAT=sqlite, musl or llhttp.")
+elseif(INTO)
+  cmake_path(ABSOLUTE_PATH INTO NORMALIZE)
+  if(EXISTS ${INTO})
+    message(FATAL_ERROR "${INTO} exists. Name a new directory.")
+  endif()
+  source_export(${WHAT} ${INTO})
+else()
+  source_prepare(${WHAT} directory)
+endif()

@@ -1,79 +1,16 @@
-# The target rq_math: exp(), sin() ... that answer the same bits on every CPU (common/math/functions.h). Their source is musl's,
-# one release, known by its hash, from Debian's source package or from musl's own site.
-set(musl_version 1.2.3)
-set(musl_sha256 7d5b0b6062521e4627e099e4c9dc8248d32a30285e959b7eecaa780cf8cfd4a4)
-set(musl_url https://musl.libc.org/releases/musl-${musl_version}.tar.gz)
-set(musl_debian_suite bookworm) # whose source package is that release
-set(RQ_MUSL_SOURCE "" CACHE PATH "Folder with the source of musl ${musl_version} (empty: fetched)")
-
-function(musl_is_pinned archive result)
-  set(${result} FALSE PARENT_SCOPE)
-  if(archive AND EXISTS ${archive})
-    file(SHA256 ${archive} hash)
-    if(hash STREQUAL musl_sha256)
-      set(${result} TRUE PARENT_SCOPE)
-    endif()
-  endif()
-endfunction()
-
-# Sets folder to the source tree; empty: it can't be had.
-function(musl_source folder)
-  source_cache(cache)
-  set(kept ${cache}/musl-${musl_version})
-  set(${folder} ${kept} PARENT_SCOPE)
-  file(LOCK ${cache}/musl.lock GUARD FUNCTION TIMEOUT 1200)
-  if(EXISTS ${kept})
-    return()
-  endif()
-  message(STATUS "musl: getting ${musl_version}, once for this machine")
-  set(work ${cache}/musl-work)
-  file(REMOVE_RECURSE ${work})
-  file(MAKE_DIRECTORY ${work})
-  debian_source(musl ${musl_debian_suite} ${work} archive)
-  musl_is_pinned("${archive}" pinned)
-  if(NOT pinned)
-    set(archive ${work}/archive)
-    file(DOWNLOAD ${musl_url} ${archive} STATUS status INACTIVITY_TIMEOUT 20 TIMEOUT 300)
-    musl_is_pinned(${archive} pinned)
-  endif()
-  if(pinned)
-    file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${work}/tree)
-    file(RENAME ${work}/tree/musl-${musl_version} ${kept})
-  else()
-    message(STATUS "musl: ${musl_url}: ${status}")
-    set(${folder} "" PARENT_SCOPE)
-  endif()
-  file(REMOVE_RECURSE ${work})
-endfunction()
-
-if(CMAKE_SCRIPT_MODE_FILE)
-  return() # FetchSources.cmake
-endif()
-if(RQ_MUSL_SOURCE)
-  set(musl ${RQ_MUSL_SOURCE})
-else()
-  musl_source(musl)
-endif()
-set(math_dir ${CMAKE_SOURCE_DIR}/common/math)
-if(musl)
-  set(math_sources "")
-  foreach(name acos acosh asin asinh atan atan2 atanh cos cosh exp expm1 log log10 log1p log2 pow scalbn sin sinh tan tanh
-          exp_data log_data log2_data pow_data __cos __sin __tan __rem_pio2 __rem_pio2_large __expo2
-          __math_divzero __math_invalid __math_oflow __math_uflow __math_xflow)
-    list(APPEND math_sources ${musl}/src/math/${name}.c)
-  endforeach()
-  add_library(rq_math STATIC ${math_sources})
-  # No fused multiply-add, whatever the flags of the build say; and no sanitizer in source that isn't ours.
-  target_compile_options(rq_math PRIVATE -w -O2 -fno-fast-math -ffp-contract=off -fno-math-errno -fno-sanitize=all -U__FP_FAST_FMA -Dhidden=
-                         -iquote${musl}/src/internal -iquote${musl}/arch/generic)
-  target_include_directories(rq_math PRIVATE ${math_dir}/musl)
-elseif(RQ_SQLITE_PINNED)
-  message(FATAL_ERROR "musl ${musl_version} can't be had: name a folder with its source by -DRQ_MUSL_SOURCE=")
-else()
-  add_library(rq_math STATIC ${math_dir}/system.c)
-  target_compile_options(rq_math PRIVATE -fno-sanitize=all) # it is linked with SqliteTraining.c, too
-  target_link_libraries(rq_math PUBLIC m)
-  file(APPEND ${CMAKE_BINARY_DIR}/notice "Note: musl ${musl_version} couldn't be fetched, so SQL's exp(), sin() ... are the C library's: "
-       "nodes must all have the same CPU and system. -DRQ_MUSL_SOURCE= names a folder with its source.\n")
-endif()
+# The target rq_math: musl's exp(), sin() and so on, which return the same bits on every CPU (common/math/functions.h).
+source_prepare(musl musl)
+set(math_sources "")
+foreach(name acos acosh asin asinh atan atan2 atanh cos cosh exp expm1 log log10 log1p log2 pow scalbn sin sinh tan tanh
+        exp_data log_data log2_data pow_data __cos __sin __tan __rem_pio2 __rem_pio2_large __expo2
+        __math_divzero __math_invalid __math_oflow __math_uflow __math_xflow)
+  list(APPEND math_sources ${musl}/src/math/${name}.c)
+endforeach()
+add_library(rq_math STATIC ${math_sources})
+# No fused multiply-add, whatever the flags of the build say; and no sanitizer in source that isn't ours.
+target_compile_options(rq_math PRIVATE -w -O2 -fno-fast-math -ffp-contract=off -fno-math-errno -fno-sanitize=all -U__FP_FAST_FMA -Dhidden=
+                       -iquote${musl}/src/internal -iquote${musl}/arch/generic)
+target_include_directories(rq_math PRIVATE ${CMAKE_SOURCE_DIR}/common/math/musl)
 target_include_directories(rq_math PUBLIC ${CMAKE_SOURCE_DIR}/common)
+# Link-time optimisation would inline it into code that is compiled with other floating-point options.
+set_target_properties(rq_math PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)

@@ -1,48 +1,8 @@
 # The target rq_sqlite: SQLite as a static library, with the options that rq promises its users.
-include(${CMAKE_SOURCE_DIR}/packaging/DebianSource.cmake)
-include(${CMAKE_SOURCE_DIR}/packaging/SqliteSource.cmake)
 include(${CMAKE_SOURCE_DIR}/packaging/SqlitePatches.cmake)
-set(RQ_SQLITE_SOURCE "" CACHE PATH "Folder with SQLite's source, or with sqlite3.c, sqlite3.h and sqlite3ext.h (empty: fetched)")
-set(RQ_SQLITE_URL "" CACHE STRING "Where the source archive of SQLite's pinned release is (empty: sqlite.org)")
-option(RQ_SQLITE_PINNED "Take SQLite's pinned release or fail, as packages do" OFF)
-
+source_prepare(sqlite sqlite_from)
 set(sqlite_dir ${CMAKE_BINARY_DIR}/sqlite)
 file(MAKE_DIRECTORY ${sqlite_dir})
-if(RQ_SQLITE_SOURCE)
-  set(sqlite_origin "own source")
-  if(EXISTS ${RQ_SQLITE_SOURCE}/sqlite3.c)
-    set(sqlite_from ${RQ_SQLITE_SOURCE})
-  else()
-    sqlite_is_pinned(${RQ_SQLITE_SOURCE} pinned)
-    if(pinned)
-      set(sqlite_origin "pinned release")
-    endif()
-    file(REMOVE_RECURSE ${sqlite_dir}/tree)
-    file(COPY ${RQ_SQLITE_SOURCE}/ DESTINATION ${sqlite_dir}/tree)
-    sqlite_amalgamate(${sqlite_dir}/tree ${sqlite_dir}/made made)
-    if(NOT made)
-      message(FATAL_ERROR "RQ_SQLITE_SOURCE=${RQ_SQLITE_SOURCE} is neither SQLite's source nor its one-file form")
-    endif()
-    set(sqlite_from ${sqlite_dir}/made)
-  endif()
-else()
-  sqlite_source(sqlite_from sqlite_origin)
-endif()
-if(RQ_SQLITE_PINNED AND NOT sqlite_origin STREQUAL "pinned release")
-  message(FATAL_ERROR "This build takes the pinned release of SQLite ${sqlite_pinned_version} only, and it can't be had: name a folder with the release's "
-          "whole source tree, unchanged, by -DRQ_SQLITE_SOURCE= (sqlite3.c alone can't be checked)")
-endif()
-
-if(NOT sqlite_from)
-  pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
-  add_library(rq_sqlite INTERFACE)
-  target_link_libraries(rq_sqlite INTERFACE PkgConfig::SQLITE rq_math Threads::Threads m ${CMAKE_DL_LIBS})
-  target_compile_definitions(rq_sqlite INTERFACE RQ_SQLITE_ORIGIN="system")
-  file(WRITE ${CMAKE_BINARY_DIR}/notice
-       "Note: SQLite ${sqlite_pinned_version} couldn't be fetched, so this build uses the system's ${SQLITE_VERSION}: what is newer "
-       "(jsonb, unistr and more) is missing, and nodes must all have the same. -DRQ_SQLITE_SOURCE= names a folder with its source.\n")
-  return()
-endif()
 
 # A copy in the build folder: the build goes on when the cache is emptied.
 foreach(name sqlite3.h sqlite3ext.h)
@@ -52,13 +12,9 @@ sqlite_patch(${sqlite_from}/sqlite3.c ${sqlite_dir}/sqlite3.c)
 foreach(name functions.h names.h) # the first patch includes them
   configure_file(${CMAKE_SOURCE_DIR}/common/math/${name} ${sqlite_dir}/math/${name} COPYONLY)
 endforeach()
-file(REMOVE ${CMAKE_BINARY_DIR}/notice)
-file(STRINGS ${sqlite_dir}/sqlite3.h sqlite_version REGEX "^#define SQLITE_VERSION  ")
-string(REGEX REPLACE ".*\"([0-9.]+)\".*" "\\1" sqlite_version "${sqlite_version}")
-message(STATUS "SQLite: ${sqlite_version}, ${sqlite_origin}")
-if(NOT sqlite_origin STREQUAL "pinned release")
-  file(WRITE ${CMAKE_BINARY_DIR}/notice "Note: this build has SQLite ${sqlite_version} (${sqlite_origin}) instead of the pinned release of ${sqlite_pinned_version}.\n")
-endif()
+sqlite_patch_set(sqlite_patch_set)
+file(CONFIGURE OUTPUT ${sqlite_dir}/sqlite_patch_set.h CONTENT "#define RQ_SQLITE_PATCH_SET \"${sqlite_patch_set}\"\n")
+message(STATUS "SQLite: ${sqlite_version}, patch set ${sqlite_patch_set}")
 
 set(sqlite_options
   # What Debian 12's library has: nothing that works with it may stop.
@@ -86,8 +42,12 @@ elseif(RQ_SQLITE_HASTY)
 else()
   set(sqlite_effort -O2 -g1)
 endif()
-set(sqlite_compile ${RQ_SQLITE_COMPILER} ${sqlite_effort} -w -ffp-contract=off -fno-strict-aliasing -fstack-protector-strong -D_FORTIFY_SOURCE=2 -DNDEBUG
-    ${sqlite_options} -ffile-prefix-map=${sqlite_dir}=sqlite -fdebug-prefix-map=${CMAKE_BINARY_DIR}=.)
+# CFLAGS apply, too. Warnings and path maps would only defeat the cache: SQLite is compiled with -w and with its own maps.
+set(sqlite_user_flags ${user_flags})
+list(FILTER sqlite_user_flags EXCLUDE REGEX "^-W[^,]*$|^-f(file|debug|macro)-prefix-map=")
+list(TRANSFORM fortify PREPEND -D OUTPUT_VARIABLE sqlite_fortify)
+set(sqlite_compile ${RQ_SQLITE_COMPILER} ${sqlite_effort} ${sqlite_user_flags} -w -ffp-contract=off -fno-strict-aliasing -fstack-protector-strong
+    ${sqlite_fortify} -DNDEBUG ${sqlite_options} -ffile-prefix-map=${sqlite_dir}=sqlite -fdebug-prefix-map=${CMAKE_BINARY_DIR}=.)
 set(sqlite_hash "")
 foreach(name sqlite3.c math/functions.h math/names.h)
   file(SHA256 ${sqlite_dir}/${name} hash)
@@ -114,7 +74,7 @@ add_custom_target(rq_sqlite_archive DEPENDS ${sqlite_archive})
 add_library(rq_sqlite INTERFACE)
 set_target_properties(rq_sqlite PROPERTIES INTERFACE_LINK_DEPENDS ${sqlite_archive})
 target_include_directories(rq_sqlite SYSTEM INTERFACE ${sqlite_dir})
-target_compile_definitions(rq_sqlite INTERFACE RQ_SQLITE_ORIGIN="${sqlite_origin}")
+target_compile_definitions(rq_sqlite INTERFACE RQ_SQLITE_ORIGIN="pinned release") # a field of /status
 target_link_libraries(rq_sqlite INTERFACE ${sqlite_archive} rq_math Threads::Threads m ${CMAKE_DL_LIBS})
 # An extension that was linked with a library of SQLite gets this one: two in a process would share no locks.
 target_link_options(rq_sqlite INTERFACE "LINKER:--export-dynamic-symbol=sqlite3_*")

@@ -2,13 +2,36 @@
 # two builds. Nothing here is needed to run an installed package.
 
 rq_packaging=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-BUILD_PACKAGES=(
-  cmake ninja-build gcc libc6-dev make patch pkg-config
-  libevent-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler libjansson-dev
-  libcrypt-dev zlib1g-dev
-  libcurl4-openssl-dev libssl-dev libedit-dev libncurses-dev
-  libzstd-dev libsodium-dev libsystemd-dev libzmq3-dev
+# What the build needs: a program, header or pkg-config module; its package on Debian and Ubuntu; and on Fedora.
+BUILD_NEEDS=(
+  "program:cmake        cmake                 cmake"
+  "program:ninja        ninja-build           ninja-build"
+  "program:cc           gcc                   gcc"
+  "program:make         make                  make"
+  "program:patch        patch                 patch"
+  "program:gzip         gzip                  gzip"
+  "program:pkg-config   pkg-config            pkgconf-pkg-config"
+  "program:protoc-c     protobuf-c-compiler   protobuf-c-compiler"
+  "header:stdio.h       libc6-dev             glibc-devel"
+  "module:libevent_core libevent-dev          libevent-devel"
+  "module:libprotobuf-c libprotobuf-c-dev     protobuf-c-devel"
+  "module:jansson       libjansson-dev        jansson-devel"
+  "module:libcrypt      libcrypt-dev          libxcrypt-devel"
+  "module:zlib          zlib1g-dev            zlib-devel"
+  "module:libcurl       libcurl4-openssl-dev  libcurl-devel"
+  "module:libssl        libssl-dev            openssl-devel"
+  "module:libedit       libedit-dev           libedit-devel"
+  "module:ncurses       libncurses-dev        ncurses-devel"
+  "module:libzstd       libzstd-dev           libzstd-devel"
+  "module:libsodium     libsodium-dev         libsodium-devel"
+  "module:libsystemd    libsystemd-dev        systemd-devel"
+  "module:libzmq        libzmq3-dev           zeromq-devel"
 )
+BUILD_PACKAGES=()
+for need in "${BUILD_NEEDS[@]}"; do
+  read -r _ need _ <<<"$need"
+  BUILD_PACKAGES+=("$need")
+done
 TEST_PACKAGES=(openssl strace valgrind php-cli libcmocka-dev python3 python3-venv sqlite3 zstd procps mandoc shellcheck zsh fish wrk clang libclang-rt-14-dev)
 # For machines of their own under a real systemd, and the packages that are tried there.
 TEST_PACKAGES+=(mmdebstrap systemd-container iproute2 dpkg-dev lintian rpm rpmlint)
@@ -17,7 +40,7 @@ TEST_PACKAGES+=(etcd-server dnsmasq-base)
 # Reads our metrics, and checks the rules and queries that come with them.
 TEST_PACKAGES+=(prometheus)
 # For version 0.1, from which upgrades are tried.
-TEST_PACKAGES+=(libhttp-parser-dev libyajl-dev)
+TEST_PACKAGES+=(libsqlite3-dev libhttp-parser-dev libyajl-dev)
 # For disks that lose power.
 TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 # For the web console.
@@ -26,6 +49,12 @@ TEST_PACKAGES+=(chromium chromium-driver)
 TEST_PACKAGES+=(haproxy nginx-light)
 # For the linters of new code.
 TEST_PACKAGES+=(clang-tidy-14)
+RELEASE_PACKAGES=(git python3 g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static)
+# Only for ./check --long: SQLite's own tests, and the tests of a release.
+LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" dnf skopeo umoci runc)
+
+# For mmdebstrap --variant=extract, which keeps no package database: writes names and versions to .packages in the tree.
+LIST_PACKAGES_HOOK='for deb in "$1"/var/cache/apt/archives/*.deb; do dpkg-deb -W --showformat "\${Package} \${Version}\n" "$deb"; done >"$1/.packages"'
 
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
@@ -54,15 +83,84 @@ install_packages() {
   as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-# What the build needs. Source that isn't ours comes beside the other packages.
+# Prints the rows of BUILD_NEEDS that this machine lacks.
+missing_build_needs() {
+  local row need name cc=${CC:-cc}
+  for row in "${BUILD_NEEDS[@]}"; do
+    read -r need _ <<<"$row"
+    name=${need#*:}
+    case $need in
+    program:cc) command -v "${cc%% *}" ;;
+    program:*) command -v "$name" ;;
+    header:*) $cc -E -include "$name" -x c /dev/null ;;
+    module:*) pkg-config --exists "$name" ;;
+    esac >/dev/null 2>&1 || echo "$row"
+  done
+}
+
+install_with_dnf() {
+  local missing=() name
+  while read -r _ _ name; do missing+=("$name"); done < <(missing_build_needs)
+  [ ${#missing[@]} -eq 0 ] && return 0
+  if ! may_install; then
+    echo "These packages are missing, and installing them takes root or sudo: ${missing[*]}" >&2
+    return 1
+  fi
+  echo "Installing: ${missing[*]}"
+  as_root dnf install -y -q "${missing[@]}"
+}
+
+list_missing_build_needs() {
+  local missing need debian fedora
+  missing=$(missing_build_needs)
+  [ -z "$missing" ] && return 0
+  {
+    echo "The build needs the following, and this system has neither apt nor dnf. Install them and try again:"
+    while read -r need debian fedora; do
+      need=${need/module:/pkg-config module:}
+      echo "  ${need/:/ } (Debian: $debian, Fedora: $fedora)"
+    done <<<"$missing"
+  } >&2
+  return 1
+}
+
+# Installs what the build needs with apt or dnf, and elsewhere lists what is missing.
 install_build_packages() {
   local what
+  if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
+    if command -v dnf >/dev/null; then install_with_dnf; else list_missing_build_needs; fi
+    return
+  fi
   install_packages cmake gcc libc6-dev make || return 1
-  for what in sqlite musl llhttp; do
-    cmake -DWHAT=$what -P "$rq_packaging/FetchSources.cmake" >/dev/null 2>&1 & # what goes wrong here, the build says when it tries again
+  for what in sqlite musl llhttp; do # third-party source is fetched while the other packages are installed
+    cmake -DWHAT=$what -P "$rq_packaging/FetchSources.cmake" >/dev/null 2>&1 & # the build tries again, and reports a failure
   done
   install_packages "${BUILD_PACKAGES[@]}" || return 1
   wait
+}
+
+project_version() {
+  sed -n 's/^set(RQ_VERSION \([0-9.]*\).*/\1/p' "$rq_packaging/../CMakeLists.txt"
+}
+
+require_clean_checkout() {
+  local changes
+  [ -e "$rq_packaging/../.git" ] || { echo "$0: this is not a git checkout. A release is made from a commit." >&2; return 1; }
+  changes=$(git -C "$rq_packaging/.." status --porcelain --untracked-files=no) || return 1
+  [ -z "$changes" ] || { printf '%s: the checkout has uncommitted changes. Commit or revert them:\n%s\n' "$0" "$changes" >&2; return 1; }
+}
+
+# All times in artifacts are SOURCE_DATE_EPOCH. It defaults to the time of the commit, which a source archive has in the file COMMIT.
+reproducible_environment() {
+  if [ -z "${SOURCE_DATE_EPOCH:-}" ] && [ -e "$rq_packaging/../COMMIT" ]; then read -r _ SOURCE_DATE_EPOCH <"$rq_packaging/../COMMIT"; fi
+  : "${SOURCE_DATE_EPOCH:=$(git -C "$rq_packaging" log -1 --format=%ct 2>/dev/null || echo 1767225600)}"
+  export SOURCE_DATE_EPOCH LC_ALL=C.UTF-8 TZ=UTC
+  umask 022
+}
+
+# Writes a tar archive to stdout that depends only on the files' names, content and execute bits.
+reproducible_tar() {
+  tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u+w,go-w,a+rX -cf - "$@"
 }
 
 # Configures a build, whose output is shown only if it fails, and builds the targets behind "--", with ninja's own progress.
@@ -72,24 +170,25 @@ build_in() {
   while [ $# -gt 0 ] && [ "$1" != -- ]; do options+=("$1"); shift; done
   shift || true
   log=$(mktemp)
-  cmake -G Ninja -S . -B "$folder" -DRQ_SQLITE_HASTY=ON "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
+  cmake -G Ninja -S . -B "$folder" -DRQ_SQLITE_HASTY=ON ${CFLAGS+"-DCMAKE_C_FLAGS=$CFLAGS"} "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
   rm -f "$log"
   cmake --build "$folder" ${1:+--target "$@"}
 }
 
-build_release() {
-  build_in build -DCMAKE_BUILD_TYPE=Release -DRQ_SQLITE_TRAINED=OFF -DRQ_LIBSYSTEMD=ON "$@" || return 1
-  if [ -e build/notice ]; then cat build/notice; fi
-}
+# Afterwards, even after a failure or Ctrl-C, the directory is configured for a fully optimized SQLite: a build by hand must not inherit -O1.
+build_release() (
+  trap 'cmake -S . -B build -DRQ_SQLITE_HASTY=OFF >/dev/null 2>&1 || true' EXIT
+  build_in build -DCMAKE_BUILD_TYPE=Release -DRQ_SQLITE_TRAINED=OFF -DRQ_LIBSYSTEMD=ON
+)
 
 # With tests, assertions of the sanitizers, and debug information.
 build_checked() {
-  build_in build-check -DCMAKE_BUILD_TYPE=Debug -DRQ_TESTS=ON -DRQ_SANITIZE=address,undefined
+  build_in build-check -DCMAKE_BUILD_TYPE=Debug -DRQ_TESTS=ON -DRQ_WERROR=ON -DRQ_SANITIZE=address,undefined
 }
 
 # The simulator alone, optimised: it is to try as many seeds as it can.
 build_simulator() {
-  build_in build-sim -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRQ_TESTS=ON -- rq-sim
+  build_in build-sim -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRQ_TESTS=ON -DRQ_WERROR=ON -- rq-sim
 }
 
 # Published libraries that tests talk to us with, a server of S3 that checks signatures, and what drives a browser.

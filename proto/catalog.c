@@ -6,9 +6,13 @@
 #include <string.h>
 
 #include "base/checksum.h"
+#include "base/cleanup.h"
+#include "log_entry.pb-c.h"
+#include "wire.h"
 
 void catalog_done(database_catalog *c) {
         free(c->entries);
+        (void) access_catalog_release(c->access);
         *c = (database_catalog) {0};
 }
 
@@ -21,6 +25,7 @@ rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy) {
         *ret_copy = *c;
         ret_copy->entries = entries;
         ret_copy->capacity = c->count + 1;
+        ret_copy->access = access_catalog_share(c->access);
         return RQ_OK;
 }
 
@@ -90,6 +95,12 @@ bool catalog_expire(database_catalog *c, uint64_t clock_us) {
         c->count = kept;
         note_expiry(c);
         return true;
+}
+
+rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed) {
+        const uint64_t due_us = access_catalog_due_us(c->access);
+        *ret_changed = catalog_expire(c, header->clock_us) || (due_us != 0 && header->clock_us >= due_us);
+        return *ret_changed && c->access != NULL ? access_catalog_tidy(&c->access, c, header) : RQ_OK;
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
@@ -259,6 +270,114 @@ static void perform(const change *ch) {
         }
 }
 
+/* --- the access catalog ----------------------------------------------------------------------- */
+
+static bool take_receipt(const change *ch) {
+        const Rq__AccessReceipt *receipt = access_catalog_receipt(ch->catalog->access, ch->asked->access->key);
+        if (receipt == NULL)
+                return false;
+        ch->outcome->repeated = true;
+        ch->outcome->access_index = receipt->index;
+        (void) snprintf(ch->outcome->token, sizeof ch->outcome->token, "%s", receipt->token);
+        return true;
+}
+
+static rq_err change_access(const change *ch) {
+        access_outcome outcome;
+        const rq_err r = access_catalog_change(&ch->catalog->access, ch->catalog, ch->header, ch->asked->access,
+                                               &outcome);
+        if (r >= 0 && outcome.error != ERROR_NONE)
+                refuse(ch, outcome.error, "%s", outcome.text);
+        else if (r >= 0)
+                ch->outcome->access_index = ch->header->index;
+        return r;
+}
+
+/* Creates, forks or publishes a database, and changes the access catalog: both or neither. */
+static rq_err perform_with_access(const change *ch) {
+        database_catalog *c = ch->catalog;
+        const size_t count = c->count;
+        catalog_entry *staged = find(c, DATABASE_STAGED, ch->asked->name, ch->asked->number);
+        const catalog_entry before = staged != NULL ? *staged : (catalog_entry) {0};
+        perform(ch);
+        if (ch->outcome->repeated)
+                (void) take_receipt(ch);
+        if (ch->outcome->repeated || ch->outcome->error != ERROR_NONE)
+                return RQ_OK;
+        const rq_err r = change_access(ch);
+        if (r >= 0 && ch->outcome->error == ERROR_NONE)
+                return RQ_OK;
+        c->count = count;
+        if (staged != NULL)
+                *staged = before;
+        return r;
+}
+
+static rq_err restore_access(const change *ch) {
+        RQ_CLEANUP(catalog_done) database_catalog later = {0};
+        const rq_err r = catalog_decode(rq_bytes_of(ch->asked->later.data, ch->asked->later.len), &later);
+        if (r == RQ_ENOMEM)
+                return r;
+        if (r < 0 || later.access == NULL) {
+                refuse(ch, ERROR_INVALID_REQUEST, "malformed access catalog");
+                return RQ_OK;
+        }
+        ch->outcome->access_index = ch->header->index;
+        return access_catalog_restore(&ch->catalog->access, ch->catalog, ch->header, &later);
+}
+
+static rq_err dispatch(const change *ch) {
+        database_catalog *c = ch->catalog;
+        const Rq__CatalogChange *asked = ch->asked;
+        const size_t count = c->count;
+        if (access_rights_are_stale(access_catalog_content(c->access),
+                                    rq_bytes_of(asked->principal.data, asked->principal.len))) {
+                refuse(ch, ERROR_STALE_RIGHTS, ACCESS_STALE_TEXT);
+                return RQ_OK;
+        }
+        if (asked->operation == RQ__CATALOG_CHANGE__OPERATION__RESTORE_ACCESS)
+                return restore_access(ch);
+        if (asked->access == NULL) {
+                perform(ch);
+                return c->count < count && c->access != NULL ? access_catalog_tidy(&c->access, c, ch->header) : RQ_OK;
+        }
+        switch (asked->operation) {
+        case RQ__CATALOG_CHANGE__OPERATION__ACCESS: return take_receipt(ch) ? RQ_OK : change_access(ch);
+        case RQ__CATALOG_CHANGE__OPERATION__CREATE:
+        case RQ__CATALOG_CHANGE__OPERATION__FORK:
+        case RQ__CATALOG_CHANGE__OPERATION__PUBLISH: return perform_with_access(ch);
+        default: refuse(ch, ERROR_INVALID_REQUEST, "this operation cannot change the access catalog"); return RQ_OK;
+        }
+}
+
+/* --- records ---------------------------------------------------------------------------------- */
+
+bool catalog_record_forgets(const database_catalog *c, const record_header *header, const uint8_t *body) {
+        enum { PRINCIPAL_FIELD = 4, STATEMENTS_FIELD = 16, HISTORY_FIELD = 25, ONLY_DEFAULT_FIELD = 50 };
+        const rq_bytes entry = rq_bytes_of(body, header->kind == RECORD_SQL ? header->body_bytes : 0);
+        rq_bytes principal = {0};
+        bool forgets = false;
+        uint32_t field;
+        uint64_t number = 0;
+        for (size_t at = 0; at < entry.size;) {
+                rq_bytes bytes = {0};
+                if (!wire_get_field(entry, &at, &field, &number, &bytes) || field == STATEMENTS_FIELD ||
+                    (field == ONLY_DEFAULT_FIELD && number != 0))
+                        return false;
+                if (field == HISTORY_FIELD)
+                        forgets = number == RQ__HISTORY_SWITCH__HISTORY_FORGET;
+                if (field == PRINCIPAL_FIELD)
+                        principal = bytes;
+        }
+        return forgets && (c->access == NULL || !access_rights_are_stale(access_catalog_content(c->access), principal));
+}
+
+rq_bytes catalog_purge_of_all(void) {
+        enum { OPERATION_FIELD = 2 };
+        static const uint8_t body[] = { OPERATION_FIELD << 3 | WIRE_VARINT, RQ__CATALOG_CHANGE__OPERATION__PURGE };
+        return rq_bytes_of(body, sizeof body);
+}
+
 static rq_err reserve_one(database_catalog *c) {
         if (c->count < c->capacity)
                 return RQ_OK;
@@ -295,13 +414,16 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
                 return RQ_ENOMEM;
         if (asked == NULL)
                 refuse(&ch, ERROR_INVALID_REQUEST, "malformed change of the catalog");
-        else
-                perform(&ch);
+        const rq_err r = asked != NULL ? dispatch(&ch) : RQ_OK;
         rq__catalog_change__free_unpacked(asked, &allocator);
+        if (r < 0)
+                return r;
         note_expiry(c);
         if (outcome.error != ERROR_NONE)
                 outcome.number = 0;
         outcome.hash = rq_hash_mix(rq_hash_mix(outcome.number, c->count), outcome.error == ERROR_NONE);
+        if (c->access != NULL)
+                outcome.hash = rq_hash_mix(outcome.hash, access_catalog_hash(c->access));
         *ret_outcome = outcome;
         return RQ_OK;
 }

@@ -3,6 +3,7 @@
 #ifndef RQ_PROTO_CATALOG_H
 #define RQ_PROTO_CATALOG_H
 
+#include "access_catalog.h"
 #include "catalog.pb-c.h"
 #include "database_record.h"
 #include "error_code.h"
@@ -16,7 +17,7 @@ enum {
         CATALOG_ENTRIES_MAX     = 4000, /* with the dropped ones */
         CATALOG_KEEP_S          = 24 * 3600,
 };
-enum { CATALOG_BYTES_MAX = 1024 * 1024, CATALOG_ERROR_BYTES = 256 };
+enum { CATALOG_BYTES_MAX = ACCESS_BYTES_MAX + 2 * 1024 * 1024, CATALOG_ERROR_BYTES = ACCESS_ERROR_BYTES };
 
 typedef enum database_state { DATABASE_LIVE, DATABASE_DROPPED, DATABASE_STAGED } database_state;
 
@@ -36,6 +37,7 @@ typedef struct database_catalog {
         catalog_entry *entries; /* by rising number */
         size_t count, capacity;
         uint64_t expires_us;    /* the earliest of the entries; 0: none expires */
+        access_catalog *access; /* NULL: the cluster has never had one */
 } database_catalog;
 
 void catalog_done(database_catalog *c);
@@ -51,33 +53,45 @@ catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
 /* Whether a RECORD_DATABASE with this inner kind is applied. entry may be NULL. */
 bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind);
 
-/* Removes what has expired by this entry clock. To be called for every record of the log, whatever its kind, before
- * anything else is done with it. True: something was removed. */
+/* Removes the databases that have expired by this entry clock. True: there were some. */
 static inline bool catalog_is_due(const database_catalog *c, uint64_t clock_us) {
         return c->expires_us != 0 && clock_us >= c->expires_us;
 }
 bool catalog_expire(database_catalog *c, uint64_t clock_us);
+
+/* Removes all that has expired: databases, their grants, and tokens. To be called for every record of the log, whatever
+ * its kind, before anything else is done with it. Errors: RQ_ENOMEM; the catalog must not be used any more. */
+rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed);
 
 typedef struct catalog_outcome {
         error_code error;              /* ERROR_NONE: it is done */
         char text[CATALOG_ERROR_BYTES];
         uint64_t number;               /* the database that it was done to; 0: none, or several */
         bool repeated;
+        uint64_t access_index;         /* the entry that has applied the access change; 0: none, or not known */
+        char token[ACCESS_NAME_BYTES_MAX + 1]; /* with repeated: as AccessReceipt.token */
         uint64_t hash;                 /* of the above without the text, for the comparison of nodes */
 } catalog_outcome;
 
 /* Applies a RECORD_CATALOG. The outcome depends on the record and the catalog alone; a malformed body is refused.
- * A database was created if the outcome's number is the record's index. Errors: RQ_ENOMEM; nothing has changed. */
+ * A database was created if the outcome's number is the record's index. Errors: as catalog_advance(). */
 rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes body, catalog_outcome *ret_outcome);
 
-/* Each appends a message: CatalogResult; Catalog, of all entries or, with a name, of the live one with that name.
- * Errors: RQ_ENOMEM. */
+/* Whether this record erases the history of the whole cluster, and isn't refused for stale rights. It then acts on the
+ * catalog as a RECORD_CATALOG with the body catalog_purge_of_all(). */
+bool catalog_record_forgets(const database_catalog *c, const record_header *header, const uint8_t *body);
+rq_bytes catalog_purge_of_all(void);
+
+/* Each appends a message: CatalogResult; Catalog, of all entries or, with a name, of the live one with that name. That
+ * is without the access catalog, which catalog_pack_query() adds if the query asks for it. Errors: RQ_ENOMEM. */
 rq_err catalog_pack_result(const database_catalog *c, const catalog_outcome *outcome, rq_buf *out);
 rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out);
-/* Reads a Catalog. Errors: RQ_ECORRUPT, RQ_EVERSION, RQ_ENOMEM. */
+rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *query, rq_buf *out);
+/* Reads the databases of a Catalog. Errors: RQ_ECORRUPT, RQ_EVERSION, RQ_ENOMEM. */
 rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog);
 
-/* The file: 0 magic "RQCATLG\0", 8 u32 version 1, 12 u32 CRC-32C of the rest, 16 a Catalog. Errors: as above. */
+/* The file: 0 magic "RQCATLG\0", 8 u32 version 1, 12 u32 CRC-32C of the rest, 16 a Catalog with its access catalog.
+ * Errors: as above. */
 rq_err catalog_encode(const database_catalog *c, rq_buf *out);
 rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog);
 

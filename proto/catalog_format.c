@@ -49,6 +49,8 @@ rq_err catalog_pack_result(const database_catalog *c, const catalog_outcome *out
         }
         m.error = copy.text;
         m.repeated = outcome->repeated;
+        m.access_index = outcome->access_index;
+        m.token = copy.token;
         return append_message(&m.base, out);
 }
 
@@ -75,6 +77,23 @@ rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out) {
         return r;
 }
 
+static rq_err append_access(const database_catalog *c, uint64_t index, bool with_content, rq_buf *out) {
+        Rq__Catalog part = RQ__CATALOG__INIT;
+        Rq__AccessCatalog content;
+        if (with_content && c->access != NULL) {
+                content = *access_catalog_content(c->access);
+                part.access = &content;
+        }
+        part.access_index = index;
+        return append_message(&part.base, out);
+}
+
+rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *query, rq_buf *out) {
+        const uint64_t index = access_catalog_index(c->access);
+        const rq_err r = catalog_pack(c, query->no_databases ? "" : query->name[0] != '\0' ? query->name : NULL, out);
+        return r < 0 || !query->access ? r : append_access(c, index, query->known_index != index, out);
+}
+
 static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
         const uint64_t previous = c->count > 0 ? c->entries[c->count - 1].number : DEFAULT_DATABASE;
         if (m->number <= previous || m->number > c->index || !database_name_is_valid(m->name))
@@ -94,7 +113,7 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
         return RQ_OK;
 }
 
-rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) {
+static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_catalog) {
         Rq__Catalog *m = rq__catalog__unpack(NULL, bytes.size, bytes.data);
         if (m == NULL)
                 return RQ_ECORRUPT;
@@ -105,6 +124,9 @@ rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) {
         rq_err r = c.entries != NULL ? RQ_OK : RQ_ENOMEM;
         for (size_t i = 0; i < m->n_databases && r >= 0; i++)
                 r = take_entry(&c, m->databases[i]);
+        if (r >= 0 && with_access && m->access != NULL)
+                r = m->access->index > 0 && m->access->index <= m->index ? access_catalog_from(m->access, &c.access)
+                                                                         : RQ_ECORRUPT;
         rq__catalog__free_unpacked(m, NULL);
         if (r >= 0)
                 *ret_catalog = c;
@@ -112,6 +134,8 @@ rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) {
                 free(c.entries);
         return r;
 }
+
+rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) { return unpack(bytes, false, ret_catalog); }
 
 rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
         uint8_t head[HEAD_BYTES] = {0};
@@ -121,6 +145,8 @@ rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
         rq_err r = rq_buf_append(out, head, sizeof head);
         if (r >= 0)
                 r = catalog_pack(c, NULL, out);
+        if (r >= 0)
+                r = append_access(c, 0, true, out);
         if (r >= 0)
                 rq_put_u32(out->data + start + CRC_AT,
                            rq_crc32c(0, out->data + start + HEAD_BYTES, out->size - start - HEAD_BYTES));
@@ -133,5 +159,5 @@ rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog) {
         const rq_bytes rest = rq_bytes_of(bytes.data + HEAD_BYTES, bytes.size - HEAD_BYTES);
         if (rq_get_u32(bytes.data + CRC_AT) != rq_crc32c(0, rest.data, rest.size))
                 return RQ_ECORRUPT;
-        return rq_get_u32(bytes.data + VERSION_AT) == FILE_VERSION ? catalog_unpack(rest, ret_catalog) : RQ_EVERSION;
+        return rq_get_u32(bytes.data + VERSION_AT) == FILE_VERSION ? unpack(rest, true, ret_catalog) : RQ_EVERSION;
 }

@@ -145,7 +145,7 @@ rq_err compat_0_3_downgrade(uint8_t *request, size_t *size) {
         Rq__Request *current = rq__request__unpack(NULL, *size, request);
         if (current == NULL)
                 return RQ_ENOMEM;
-        const bool fits = current->database == DEFAULT_DATABASE;
+        const bool fits = current->database == DEFAULT_DATABASE && request_rights(current).size == 0;
         Rq__Request old = *current;
         Rq__Export03 export;
         old.kind = RQ__REQUEST__KIND__UNSTATED;

@@ -27,7 +27,7 @@ bool compat_0_3_upgrade(Rq__Request *request, ProtobufCAllocator *arena);
 enum { COMPAT_REQUEST_MINOR = 16 }; /* a store of a lower protocol minor needs compat_0_3_downgrade() */
 
 /* Rewrites an encoded request in place, for a store of version 0.3. It never grows.
- * Errors: RQ_ENOMEM, RQ_EVERSION (that store would run it on the wrong database). */
+ * Errors: RQ_ENOMEM, RQ_EVERSION (that store would run it on the wrong database, or ignore its rights). */
 rq_err compat_0_3_downgrade(uint8_t *request, size_t *size);
 
 #endif

@@ -80,6 +80,7 @@ typedef enum error_effect {
         X(OVERLOADED, RETRY)                                                                                           \
         X(RATE_LIMITED, RETRY)                                                                                         \
         X(STALE_READ, RETRY)                                                                                           \
+        X(STALE_RIGHTS, RETRY)                                                                                         \
         X(STOPPING, RETRY)                                                                                             \
         X(TIMEOUT, RETRY)                                                                                              \
         X(TRANSACTION_CONFLICT, RETRY)                                                                                 \

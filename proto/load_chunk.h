@@ -4,12 +4,13 @@
  *
  *   0  u64 group: random, of one load
  *   8  u32 number: 0, 1, 2…
- *  12  u32 flags (1: last, 2: text, 4: for a new database only, 8: has a key, 16: and its use)
+ *  12  u32 flags (1: last, 2: text, 4: for a new database only, 8: has a key, 16: and its use, 32: has rights)
  *  16  u64 hash, 24 u64 bytes: of all data of the group, with last; of the first as expected; else 0
  *  32  16 bytes incarnation, 48 u64 request id: of the gateway that waits
  *  56  u64 size of the key, or zero
  *  64  the key: of the first and the last chunk, as IdempotencyKey.session (log_entry.proto)
  *  ..  with flag 16, from SQL_RULES_0_4 on: u64 key_use.user, u64 key_use.request (complete in the last chunk only)
+ *  ..  with flag 32, from SQL_RULES_0_4 on: u32 size, and the sender's rights (rights.h)
  *  ..  data: the next bytes; of ABORT_GROUP why, for the client, or nothing
  * All little-endian. The hash is the CRC-32C of the data, in the lower half.
  *
@@ -53,6 +54,7 @@ typedef struct load_chunk {
         uint64_t request_id;
         rq_bytes key;        /* empty: none; borrowed */
         key_use use;         /* of the key */
+        rq_bytes principal;  /* if these rights are stale, the load is aborted. Empty: a file user's; borrowed */
 } load_chunk;
 
 /* The size of all that precedes the data. */
@@ -61,7 +63,7 @@ size_t load_chunk_head_bytes(const load_chunk *chunk);
 /* Writes all but the data. out: has load_chunk_head_bytes(). */
 void load_chunk_encode(uint8_t *out, const load_chunk *chunk);
 
-/* *ret_data and the key are borrowed from body. Errors: RQ_EPROTO (too short), RQ_EVERSION. */
+/* *ret_data and the chunk's bytes are borrowed from body. Errors: RQ_EPROTO (too short), RQ_EVERSION. */
 rq_err load_chunk_decode(rq_bytes body, load_chunk *ret_chunk, rq_bytes *ret_data);
 
 #endif

@@ -26,6 +26,11 @@ static inline rq_bytes request_user(const Rq__Request *r) {
         return r->principal != NULL ? rq_bytes_of(r->principal->user.data, r->principal->user.len) : (rq_bytes) {0};
 }
 
+/* The encoded rights (rights.h); empty: no restrictions. */
+static inline rq_bytes request_rights(const Rq__Request *r) {
+        return r->principal != NULL ? rq_bytes_of(r->principal->rights.data, r->principal->rights.len) : (rq_bytes) {0};
+}
+
 /* What it exports; RQ__EXPORT__CONTENT__NOT_SET if it is no export. */
 static inline Rq__Export__ContentCase request_export_content(const Rq__Request *r) {
         return r->exported != NULL ? r->exported->content_case : RQ__EXPORT__CONTENT__NOT_SET;

@@ -104,8 +104,12 @@ add_executable(count_posts bench/count_posts.c)
 target_link_libraries(count_posts PRIVATE Threads::Threads)
 set_target_properties(count_posts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
-add_executable(empty_relay bench/empty_relay.c) # bench_floor.py compiles it, too: here it meets our warnings
+add_executable(empty_relay bench/empty_relay.c) # report.py compiles it, too: here it meets our warnings
 set_target_properties(empty_relay PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+add_executable(hrana_load bench/hrana_load.c) # likewise, bench_hrana.py
+target_link_libraries(hrana_load PRIVATE Threads::Threads)
+set_target_properties(hrana_load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 add_executable(bench_link bench/bench_link.c)
 target_link_libraries(bench_link PRIVATE rq_consensus_peer rq_test_certificates)

@@ -42,14 +42,6 @@ rq_err rq_buf_append(rq_buf *buf, const void *data, size_t size) {
         return RQ_OK;
 }
 
-rq_err rq_buf_append_bytes(rq_buf *buf, rq_bytes bytes) {
-        return rq_buf_append(buf, bytes.data, bytes.size);
-}
-
-rq_err rq_buf_append_text(rq_buf *buf, const char *text) {
-        return rq_buf_append(buf, text, strlen(text));
-}
-
 rq_err rq_buf_printf(rq_buf *buf, const char *format, ...) {
         va_list args;
         va_start(args, format);

@@ -3,6 +3,7 @@
 #ifndef RQ_BASE_BYTES_H
 #define RQ_BASE_BYTES_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -45,8 +46,13 @@ rq_err rq_buf_reserve(rq_buf *buf, size_t more);
 
 /* Errors of all appends: RQ_ENOMEM (nothing changed). */
 rq_err rq_buf_append(rq_buf *buf, const void *data, size_t size);
-rq_err rq_buf_append_bytes(rq_buf *buf, rq_bytes bytes);
-rq_err rq_buf_append_text(rq_buf *buf, const char *text);
+static inline rq_err rq_buf_append_bytes(rq_buf *buf, rq_bytes bytes) {
+        return rq_buf_append(buf, bytes.data, bytes.size);
+}
+/* Inline, so that the compiler computes the length of a literal. */
+static inline rq_err rq_buf_append_text(rq_buf *buf, const char *text) {
+        return rq_buf_append(buf, text, strlen(text));
+}
 rq_err rq_buf_printf(rq_buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Forget the first count bytes (moves the rest to the front). */
@@ -59,13 +65,13 @@ static inline void rq_put_u16(uint8_t *p, uint16_t v) {
 }
 
 static inline void rq_put_u32(uint8_t *p, uint32_t v) {
-        for (int i = 0; i < 4; i++)
-                p[i] = (uint8_t) (v >> (8 * i));
+        v = htole32(v);
+        memcpy(p, &v, sizeof v);
 }
 
 static inline void rq_put_u64(uint8_t *p, uint64_t v) {
-        for (int i = 0; i < 8; i++)
-                p[i] = (uint8_t) (v >> (8 * i));
+        v = htole64(v);
+        memcpy(p, &v, sizeof v);
 }
 
 static inline uint16_t rq_get_u16(const uint8_t *p) {
@@ -73,17 +79,15 @@ static inline uint16_t rq_get_u16(const uint8_t *p) {
 }
 
 static inline uint32_t rq_get_u32(const uint8_t *p) {
-        uint32_t v = 0;
-        for (int i = 3; i >= 0; i--)
-                v = v << 8 | p[i];
-        return v;
+        uint32_t v;
+        memcpy(&v, p, sizeof v);
+        return le32toh(v);
 }
 
 static inline uint64_t rq_get_u64(const uint8_t *p) {
-        uint64_t v = 0;
-        for (int i = 7; i >= 0; i--)
-                v = v << 8 | p[i];
-        return v;
+        uint64_t v;
+        memcpy(&v, p, sizeof v);
+        return le64toh(v);
 }
 
 #endif

@@ -84,6 +84,8 @@ static const rq_flag flags[] = {
         TEXT("http-verify-common-name", "NAME", "", GATEWAY, "common name required in client certificates", IN(HTTP)),
         TEXT("auth", "FILE", "", GATEWAY | CONSENSUS,
              "file of users, passwords and permissions; enables authentication", IN(HTTP), COMMON),
+        DURATION("access-staleness", "10s", GATEWAY,
+                 "how long a node without contact to a leader admits the cluster's users", IN(HTTP), .min = 1000 * MS),
 
         TEXT("raft-addr", "HOST:PORT", "localhost:4002", CONSENSUS | DISCOVERY | CDC,
              "listen address for connections from other nodes", IN(RAFT), COMMON),

@@ -89,6 +89,8 @@ static void take_value(taker *t, rq_bytes message, value *v) {
                                 v->kind = VALUE_NULL; /* as SQLite has it */
                 } else if (v->kind == VALUE_TEXT) {
                         v->bytes = take_text(t, &f);
+                } else if (v->kind == VALUE_NULL) {
+                        (void) take_message(t, &f); /* a null has no content, whatever its message holds */
                 } else {
                         v->bytes = take_message(t, &f);
                 }

@@ -46,6 +46,7 @@ bool ipc_type_is_known(uint16_t type) {
         case IPC_HORIZON:
         case IPC_VISIBLE:
         case IPC_DATABASES_FULL:
+        case IPC_ACCESS_STATE:
         case IPC_QUERY:
         case IPC_CREDIT:
         case IPC_CANCEL:

@@ -89,6 +89,7 @@ typedef enum ipc_type {
         IPC_CANCEL         = 50, /* gateway -> store: the client is gone */
         IPC_RESULT         = 51, /* store -> gateway: piece of the answer */
         IPC_CHECKPOINT     = 52, /* gateway -> store: make one soon; STATUS tells when (minor 4) */
+        IPC_ACCESS_STATE   = 53, /* store -> gateway: the access catalog's index (minor 17) */
 
         IPC_SNAPSHOT_OPEN   = 80, /* consensus -> store: an image of the database (minor 3, with all that follow) */
         IPC_SNAPSHOT_HEAD   = 81, /* store -> consensus: what it is */

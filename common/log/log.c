@@ -17,6 +17,7 @@
 #include "log/log_fields.h"
 #include "log/log_flood.h"
 #include "log/log_journal.h"
+#include "log/log_offer.h"
 #include "log/log_sink.h"
 
 enum {
@@ -387,6 +388,20 @@ void rq_log_always(int priority, const char *const *fields, const char *format, 
         va_end(args);
         write_record(priority, fields, 0, message);
         errno = saved_errno;
+}
+
+bool rq_log_offer(int priority, const char *const *callers_fields, const char *message) {
+        const char *fields[FIELDS_MAX + 1];
+        all_fields(callers_fields, NULL, fields);
+        (void) pthread_mutex_lock(&log_state.sink_mutex);
+        const bool journaled = write_to_journal(priority, message, fields);
+        if (!journaled)
+                write_to_sink(priority, message, fields);
+        uint64_t *lost = journaled ? &log_state.journal.lost : &log_state.sink.lost; /* 0 if it was taken */
+        const bool is_taken = *lost == 0;
+        *lost -= !is_taken;
+        (void) pthread_mutex_unlock(&log_state.sink_mutex);
+        return is_taken;
 }
 
 rq_err rq_log_error_(rq_err err, const char *const *fields, const char *format, ...) {

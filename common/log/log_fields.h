@@ -15,10 +15,11 @@
 #define RQ_FIELD_CHILD     "RQ_CHILD"
 #define RQ_FIELD_CLIENT    "RQ_CLIENT"
 #define RQ_FIELD_USER      "RQ_USER"
-#define RQ_FIELD_STATEMENT "RQ_STATEMENT" /* SQL without literals: core/sql_shape.h of the store */
+#define RQ_FIELD_STATEMENT "RQ_STATEMENT" /* SQL without literals: base/sql_shape.h */
 #define RQ_FIELD_DURATION  "RQ_DURATION_MS"
 #define RQ_FIELD_WAITED    "RQ_WAITED_MS"
 #define RQ_FIELD_ROWS      "RQ_ROWS"
+#define RQ_FIELD_DATABASE_ID "RQ_DATABASE_ID" /* 0: the default database */
 #define RQ_FIELD_FILE      "RQ_FILE"
 #define RQ_FIELD_OFFSET    "RQ_OFFSET"
 #define RQ_FIELD_ERROR     "RQ_ERROR"
@@ -73,6 +74,9 @@
 #define RQ_MSG_CDC_GAP             "MESSAGE_ID=37bf86ab4b5348a59efe5778bd91bfee"
 #define RQ_MSG_DISCOVERY_FAILED    "MESSAGE_ID=2cfa4f790553f1856c77776f2f8b10d3"
 #define RQ_MSG_ADMINISTERED        "MESSAGE_ID=2c1f6c60a5e94d3e8f0b6f7d9d3e1a35"
+#define RQ_MSG_ACCESS_CHANGED      "MESSAGE_ID=7b0e5d1c9a6f4c52b3e8d47a1f60c9e4"
+#define RQ_MSG_ACCESS_DENIED       "MESSAGE_ID=7be04a5c1d8f4e62a93c05d7f1b2684e"
+#define RQ_MSG_STATEMENT_AUDITED   "MESSAGE_ID=c49d72e6038a4b1f95e8a1b3d60f7c25"
 #define RQ_MSG_PROFILES_DIFFER     "MESSAGE_ID=2c1f6c60a5e94d3e8f0b6f7d9d3e1a2c"
 
 /* In reserve: documented, explained, and to be used by what is being built.

@@ -183,20 +183,35 @@ bool http_server_is_local(const http_server *server) {
 
 /* --- life ------------------------------------------------------------------- */
 
-static rq_err build_lines(http_server *server, const char *allow_origin, const char *served_by) {
-        rq_err r = rq_buf_append_text(&server->common, server->limits.credentials
+static rq_err build_common_lines(rq_buf *lines, bool credentials, const char *allow_origin) {
+        rq_err r = rq_buf_append_text(lines, credentials
                                       ? "Access-Control-Allow-Credentials: true\r\n"
                                         "Access-Control-Allow-Headers: Content-Type, Idempotency-Key, Authorization\r\n"
                                       : "Access-Control-Allow-Headers: Content-Type, Idempotency-Key\r\n");
         if (r >= 0)
-                r = rq_buf_append_text(&server->common,
+                r = rq_buf_append_text(lines,
                                        "Access-Control-Allow-Methods: OPTIONS, GET, POST, PUT, DELETE\r\n"
                                        "X-Rqlite-Version: 10\r\n");
         if (r >= 0 && allow_origin[0] != '\0')
-                r = rq_buf_printf(&server->common, "Access-Control-Allow-Origin: %s\r\n", allow_origin);
-        if (r >= 0)
-                r = rq_buf_printf(&server->served_by, "X-Rqlite-Served-By: %s\r\n", served_by);
+                r = rq_buf_printf(lines, "Access-Control-Allow-Origin: %s\r\n", allow_origin);
         return r;
+}
+
+static rq_err build_lines(http_server *server, const char *allow_origin, const char *served_by) {
+        server->allows_credentials = server->limits.credentials;
+        rq_err r = build_common_lines(&server->common, server->allows_credentials, allow_origin);
+        if (r >= 0)
+                r = build_common_lines(&server->other_common, !server->allows_credentials, allow_origin);
+        return r < 0 ? r : rq_buf_printf(&server->served_by, "X-Rqlite-Served-By: %s\r\n", served_by);
+}
+
+void http_server_allow_credentials(http_server *server, bool are_allowed) {
+        if (server->allows_credentials == are_allowed)
+                return;
+        const rq_buf lines = server->common;
+        server->common = server->other_common;
+        server->other_common = lines;
+        server->allows_credentials = are_allowed;
 }
 
 /* Logs a scan, or a client with the wrong CA, in one line, however often it tries. */
@@ -268,6 +283,7 @@ http_server *http_server_free(http_server *server) {
         rq_timer_done(&server->accept_again);
         transport_tls_done(&server->tls);
         rq_buf_done(&server->common);
+        rq_buf_done(&server->other_common);
         rq_buf_done(&server->served_by);
         rq_buf_done(&server->scratch);
         free(server);

@@ -34,7 +34,7 @@ typedef struct http_limits {
         uint64_t body_bytes_max;   /* also for a body that is read only to be ignored */
         size_t connection_count_max;
         rq_tls *tls;               /* for TCP sockets; borrowed; NULL: they are plain */
-        bool credentials;          /* Authorization is looked at, and CORS allows it */
+        bool credentials;          /* Authorization is looked at, and CORS allows it at first */
         bool relays;               /* for a proxy: requests keep their header lines, and no CORS fields are added */
 } http_limits;
 
@@ -43,6 +43,9 @@ rq_err http_server_new(rq_loop *loop, const http_limits *limits, const http_hand
                        const char *allow_origin, const char *served_by, http_metrics *counters,
                        http_server **ret_server);
 http_server *http_server_free(http_server *server); /* accepts NULL, returns NULL */
+
+/* Changes whether CORS allows the Authorization header. */
+void http_server_allow_credentials(http_server *server, bool are_allowed);
 
 /* Begins to accept on all of place (server/http_listen.h). Errors were logged. */
 rq_err http_server_listen(http_server *server, const http_place *place);

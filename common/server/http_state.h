@@ -20,7 +20,7 @@ enum {
         HTTP_PENDING_BYTES_MAX = 64 * 1024,   /* requests that wait behind the one in work (pipelined) */
         HTTP_QUEUE_LOW_BYTES   = 64 * 1024,   /* on_drained is called below this */
         HTTP_KEEP_BYTES_MAX    = 16 * 1024,   /* an idle connection keeps buffers up to this size */
-        HTTP_CREDENTIALS_MAX   = 1100,        /* of an Authorization header */
+        HTTP_CREDENTIALS_MAX   = 4096,        /* of an Authorization header */
         HTTP_PROGRESS_BYTES    = 4096,        /* a body makes progress only if so much of it comes */
         HTTP_DISCARD_BYTES_MAX = 256 * 1024,  /* how much of a body is read behind an early answer */
         HTTP_LINGER_MS         = 3000,        /* how long a client may still send after the last answer */
@@ -119,6 +119,8 @@ struct http_server {
         http_handlers handlers;
         http_metrics *metrics;
         rq_buf common, served_by; /* lines that are in every answer */
+        rq_buf other_common;      /* for the opposite of allows_credentials */
+        bool allows_credentials;
         char date[40];
         uint64_t date_s;
         uint64_t now_ns;          /* when the wake-up at hand began */

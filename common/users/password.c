@@ -53,7 +53,9 @@ static void wipe_datap(struct crypt_data **data) {
         free(*data);
 }
 
-bool rq_password_fits_hash(const char *stored, rq_bytes given) {
+_Static_assert(RQ_PASSWORD_HASH_BYTES == CRYPT_OUTPUT_SIZE, "room for any hash");
+
+static bool compute(const char *setting, rq_bytes given, char ret_hash[static RQ_PASSWORD_HASH_BYTES]) {
         RQ_CLEANUP(wipe_datap) struct crypt_data *data = calloc(1, sizeof *data);
         const crypt_library *library = crypt_library_get();
         char phrase[GIVEN_BYTES_MAX];
@@ -63,7 +65,22 @@ bool rq_password_fits_hash(const char *stored, rq_bytes given) {
         if (given.size > 0)
                 memcpy(phrase, given.data, given.size);
         phrase[given.size] = '\0';
-        const char *hash = library->crypt_r(phrase, stored, data);
+        const char *hash = library->crypt_r(phrase, setting, data);
         explicit_bzero(phrase, sizeof phrase);
-        return hash != NULL && hash[0] != '*' && rq_password_equal(stored, rq_bytes_text(hash));
+        if (hash == NULL || hash[0] == '*')
+                return false;
+        memcpy(ret_hash, hash, strlen(hash) + 1);
+        return true;
+}
+
+bool rq_password_fits_hash(const char *stored, rq_bytes given) {
+        char hash[RQ_PASSWORD_HASH_BYTES];
+        return compute(stored, given, hash) && rq_password_equal(stored, rq_bytes_text(hash));
+}
+
+bool rq_password_hash(rq_bytes password, char ret_hash[static RQ_PASSWORD_HASH_BYTES]) {
+        const crypt_library *library = crypt_library_get();
+        char setting[CRYPT_GENSALT_OUTPUT_SIZE]; /* the library takes the salt from the kernel */
+        return library != NULL && library->gensalt_rn("$y$", 0, NULL, 0, setting, sizeof setting) != NULL &&
+               compute(setting, password, ret_hash);
 }

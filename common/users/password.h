@@ -1,4 +1,4 @@
-/* Tells whether a password fits the one in the file of users. */
+/* Hashes passwords, and tells whether a password fits a stored one. */
 #ifndef RQ_USERS_PASSWORD_H
 #define RQ_USERS_PASSWORD_H
 
@@ -23,5 +23,11 @@ bool rq_password_equal(const char *stored, rq_bytes given);
  * So it is for a thread of its own. False also if the hash can't be computed, or given has a zero
  * byte. */
 bool rq_password_fits_hash(const char *stored, rq_bytes given);
+
+enum { RQ_PASSWORD_HASH_BYTES = 384 };
+
+/* Hashes with yescrypt and a random salt, which takes as long. False: there is no libcrypt with yescrypt, or the
+ * password is too long or has a zero byte. */
+bool rq_password_hash(rq_bytes password, char ret_hash[static RQ_PASSWORD_HASH_BYTES]);
 
 #endif

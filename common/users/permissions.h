@@ -23,6 +23,7 @@ enum {
         RQ_MAY_UI                = 1 << 13,
         RQ_MAY_PAST              = 1 << 14, /* ours: to read past states, */
         RQ_MAY_BRANCH            = 1 << 15, /* and to make branches and use them */
+        RQ_MAY_ACCESS            = 1 << 16, /* to manage users, roles and tokens */
 };
 
 /* Whether has covers all of needed. If nothing is needed, nothing is covered. */

@@ -40,6 +40,7 @@ static const struct { const char *name; rq_permissions bit;
         { "ui", RQ_MAY_UI },
         { "past", RQ_MAY_PAST },
         { "branch", RQ_MAY_BRANCH },
+        { "access", RQ_MAY_ACCESS },
 };
 
 enum { PERMISSION_COUNT = sizeof permissions / sizeof permissions[0] };

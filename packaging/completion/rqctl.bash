@@ -4,27 +4,31 @@ _rqctl() {
   local cur=${COMP_WORDS[COMP_CWORD]} flag=${COMP_WORDS[COMP_CWORD - 1]}
   COMPREPLY=()
   case $flag in
-  -c | --ca-cert | -d | --client-cert | -k | --client-key | --password-file | --socket | --dir | --plot | --extensions-path | backup | dump | load | bundle | recover | mirror | status | wait | --once | --replace)
+  -c | --ca-cert | -d | --client-cert | -k | --client-key | --password-file | --token-file | import | --socket | --dir | --plot | --extensions-path | backup | dump | load | bundle | recover | mirror | status | wait | --once | --replace)
     compopt -o filenames 2>/dev/null
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
-  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --size-limit | --id | --as-of | --to-time | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
+  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --as-of | --to-time | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
   foreign-keys) mapfile -t COMPREPLY < <(compgen -W 'check off on' -- "$cur") ;;
   history) mapfile -t COMPREPLY < <(compgen -W 'forget off on' -- "$cur") ;;
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
   node) mapfile -t COMPREPLY < <(compgen -W 'add drain promote rebuild remove undrain' -- "$cur") ;;
-  user) mapfile -t COMPREPLY < <(compgen -W 'hash-password' -- "$cur") ;;
+  access) mapfile -t COMPREPLY < <(compgen -W 'check disable enable export import status' -- "$cur") ;;
+  role) mapfile -t COMPREPLY < <(compgen -W 'create drop list' -- "$cur") ;;
+  user) mapfile -t COMPREPLY < <(compgen -W 'create drop hash-password list password roles' -- "$cur") ;;
+  token) mapfile -t COMPREPLY < <(compgen -W 'create list revoke' -- "$cur") ;;
+  jwt-key) mapfile -t COMPREPLY < <(compgen -W 'add list remove revoke' -- "$cur") ;;
   database) mapfile -t COMPREPLY < <(compgen -W 'create drop fork limit list purge undrop' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
-      mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --batch --ca-cert --client-cert --client-key --connections --database --dir --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level
-        --no-foreign-keys --object --once --password-file --plot --pod --port --prefix --rate --reads --replace --scheme --seconds --size-limit --skewed --socket --table --to --to-index --to-time --user --version --watch --yes' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --comment --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level
+        --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --rate --reads --replace --role --scheme --seconds --size-limit --skewed --socket --table --to --to-index --to-time --token-file --user --version --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'backup bench cancel consistency database debug doctor dump foreign-keys history init leader load logs mirror node nodes queries recover restore snapshot status undo user' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel consistency database debug doctor dump foreign-keys grant history init jwt-key leader load logs mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
     fi ;;
   esac
 }

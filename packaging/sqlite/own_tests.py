@@ -35,6 +35,8 @@ def fixture(work: pathlib.Path, build: pathlib.Path | None) -> pathlib.Path:
     """SQLite's test program: with the SQLite of a build of rq, or as it is released."""
     where = work / ("patched" if build else "released")
     program = where / "testfixture"
+    if build and program.exists() and (where / "sqlite3.c").read_bytes() != (build / "sqlite/sqlite3.c").read_bytes():
+        shutil.rmtree(where)  # built with other patches
     if not program.exists():
         where.mkdir(exist_ok=True)
         run([str(work / "tree/configure"), "--enable-update-limit", "--all"], where)
@@ -70,7 +72,7 @@ def main() -> int:
     work = args.work.resolve()
     work.mkdir(parents=True, exist_ok=True)
     if not (work / "tree").exists():
-        run(["cmake", "-DINTO=%s" % work, "-P", str(HERE / "Source.cmake")], work)
+        run(["cmake", "-DWHAT=sqlite", "-DINTO=%s" % (work / "tree"), "-P", str(HERE.parent / "FetchSources.cmake")], work)
     patched = fixture(work, args.build.resolve())
     files = [f for folder in FOLDERS for f in sorted((work / "tree" / folder).glob("*.test"))
              if f.stem not in SETS and not LEFT_OUT.search(f.stem) and (not args.names or any(n in f.stem for n in args.names))]

@@ -392,6 +392,7 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         applied_ranges ranges;
         read_ranges(body, &ranges);
         c->store_full = body->disk_full;
+        c->store_blocked = body->blocked;
         if (body->damaged && !c->store_damaged)
                 consensus_wake(c);
         c->store_damaged = body->damaged;
@@ -482,8 +483,7 @@ static rq_err on_digest(void *arg, ipc_link *link, const ipc_frame *frame) {
 
 static rq_err on_horizon(void *arg, ipc_link *link, const ipc_frame *frame) {
         (void) link;
-        horizon_on_request(arg, frame);
-        return RQ_OK;
+        return horizon_on_request(arg, frame);
 }
 
 static rq_err on_visible(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -544,7 +544,7 @@ static void on_store_up(void *arg, ipc_link *link) {
 static void on_store_down(void *arg, ipc_link *link) {
         consensus *c = arg;
         (void) link;
-        c->store_full = c->store_damaged = false;
+        c->store_full = c->store_damaged = c->store_blocked = false;
         driver_store_gone(c->driver);
         c->last_fetch = (stream_fetch) {0};
         feed_try_again(c);

@@ -14,6 +14,7 @@
 enum {
         OFFER_US       = 30000000,  /* from one offer of an unfit leader to the next, when it got the role back */
         OFFER_AGAIN_US = 1000000,   /* while nobody takes it */
+        OFFER_RARE_US  = 300000000, /* between all offers of a leader that still accepts writes */
         STOP_US        = 3000000,   /* how long a stopping node waits for another leader, and for answers */
 };
 
@@ -132,9 +133,10 @@ void handover_turn(consensus *c) {
 
 void handover_if_unfit(consensus *c) {
         handover *h = c->handover;
-        const char *why = feed_has_failed(c) || members_lack_entries(c) ? "The log can't be read"
-                          : storage_is_full(c)                          ? "The disk is full"
-                                                                        : NULL;
+        const char *urgent = feed_has_failed(c) || members_lack_entries(c) ? "The log can't be read"
+                             : storage_is_full(c)                          ? "The disk is full"
+                                                                           : NULL;
+        const char *why = urgent == NULL && c->store_blocked ? "A named database is blocked" : urgent;
         const raft *r = driver_raft(c->driver);
         const raft_id leader = raft_leader_of(r);
         h->was_taken |= leader != 0 && leader != c->raft_id;
@@ -142,7 +144,8 @@ void handover_if_unfit(consensus *c) {
         if (why == NULL || c->stopping || raft_role_of(r) != RAFT_LEADER || raft_transfer_is_under_way(r))
                 return;
         const uint64_t now_us = rq_clock_mono_us();
-        if (h->offered_us != 0 && now_us < h->offered_us + (h->was_taken ? OFFER_US : OFFER_AGAIN_US))
+        const uint64_t pause_us = urgent == NULL ? OFFER_RARE_US : h->was_taken ? OFFER_US : OFFER_AGAIN_US;
+        if (h->offered_us != 0 && now_us < h->offered_us + pause_us)
                 return;
         const bool begun = driver_transfer(c->driver, 0) >= 0;
         if (begun && !h->is_told)

@@ -17,7 +17,8 @@ void handover_add(consensus *c, uint32_t gateway, uint64_t request_id, const cha
 void handover_turn(consensus *c);
 
 /* Offers leadership to the other nodes if this one has no space, or can't read its log. It does so once
- * in 30 seconds. So if all disks are full, the role goes round and then stays for a while. */
+ * in 30 seconds. So if all disks are full, the role goes round and then stays for a while.
+ * With a blocked database it does so once in five minutes: each offer delays the writes of the others. */
 void handover_if_unfit(consensus *c);
 
 /* To be called when this node stops. Hands leadership over if the configuration says so. Waits for

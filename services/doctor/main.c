@@ -123,6 +123,7 @@ static void read_credentials(findings *f, const char *file_name, http_user *user
 static void check_as_witness(findings *f, const rq_config *config, const http_user *user) {
         RQ_CLEANUP(json_decrefp) json_t *consensus = witness_status(config);
         const own_node own = { .running = consensus != NULL };
+        check_peers(f, config, NULL);
         check_ports(f, config, &own, NULL);
         if (own.running)
                 check_witness(f, consensus);
@@ -151,6 +152,7 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
         }
         const own_node own = own_node_find(config, &user);
         RQ_CLEANUP(json_decrefp) json_t *status = own_node_status(config, &user, &own);
+        check_peers(f, config, status);
         check_alarms(f, status);
         check_ports(f, config, &own, status);
         if (check_running(f, config, &user, &own, status) && own.running && !own.wants_certificate)

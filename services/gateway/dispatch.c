@@ -1,5 +1,6 @@
 #include "dispatch.h"
 
+#include <stdio.h>
 #include <strings.h>
 
 #include "api/changes.h"
@@ -9,6 +10,8 @@
 #include "api/hrana_socket.h"
 #include "api/past_request.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
+#include "cluster/access_refresh.h"
 #include "cluster/backend.h"
 #include "cluster/catalog_requests.h"
 #include "cluster/documents.h"
@@ -16,9 +19,11 @@
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
 #include "database_mark.h"
+#include "json/json_writer.h"
 #include "server/origin.h"
 #include "request/answers.h"
 #include "request/audit.h"
+#include "request/permit.h"
 #include "request/warnings.h"
 #include "session/named.h"
 
@@ -46,12 +51,39 @@ static void answer_method(http_conn *conn, const endpoint *e) {
 }
 
 /* As in rqlite, a user who lacks the permission gets 401, too. The text and the code tell the difference. */
-static void answer_denied(gateway *gw, http_conn *conn, const endpoint *e) {
+static void answer_denied(gateway *gw, http_conn *conn, const endpoint *e, const char *problem) {
         char text[ACCESS_LACKS_BYTES];
         const bool lacks = access_lacks(gw->access, conn, &e->route, text);
         const http_head head = { .status = 401, .error = lacks ? ERROR_FORBIDDEN : ERROR_UNAUTHORIZED,
                                  .content_type = e->json ? API_JSON : NULL, .authenticate = true };
-        http_refuse_with(conn, head, lacks ? text : "");
+        http_refuse_with(conn, head, lacks ? text : problem != NULL ? problem : "");
+}
+
+/* Refuses a user of the catalog. libSQL's clients take the code from the body. */
+static void answer_forbidden(http_conn *conn, const endpoint *e, const failure_answer *refusal) {
+        RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
+        http_head head = { .status = refusal->status, .error = refusal->error, .retry_after_s = refusal->retry_after_s,
+                           .authenticate = refusal->status == 401 };
+        if (refusal->status != 403 || !endpoint_speaks_hrana(e)) {
+                http_refuse_with(conn, head, refusal->text);
+                return;
+        }
+        json_writer w = json_writer_of(&document, false);
+        writer_open(&w, NULL, '{');
+        writer_text(&w, "message", refusal->text);
+        writer_text(&w, "code", error_code_name(refusal->error));
+        writer_close(&w, '}');
+        head.content_type = "application/json";
+        http_answer(conn, &head, w.err >= 0 ? rq_buf_bytes(&document) : (rq_bytes) {0}, (rq_bytes) {0});
+}
+
+static void end_forbidden(exchange *ex, const failure_answer *refusal) {
+        http_conn *conn = ex->conn;
+        const endpoint *e = ex->endpoint;
+        if (refusal->status == 403)
+                audit_denial(ex, rq_bytes_text(refusal->text));
+        exchange_free(ex);
+        answer_forbidden(conn, e, refusal);
 }
 
 static void refuse_for_now(http_conn *conn, error_code error, const char *text) {
@@ -142,7 +174,16 @@ static void on_param_warning(void *arg, const char *text) {
         warnings_add(ex->gw, ex->conn, text);
 }
 
+static bool enter_database(exchange *ex, failure_answer *ret_refusal) {
+        return ex->identity == NULL || permit_enter_database(ex, database_request_name(ex), ret_refusal);
+}
+
 static void begin_endpoint(exchange *ex) {
+        failure_answer refusal;
+        if (!enter_database(ex, &refusal)) {
+                end_forbidden(ex, &refusal);
+                return;
+        }
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);
         const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
@@ -163,9 +204,15 @@ static bool stays_held(const http_conn *conn) {
 
 static void on_database_known(exchange *ex, const failure_answer *refusal) {
         http_conn *conn = ex->conn;
+        failure_answer denial;
+        /* The user may have more rights in a newer database of this name. */
+        if (refusal == NULL && ex->params.database_is_hint && !enter_database(ex, &denial)) {
+                database_confirm(ex, on_database_known);
+                return;
+        }
         const bool was_held = RQ_TAKE(ex->awaits_database, false);
         if (refusal == NULL) {
-                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE)
+                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE && ex->endpoint->functions != &status_endpoint)
                         ex->params.database = DEFAULT_DATABASE;
                 begin_endpoint(ex);
         } else if (refusal->status == 503 && ex->endpoint->functions == &changes_endpoint &&
@@ -201,6 +248,13 @@ static void gather(exchange *ex, rq_bytes piece) {
 }
 
 static void complete(exchange *ex) {
+        failure_answer refusal;
+        /* The body may have taken long. Endpoints that parse it are checked when they send something. */
+        if (ex->body.size > 0 && ex->endpoint->functions->body == NULL && permit_is_revocable(ex) &&
+            !permit_check(ex, rq_clock_mono_us(), &refusal)) {
+                end_forbidden(ex, &refusal);
+                return;
+        }
         audit_body(ex);
         if (ex->endpoint->waits_for != 0)
                 documents_ask(ex, ex->endpoint->waits_for, ex->endpoint->functions->complete);
@@ -211,7 +265,7 @@ static void complete(exchange *ex) {
 /* --- may it? ---------------------------------------------------------------- */
 
 typedef struct access_request {
-        uint64_t check;         /* of the password that is waited for */
+        uint64_t check;         /* of the password or the read of the catalog that is waited for */
         rq_bytes path;          /* decoded, in the connection's memory */
 } access_request;
 
@@ -219,13 +273,13 @@ static void on_access_deadline(exchange *ex) {
         http_conn *conn = ex->conn;
         exchange_free(ex);
         refuse_for_now(conn, ERROR_OVERLOADED,
-                       "the password could not be checked in time, nothing was done, try again");
+                       "the credentials could not be checked in time, nothing was done, try again");
         http_conn_release(conn);
 }
 
 static const exchange_wait for_access = { .on_deadline = on_access_deadline };
 
-/* Holds a request until its password is checked. Until then nothing of it is done, and nothing more
+/* Holds a request until its credentials are checked. Until then nothing of it is done, and nothing more
  * of it is read. */
 static void wait_for_access(gateway *gw, http_conn *conn, const endpoint *e, const params *p, rq_bytes path,
                             rq_bytes target, uint64_t check) {
@@ -255,58 +309,119 @@ static void go_on(exchange *ex) {
         begin(ex);
 }
 
-void gateway_on_access(void *arg, uint64_t check, rq_permissions may) {
+/* "*" may keep `status` when access control is enabled, but that must not show it anything of a database. */
+static route route_of(const gateway *gw, const endpoint *e, const params *p) {
+        const access_copy *copy = &gw->access_copy;
+        route r = past_request_route(e, p);
+        if (r.needs == RQ_MAY_STATUS && r.rule.kind == RULE_DATABASE && (copy->is_enabled || copy->is_damaged))
+                r.needs |= ROUTE_NAMED;
+        return r;
+}
+
+/* Whether the request changes the cluster in a way that the store does not check against the catalog. */
+static bool administers(const http_conn *conn, const route *r) {
+        return r->rule.kind == RULE_CLUSTER &&
+               (http_conn_request(conn)->method & r->methods & (METHOD_POST | METHOD_PUT | METHOD_DELETE)) != 0;
+}
+
+static access_answer check_access(gateway *gw, http_conn *conn, const route *asked, access_stage stage) {
+        const access_answer answer = access_check(gw->access, conn, asked, stage);
+        if (answer.identity == NULL || stage == STAGE_CONFIRMED || !administers(conn, asked))
+                return answer;
+        if (stage == STAGE_FAILED)
+                return (access_answer) { .verdict = ACCESS_UNAVAILABLE,
+                                         .problem = catalog_users_explain(&gw->access_copy, COPY_STALE) };
+        return (access_answer) { .verdict = ACCESS_LATER, .check = access_refresh_read_catalog(gw, true) };
+}
+
+/* False: the request was refused. */
+static bool check_rule(gateway *gw, http_conn *conn, const endpoint *e, const identity *who, route_rule rule) {
+        failure_answer refusal;
+        if (permit_check_cluster(who, rule, &refusal)) {
+                gw->metrics.http.auth_ok++;
+                return true;
+        }
+        audit_denial_of(gw, who, conn, rq_bytes_text(refusal.text));
+        answer_forbidden(conn, e, &refusal);
+        return false;
+}
+
+static void answer_refused(gateway *gw, http_conn *conn, const endpoint *e, const access_answer *answer) {
+        if (answer->verdict == ACCESS_SLOWED)
+                http_refuse_with(conn,
+                                 (http_head) { .status = 429, .error = ERROR_RATE_LIMITED,
+                                               .retry_after_s = answer->wait_s },
+                                 "too many wrong passwords for this user from this address, wait");
+        else if (answer->verdict == ACCESS_BUSY)
+                refuse_for_now(conn, ERROR_OVERLOADED,
+                               "too many passwords are being checked, nothing was done, try again");
+        else if (answer->verdict == ACCESS_UNAVAILABLE)
+                refuse_for_now(conn, ERROR_UNAVAILABLE, answer->problem);
+        else
+                answer_denied(gw, conn, e, answer->problem);
+}
+
+static rq_bytes user_of(gateway *gw, const http_conn *conn, const access_answer *answer) {
+        return answer->identity != NULL ? (rq_bytes) {0} : access_user(gw->access, conn);
+}
+
+static void resume(exchange *ex, access_stage stage, rq_permissions may) {
+        gateway *gw = ex->gw;
+        http_conn *conn = ex->conn;
+        const endpoint *e = ex->endpoint;
+        const route asked = route_of(gw, e, &ex->params);
+        access_request *request = exchange_own(ex);
+        access_answer answer = { .verdict = rq_permissions_cover(may, asked.needs) ? ACCESS_GRANTED : ACCESS_DENIED,
+                                 .may = may };
+        if (stage != STAGE_DECIDED)
+                answer = check_access(gw, conn, &asked, stage);
+        else if (answer.verdict == ACCESS_GRANTED)
+                gw->metrics.http.auth_ok++;
+        failure_answer refusal;
+        if (answer.verdict == ACCESS_LATER) {
+                request->check = answer.check;
+                return;
+        }
+        if (answer.verdict != ACCESS_GRANTED) {
+                exchange_free(ex);
+                answer_refused(gw, conn, e, &answer);
+        } else {
+                permit_admit(ex, &answer, user_of(gw, conn, &answer), asked.rule);
+                if (ex->identity != NULL && !permit_check_cluster(ex->identity, asked.rule, &refusal)) {
+                        end_forbidden(ex, &refusal);
+                } else {
+                        audit_begin(gw, conn, e, answer.identity, ex->params.database_name, request->path);
+                        go_on(ex);
+                }
+        }
+        if (!stays_held(conn))
+                http_conn_release(conn);
+}
+
+void gateway_on_access(void *arg, uint64_t check, access_stage stage, rq_permissions may) {
         gateway *gw = arg;
         exchange *ex;
-        join_users_on_access(gw, check, may);
-        hrana_socket_on_access(gw, check, may);
-        for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;) {
-                http_conn *conn = ex->conn;
-                const endpoint *e = ex->endpoint;
-                if (!exchange_waits_for(ex, &for_access) || ((access_request *) exchange_own(ex))->check != check)
-                        continue;
-                if (rq_permissions_cover(may, past_request_route(e, &ex->params).needs)) {
-                        gw->metrics.http.auth_ok++;
-                        exchange_permit(ex, access_user(gw->access, conn), may);
-                        audit_begin(conn, e, ex->params.database_name, ((access_request *) exchange_own(ex))->path);
-                        go_on(ex);
-                } else {
-                        exchange_free(ex);
-                        answer_denied(gw, conn, e);
-                }
-                if (!stays_held(conn))
-                        http_conn_release(conn);
-        }
+        join_users_on_access(gw, check, stage, may);
+        hrana_socket_on_access(gw, check, stage, may);
+        for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
+                if (exchange_waits_for(ex, &for_access) && ((access_request *) exchange_own(ex))->check == check)
+                        resume(ex, stage, may);
 }
 
 static void admit(gateway *gw, http_conn *conn, const endpoint *e, const params *p, rq_bytes path, rq_bytes target) {
-        const route asked = past_request_route(e, p);
-        access_answer answer = access_check(gw->access, conn, &asked);
+        const route asked = route_of(gw, e, p);
+        const access_answer answer = check_access(gw, conn, &asked, STAGE_FIRST);
         exchange *ex;
-        switch (answer.verdict) {
-        case ACCESS_GRANTED:
-                audit_begin(conn, e, p->database_name, path);
+        if (answer.verdict == ACCESS_LATER) {
+                wait_for_access(gw, conn, e, p, path, target, answer.check);
+        } else if (answer.verdict != ACCESS_GRANTED) {
+                answer_refused(gw, conn, e, &answer);
+        } else if (answer.identity == NULL || check_rule(gw, conn, e, answer.identity, asked.rule)) {
+                audit_begin(gw, conn, e, answer.identity, p->database_name, path);
                 if (!answer_at_once(gw, conn, e, path) && new_exchange(gw, conn, e, p, target, &ex)) {
-                        exchange_permit(ex, access_user(gw->access, conn), answer.may);
+                        permit_admit(ex, &answer, user_of(gw, conn, &answer), asked.rule);
                         begin(ex);
                 }
-                return;
-        case ACCESS_DENIED:
-                answer_denied(gw, conn, e);
-                return;
-        case ACCESS_LATER:
-                wait_for_access(gw, conn, e, p, path, target, answer.check);
-                return;
-        case ACCESS_SLOWED:
-                http_refuse_with(conn,
-                                 (http_head) { .status = 429, .error = ERROR_RATE_LIMITED,
-                                               .retry_after_s = answer.wait_s },
-                                 "too many wrong passwords for this user from this address, wait");
-                return;
-        case ACCESS_BUSY:
-                refuse_for_now(conn, ERROR_OVERLOADED,
-                               "too many passwords are being checked, nothing was done, try again");
-                return;
         }
 }
 
@@ -365,6 +480,7 @@ static void on_headers(void *arg, http_conn *conn) {
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
                 return;
         }
+        p.path_bytes = (uint32_t) (path + path_size - request->target);
         if (database_request_is_possible(request, path, path_size) &&
             !database_request_take(conn, &path, &path_size, &p, &location))
                 return;

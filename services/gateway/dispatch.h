@@ -7,6 +7,6 @@
 extern const http_handlers gateway_http_handlers; /* without arg */
 
 /* A password was checked. arg: the gateway. */
-void gateway_on_access(void *arg, uint64_t check, rq_permissions may);
+void gateway_on_access(void *arg, uint64_t check, access_stage stage, rq_permissions may);
 
 #endif

@@ -5,10 +5,12 @@
 #include "alarms/alarm_watch.h"
 #include "api/drain.h"
 #include "base/cleanup.h"
+#include "cluster/access_refresh.h"
 #include "cluster/backend.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
 #include "cluster/queue.h"
+#include "cluster/roll_call.h"
 #include "cluster/turn.h"
 #include "consensus.pb-c.h"
 #include "core/basic_auth.h"
@@ -16,6 +18,7 @@
 static void node_changed(gateway *gw) {
         const bool leader_found = leader_note(gw);
         turn_node_changed(gw);
+        access_refresh_on_node_state(gw);
         queue_on_node_state(gw, leader_found);
         exchange_tell_node_state(gw);
         if (gw->on_node != NULL)
@@ -53,7 +56,9 @@ static rq_err on_result(void *arg, ipc_link *link, const ipc_frame *frame) {
 }
 
 static failure_reason reason_of(unsigned reason) {
-        const bool is_known = reason <= FAILED_GONE || reason == FAILED_NO_DATABASE || reason == FAILED_DATABASE_FULL;
+        const bool is_known = reason <= FAILED_NEEDS_LOCK || reason == FAILED_NO_DATABASE ||
+                              reason == FAILED_DATABASE_FULL || reason == FAILED_STALE_RIGHTS ||
+                              reason == FAILED_DENIED;
         return is_known ? (failure_reason) reason : FAILED_OTHER;
 }
 
@@ -175,6 +180,10 @@ static void note_process(service_seen *seen, const ipc_link *link) {
         seen->incarnation = *now;
 }
 
+static rq_err on_word(void *arg, ipc_link *link, const ipc_frame *frame) {
+        return roll_call_take(arg, frame) ? RQ_OK : turn_on_word(arg, link, frame);
+}
+
 /* NODE_STATE follows. Until then consensus counts as not there. */
 static void on_consensus_up(void *arg, ipc_link *link) {
         note_process(&((gateway *) arg)->seen_consensus, link);
@@ -195,6 +204,7 @@ static void on_consensus_down(void *arg, ipc_link *link) {
 
 static void on_store_up(void *arg, ipc_link *link) {
         note_process(&((gateway *) arg)->seen_store, link);
+        access_refresh_on_store_up(arg, link);
         backend_store_up(arg);
 }
 
@@ -225,7 +235,7 @@ static const ipc_rule consensus_rules[] = {
         { IPC_TRANSFER_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_REMOVE_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_STATUS, IPC_CONSENSUS, 0, STATUS_BYTES_MAX, on_reply },
-        { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, TURN_WORD_BYTES_MAX, turn_on_word },
+        { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, TURN_WORD_BYTES_MAX, on_word },
         { IPC_ALARMS, IPC_CONSENSUS, 0, 0, alarm_watch_on_ask },
         { IPC_JOIN_CHECK, IPC_CONSENSUS, SMALL_BODY, BASIC_AUTH_BYTES_MAX, join_users_on_check },
 };
@@ -235,6 +245,7 @@ static const ipc_rule store_rules[] = {
         { IPC_REQUEST_FAILED, IPC_STORE, SMALL_BODY, 0, on_request_failed },
         { IPC_STATUS, IPC_STORE, 0, STATUS_BYTES_MAX, on_store_status },
         { IPC_CHANGES, IPC_STORE, SMALL_BODY, IPC_PAYLOAD_BYTES_MAX, on_reply },
+        { IPC_ACCESS_STATE, IPC_STORE, SMALL_BODY, 0, access_refresh_on_state },
 };
 
 static const ipc_rule backup_rules[] = { { IPC_STATUS, IPC_BACKUP, 0, STATUS_BYTES_MAX, on_reply } };

@@ -8,8 +8,12 @@
 #include "api/drain.h"
 #include "api/endpoints.h"
 #include "api/hrana_socket.h"
+#include "api/recheck.h"
+#include "auth/password_thread.h"
 #include "base/cleanup.h"
+#include "auth/denial_quota.h"
 #include "base/clock.h"
+#include "cluster/access_refresh.h"
 #include "cluster/backend.h"
 #include "cluster/database_names.h"
 #include "cluster/join_users.h"
@@ -59,7 +63,7 @@ static rq_err open_tls(gateway *gw) {
 
 static rq_err check_join_as(const gateway *gw) {
         RQ_CLEANUP(rq_buf_done) rq_buf credentials = {0}, problem = {0};
-        if (gw->config->join_as[0] == '\0' || !access_is_on(gw->access))
+        if (gw->config->join_as[0] == '\0' || !access_has_file(gw->access))
                 return RQ_OK;
         rq_err r = access_credentials_of(gw->access, gw->config->join_as, &credentials, &problem);
         if (r == RQ_ECONFIG)
@@ -82,9 +86,11 @@ static rq_err open_http(gateway *gw) {
                 .body_bytes_max = gw->config->max_body_bytes,
                 .connection_count_max = gw->config->max_connections,
                 .tls = gw->tls,
-                .credentials = gw->config->auth_file[0] != '\0',
+                .credentials = true,
         };
-        rq_err r = access_new(gw->loop, gw->config->auth_file, &gw->metrics, gateway_on_access, gw, &gw->access);
+        const access_hooks hooks = { .on_checked = gateway_on_access, .read_catalog = access_refresh_read_catalog,
+                                     .arg = gw };
+        rq_err r = access_new(gw->loop, gw->config->auth_file, &gw->access_copy, &gw->metrics, &hooks, &gw->access);
         if (r < 0)
                 return r;
         r = check_join_as(gw);
@@ -93,7 +99,10 @@ static rq_err open_http(gateway *gw) {
         access_watch(gw->access, on_users_changed);
         r = http_server_new(gw->loop, &limits, &handlers, gw->config->http_allow_origin, gw->config->http_adv_addr,
                                    &gw->metrics.server, &gw->http);
-        return r < 0 ? r : http_server_listen(gw->http, &gw->config->http_place);
+        if (r < 0)
+                return r;
+        http_server_allow_credentials(gw->http, access_is_on(gw->access));
+        return http_server_listen(gw->http, &gw->config->http_place);
 }
 
 static rq_err open_links(gateway *gw) {
@@ -154,6 +163,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
                 r = drain_init(gw);
         if (r >= 0 && (gw->hrana = hrana_streams_new()) == NULL)
                 r = RQ_ENOMEM;
+        if (r >= 0 && (gw->denials = denial_quota_new(loop)) == NULL)
+                r = RQ_ENOMEM;
         if (r >= 0 && (gw->names = database_names_new()) == NULL)
                 r = RQ_ENOMEM;
         if (r >= 0)
@@ -162,6 +173,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
                 r = exchange_pool_init(gw, &backend_exchange_hooks);
         if (r >= 0)
                 r = rq_timer_init(&s->stop_timer, loop, on_stop_timeout, gw);
+        if (r >= 0)
+                r = access_refresh_init(gw, gateway_on_access, recheck_all);
         if (r >= 0)
                 r = open_tls(gw);
         if (r >= 0)
@@ -187,7 +200,6 @@ gateway *gateway_free(gateway *gw) {
                 return NULL;
         gw->stopping = true;
         (void) http_server_free(gw->http); /* gives up every exchange of a client */
-        (void) access_free(gw->access);
         queue_done(gw);
         turn_done(gw);
         rq_timer_done(&gw->restore.timer);
@@ -203,6 +215,10 @@ gateway *gateway_free(gateway *gw) {
         (void) ipc_connector_free(gw->store);
         (void) ipc_connector_free(gw->backup);
         exchange_pool_done(&gw->exchanges);
+        (void) access_free(gw->access);
+        (void) denial_quota_free(gw->denials);
+        (void) password_thread_free(gw->hashing);
+        access_refresh_done(gw);
         gw->names = database_names_free(gw->names);
         while (gw->body_count > 0)
                 (void) json_body_free(gw->bodies[--gw->body_count]);

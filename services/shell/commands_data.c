@@ -6,6 +6,7 @@
 #include "core/answer_tree.h"
 #include "io/database_file.h"
 #include "io/new_file.h"
+#include "moments.h"
 #include "node_sql.h"
 #include "show/text.h"
 #include "transaction.h"
@@ -28,7 +29,9 @@ static bool save(session *s, rq_bytes path, const char *name) {
         };
         http_send(&s->http, &request, &answer);
         const bool came = answer.status == 200;
-        if (!came)
+        if (came)
+                moment_check_copy(s, &answer);
+        else
                 session_refused(s, &answer, false);
         if (new_file_close(&f, came))
                 return came;
@@ -43,10 +46,12 @@ static void dump_here(session *s, rq_bytes path) {
                 .method = "GET", .path = path, .download = s->style.terminal ? NULL : s->out, .endless = true
         };
         http_send(&s->http, &request, &answer);
-        if (answer.status != 200)
+        if (answer.status != 200) {
                 session_refused(s, &answer, false);
-        else
-                text_put_shown(s->out, rq_buf_bytes(&answer.body), true);
+                return;
+        }
+        text_put_shown(s->out, rq_buf_bytes(&answer.body), true);
+        moment_check_copy(s, &answer);
 }
 
 /* sqlite3 takes the name of the database before that of the file. */

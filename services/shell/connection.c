@@ -10,7 +10,7 @@
 
 #define LOCAL_SOCKET "/run/rq/http.sock" /* of the package's node */
 
-enum { SOCKET = 1000, PASSWORD_FILE, DATABASE };
+enum { SOCKET = 1000, PASSWORD_FILE, TOKEN_FILE, DATABASE };
 
 static const struct option flags[] = {
         { "alternatives", required_argument, NULL, 'a' },
@@ -27,11 +27,12 @@ static const struct option flags[] = {
         { "database", required_argument, NULL, DATABASE },
         { "socket", required_argument, NULL, SOCKET },
         { "password-file", required_argument, NULL, PASSWORD_FILE },
+        { "token-file", required_argument, NULL, TOKEN_FILE },
 };
 
 enum { FLAG_COUNT = sizeof flags / sizeof flags[0], OWN_MAX = 48 };
 
-typedef struct wanted { const char *host, *port, *alternatives, *password_file; bool scheme, tls; } wanted;
+typedef struct wanted { const char *host, *port, *alternatives, *password_file, *token_file; bool scheme, tls; } wanted;
 
 static const char *program(void) { return program_invocation_short_name; }
 
@@ -53,6 +54,8 @@ void connection_print_help(void) {
                       "  -u, --user NAME          user name; the password is prompted for, or read from\n"
                       "                           a file or $RQSQL_PASSWORD\n"
                       "      --password-file FILE read the password from the first line of FILE\n"
+                      "      --token-file FILE    log in with the token or JWT in FILE; without this\n"
+                      "                           option and --user, $RQSQL_TOKEN applies\n"
                       "  -t, --http-timeout TIME  time limit for a statement, such as 5m (default: the\n"
                       "                           node's limit)\n");
 }
@@ -141,6 +144,7 @@ static rq_err take(session *s, wanted *w, int flag) {
         case SOCKET: s->http.socket = optarg; return RQ_OK;
         case DATABASE: return choose_database(s, rq_bytes_text(optarg));
         case PASSWORD_FILE: w->password_file = optarg; return RQ_OK;
+        case TOKEN_FILE: w->token_file = optarg; return RQ_OK;
         case 's':
                 s->http.scheme = optarg;
                 w->scheme = true;
@@ -241,23 +245,46 @@ static rq_err take_environment(session *s, wanted *w) {
         return take_url(s, w, text, true);
 }
 
-static rq_err read_password(session *s, const char *name) {
+/* what: "password" or "token". The line lives as long as the program. */
+static rq_err read_secret(session *s, const char *what, const char *name, const char **ret_secret) {
         RQ_CLEANUP(rq_freep) char *line = NULL;
         struct stat st;
         size_t capacity = 0;
         FILE *file = fopen(name, "re");
         if (file == NULL || getline(&line, &capacity, file) < 0) {
-                session_usage_error(s, "--password-file %s: %s", name, file == NULL ? strerror(errno) : "it is empty");
+                session_usage_error(s, "--%s-file %s: %s", what, name, file == NULL ? strerror(errno) : "it is empty");
                 if (file != NULL)
                         (void) fclose(file);
                 return RQ_EINVAL;
         }
         if (fstat(fileno(file), &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & 077) != 0)
-                (void) fprintf(stderr, "%s: others can read the password in %s: chmod 0600 %s\n", program(), name,
+                (void) fprintf(stderr, "%s: others can read the %s in %s: chmod 0600 %s\n", program(), what, name,
                                name);
         (void) fclose(file);
         line[strcspn(line, "\r\n")] = '\0';
-        s->http.password = RQ_TAKE(line, NULL);
+        *ret_secret = RQ_TAKE(line, NULL);
+        return RQ_OK;
+}
+
+static rq_err choose_token(session *s, const wanted *w) {
+        const char *token = s->http.user == NULL ? getenv("RQSQL_TOKEN") : NULL;
+        if (w->token_file != NULL && s->http.user != NULL) {
+                session_usage_error(s, "--token-file cannot be combined with a user name: the token names its user");
+                return RQ_EINVAL;
+        }
+        if (w->token_file != NULL && read_secret(s, "token", w->token_file, &token) < 0)
+                return RQ_EINVAL;
+        if (token == NULL || (token[0] == '\0' && w->token_file == NULL))
+                return RQ_OK;
+        const char *end = token;
+        while (*end > ' ' && *end < 0x7f)
+                end++;
+        if (end == token || *end != '\0') { /* it becomes part of a header */
+                session_usage_error(s, "%s is not a token: it must be one word of ASCII characters",
+                                    w->token_file != NULL ? "the first line of --token-file" : "$RQSQL_TOKEN");
+                return RQ_EINVAL;
+        }
+        s->http.token = token;
         return RQ_OK;
 }
 
@@ -306,11 +333,11 @@ static rq_err use(session *s, wanted *w) {
             add_hosts(s, w->alternatives, port) < 0)
                 return RQ_EINVAL;
         if (s->http.user != NULL && s->http.password == NULL && w->password_file != NULL &&
-            read_password(s, w->password_file) < 0)
+            read_secret(s, "password", w->password_file, &s->http.password) < 0)
                 return RQ_EINVAL;
         if (s->http.password == NULL)
                 s->http.password = getenv("RQSQL_PASSWORD");
-        return check(s, w);
+        return choose_token(s, w) < 0 ? RQ_EINVAL : check(s, w);
 }
 
 /* sqlite3 has -csv for --csv. Other words with one dash are letters, as ever: -p4001. */

@@ -1,6 +1,7 @@
 #include "moments.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/cleanup.h"
@@ -40,7 +41,18 @@ bool moment_enter(session *s, const char *text) {
         return true;
 }
 
-bool moment_settle(session *s) {
+static bool is_incomplete(const json_value *state) {
+        const json_value *flag = json_member(state, "incomplete");
+        return flag != NULL && flag->kind == JSON_TRUE;
+}
+
+static void warn_of_earlier_state(rq_bytes index) {
+        (void) fprintf(stderr, "Warning: this node's history lacks the requested state, so changes after request %.*s "
+                               "are missing. Another node may have them.\n", (int) index.size,
+                       (const char *) index.data);
+}
+
+static bool settle(session *s, bool accepts_earlier) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL;
@@ -56,13 +68,26 @@ bool moment_settle(session *s) {
                 session_error(s, "this node's version does not support --as-of");
                 return false;
         }
+        if (is_incomplete(seen) && !accepts_earlier)
+                return true;
         (void) snprintf(s->http.view, sizeof s->http.view, "as_of=%.*s", (int) index->text.size,
                         (const char *) index->text.data);
         (void) fprintf(stderr, "The database as it was after request %.*s, of ", (int) index->text.size,
                        (const char *) index->text.data);
         text_put_shown(stderr, time->text, false);
         (void) fputs(".\n", stderr);
+        if (is_incomplete(seen))
+                warn_of_earlier_state(index->text);
         return true;
+}
+
+bool moment_settle(session *s) { return settle(s, true); }
+bool moment_settle_if_complete(session *s) { return settle(s, false); }
+
+void moment_check_copy(const session *s, const http_answer *answer) {
+        if (s->is_past && answer->index > 0 && answer->index < strtoull(strchr(s->http.view, '=') + 1, NULL, 10))
+                (void) fprintf(stderr, "Warning: the copy came from a node that has only the state after request %llu. "
+                                       "Later changes may be missing.\n", answer->index);
 }
 
 static bool use_branch(session *s, rq_bytes id) {
@@ -103,6 +128,9 @@ static bool make_branch(session *s) {
         }
         if (!use_branch(s, id->text))
                 return false;
+        const json_value *seen = json_member(root, "as_of"), *index = json_member(seen, "index");
+        if (index != NULL && is_incomplete(seen))
+                warn_of_earlier_state(index->text);
         session_advise(s, stderr, "Changes stay in this branch. To return to it: rqsql --branch ");
         (void) fprintf(stderr, "%s\n", strchr(s->http.view, '=') + 1);
         return true;

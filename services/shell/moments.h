@@ -16,6 +16,12 @@ bool moment_enter(session *s, const char *text);
  * said why there is none. */
 bool moment_settle(session *s);
 
+/* The same, but if the node has only an earlier state, the session stays with the point that was requested. */
+bool moment_settle_if_complete(session *s);
+
+/* Warns if the response is a copy of an earlier state than the session has settled on, as another node's may be. */
+void moment_check_copy(const session *s, const http_answer *answer);
+
 /* All requests of the session are for this branch from now on. id "new": one is made, as of that moment unless it is
  * NULL. False: it was said why not. */
 bool moment_enter_branch(session *s, const char *id, const char *as_of);

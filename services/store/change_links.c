@@ -98,6 +98,11 @@ static rq_err prepare_response(asker *to, change_ask *ask) {
         const database *d = to->source->db;
         Rq__Changes *body = &to->body;
         rq__changes__init(body);
+        /* The router is never behind what was read, so no change that follows a revocation gets out. */
+        if (router_rights_are_stale(to->source->links->store->router, rq_buf_bytes(&ask->rights))) {
+                body->outcome = RQ__CHANGES__OUTCOME__RETRY;
+                return RQ_OK;
+        }
         body->outcome = ask->answer == CHANGES_OFF    ? RQ__CHANGES__OUTCOME__OFF
                         : ask->answer == CHANGES_GONE ? RQ__CHANGES__OUTCOME__GONE
                                                       : RQ__CHANGES__OUTCOME__READ;
@@ -215,7 +220,7 @@ static void start_ask(change_links *n, asker *a) {
         uint64_t branch_base = 0;
         if (a->ask->of_branch && d->branches != NULL)
                 a->ask->branch = branches_hold_changes(d->branches, rq_bytes_of(m->branch.data, m->branch.len),
-                                                       &branch_base);
+                                                       rq_bytes_of(m->rights.data, m->rights.len), &branch_base);
         if (m != NULL && m->form >= RQ__CHANGES_READ__FORM__PLAN_BEGIN)
                 change_plans_ask(&n->plans, d, a->link, a->request_id, m, branch_base, a->ask);
         rq__changes_read__free_unpacked(RQ_TAKE(a->message, NULL), NULL);
@@ -350,6 +355,9 @@ static rq_err read_message(asker *from, const ipc_frame *frame, uint64_t *ret_da
         ask->form = m->form == RQ__CHANGES_READ__FORM__SUMS ? CHANGES_SUMMED : CHANGES_AS_LINES;
         ask->of_branch = m->branch.len > 0;
         set_limits(ask, m->max_bytes, m->wait_us);
+        if (m->rights.len > 0 && m->form == RQ__CHANGES_READ__FORM__LINES) /* a plan is whole, or its load is refused */
+                r = rq_buf_append(&ask->rights, m->rights.data, m->rights.len);
+        ask->filter.reader = rights_decode(rq_buf_bytes(&ask->rights));
         for (size_t i = 0; i < m->n_tables && r >= 0; i++)
                 r = change_ask_add_table(ask, rq_bytes_of(m->tables[i].data, m->tables[i].len));
         const bool is_for_plan = m->form >= RQ__CHANGES_READ__FORM__PLAN_BEGIN;

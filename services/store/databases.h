@@ -33,4 +33,7 @@ void store_database_damaged(store *s, uint64_t number, const char *why);
 /* Tells consensus which databases are above their size limit, if that has changed, or `again`. */
 void store_tell_full_databases(store *s, bool again);
 
+/* Sends ACCESS_STATE to all gateways if it has changed, and in any case to new_link, unless that is NULL. */
+void store_tell_access(store *s, ipc_link *new_link);
+
 #endif

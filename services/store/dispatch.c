@@ -127,9 +127,7 @@ static rq_err on_horizon(void *arg, ipc_link *link, const ipc_frame *frame) {
 
 static rq_err on_visible(void *arg, ipc_link *link, const ipc_frame *frame) {
         store *s = arg;
-        if (link == s->consensus)
-                horizon_on_visible(s->horizon, frame);
-        return RQ_OK;
+        return link == s->consensus ? horizon_on_visible(s->horizon, frame) : RQ_OK;
 }
 
 static rq_err on_query(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -184,7 +182,7 @@ static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (m == NULL)
                 return RQ_EPROTO;
         statement_figures figures = statement_figures_of(s->figures, m->database);
-        char *json = m->statements ? statement_figures_json(&figures) : status_json(s, m->figures);
+        char *json = m->statements ? statement_figures_json(&figures) : status_json(s, m->figures, m->database);
         if (m->statements && m->forget)
                 statement_figures_reset(&figures);
         rq__status_get__free_unpacked(m, NULL);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/table.h"
 #include "messages.h"
 
 enum {
@@ -13,37 +14,53 @@ enum {
         IPC_MINOR = 16,
 };
 
-struct horizon {
-        store *s;
+/* Watches a database for which reads wait, or have waited lately. */
+typedef struct watch {
+        horizon *horizon;
+        rq_list node;
+        uint64_t database;
         rq_timer timer;
         bool armed;
-        uint64_t armed_index;   /* what was applied when the timer was set */
-        bool stalled;           /* it still was when the timer fired */
-        uint64_t requested_us;  /* when the request without a response was sent; 0: there is none */
+        uint64_t armed_index;  /* what the database had reached when the timer was set */
+        bool stalled;          /* it still had when the timer fired */
+        uint64_t requested_us; /* when the request without a response was sent; 0: there is none */
+} watch;
+
+struct horizon {
+        store *s;
+        rq_list watches;
+        rq_table by_database;
         uint64_t earlier_reads; /* reads up to this number came over an earlier link */
         uint64_t ready_until_us;
-        uint64_t cpu_ns, progress_us; /* the writer's CPU time, and when it last grew or the writer was idle */
+        uint64_t cpu_ns, progress_us; /* the default writer's CPU time, and when it last grew or the writer was idle */
 };
 
+static watch *watch_of(rq_list *node) { return RQ_LIST_ENTRY(node, watch, node); }
+
+static uint64_t reached(const store *s, uint64_t number) {
+        return number == DEFAULT_DATABASE ? s->db.state.index : registry_reached_index(s->registry, number);
+}
+
 /* The token of a request is the number of the last read before it, so a late response still says whom it is for. */
-static void request_horizon(horizon *h) {
-        store *s = h->s;
+static void request_horizon(watch *w) {
+        store *s = w->horizon->s;
         if (s->consensus == NULL || ipc_link_protocol_minor(s->consensus) < IPC_MINOR)
                 return;
-        h->requested_us = rq_clock_mono_us();
-        send_horizon_request(s->consensus, reads_last_number(s->reads));
+        w->requested_us = rq_clock_mono_us();
+        send_horizon_request(s->consensus, reads_last_number(s->reads), w->database);
 }
 
-static bool is_stalled(const horizon *h) { return h->stalled && h->armed_index == h->s->db.state.index; }
+static bool has_moved(const watch *w) { return w->armed_index != reached(w->horizon->s, w->database); }
+static bool is_stalled(const watch *w) { return w->stalled && !has_moved(w); }
 
-static void arm(horizon *h) {
-        h->stalled = is_stalled(h);
-        h->armed = true;
-        h->armed_index = h->s->db.state.index;
-        rq_timer_set(&h->timer, STALL_US);
+static void arm(watch *w) {
+        w->stalled = is_stalled(w);
+        w->armed = true;
+        w->armed_index = reached(w->horizon->s, w->database);
+        rq_timer_set(&w->timer, STALL_US);
 }
 
-/* Why the writer won't get on; NULL: it is working. */
+/* Why the default database's writer won't get on; NULL: it is working. */
 static const char *writer_problem(horizon *h) {
         apply_status status;
         apply_thread_status(h->s->db.writer, &status);
@@ -59,66 +76,112 @@ static const char *writer_problem(horizon *h) {
 }
 
 static void on_timer(void *arg) {
-        horizon *h = arg;
-        h->armed = false;
-        if (!reads_await_horizon(h->s->reads, 0))
+        watch *w = arg;
+        horizon *h = w->horizon;
+        w->armed = false;
+        if (!reads_await_horizon(h->s->reads, w->database, 0))
                 return;
-        h->stalled = h->armed_index == h->s->db.state.index;
-        const char *problem = h->stalled ? writer_problem(h) : NULL;
+        w->stalled = !has_moved(w);
+        const char *problem = w->stalled && w->database == DEFAULT_DATABASE ? writer_problem(h) : NULL;
         if (problem != NULL)
                 reads_refuse_readiness(h->s->reads, problem);
-        if (h->stalled && rq_clock_mono_us() - h->requested_us >= REPEAT_US)
-                request_horizon(h);
-        arm(h);
+        if (w->stalled && rq_clock_mono_us() - w->requested_us >= REPEAT_US)
+                request_horizon(w);
+        arm(w);
+}
+
+static void watch_free(watch *w) {
+        (void) rq_table_remove(&w->horizon->by_database, w->database);
+        rq_list_remove(&w->node);
+        rq_timer_done(&w->timer);
+        free(w);
+}
+
+/* NULL: out of memory. The database's reads then wait for the commit index. */
+static watch *watch_for(horizon *h, uint64_t number) {
+        watch *w = rq_table_get(&h->by_database, number);
+        if (w != NULL || (w = malloc(sizeof *w)) == NULL)
+                return w;
+        *w = (watch) { .horizon = h, .database = number };
+        rq_list_append(&h->watches, &w->node);
+        if (rq_timer_init(&w->timer, rq_service_loop(h->s->service), on_timer, w) >= 0 &&
+            rq_table_put(&h->by_database, number, w) >= 0)
+                return w;
+        watch_free(w);
+        return NULL;
 }
 
 void horizon_read_started(horizon *h) {
-        const bool requests = is_stalled(h) && h->requested_us == 0;
-        if ((h->armed && !requests) || !reads_await_horizon(h->s->reads, 0))
+        uint64_t number;
+        watch *w = reads_last_awaits_horizon(h->s->reads, &number) ? watch_for(h, number) : NULL;
+        if (w == NULL)
                 return;
-        if (requests)
-                request_horizon(h);
-        if (!h->armed)
-                arm(h);
+        if (w->requested_us == 0 && is_stalled(w))
+                request_horizon(w);
+        if (!w->armed)
+                arm(w);
 }
 
 /* A consensus process that has restarted may be in an older term than the one that gave these reads their index. */
 void horizon_consensus_up(horizon *h) {
         h->earlier_reads = reads_last_number(h->s->reads);
-        h->requested_us = 0;
+        for (rq_list *node = h->watches.next; node != &h->watches; node = node->next)
+                watch_of(node)->requested_us = 0;
 }
 
-void horizon_tick(horizon *h) { (void) writer_problem(h); }
+void horizon_tick(horizon *h) {
+        (void) writer_problem(h);
+        for (rq_list *node = h->watches.next, *next = node->next; node != &h->watches; node = next, next = node->next)
+                if (!watch_of(node)->armed && !is_stalled(watch_of(node)))
+                        watch_free(watch_of(node));
+}
+
+/* What the reads of /readyz wait for, if some store has reached `furthest` in the default database. */
+static uint64_t readiness_index(horizon *h, uint64_t furthest) {
+        const uint64_t now_us = rq_clock_mono_us(), own = h->s->db.state.index;
+        if (furthest <= own)
+                h->ready_until_us = now_us + BEHIND_US;
+        return writer_problem(h) != NULL ? UINT64_MAX : now_us < h->ready_until_us ? own : furthest;
+}
 
 rq_err horizon_on_response(horizon *h, const ipc_frame *frame) {
         store *s = h->s;
-        const uint64_t token = frame->request_id, now_us = rq_clock_mono_us();
+        const uint64_t token = frame->request_id;
         if (token <= h->earlier_reads || token > reads_last_number(s->reads))
                 return RQ_OK; /* for an earlier link, or another run of this service */
         Rq__Horizon *body = rq__horizon__unpack(NULL, frame->body.size, frame->body.data);
         if (body == NULL)
                 return RQ_EPROTO;
-        if (body->reached <= s->db.state.index)
-                h->ready_until_us = now_us + BEHIND_US;
-        reads_horizon lowered = { .after = h->earlier_reads, .until = token, .visible = body->bound,
-                                  .readiness = now_us < h->ready_until_us ? s->db.state.index : body->reached };
+        const reads_horizon lowered = {
+                .database = body->database, .after = h->earlier_reads, .until = token, .visible = body->bound,
+                .readiness = body->database == DEFAULT_DATABASE ? readiness_index(h, body->reached) : UINT64_MAX,
+        };
         rq__horizon__free_unpacked(body, NULL);
-        if (writer_problem(h) != NULL)
-                lowered.readiness = UINT64_MAX;
         reads_lower(s->reads, &lowered);
-        h->requested_us = 0;
-        if (is_stalled(h) && reads_await_horizon(s->reads, token))
-                request_horizon(h);
+        watch *w = rq_table_get(&h->by_database, lowered.database);
+        if (w == NULL)
+                return RQ_OK;
+        w->requested_us = 0;
+        if (is_stalled(w) && reads_await_horizon(s->reads, w->database, token))
+                request_horizon(w);
         return RQ_OK;
 }
 
-void horizon_on_visible(horizon *h, const ipc_frame *frame) {
-        const store *s = h->s;
-        /* The writer raises hi before each COMMIT (hazard 21). A loaded file becomes visible when it is opened. */
-        const uint64_t hi = applier_hi(s->db.applier);
-        const bool is_changing = s->reopening || s->fetch_wanted;
-        const uint64_t bound = is_changing ? UINT64_MAX : hi > s->db.state.index ? hi : s->db.state.index;
-        send_visible(s->consensus, frame->request_id, bound, s->db.state.index);
+/* Unknown while files are replaced, or the stream begins again. */
+static uint64_t visible_bound(const store *s, uint64_t number) {
+        if (s->replacing || s->fetch_wanted || (s->reopening && number == DEFAULT_DATABASE))
+                return UINT64_MAX;
+        return registry_visible_index(s->registry, number);
+}
+
+rq_err horizon_on_visible(horizon *h, const ipc_frame *frame) {
+        Rq__Horizon *body = rq__horizon__unpack(NULL, frame->body.size, frame->body.data);
+        if (body == NULL)
+                return RQ_EPROTO;
+        send_visible(h->s->consensus, frame->request_id, visible_bound(h->s, body->database),
+                     reached(h->s, body->database));
+        rq__horizon__free_unpacked(body, NULL);
+        return RQ_OK;
 }
 
 rq_err horizon_new(store *s, horizon **ret_horizon) {
@@ -127,18 +190,19 @@ rq_err horizon_new(store *s, horizon **ret_horizon) {
                 return RQ_ENOMEM;
         h->s = s;
         h->progress_us = rq_clock_mono_us();
-        const rq_err r = rq_timer_init(&h->timer, rq_service_loop(s->service), on_timer, h);
-        if (r < 0) {
-                free(h);
-                return r;
-        }
+        rq_list_init(&h->watches);
         *ret_horizon = h;
         return RQ_OK;
 }
 
 horizon *horizon_free(horizon *h) {
-        if (h != NULL)
-                rq_timer_done(&h->timer);
+        if (h == NULL)
+                return NULL;
+        for (rq_list *node = h->watches.next, *next; node != &h->watches; node = next) {
+                next = node->next;
+                watch_free(watch_of(node));
+        }
+        rq_table_done(&h->by_database);
         free(h);
         return NULL;
 }

@@ -89,7 +89,12 @@ void send_stuck(ipc_link *link, uint64_t index, Rq__Stuck__Why why) {
         send_body(link, IPC_STUCK, 0, rq_bytes_of(body, size));
 }
 
-void send_horizon_request(ipc_link *link, uint64_t token) { send_body(link, IPC_HORIZON, token, (rq_bytes) {0}); }
+void send_horizon_request(ipc_link *link, uint64_t token, uint64_t number) {
+        uint8_t body[BODY_BYTES_MAX];
+        Rq__Horizon message = RQ__HORIZON__INIT;
+        message.database = number;
+        send_body(link, IPC_HORIZON, token, rq_bytes_of(body, rq__horizon__pack(&message, body)));
+}
 
 void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reached) {
         uint8_t body[BODY_BYTES_MAX];
@@ -133,6 +138,7 @@ void send_applied(ipc_link *link, const applied_report *report, outcome_marks *m
         message.outcome_hash = state->outcome_hash;
         message.disk_full = report->disk_full;
         message.damaged = report->routed != NULL && report->routed->damaged_count > 0;
+        message.blocked = report->routed != NULL && report->routed->blocked_count > 0;
         message.short_group = shortage->group;
         message.short_database = shortage->database;
         message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */

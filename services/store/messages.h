@@ -30,7 +30,7 @@ void send_fetch(ipc_link *link, const store_state *state, uint64_t checkpoint_in
                 const execution_profile *profile, uint64_t forgotten_us);
 
 void send_stuck(ipc_link *link, uint64_t index, Rq__Stuck__Why why);
-void send_horizon_request(ipc_link *link, uint64_t token);
+void send_horizon_request(ipc_link *link, uint64_t token, uint64_t number);
 void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reached);
 
 enum { APPLIED_MARKS_MAX = 8 }; /* an older consensus takes bodies of at most 256 bytes */

@@ -69,6 +69,12 @@ static void on_use_event(database_use *use, use_event event) {
         registry_release(use);
 }
 
+static void open_for_trimming(named_history *h, registry *databases, uint64_t number) {
+        h->use.on_event = on_use_event;
+        if (registry_use(databases, number, &h->use) >= 0 && registry_enter(&h->use) != NULL)
+                registry_release(&h->use);
+}
+
 /* Opens one database at a time. */
 static void sweep(named_history *h, router *r, uint64_t history_us) {
         const database_catalog *catalog = router_catalog(r);
@@ -82,19 +88,18 @@ static void sweep(named_history *h, router *r, uint64_t history_us) {
                 return;
         if (h->position == 0)
                 h->round_us = now_us;
-        h->use.on_event = on_use_event;
         for (int looks = 0; looks < LOOKS_PER_TICK && h->use.slot == NULL && h->position < catalog->count; looks++) {
                 const uint64_t number = catalog->entries[h->position++].number;
-                if (has_expired_history(registry_directory_fd(databases), number, kept_us) &&
-                    registry_use(databases, number, &h->use) >= 0 && registry_enter(&h->use) != NULL)
-                        registry_release(&h->use);
+                if (has_expired_history(registry_directory_fd(databases), number, kept_us))
+                        open_for_trimming(h, databases, number);
         }
         if (h->position >= catalog->count)
                 h->position = 0;
 }
 
-bool named_history_tick(named_history *h, router *r, uint64_t history_us) {
+bool named_history_tick(named_history *h, router *r, database *main, const store_config *config) {
         const uint64_t before_us = h->forgotten_us, now_us = rq_clock_mono_us();
+        history_budget_tick(&h->budget, r, main, config->history_bytes_max);
         if (!router_is_active(r))
                 return false;
         if (!RQ_TAKE(h->has_read_notes, true))
@@ -105,6 +110,9 @@ bool named_history_tick(named_history *h, router *r, uint64_t history_us) {
         /* Consensus deletes a log segment only when the floor has passed its last entry. */
         if (now_us < h->prompt_until_us)
                 router_checkpoint(r);
-        sweep(h, r, history_us);
+        const uint64_t excess = h->use.slot == NULL ? history_budget_next_excess(&h->budget) : 0;
+        if (excess != 0)
+                open_for_trimming(h, router_registry(r), excess);
+        sweep(h, r, config->files.history_us);
         return h->forgotten_us != before_us;
 }

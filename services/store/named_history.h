@@ -1,9 +1,11 @@
 /* The node's duties for the histories of named databases, which are closed most of the time: it reports the last
- * `history forget` of any of them, and opens those whose history has expired or takes space that the node
- * needs. All calls are the loop's. */
+ * `history forget` of any of them, and opens those whose history has expired, exceeds its share, or takes space that
+ * the node needs. All calls are the loop's. */
 #ifndef RQ_STORE_NAMED_HISTORY_H
 #define RQ_STORE_NAMED_HISTORY_H
 
+#include "config.h"
+#include "history_budget.h"
 #include "registry/router.h"
 
 /* {0} is the beginning. */
@@ -14,9 +16,10 @@ typedef struct named_history {
         size_t position;          /* of the catalog entry that the sweep looks at next */
         uint64_t round_us;        /* monotonic: when its last round began */
         database_use use;         /* of the database that the sweep opens */
+        history_budget budget;
 } named_history;
 
-/* To be called about each second. history_us: -history-time. True: forgotten_us has changed. */
-bool named_history_tick(named_history *h, router *r, uint64_t history_us);
+/* To be called about each second. main: the default database. True: forgotten_us has changed. */
+bool named_history_tick(named_history *h, router *r, database *main, const store_config *config);
 
 #endif

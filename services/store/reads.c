@@ -9,7 +9,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/rng.h"
-#include "core/sql_shape.h"
+#include "base/sql_shape.h"
 #include "core/wait_applied.h"
 #include "execute/crash.h"
 #include "log/log.h"
@@ -60,7 +60,8 @@ struct reads {
         uint32_t running, running_named; /* the number of reads at the pool; and those of named databases among them */
         router *router;
 
-        uint64_t last_number;
+        uint64_t last_number, last_database;
+        bool last_awaits_horizon;
         uint64_t delivered_index;    /* everything up to here is applied, and its results are on their way */
         wait_applied paused_ones;    /* reads that are ready but wait until the files are open again */
         bool disk_full;
@@ -205,8 +206,18 @@ static bool run_here(reads *r, read_request *q) {
 
 static read_request *of_wait(wait_item *item) { return RQ_LIST_ENTRY(item, read_request, wait); }
 
+/* A transaction can always be rolled back. */
+static bool has_stale_rights(const reads *r, const Rq__Request *query) {
+        return request_rights(query).size > 0 && router_rights_are_stale(r->router, request_rights(query)) &&
+               (query->interactive == NULL || query->interactive->step != RQ__INTERACTIVE__STEP__ROLLBACK);
+}
+
 static void run_now(reads *r, read_request *q) {
         bool waits;
+        if (has_stale_rights(r, q->job.query)) {
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STALE_RIGHTS, ACCESS_STALE_TEXT);
+                return;
+        }
         if (run_here(r, q)) {
                 r->stats.started++;
                 request_free(r, q);
@@ -253,8 +264,7 @@ static bool may_pass(const reads *r, const read_request *q) {
 static void answer_catalog(reads *r, read_request *q) {
         RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
         const database_catalog *c = router_catalog(r->router);
-        const char *name = q->job.query->catalog->name;
-        if (catalog_pack(c, name[0] != '\0' ? name : NULL, &packed) < 0) {
+        if (catalog_pack_query(c, q->job.query->catalog, &packed) < 0) {
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
                 return;
         }
@@ -282,7 +292,7 @@ static void on_use_event(database_use *use, use_event event) {
                         registry_release(use);
                 return;
         }
-        if (event == USE_NEWS && !registry_is_applied(use, q->wait.index))
+        if (event == USE_NEWS && !registry_is_applied(use, q->wait.index) && registry_blocked_by(use) == RQ_OK)
                 return;
         wait_applied_remove(q->wait.in, &q->wait);
         if (event == USE_FAILED)
@@ -319,6 +329,14 @@ static bool advance_named(reads *r, read_request *q, uint64_t index, uint64_t de
         database *d = is_applied ? registry_enter(&q->use) : NULL;
         if (!is_applied && r->disk_full) {
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__DISK_FULL, full_text);
+                return false;
+        }
+        if (d == NULL && registry_blocked_by(&q->use) != RQ_OK) {
+                const bool is_full = registry_blocked_by(&q->use) == RQ_ENOSPC;
+                refuse_and_free(r, q,
+                                is_full ? RQ__REQUEST_FAILED__REASON__DISK_FULL
+                                        : RQ__REQUEST_FAILED__REASON__STORE_FAILED,
+                                "this node cannot copy or open the database yet: see the log of rq-store");
                 return false;
         }
         if (d == NULL) {
@@ -439,6 +457,10 @@ static void on_tend(void *arg) {
                 rq_timer_set(&r->tend, READ_TEND_US);
 }
 
+static bool may_be_lowered(const read_request *q) {
+        return q->waits_for == RQ__REQUEST__WAIT__VISIBLE || q->waits_for == RQ__REQUEST__WAIT__READINESS;
+}
+
 rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
         if (request_find(gw, ask->request_id) != NULL)
                 return RQ_OK;
@@ -476,7 +498,7 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
         q->job.database = ask->default_database;
         q->job.query = query;
         q->asks_router = query->database != DEFAULT_DATABASE || query->kind == RQ__REQUEST__KIND__CATALOG ||
-                         query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE;
+                         query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE || request_rights(query).size > 0;
         if (query->database == DEFAULT_DATABASE)
                 transactions_note_arrival(q->job.database->transactions, query);
         q->job.credit = query->credit_bytes > 0 ? query->credit_bytes : FIRST_CREDIT_BYTES;
@@ -486,8 +508,12 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
         q->waits_for = ask->may_be_lowered ? query->wait : RQ__REQUEST__WAIT__COMMITTED;
         q->behind_gate = !ask->ordered || r->gate_known;
         q->job.asked_us = rq_clock_mono_us();
+        r->last_database = query->database;
+        r->last_awaits_horizon = may_be_lowered(q);
         if (advance(r, q, q->job.asked_us + (timeout_us > WAIT_US_MAX ? WAIT_US_MAX : timeout_us)))
                 set_deadlines(r);
+        else
+                r->last_awaits_horizon = false;
         return RQ_OK;
 }
 
@@ -519,22 +545,36 @@ void reads_routed(reads *r) {
 
 static read_request *of_index_node(rq_list *node) { return of_wait(RQ_LIST_ENTRY(node, wait_item, by_index)); }
 
-static bool may_be_lowered(const read_request *q) {
-        return q->waits_for == RQ__REQUEST__WAIT__VISIBLE || q->waits_for == RQ__REQUEST__WAIT__READINESS;
-}
-
 uint64_t reads_last_number(const reads *r) { return r->last_number; }
 
-bool reads_await_horizon(const reads *r, uint64_t after) {
-        const rq_list *list = &r->waiting.by_index;
-        for (rq_list *node = list->prev; node != list; node = node->prev)
-                if (may_be_lowered(of_index_node(node)) && of_index_node(node)->number > after)
+bool reads_last_awaits_horizon(const reads *r, uint64_t *ret_database) {
+        *ret_database = r->last_database;
+        return r->last_awaits_horizon;
+}
+
+static bool awaits_horizon(const read_request *q, uint64_t database_number, uint64_t after) {
+        return may_be_lowered(q) && q->number > after && q->job.query->database == database_number;
+}
+
+static bool any_awaits_horizon(const wait_applied *waiting, uint64_t database_number, uint64_t after) {
+        for (rq_list *node = waiting->by_index.prev; node != &waiting->by_index; node = node->prev)
+                if (awaits_horizon(of_index_node(node), database_number, after))
                         return true;
         return false;
 }
 
+/* A read of a named database first waits for the router. That wait isn't lowered: it tells whether the database is
+ * live. */
+bool reads_await_horizon(const reads *r, uint64_t database_number, uint64_t after) {
+        if (database_number == DEFAULT_DATABASE)
+                return any_awaits_horizon(&r->waiting, database_number, after);
+        return any_awaits_horizon(&r->named, database_number, after) ||
+               any_awaits_horizon(&r->unrouted, database_number, after);
+}
+
 void reads_lower(reads *r, const reads_horizon *h) {
-        rq_list *list = &r->waiting.by_index;
+        wait_applied *waiting = h->database == DEFAULT_DATABASE ? &r->waiting : &r->named;
+        rq_list *list = &waiting->by_index;
         wait_applied lowered;
         wait_item *item;
         wait_applied_init(&lowered);
@@ -543,10 +583,10 @@ void reads_lower(reads *r, const reads_horizon *h) {
                 uint64_t index = q->waits_for == RQ__REQUEST__WAIT__READINESS ? h->readiness : h->visible;
                 if (index < q->job.query->min_index)
                         index = q->job.query->min_index;
-                if (!may_be_lowered(q) || q->number <= h->after || q->number > h->until || index >= q->index)
+                if (!awaits_horizon(q, h->database, h->after) || q->number > h->until || index >= q->index)
                         continue;
                 q->index = index;
-                wait_applied_remove(&r->waiting, &q->wait);
+                wait_applied_remove(waiting, &q->wait);
                 wait_applied_add(&lowered, &q->wait, 0, q->wait.deadline_us);
         }
         while ((item = wait_applied_ready(&lowered, UINT64_MAX)) != NULL)
@@ -620,6 +660,9 @@ static void answer(reads *r, read_request *q, read_event *e) {
         case READ_NEEDS_LOG:
                 refuse(r, gw, q->base.id, RQ__REQUEST_FAILED__REASON__NEEDS_LOG, "the request holds a write");
                 break;
+        case READ_NEEDS_LOCK:
+                refuse(r, gw, q->base.id, RQ__REQUEST_FAILED__REASON__NEEDS_LOCK, "the step needs the write lock");
+                break;
         case READ_STARVED:
                 r->stats.starved++;
                 refuse(r, gw, q->base.id, RQ__REQUEST_FAILED__REASON__TIMEOUT,
@@ -632,6 +675,7 @@ static void answer(reads *r, read_request *q, read_event *e) {
                 break;
         case READ_FAILED:
         case READ_INVALID:
+        case READ_DENIED:
         case READ_BUSY:
         case READ_NOT_FOUND:
         case READ_GONE:
@@ -639,6 +683,7 @@ static void answer(reads *r, read_request *q, read_event *e) {
                 static const Rq__RequestFailed__Reason reasons[] = {
                         [READ_FAILED] = RQ__REQUEST_FAILED__REASON__STORE_FAILED,
                         [READ_INVALID] = RQ__REQUEST_FAILED__REASON__INVALID,
+                        [READ_DENIED] = RQ__REQUEST_FAILED__REASON__DENIED,
                         [READ_BUSY] = RQ__REQUEST_FAILED__REASON__OVERLOADED,
                         [READ_NOT_FOUND] = RQ__REQUEST_FAILED__REASON__NOT_FOUND,
                         [READ_GONE] = RQ__REQUEST_FAILED__REASON__GONE,

@@ -42,11 +42,14 @@ void reads_routed(reads *r);
 
 /* For horizon.h. Reads are numbered as they arrive, starting from a random number. */
 uint64_t reads_last_number(const reads *r);
-/* Whether a read with a number above `after` waits for an index that reads_lower() could lower. */
-bool reads_await_horizon(const reads *r, uint64_t after);
+/* Whether a read of that database with a number above `after` waits for an index that reads_lower() could lower. */
+bool reads_await_horizon(const reads *r, uint64_t database_number, uint64_t after);
+/* Whether the last read had to wait when it arrived, and reads_lower() applies to it. Takes constant time. */
+bool reads_last_awaits_horizon(const reads *r, uint64_t *ret_database);
 
 typedef struct reads_horizon {
-        uint64_t after, until; /* it is valid for reads with numbers in (after, until] */
+        uint64_t database;
+        uint64_t after, until; /* it is valid for reads of that database with numbers in (after, until] */
         uint64_t visible;      /* the highest index that those with Request.wait VISIBLE still wait for */
         uint64_t readiness;    /* the same for READINESS */
 } reads_horizon;

@@ -75,6 +75,7 @@ static void on_reopen(void *arg) {
                               "it was rolled back because a load, or a snapshot from another node, replaced the "
                               "database");
         s->reopening = s->replacing = false;
+        store_tell_access(s, NULL);
         s->told_checkpoint_index = router_floor_index(s->router);
         char index[48];
         const char *fields[] = { RQ_MSG_DATABASE_REPLACED,

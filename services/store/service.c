@@ -1,6 +1,7 @@
 #include "service.h"
 
 #include <inttypes.h>
+#include <sqlite_patch_set.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -246,6 +247,9 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
         if (!s->place_recorded)
                 place_record(rq_service_folder_fd(s->service), rq_service_folder_path(s->service));
         s->place_recorded = true;
+        if (s->first_commit_index == 0)
+                s->first_commit_index = commit_index;
+        store_tell_access(s, NULL);
         reads_commit_known(s->reads, commit_index);
         reads_routed(s->reads);
         return RQ_OK;
@@ -261,6 +265,7 @@ void store_misfit(store *s, rq_bytes reason) {
                 (void) snprintf(s->misfit, sizeof s->misfit, "this node's database does not belong to its log: %.*s",
                                 reason.size > 100 ? 100 : (int) reason.size, (const char *) reason.data);
         reads_refuse(s->reads, s->misfit);
+        store_tell_access(s, NULL);
 }
 
 void store_consensus_up(store *s, ipc_link *link) {
@@ -353,6 +358,7 @@ void store_gateway_up(store *s, ipc_link *link) {
         }
         apply_thread_gateway(s->db.writer, &gw->incarnation, true);
         registry_gateway(s->registry, &gw->incarnation, true);
+        store_tell_access(s, link);
         results_gateway_up(s->results, gw);
 }
 
@@ -575,21 +581,21 @@ static void watch_writer(const store *s, database *d) {
         if (took_us < d->running.tell_us)
                 return;
         d->running.tell_us = 2 * took_us;
-        char duration[48], at[48];
+        char duration[48], at[48], id[48];
         const char *fields[] = {
                 RQ_MSG_SLOW_STATEMENT, rq_log_field_u64(duration, sizeof duration, RQ_FIELD_DURATION, took_us / 1000),
+                rq_log_field_u64(id, sizeof id, RQ_FIELD_DATABASE_ID, d->options.number),
                 rq_log_field_u64(at, sizeof at, RQ_FIELD_INDEX, index), NULL,
         };
         if (applier_may_take_long(d->applier))
                 rq_log_write(LOG_WARNING, fields,
                              "The load or VACUUM at index %" PRIu64 " has been running for %" PRIu64
-                             " s, and all other writes wait for its end",
+                             " s, and other writes to its database wait for it",
                              index, took_us / 1000000);
         else
                 rq_log_write(LOG_WARNING, fields,
                              "The write at index %" PRIu64 " has been running for %" PRIu64
-                             " s, and all others wait for it; they go on at "
-                             "-write-time-limit at the latest",
+                             " s, and other writes to its database wait for it, at most until -write-time-limit",
                              index, took_us / 1000000);
 }
 
@@ -612,10 +618,11 @@ static void on_tick(void *arg) {
                 watch(s, &s->db);
                 registry_visit(s->registry, watch, s);
                 router_tick(s->router);
-                if (!s->stopping && named_history_tick(&s->named_history, s->router, s->config.files.history_us))
+                if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->db, &s->config))
                         tell_applied_soon(s, true);
                 horizon_tick(s->horizon);
         }
+        store_tell_access(s, NULL);
         results_tick(s->results);
         reads_tick(s->reads);
         database_tend(&s->db);
@@ -674,6 +681,7 @@ static database_options options_of_database(store *s) {
                              .temporaries = s->temporaries,
                              .changes_bytes_max = s->config.changes_bytes_max,
                              .history_changes_bytes_max = s->config.history_changes_bytes_max,
+                             .history_share = &s->named_history.budget.share,
                              .new_keeps_history = true },
                 .transactions = limits,
                 .applied = &s->applied,
@@ -733,6 +741,7 @@ static void store_free(void *state) {
         s->change_links = change_links_free(s->change_links);
         s->router = router_free(s->router);
         rq_buf_done(&s->told_full);
+        history_budget_done(&s->named_history.budget);
         database_stop(&s->db);
         rq_task_done(&s->stopped);
         rq_timer_done(&s->tick);
@@ -778,7 +787,8 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         if (r >= 0)
                 r = store_open_database(s);
         if (r >= 0)
-                r = execution_profile_of(s->extensions, files_foreign_keys(s->db.files), &s->profile);
+                r = execution_profile_of(RQ_SQLITE_PATCH_SET, s->extensions, files_foreign_keys(s->db.files),
+                                         &s->profile);
         if (r >= 0)
                 r = start_parts(s);
         if (r < 0) {

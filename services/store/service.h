@@ -36,6 +36,8 @@ typedef struct store {
         atomic_uint branch_count; /* of all databases */
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
+        Rq__AccessState told_access;  /* the last ACCESS_STATE */
+        uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;
         horizon *horizon;
         results *results;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <sqlite_patch_set.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -96,9 +97,9 @@ static json_t *pragmas_of_reader(sqlite3 *db) {
 }
 
 /* The pragmas of the writer's connection, which its thread alone may use. What it has set is fixed. */
-static json_t *pragmas_of_writer(const store *s, json_t *reader) {
+static json_t *pragmas_of_writer(const database *d, json_t *reader) {
         json_t *o = json_copy(reader);
-        (void) json_object_set_new(o, "foreign_keys", json_string(applier_foreign_keys(s->db.applier) ? "1" : "0"));
+        (void) json_object_set_new(o, "foreign_keys", json_string(applier_foreign_keys(d->applier) ? "1" : "0"));
         (void) json_object_set_new(o, "wal_autocheckpoint", json_string("0"));
         return o;
 }
@@ -179,12 +180,14 @@ static json_t *extension_sums(const store *s) {
         return sums;
 }
 
-static json_t *sqlite_status(store *s, const reads_stats *reading, const files_stats *sizes, bool writing) {
-        const char *path = sqlite3_db_filename(s->db.status_db, "main");
+static json_t *sqlite_status(const store *s, const database *d, const reads_stats *reading, const files_stats *sizes,
+                             bool writing) {
+        const char *path = sqlite3_db_filename(d->status_db, "main");
         json_t *o = json_object(), *pragmas = json_object(), *pool = json_object();
-        json_t *reader = pragmas_of_reader(s->db.status_db);
+        json_t *reader = pragmas_of_reader(d->status_db);
         (void) json_object_set_new(o, "version", json_string(sqlite3_libversion()));
         (void) json_object_set_new(o, "origin", json_string(RQ_SQLITE_ORIGIN));
+        (void) json_object_set_new(o, "patch_set", json_string(RQ_SQLITE_PATCH_SET));
         (void) json_object_set_new(o, "source_id", json_string(sqlite3_sourceid()));
         (void) json_object_set_new(o, "path", json_string(path));
         (void) json_object_set_new(o, "size", number(sizes->database_bytes));
@@ -194,15 +197,15 @@ static json_t *sqlite_status(store *s, const reads_stats *reading, const files_s
         (void) json_object_set_new(o, "disk", disk_of(path));
         (void) json_object_set_new(o, "last_modified", last_modified(path));
         (void) json_object_set_new(o, "fk_constraints",
-                                   json_string(applier_foreign_keys(s->db.applier) ? "enabled" : "disabled"));
+                                   json_string(applier_foreign_keys(d->applier) ? "enabled" : "disabled"));
         (void) json_object_set_new(o, "extensions", extension_names(s));
         (void) json_object_set_new(o, "extension_crc32c", extension_sums(s));
         (void) json_object_set_new(o, "compile_options", compile_options());
-        (void) json_object_set_new(o, "mem_stats", mem_stats(s->db.status_db));
+        (void) json_object_set_new(o, "mem_stats", mem_stats(d->status_db));
         (void) json_object_set_new(pool, "ro", pool_of_readers(&reading->pool));
         (void) json_object_set_new(pool, "rw", pool_of_writer(writing));
         (void) json_object_set_new(o, "conn_pool_stats", pool);
-        (void) json_object_set_new(pragmas, "rw", pragmas_of_writer(s, reader));
+        (void) json_object_set_new(pragmas, "rw", pragmas_of_writer(d, reader));
         (void) json_object_set_new(pragmas, "ro", reader);
         (void) json_object_set_new(o, "pragmas", pragmas);
         (void) json_object_set_new(o, "transaction", json_pack("{s:b, s:b}", "ro", 0, "rw", writing ? 1 : 0));
@@ -227,13 +230,23 @@ static json_t *queues(const store *s, const reads_stats *reading, const apply_st
         return figures(list, sizeof list / sizeof list[0]);
 }
 
-static json_t *counters(const store *s, const reads_stats *reading, uint64_t read_errors) {
+static uint64_t read_errors(const store *s) {
+        uint64_t sum = 0;
+        for (error_kind kind = 0; kind < ERROR_KINDS; kind++) {
+                uint64_t count;
+                (void) statement_figures_errors(s->figures, false, kind, &count);
+                sum += count;
+        }
+        return sum;
+}
+
+static json_t *counters(const store *s, const database *d, const reads_stats *reading) {
         results_stats writes;
         applier_stats applied;
         transactions_stats tx;
-        transactions_stats_get(s->db.transactions, &tx);
+        transactions_stats_get(d->transactions, &tx);
         results_stats_get(s->results, &writes);
-        applier_stats_get(s->db.applier, &applied);
+        applier_stats_get(d->applier, &applied);
         const figure list[] = {
                 { "entries", applied.entries },
                 { "executions", applied.statements },
@@ -244,7 +257,7 @@ static json_t *counters(const store *s, const reads_stats *reading, uint64_t rea
                 { "queries", reading->started },
                 { "queries_refused", reading->refused },
                 { "queries_cancelled", reading->cancelled },
-                { "queries_failed", reading->failed + read_errors },
+                { "queries_failed", reading->failed + read_errors(s) },
                 { "queries_starved", reading->starved },
                 { "queries_crowded_out", reading->pool.crowded_out },
                 { "queries_on_loop", reading->pool.here },
@@ -264,14 +277,12 @@ static json_t *counters(const store *s, const reads_stats *reading, uint64_t rea
 }
 
 /* What clients were told, by its kind: errors of SQL among the answers, which are no failures of this node. */
-static json_t *errors(const store *s, bool of_writes, uint64_t *ret_sum) {
+static json_t *errors(const store *s, bool of_writes) {
         json_t *o = json_object();
-        *ret_sum = 0;
         for (error_kind kind = 0; kind < ERROR_KINDS; kind++) {
                 uint64_t count;
                 const char *name = statement_figures_errors(s->figures, of_writes, kind, &count);
                 (void) json_object_set_new(o, name, number(count));
-                *ret_sum += count;
         }
         return o;
 }
@@ -298,30 +309,32 @@ static json_t *snapshots_figures(store *s) {
 }
 
 /* The changes of rows that this node keeps. */
-static json_t *changes(const store *s) {
-        const change_log_span span = change_log_followed_get(database_changes(&s->db));
+static json_t *changes(const store *s, const database *d) {
+        const change_log_span span = change_log_followed_get(database_changes(d));
         const figure list[] = {
                 { "oldest_index", span.oldest }, { "newest_index", span.newest },
                 { "size", span.bytes }, { "size_limit", span.bytes_max },
         };
         json_t *o = figures(list, span.on ? sizeof list / sizeof list[0] : 0);
         (void) json_object_set_new(o, "on", json_boolean(span.on));
-        (void) json_object_set_new(o, "subscribers", number(change_links_subscribers(s->change_links)));
+        /* Only the default database can have subscribers. */
+        (void) json_object_set_new(o, "subscribers",
+                                   number(d == &s->db ? change_links_subscribers(s->change_links) : 0));
         return o;
 }
 
 /* The first write to a new cluster switches it on, so it counts as on before that. */
-static json_t *history_figures(const store *s, bool only_figures) {
-        const history_span span = history_span_get(database_history(&s->db));
-        const change_log_span rows = change_log_span_get(database_changes(&s->db));
+static json_t *history_figures(const store *s, const database *d, bool only_figures) {
+        const history_span span = history_span_get(database_history(d));
+        const change_log_span rows = change_log_span_get(database_changes(d));
         const figure list[] = {
                 { "oldest_index", span.oldest.index }, { "oldest_timestamp", span.oldest.clock_us / 1000 },
                 { "undo_index", rows.oldest }, { "time_limit_ms", span.limits.time_us / 1000 },
-                { "size", span.bytes + (s->db.state.changes_from == 0 ? rows.bytes : 0) },
-                { "size_limit", s->config.history_bytes_max }, { "branches", branches_count(s->db.branches) },
+                { "size", span.bytes + (d->state.changes_from == 0 ? rows.bytes : 0) },
+                { "size_limit", s->config.history_bytes_max }, { "branches", branches_count(d->branches) },
         };
-        const bool is_new = !only_figures && s->db.state.feature_level < SQL_RULES_0_3 &&
-                            connection_get_number(s->db.status_db, "PRAGMA schema_version") == 0;
+        const bool is_new = !only_figures && d->state.feature_level < SQL_RULES_0_3 &&
+                            connection_get_number(d->status_db, "PRAGMA schema_version") == 0;
         json_t *o = figures(list, span.on ? sizeof list / sizeof list[0] : 0);
         (void) json_object_set_new(o, "on", json_boolean(span.on || is_new));
         return o;
@@ -336,15 +349,15 @@ static json_t *kept_space(uint64_t disk_bytes, uint64_t plain_bytes, uint64_t fi
         return figures(list, last_us > 0 ? 4 : 2);
 }
 
-/* What takes the disk space of the store. Changes that programs follow have no age limit. */
-static json_t *space(const store *s, const files_stats *sizes) {
-        change_log *log = database_changes(&s->db);
-        const history_span span = history_span_get(database_history(&s->db));
+/* What takes the disk space of a database. Changes that programs follow have no age limit. */
+static json_t *space(const database *d, const files_stats *sizes) {
+        change_log *log = database_changes(d);
+        const history_span span = history_span_get(database_history(d));
         const change_log_space rows = change_log_space_get(log);
-        const bool ages = s->db.state.changes_from == 0 && rows.last_written_us > 0;
+        const bool ages = d->state.changes_from == 0 && rows.last_written_us > 0;
         const uint64_t time_us = span.limits.time_us;
         return json_pack("{s:{s:o}, s:{s:o}, s:{s:o}, s:o, s:o}", "database", "size", number(sizes->database_bytes),
-                         "wal", "size", number(files_wal_disk_bytes(s->db.files)),
+                         "wal", "size", number(files_wal_disk_bytes(d->files)),
                          "old_pages", "size", number(sizes->old_pages_bytes),
                          "history", kept_space(span.disk_bytes, span.bytes, span.first_expiry_us, span.last_expiry_us),
                          "changes", kept_space(rows.disk_bytes, change_log_span_get(log).bytes,
@@ -363,7 +376,7 @@ static json_t *alarms(const store *s, const apply_status *apply) {
         const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->named.stopped ||
                            s->named.damaged_count > 0;
         return json_pack("{s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full, "apply_stopped", (int) stuck,
-                         "database_refused", s->misfit[0] != '\0', "fork_disk_full", (int) s->named.fork_lacks_space);
+                         "database_refused", s->misfit[0] != '\0', "database_blocked", s->named.blocked_count > 0);
 }
 
 /* Totals only, so that the size of the status doesn't depend on the number of databases. */
@@ -383,17 +396,12 @@ static json_t *databases(const store *s) {
 }
 
 /* For /metrics, which is asked for again and again: no pragma, and few calls of the system. */
-static void add_figures(json_t *o, const store *s, const reads_stats *reading, const files_stats *sizes,
-                        const apply_status *apply) {
+static void add_figures(json_t *o, const store *s, const apply_status *apply) {
         (void) json_object_set_new(o, "applied_index", number(router_applied_index(s->router)));
         if (router_is_active(s->router))
                 (void) json_object_set_new(o, "databases", databases(s));
-        (void) json_object_set_new(o, "queues", queues(s, reading, apply));
-        uint64_t of_reads, of_writes;
-        (void) json_object_set_new(o, "errors", json_pack("{s:o, s:o}", "reads", errors(s, false, &of_reads), "writes",
-                                                          errors(s, true, &of_writes)));
-        (void) json_object_set_new(o, "counters", counters(s, reading, of_reads));
-        (void) json_object_set_new(o, "checkpoints", checkpoints(sizes));
+        (void) json_object_set_new(o, "errors",
+                                   json_pack("{s:o, s:o}", "reads", errors(s, false), "writes", errors(s, true)));
         (void) json_object_set_new(o, "alarms", alarms(s, apply));
         char fault[RQ_FOLDER_FAULT_BYTES];
         (void) rq_folder_fault(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), fault);
@@ -401,19 +409,14 @@ static void add_figures(json_t *o, const store *s, const reads_stats *reading, c
         (void) json_object_set_new(o, "next_start", json_string(rq_service_next_start(s->service).refusal));
         (void) json_object_set_new(o, "stages", stages(s));
         (void) json_object_set_new(o, "process", json_process());
-        (void) json_object_set_new(o, "changes", changes(s));
 }
 
 static void add_state(json_t *o, store *s, const reads_stats *reading) {
         char text[192], id[RQ_UUID_TEXT_BYTES];
         (void) json_object_set_new(o, "state", json_string(store_condition(s, text, sizeof text)));
-        (void) json_object_set_new(o, "changed_index", number(store_state_changed_index(&s->db.state)));
         (void) json_object_set_new(o, "applied_term", number(s->db.state.term));
         (void) json_object_set_new(o, "commit_index", number(s->commit_index));
-        (void) json_object_set_new(o, "opened_index", number(s->db.opened_index));
         (void) json_object_set_new(o, "checkpoint_index", number(router_floor_index(s->router)));
-        (void) snprintf(text, sizeof text, "%016" PRIx64, s->db.state.outcome_hash);
-        (void) json_object_set_new(o, "outcome_hash", json_string(text));
         (void) json_object_set_new(o, "database_id", json_string(rq_uuid_text(&s->db.state.database_id, id)));
         (void) json_object_set_new(o, "dir", json_string(rq_service_folder_path(s->service)));
         (void) json_object_set_new(o, "readers", number(reading->pool.threads));
@@ -421,39 +424,69 @@ static void add_state(json_t *o, store *s, const reads_stats *reading) {
         (void) json_object_set_new(o, "snapshots", snapshots_figures(s));
 }
 
-static json_t *sqlite_figures(const store *s, const files_stats *sizes) {
+static json_t *sqlite_figures(const database *d, const files_stats *sizes) {
         json_t *o = json_object();
         (void) json_object_set_new(o, "db_size", number(sizes->database_bytes));
         (void) json_object_set_new(o, "wal_size", number(sizes->wal_bytes));
-        (void) json_object_set_new(o, "disk", disk_of(sqlite3_db_filename(s->db.status_db, "main")));
+        (void) json_object_set_new(o, "disk", disk_of(sqlite3_db_filename(d->status_db, "main")));
         return o;
 }
 
-static json_t *foreign_keys(store *s) {
-        const int tables = database_keyed_tables(&s->db);
-        return json_pack("{s:b, s:b, s:o*}", "enforced", applier_foreign_keys(s->db.applier), "switched",
-                         s->db.state.foreign_keys.switched, "tables", tables >= 0 ? json_integer(tables) : NULL);
+static json_t *foreign_keys(database *d) {
+        const int tables = database_keyed_tables(d);
+        return json_pack("{s:b, s:b, s:o*}", "enforced", applier_foreign_keys(d->applier), "switched",
+                         d->state.foreign_keys.switched, "tables", tables >= 0 ? json_integer(tables) : NULL);
 }
 
-char *status_json(store *s, bool only_figures) {
-        reads_stats reading;
+/* The sections that differ between databases. The gateway's database_status.c lists their names. */
+static void add_database(json_t *o, const store *s, database *d, const reads_stats *reading, bool only_figures) {
         files_stats sizes;
         apply_status apply;
+        char hash[17];
+        files_stats_get(d->files, &sizes);
+        apply_thread_status(d->writer, &apply);
+        if (!only_figures) {
+                (void) json_object_set_new(o, "changed_index", number(store_state_changed_index(&d->state)));
+                (void) json_object_set_new(o, "opened_index", number(d->opened_index));
+                (void) snprintf(hash, sizeof hash, "%016" PRIx64, d->state.outcome_hash);
+                (void) json_object_set_new(o, "outcome_hash", json_string(hash));
+                (void) json_object_set_new(o, "space", space(d, &sizes));
+                (void) json_object_set_new(o, "foreign_keys", foreign_keys(d));
+        }
+        (void) json_object_set_new(o, "queues", queues(s, reading, &apply));
+        (void) json_object_set_new(o, "counters", counters(s, d, reading));
+        (void) json_object_set_new(o, "checkpoints", checkpoints(&sizes));
+        (void) json_object_set_new(o, "changes", changes(s, d));
+        (void) json_object_set_new(o, "history", history_figures(s, d, only_figures));
+        (void) json_object_set_new(o, "sqlite3",
+                                   only_figures ? sqlite_figures(d, &sizes)
+                                                : sqlite_status(s, d, reading, &sizes, apply.queued_records > 0));
+}
+
+static void add_named_database(json_t *o, store *s, uint64_t named_number, const reads_stats *reading) {
+        database_use use = {0}; /* released before any event can come */
+        database *d = registry_use(s->registry, named_number, &use) >= 0 ? registry_enter(&use) : NULL;
+        if (d != NULL) {
+                json_t *named = json_object();
+                add_database(named, s, d, reading, false);
+                (void) json_object_set_new(o, "named_database", named);
+        }
+        registry_release(&use);
+}
+
+char *status_json(store *s, bool only_figures, uint64_t named_number) {
+        reads_stats reading;
+        apply_status apply;
         reads_stats_get(s->reads, &reading);
-        files_stats_get(s->db.files, &sizes);
         apply_thread_status(s->db.writer, &apply);
 
         json_t *o = json_object();
-        if (!only_figures) {
+        if (!only_figures)
                 add_state(o, s, &reading);
-                (void) json_object_set_new(o, "space", space(s, &sizes));
-                (void) json_object_set_new(o, "foreign_keys", foreign_keys(s));
-        }
-        add_figures(o, s, &reading, &sizes, &apply);
-        (void) json_object_set_new(o, "history", history_figures(s, only_figures));
-        (void) json_object_set_new(o, "sqlite3",
-                                   only_figures ? sqlite_figures(s, &sizes)
-                                                : sqlite_status(s, &reading, &sizes, apply.queued_records > 0));
+        add_figures(o, s, &apply);
+        add_database(o, s, &s->db, &reading, only_figures);
+        if (!only_figures && named_number != DEFAULT_DATABASE)
+                add_named_database(o, s, named_number, &reading);
         char *json = json_dumps(o, JSON_COMPACT);
         json_decref(o);
         return json;

@@ -4,7 +4,9 @@
 
 #include "service.h"
 
-/* {"sqlite3":{...}, ...}; freed by the caller; NULL: out of memory. only_figures: what /metrics tells. */
-char *status_json(store *s, bool only_figures);
+/* {"sqlite3":{...}, ...}; freed by the caller; NULL: out of memory. only_figures: what /metrics tells.
+ * It describes the default database. If the database named_number is another one and is running, the member
+ * named_database has the same sections for that one. */
+char *status_json(store *s, bool only_figures, uint64_t named_number);
 
 #endif

@@ -23,6 +23,7 @@ from rqnode import HttpFailure, Node, NodeError, exit_on_sigterm
 
 ITEMS = 10000           # rows of the table for point reads and the 10,000-row answer
 BIG_ROWS = 200000       # 63 bytes of JSON each: an answer of 12 MiB
+SALES = 200000          # rows of the aggregate
 RESTART_ROWS = 100000   # 1,000 bytes each: a database of about 100 MiB
 RESTART_REQUESTS = 1000
 RESTART_ROWS_PER_REQUEST = 100
@@ -46,6 +47,8 @@ local function body()
     return "[" .. table.concat(t, ",") .. "]"
   elseif kind == "point" then
     return string.format('[["SELECT id, name, price FROM item WHERE id = ?", %%d]]', math.random(1000, 9999))
+  elseif kind == "aggregate" then
+    return '["SELECT count(*), sum(price), max(item) FROM sale"]'
   end
   return '["SELECT id, name, price FROM item"]'
 end
@@ -71,10 +74,14 @@ WRK_CASES = {
     "point_weak_c1": ("/db/query?level=weak", "point", 1),
     "point_weak_c64": ("/db/query?level=weak", "point", 64),
     "rows10k_c4": ("/db/query?level=none", "rows10k", 4),
+    "aggregate_c4": ("/db/query?level=weak", "aggregate", 4),
 }
 # idle is measured in the first round only, before any load; idle_after in the last one.
 CASES = ["idle", *WRK_CASES, "big_answer", "restart", "idle_after"]
 ROWS_PER_REQUEST = {"insert": 1, "queued": 1, "tx100": 100}
+AGGREGATE = "SELECT count(*), sum(price), max(item) FROM sale"
+SALE_TABLE = "CREATE TABLE sale(id INTEGER PRIMARY KEY, shop INTEGER, item TEXT, price DOUBLE PRECISION)"
+SALE_ROW = "SELECT i, i % 1000, 'item ' || (i * 31 % 5000), i * 0.5 FROM n"
 
 # What PostgreSQL does beside them, as pgbench runs it.
 POSTGRES_SCHEMA = """CREATE TABLE item(id int PRIMARY KEY, name text, price float8);
@@ -83,6 +90,7 @@ INSERT INTO item SELECT i, 'item number ' || (1000000 + i), i + 0.25 FROM genera
 POSTGRES_SCRIPTS = {
     "insert": "\\set n random(1, 1000000)\nINSERT INTO bench(k, v, x) VALUES(:n, 'value of row ' || :n::text, :n + 0.5);\n",
     "point": "\\set n random(1000, 9999)\nSELECT id, name, price FROM item WHERE id = :n;\n",
+    "aggregate": AGGREGATE + ";\n",
 }
 
 # For the ratio columns: is a bigger number better?
@@ -116,8 +124,13 @@ def numbers(first, last):
             % (first, last))
 
 
+def sale_statements():
+    return [SALE_TABLE, "INSERT INTO sale " + numbers(1, SALES) + SALE_ROW]
+
+
 class Server:
     cases = CASES
+    restart_node = None
 
     def __init__(self, label, binary, directory):
         self.label = label
@@ -157,13 +170,14 @@ class Server:
 
 
 class PostgresServer:
-    """Takes part in those cases that mean the same to it. Its clients send SQL without parameters, by TCP."""
+    """Takes part in those cases that mean the same to it. Its clients send prepared statements, by TCP."""
 
     label = "PostgreSQL"
     cases = [name for name, (path, kind, _) in WRK_CASES.items() if kind in POSTGRES_SCRIPTS and "none" not in path]
 
     def __init__(self, folder):
-        self.server = Postgres(folder, POSTGRES_SCHEMA)
+        self.server = Postgres(folder, ";".join([POSTGRES_SCHEMA, *sale_statements()]))
+        self.server.sql("VACUUM ANALYZE")
 
     def run(self, name, args, _):
         _, kind, connections = WRK_CASES[name]
@@ -177,32 +191,40 @@ class PostgresServer:
 
 # ---------------------------------------------------------------------------- cases
 
-def run_wrk(server, name, case, seconds, temp):
-    """case: (path, kind, connections), see WRK_CASES."""
+def call_wrk(address, name, case, seconds, temp):
+    """Returns wrk's counters. case: (path, kind, connections), see WRK_CASES."""
     path, kind, connections = case
     script = os.path.join(temp, name + ".lua")
     with open(script, "w") as f:
         f.write(LUA % {"path": path, "kind": kind})
-    if kind in ROWS_PER_REQUEST:
-        server.clear()
-    sample_bytes = check_sample(server, path, kind)
-    rows_before = server.count() if kind in ROWS_PER_REQUEST else 0
-    cpu = server.node.cpu_seconds()
     out = subprocess.run(
         ["wrk", "-t1", "-c%d" % connections, "-d%ds" % seconds, "--timeout", "30s", "--latency",
-         "-s", script, "http://%s" % server.node.address()],
+         "-s", script, "http://%s" % address],
         capture_output=True, text=True, check=False)
-    cpu = server.node.cpu_seconds() - cpu
     line = [l for l in out.stdout.splitlines() if l.startswith("RESULT ")]
     if not line:
         raise BenchError("wrk: %s%s" % (out.stdout, out.stderr))
-    result = json.loads(line[0][7:])
+    return json.loads(line[0][7:])
+
+
+def run_wrk(server, name, case, seconds, temp):
+    path, kind, _ = case
+    if kind in ROWS_PER_REQUEST:
+        server.clear()
+    if kind == "aggregate" and not select(server.client, "SELECT count(*) FROM sqlite_master WHERE name = 'sale'")[0][0][0]:
+        execute(server.client, sale_statements())
+    sample_bytes = check_sample(server, path, kind)
+    rows_before = server.count() if kind in ROWS_PER_REQUEST else 0
+    cpu = server.node.cpu_seconds()
+    result = call_wrk(server.node.address(), name, case, seconds, temp)
+    cpu = server.node.cpu_seconds() - cpu
     verify_wrk(server, case, result, rows_before, sample_bytes)
     requests = result["requests"]
     return {
         "req/s": requests / (result["us"] / 1e6),
         "p50 ms": result["p50"] / 1e3,
         "p99 ms": result["p99"] / 1e3,
+        "max ms": result["max"] / 1e3,
         "CPU us/req": cpu * 1e6 / requests,
         "PSS MiB": mib(server.node.pss_kib()),
     }
@@ -216,6 +238,8 @@ def check_sample(server, path, kind):
         body = [["INSERT INTO bench(k, v, x) VALUES(?, ?, ?)", 0, "sample", 0.5]] * 100
     elif kind == "point":
         body = [["SELECT id, name, price FROM item WHERE id = ?", 4321]]
+    elif kind == "aggregate":
+        body = [AGGREGATE]
     else:
         body = ["SELECT id, name, price FROM item"]
     response = server.client.request("POST", path, json.dumps(body),
@@ -227,6 +251,8 @@ def check_sample(server, path, kind):
     elif kind in ROWS_PER_REQUEST:
         good = (results and len(results) == len(body)
                 and all(r.get("rows_affected") == 1 for r in results))
+    elif kind == "aggregate":
+        good = results and results[0].get("values") == [[SALES, SALES * (SALES + 1) / 4, "item 999"]]
     else:
         good = results and results[0].get("types") == ["integer", "text", "real"]
         if good and kind == "point":
@@ -441,7 +467,6 @@ def main():
         for label, binary in (("rq", args.rqd), ("peer", args.peer)):
             if binary:
                 server = Server(label, binary, temp)
-                server.restart_node = None
                 server.load()
                 servers.append(server)
                 print("%s: ready after %.0f ms: %s" % (label, server.ready_after * 1e3, binary))

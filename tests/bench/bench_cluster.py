@@ -37,7 +37,7 @@ WRK_CASES = {
     "linearizable_follower_c64": (FOLLOWER, (LINEARIZABLE, "point", 64)),
     "weak_follower_c64": (FOLLOWER, ("/db/query?level=weak", "point", 64)),
 }
-AWAY_CASES = ["kill_leader_3", "kill_leader_5", "sigterm_leader", "step_down"]
+AWAY_CASES = ["kill_leader_3", "kill_leader_5", "freeze_leader_3", "sigterm_leader", "step_down"]
 CASES = [*WRK_CASES, *AWAY_CASES, "kill_all"]
 # (case, measure): what is aimed at. ratio: ours/peer; most: of ours alone.
 TARGETS = {
@@ -56,6 +56,7 @@ TARGETS = {
     ("kill_all", "first write ms"): ("ours", "<=", 800),
 }
 WRITERS = 4             # while a leader leaves: their failures are counted
+RETRY_SECONDS = 0.2     # a client gives up on a request that a frozen leader may have received
 STEADY_SECONDS = 0.5    # of writing before and after
 
 
@@ -125,7 +126,7 @@ class Writer(threading.Thread):
 
     def __init__(self, node, timeout=20.0):
         super().__init__(daemon=True)
-        self.client = node.client(timeout)
+        self.client, self.timeout = node.client(timeout), timeout
         self.quit = threading.Event()
         self.notes = []
 
@@ -135,7 +136,7 @@ class Writer(threading.Thread):
             error = None
             try:
                 execute(self.client, [["INSERT INTO bench(k, v, x) VALUES(?, ?, ?)", 1, "away", 0.5]],
-                        transaction=False, timeout=20)
+                        transaction=False, timeout=self.timeout)
             except (BenchError, HttpFailure, ValueError) as e:
                 error = str(e)
             self.notes.append((begin, time.monotonic(), error))
@@ -164,22 +165,23 @@ def settled(cluster):
     return wait_for("a settled leader", 30, same_twice)
 
 
-def run_kill_leader(servers, size):
+def run_kill_leader(servers, size, sig):
+    """After SIGSTOP the leader's connections stay open, as if its machine had failed."""
     cluster = servers.cluster(size)
     leader = settled(cluster)
-    writer = Writer(next(n for n in cluster if n is not leader))
+    writer = Writer(next(n for n in cluster if n is not leader), RETRY_SECONDS if sig == signal.SIGSTOP else 20.0)
     writer.start()
     time.sleep(STEADY_SECONDS)
     procs = launcher_first(leader)      # looked up before: it takes longer than some elections
     moment = time.monotonic()
-    signal_all(procs, signal.SIGKILL)
+    signal_all(procs, sig)
     dead = time.monotonic()
-    leader.kill_tree()
     try:
-        end = wait_for("a write after kill -9 of the leader", 60, lambda: writer.acked_since(dead), 0.005)
+        end = wait_for("a write after the leader has failed", 60, lambda: writer.acked_since(dead), 0.005)
     finally:
         writer.quit.set()
         writer.join()
+        leader.kill_tree()
     leader.start()
     cluster.wait_ready(60)
     failed = sum(bool(error) for _, _, error in writer.notes)
@@ -263,8 +265,8 @@ def run_case(servers, name, args, temp):
     if name in WRK_CASES:
         role, case = WRK_CASES[name]
         return run_wrk(Whole(servers.cluster(3), role), name, case, args.seconds, temp)
-    if name.startswith("kill_leader"):
-        return run_kill_leader(servers, int(name[-1]))
+    if name.startswith(("kill_leader", "freeze_leader")):
+        return run_kill_leader(servers, int(name[-1]), signal.SIGKILL if name.startswith("kill") else signal.SIGSTOP)
     if name == "kill_all":
         return run_kill_all(servers)
     return run_leaving(servers, "sigterm" if name.startswith("sigterm") else "step_down")

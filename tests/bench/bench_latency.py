@@ -9,7 +9,6 @@ import concurrent.futures
 import contextlib
 import glob
 import json
-import multiprocessing
 import os
 import shutil
 import statistics
@@ -21,14 +20,13 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
+import pauses
 from bench import POSTGRES_SCHEMA, POSTGRES_SCRIPTS
 from cluster_nodes import Cluster, execute, query
 from postgres import Postgres, programs
 from rqnode import exit_on_sigterm
 
-LOOK_S = 0.002       # between two looks at the clock: more looks would be a load of their own
-STILL_S = 0.0015     # a look that comes so much later: nothing ran meanwhile
-WARM_S = 1
+WARM_S, COOL_S = 1.5, 0.5
 BACKUP_PAUSE_S = 0.5
 PERCENTILES = (50, 90, 99)
 BESIDE = {"nothing": 0, "backup": 1, "analysis": 4}    # how many at a time
@@ -37,31 +35,6 @@ SALE_ROWS = 200000
 SALES = "CREATE TABLE sale(id INTEGER PRIMARY KEY, shop INTEGER, price INTEGER, note TEXT)"
 SALE = "SELECT i, i * 7919 % 1000, i % 977, 'a sale of the day, with the number ' || i"
 ANALYSIS = "SELECT shop, count(*), sum(price) FROM sale GROUP BY shop ORDER BY 3 DESC LIMIT 5"
-
-
-def watch(stop, still):
-    """Adds up how long this process, which comes before all others, couldn't run."""
-    with contextlib.suppress(PermissionError):
-        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(50))
-    last = time.monotonic()
-    while not stop.is_set():
-        time.sleep(LOOK_S)
-        now = time.monotonic()
-        if now - last > LOOK_S + STILL_S:
-            still.value += now - last - LOOK_S
-        last = now
-
-
-@contextlib.contextmanager
-def standstill():
-    stop, still = multiprocessing.Event(), multiprocessing.Value("d", 0.0)
-    watcher = multiprocessing.Process(target=watch, args=(stop, still))
-    watcher.start()
-    try:
-        yield still
-    finally:
-        stop.set()
-        watcher.join()
 
 
 @contextlib.contextmanager
@@ -112,7 +85,7 @@ class Http:
 
 
 class Vegeta:
-    """The same INSERTs to the node of `server`, sent by another tool than `rqctl bench`."""
+    """The same INSERTs to the node of `server`, sent by vegeta. Their latency includes the wait for a free connection."""
 
     label = "rq by vegeta"
 
@@ -125,8 +98,8 @@ class Vegeta:
         body = json.dumps([["INSERT INTO by_vegeta(v) VALUES(?)", "value 1234 of a row"]])
         target = {"method": "POST", "url": "http://%s/db/execute" % self.server.node.address(), "body": base64.b64encode(body.encode()).decode()}
         with tempfile.NamedTemporaryFile(dir="/dev/shm") as results:
-            subprocess.run([self.program, "attack", "-format=json", "-rate=%d" % rate, "-duration=%ds" % seconds, "-max-workers=%d" % connections,
-                            "-output=" + results.name], input=json.dumps(target) + "\n", text=True, check=True)
+            subprocess.run([self.program, "attack", "-format=json", "-rate=%d" % rate, "-duration=%ds" % seconds, "-workers=%d" % connections,
+                            "-max-connections=%d" % connections, "-output=" + results.name], input=json.dumps(target) + "\n", text=True, check=True)
             report = json.loads(subprocess.run([self.program, "report", "-type=json", results.name], capture_output=True, check=True).stdout)
         if report["errors"]:
             sys.exit("requests of vegeta failed: %s" % report["errors"])
@@ -151,22 +124,22 @@ class Pgbench:
         self.server.sql((ANALYSIS + ";") * 5)    # several for one start of psql
 
     def measure(self, rate, connections, seconds):
-        """pgbench's schedule begins before its connections are made. So it runs longer, and its beginning is left out."""
+        """pgbench's schedule begins before its connections are made, and its first clients disconnect while others still send. So both ends are left out."""
         s = self.server
         script, log = os.path.join(s.data, "script.sql"), os.path.join(os.path.dirname(s.data), "pgbench", "times")
         if not os.path.isdir(os.path.dirname(log)):
             s.new_folder(os.path.dirname(s.data), "pgbench")
         with open(script, "w", encoding="ascii") as f:
             f.write(POSTGRES_SCRIPTS["insert"])
-        s.call("pgbench", "-n", "-M", "prepared", "-f", script, "-c", str(connections), "-j", "1", "-T", str(seconds + WARM_S), "-l",
+        s.call("pgbench", "-n", "-M", "prepared", "-f", script, "-c", str(connections), "-j", "1", "-T", str(round(seconds + WARM_S + COOL_S)), "-l",
                "--log-prefix", log, *(["-R", str(rate)] if rate else []), *s.where())
         ends = []
         for name in glob.glob(log + ".*"):
             with open(name, encoding="ascii") as f:
                 ends += [(int(w[4]) + int(w[5]) / 1e6, int(w[2])) for w in map(str.split, f)]
             os.remove(name)
-        begin = max(ends)[0] - seconds
-        times = sorted(us for end, us in ends if end > begin)
+        last = max(ends)[0] - COOL_S
+        times = sorted(us for end, us in ends if last - seconds < end <= last)
         return [times[len(times) * p // 100] / 1000 for p in PERCENTILES], len(times) / seconds
 
     def stop(self):
@@ -175,11 +148,11 @@ class Pgbench:
 
 def one_round(server, rate, options):
     work = server.backup if options.beside == "backup" else server.analysis
-    with beside(work, BESIDE[options.beside]), standstill() as still:
+    with beside(work, BESIDE[options.beside]), pauses.watched() as paused:
         begin = time.monotonic()
         times, answered = server.measure(rate, options.connections, options.seconds)
-        took = time.monotonic() - begin
-    return answered, *times, 100 * still.value / took
+        end = time.monotonic()
+    return answered, *times, 100 * pauses.share(paused, begin, end)
 
 
 def main():

@@ -7,6 +7,7 @@ costs.py checks the remaining target: the instruction budgets of the default dat
 import argparse
 import os
 import statistics
+import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -79,6 +80,7 @@ def measure_idle(args, nodes):
     names = [["d%d" % i for i in range(count)] for count in counts]
     creations = [[milliseconds(client.create, name) for name in own] for client, own in zip(map(Client, pair), names)]
     yield report("create a database and write to it, median", statistics.median(creations[1]), "ms", 20, "p99 %.1f ms" % p99(creations[1]))
+    print("  median of each tenth, in ms:", *("%.1f" % statistics.median(creations[1][i:i + counts[0]]) for i in range(0, counts[1], counts[0])))
     time.sleep(IDLE_SECONDS)
     before = [node.cpu_seconds_exact() for node in pair]
     time.sleep(5)
@@ -124,6 +126,12 @@ def measure_isolation(args, nodes):
         during = writes(node, "b", INSERT, long_write.done)
     yield report("p99 of writes to B during a %.0f s write to A" % (long_write.result() / 1000), p99(during) / p99(alone), "times", 3,
                  "%.2f ms instead of %.2f ms; maximum %.1f ms" % (p99(during), p99(alone), max(during)))
+    with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as busy:
+        try:
+            control = writes(node, "b", INSERT, after(args.long_write / 2))
+        finally:
+            busy.kill()
+    print("  control, with a busy loop instead of the write to A: %.2f times, %.2f ms" % (p99(control) / p99(alone), p99(control)))
 
 
 def measure_throughput(args, nodes):

@@ -1,4 +1,4 @@
-/* A server that only passes a request from process to process: no server of that shape can be faster (bench_floor.py).
+/* A server that only passes a request from process to process: no server of that shape can be faster (report.py).
  * Usage: empty_relay PATH FILE. PATH has a small letter for each process that the request visits. It begins and ends
  * with the one that speaks HTTP. Behind a '*' the request has been written to FILE and synced.
  * Requests take turns on paths that commas separate. Prints its port. */

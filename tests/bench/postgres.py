@@ -5,12 +5,15 @@ import os
 import pwd
 import re
 import shutil
+import statistics
 import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from rqnode import free_port
+
+FEW_CLIENTS = 4     # more take noticeable time to start their backends, so their first second does not count
 
 
 class PostgresError(Exception):
@@ -61,24 +64,33 @@ class Postgres:
         return "-h", "127.0.0.1", "-p", str(self.port), "-U", self.user, "postgres"
 
     def call(self, program, *args):
+        return self.run(program, *args).stdout
+
+    def run(self, program, *args):
         command = [os.path.join(programs(), program), *args]
         if os.geteuid() == 0:
             command = ["runuser", "-u", "postgres", "--", *command]
         out = subprocess.run(command, capture_output=program != "pg_ctl", text=True, check=False, cwd="/")
         if out.returncode != 0:
             raise PostgresError("%s: %s%s" % (program, out.stdout, out.stderr))
-        return out.stdout
+        return out
 
     def sql(self, text):
         return self.call("psql", *self.where(), "-qAt", "-v", "ON_ERROR_STOP=1", "-c", text)
 
-    def rate(self, script, clients, seconds, threads=1):
-        """How often a second pgbench runs the script, whose statements it prepares once, as drivers do."""
+    def rate(self, script, clients, seconds, threads=1, tries=1):
+        """How often a second pgbench runs the script, whose statements it prepares once, as drivers do. tries: after a deadlock."""
         path = os.path.join(self.data, "script.sql")
         with open(path, "w", encoding="ascii") as f:
             f.write(script)
-        text = self.call("pgbench", "-n", "-M", "prepared", "-f", path, "-c", str(clients), "-j", str(threads), "-T", str(seconds), *self.where())
-        return float(re.search(r"tps = ([\d.]+)", text)[1])
+        warm_up = int(clients > FEW_CLIENTS)
+        out = self.run("pgbench", "-n", "-M", "prepared", "-f", path, "-c", str(clients), "-j", str(threads), "-T", str(seconds + warm_up), "-P", "1",
+                       *(["--max-tries=%d" % tries] if tries > 1 else []), *self.where())
+        warm = re.findall(r"progress: .* s, ([\d.]+) tps", out.stderr)[1:] if warm_up else []
+        rates = warm or re.findall(r"tps = ([\d.]+)", out.stdout)
+        if not rates:
+            raise PostgresError("pgbench completed no transaction: %s%s" % (out.stdout, out.stderr))
+        return statistics.mean(map(float, rates))
 
     def stop(self):
         while self.running:

@@ -15,11 +15,12 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_target(rq_bytes text) {
-        static const lineage position = { .is_known = true, .own.epoch = UINT64_MAX, .index = UINT64_MAX };
+        static const lineage position = { .is_known = true, .own.epoch = UINT64_MAX, .positions.evicted = UINT64_MAX };
         RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
         const traffic t = traffic_classify(METHOD_POST, field_take(&text, ' '), false);
         const request_head head = { .method = "POST", .target = t.target, .position = &position, .keeps_key = true,
                                     .key = "01020304-0506-7fff-bfff-ffffffffffff", .deadline_us = UINT64_MAX,
+                                    .database = traffic_database_key("POST", t.target, text),
                                     .attempt = 65535, .body_bytes = UINT64_MAX - 1 };
         bool has_own_epoch;
         rq_assert(request_head_write(&head, &out, &has_own_epoch) == RQ_OK && out.size <= out.capacity);

@@ -518,7 +518,7 @@ def openapi_is_the_api():
     """docs/openapi.yaml has each path, method and permission of the gateway's table, and no other."""
     name, table = "docs/openapi.yaml", (ROOT / "services/gateway/api/endpoints.c").read_text()
     wanted, told = {}, {}
-    for path, match, methods, needs in re.findall(r'ROW\(\w+,\s*"([^"]*)",\s*(\w+),\s*([A-Z |]+),[\s\\]*(EVERYBODY|MAY[^,]+?)\s*,', table):
+    for path, match, methods, needs in re.findall(r'ROW\(\w+,\s*"([^"]*)",\s*(\w+),\s*([A-Z |]+),[\s\\]*(EVERYBODY|ANY_USER|MAY[^,]+?)\s*,', table):
         permissions = ", ".join(re.findall(r"MAY\((\w+)\)", needs)).lower().replace("_", "-")
         for method in re.findall(r"\w+", "GET" if methods.strip() == "ANY" else methods):
             wanted.setdefault((path or "/", match), {})[method.lower()] = permissions

@@ -31,7 +31,8 @@ class Model:
         self.db.execute("PRAGMA foreign_keys = %d" % foreign_keys)
         self.moves = []
         self.db.create_function("moved", 3, lambda *move: self.moves.append(move))
-        state, self.places = origin or (State({}, set(), None, {}), {})     # places: {table serial: {locator's value: row serial}}
+        state, places = origin or (State({}, set(), None, {}), {})
+        self.places = dict(places)      # {table serial: {locator's value: row serial}}. A copy: several branches may share one origin.
         self.timeline = [state]
         if origin is None:
             self.record_migration()

@@ -19,18 +19,22 @@ def check_transactions(ops, final):
     """final: {key: [number, ...]} after everything has ended."""
     writers = {(key, number): op for op in ops for step, key, number in op.value if step == APPEND}
     there = Counter((key, number) for key, numbers in final.items() for number in numbers)
-    problems = _check_writes(ops, writers, there) + [problem for op in ops for problem in _check_reads(op, final, there)]
+    problems = check_writes(ops, writers, there) + [problem for op in ops for problem in _check_reads(op, final, there)]
     if problems:
         return problems
-    before = _dependencies(ops, final, writers)
-    problems = _circle("not serializable", before)
+    return check_order(_dependencies(ops, final, writers), ops, "not serializable")
+
+
+def check_order(before, ops, word):
+    """before: {transaction: those that must come before it}, to which real time is added. word: for a cycle without real time."""
+    problems = _circle(word, before)
     if not problems:
         _add_real_time(before, ops)
         problems = _circle("not strictly serializable", before)
     return problems
 
 
-def _check_writes(ops, writers, there):
+def check_writes(ops, writers, there):
     problems = ["duplicate: list %s has %s twice" % element for element, n in there.items() if n > 1]
     problems += ["unasked: list %s has %s, which was never sent" % element for element in there if element not in writers]
     for op in ops:

@@ -40,7 +40,7 @@ class Connections:
         if node not in self.clients:
             self.clients[node] = node.client(CLIENT_TIMEOUT)
         try:
-            response = self.clients[node].request(method, target, None if body is None else json.dumps(body),
+            response = self.clients[node].request(method, target, body if body is None or isinstance(body, bytes) else json.dumps(body),
                                                   {"Content-Type": "application/json", **(headers or {})})
         except HttpFailure as e:
             raise NoResult(UNKNOWN if e.sent else FAILED, str(e), hung=e.sent and isinstance(e, HttpTimeout)) from None

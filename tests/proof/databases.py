@@ -51,7 +51,7 @@ class Tenant:
             wait_for("PUT " + node.path, 60, lambda: ask(node, "PUT", "").status in (201, 409), 0.1)
         for path in (path for name, path in (("changes", "/db/changes"), ("past", "/db/history")) if name in workloads):
             wait_for("PUT " + path, 60, lambda: ask(node, "PUT", path).status == 200, 0.1)
-        first = execute(node, *load.schema(is_rq), *more_tables, params="raft_index").get("raft_index", 0) + 1
+        first = execute(node, *load.schema(is_rq, workloads), *more_tables, params="raft_index").get("raft_index", 0) + 1
         for node in self.nodes:     # Otherwise a local read may rightly find no table.
             query(node, "SELECT count(*) FROM xfer", "strong")
             wait_for("the tables", 10, lambda: query(node, "SELECT count(*) FROM acct", "none") == [(load.ACCOUNTS,)])

@@ -10,7 +10,7 @@ import itertools
 import json
 import os
 
-from history import ACKED, ADD, APPEND, CHANGES, CURRENT, FAILED, PAST, READ, SWAP, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, CURRENT, FAILED, LOAD, LOADED, PAST, READ, SWAP, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 TYPES = {ACKED: "ok", FAILED: "fail", UNKNOWN: "info"}
 PROCESSES = 1000    # more than there are clients
@@ -41,10 +41,12 @@ def _values(op):
         return "txn", _steps(op.value), _steps(op.told if done else op.value)
     if op.kind == SWAP:
         return "cas", *[(op.key, (op.expected, op.value))] * 2
-    if op.kind in (WRITE, APPEND, ADD):
+    if op.kind in (WRITE, APPEND, ADD, LOAD):
         return op.kind, *[(op.key, op.value)] * 2
     if op.kind == TRANSFER:
         return op.kind, *[dict(zip(("from", "to", "amount", "id"), (*op.expected, op.value)))] * 2
+    if op.kind == LOADED:
+        return "read", (op.key, None), (op.key, list(op.told.items()) if done else None)
     asked = {CHANGES: op.value, PAST: {"key": op.key, "as-of": op.value}}.get(op.kind, op.key)
     return "read", (asked, None), (asked, op.told if done else None)
 
@@ -88,4 +90,4 @@ def write_histories(folder, history, faults, begin, registers, lists):
               for fault in faults for at, word in ((fault.struck, "start-"), (fault.end, "stop-"))]
     _write(os.path.join(folder, "history.edn"), itertools.chain(_events(ops), struck), begin)
     _write(os.path.join(folder, "registers.edn"), _events(op for op in ops if op.kind in (WRITE, SWAP) or op.kind == READ and op.level in CURRENT), begin)
-    _write(os.path.join(folder, "transactions.edn"), _events(op for op in ops if op.kind == TRANSACTION), begin)
+    _write(os.path.join(folder, "transactions.edn"), _events(op for op in ops if op.kind == TRANSACTION and op.workload != "predicates"), begin)

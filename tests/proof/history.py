@@ -23,6 +23,8 @@ TRANSFER, TOTAL = "transfer", "total"
 TRANSACTION = "txn"
 # Of the lists: see check_changes() and check_past().
 CHANGES, PAST = "changes", "past"
+# load: value is (client, seq), which all its rows have. loaded: `told` is {value: its number of rows}.
+LOAD, LOADED = "load", "loaded"
 CURRENT = ("linearizable", "strong")     # levels whose answers are never stale
 
 

@@ -10,13 +10,16 @@ import threading
 import time
 from collections import Counter, defaultdict
 
+import loader
 import transactor
 from check_bank import check_bank
 from check_lists import check_changes, check_lists, check_past, check_sets
+from check_loads import check_loads
+from check_predicates import VALUES, check_predicates
 from check_registers import check_registers
 from check_transactions import check_transactions
 from connection import CLIENT_TIMEOUT, Connections, NoResult
-from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 ACCOUNTS, BALANCE = 8, 100
 BANK = (ACCOUNTS, ACCOUNTS * BALANCE)
@@ -32,7 +35,11 @@ WORKLOADS = {
     "keys": ({APPEND: 5, LIST: 2}, (4,), 150),
     "changes": ({CHANGES: 2}, (), 0),
     "past": ({APPEND: 4, PAST: 3}, (5,), 150),
+    "predicates": ({TRANSACTION: 12}, (0, 1), 60),
+    "loads": ({LOAD: 1, LOADED: 3}, (0,), 150),
 }
+# The workloads that run only on request: (their table, their schema).
+OPTIONAL = {"predicates": ("ranged", transactor.RANGES), "loads": ("loaded", loader.SCHEMA)}
 OF_RQLITE = ("registers", "lists", "sets", "bank", "transactions")
 PROBES = 9      # the list that Worker.probe() appends to
 LEVELS = {"linearizable": 45, "strong": 15, "weak": 20, "none": 20}
@@ -42,7 +49,11 @@ NORMAL = {ADD: (408,), PAST: (410,)}    # statuses: the queue takes too long; th
 EXPECTED = {TRANSFER: "CHECK", PAST: "no such table"}     # errors of SQL: the source can't pay; the state is from before the tables
 
 
-def schema(own_clock):
+def tables(workloads):
+    return (*TABLES, *(table for name, (table, _) in OPTIONAL.items() if name in workloads))
+
+
+def schema(own_clock, workloads):
     """own_clock: the server gives default values the same clock and chance on every node."""
     tail = ", r INTEGER DEFAULT (random()), t TEXT DEFAULT (strftime('%Y-%m-%d %H:%M:%f', 'now'))"
     tail = tail if own_clock else ""
@@ -54,6 +65,7 @@ def schema(own_clock):
             "CREATE TABLE member(id INTEGER PRIMARY KEY, k INTEGER, client INTEGER, seq INTEGER)",
             "CREATE INDEX member_k ON member(k)",
             transactor.TABLE,
+            *(sql for name, (_, own) in OPTIONAL.items() if name in workloads for sql in own),
             *(["INSERT INTO acct(id, bal) VALUES(?, ?)", i, BALANCE] for i in range(ACCOUNTS))]
 
 
@@ -70,6 +82,7 @@ def statements(op):
              SWAP: ["UPDATE reg SET v = ? WHERE k = ? AND v = ?", op.value, op.key, op.expected],
              LIST: ["SELECT client, seq FROM lst WHERE k = ? ORDER BY id", op.key],
              MEMBERS: ["SELECT client, seq FROM member WHERE k = ?", op.key],
+             LOADED: [loader.COUNTS, op.key],
              TOTAL: ["SELECT count(*), sum(bal) FROM acct"]}[LIST if op.kind == PAST else op.kind]]
 
 
@@ -79,6 +92,7 @@ class Shared:
     def __init__(self, nodes, workloads, is_rq, first_index, surprises):
         self.nodes, self.is_rq, self.first_index, self.surprises = nodes, is_rq, first_index, surprises
         self.kinds = {(name, kind): weight for name in workloads for kind, weight in WORKLOADS[name][0].items()}
+        self.joining = lambda: None     # the node that was wiped, and may still be replaying the log
         self.hints = {}             # key: a value that a register was seen to have
         self.values = {}            # each (client, seq) once: an hour of lists would else take gigabytes
         self._count = Counter()
@@ -100,6 +114,8 @@ class Shared:
             return rows[0][0] if rows else None
         if op.kind in (LIST, MEMBERS, PAST):
             return [self.values.setdefault(value, value) for value in map(tuple, rows)]
+        if op.kind == LOADED:
+            return {(client, seq): count for client, seq, count in rows}
         if op.kind == TOTAL:
             (row,) = rows
             return tuple(row)
@@ -152,11 +168,11 @@ class Worker:
         self.seq += 1
         op = Op(kind, client=self.number)
         op.workload = workload
-        if kind in (WRITE, SWAP, READ, APPEND, LIST, ADD, MEMBERS):
+        if kind in (WRITE, SWAP, READ, APPEND, LIST, ADD, MEMBERS, LOAD, LOADED):
             op.key = self.shared.key(rng, workload)
         if kind in (WRITE, SWAP):
             op.value = "%d-%d" % (self.number, self.seq)
-        elif kind in (APPEND, ADD, TRANSFER):
+        elif kind in (APPEND, ADD, TRANSFER, LOAD):
             op.value = (self.number, self.seq)
         if kind == SWAP:
             op.expected = self.shared.hints.get(op.key)
@@ -164,7 +180,7 @@ class Worker:
                 op.kind = WRITE
         elif kind == TRANSFER:
             op.expected = (*rng.sample(range(ACCOUNTS), 2), rng.randrange(1, 40))
-        elif kind in (READ, LIST, MEMBERS, TOTAL):
+        elif kind in (READ, LIST, MEMBERS, TOTAL, LOADED):
             op.level = rng.choices(list(LEVELS), list(LEVELS.values()))[0]
         return op
 
@@ -184,6 +200,7 @@ class Worker:
     def send(self, op, node, params="", headers=None, more=(), timeout=None):
         """One request, which sets the outcome. more: statements behind op's. Returns the answer if it is a success."""
         op.node = node.node_id
+        may_lack_tables = op.level == "none" and op.expected is None and node is self.shared.joining()
         target = "/db/query?level=" + op.level if op.level else "/db/execute?raft_index" + "&transaction" * (op.kind == TRANSFER)
         try:
             answer = self.request(op, node, "%s&timeout=%s%s" % (target, timeout or self.connections.timeout, params), [*statements(op), *more], headers)
@@ -194,7 +211,8 @@ class Worker:
         wrong = [r["error"] for r in answer["results"] if "error" in r]
         if wrong:
             op.outcome, op.text = FAILED, "200 " + wrong[0]
-            if op.kind not in EXPECTED or EXPECTED[op.kind] not in wrong[0]:
+            expected = "no such table" if may_lack_tables else EXPECTED.get(op.kind)
+            if expected is None or expected not in wrong[0]:
                 self.shared.surprises[op.text] += 1
             return None
         try:
@@ -273,6 +291,22 @@ class Worker:
             op.value.append((APPEND, key, self.seq * 100 + self.number) if rng.random() < 0.5 else (READ, key, None))
         transactor.transact(self.connections, node, op, rng.random() < 0.9)
 
+    def _predicates(self, op, node):
+        """Mostly it reads a range and then inserts, as an application that checks a constraint does."""
+        rng = self.rng
+        op.how, op.value = rng.choice((transactor.ONE_REQUEST, *transactor.WAYS)), []
+        for n in range(rng.randint(2, 4)):
+            self.seq += 1
+            key, bounds = self.shared.key(rng, op.workload), tuple(sorted(rng.choices(range(VALUES), k=2)))
+            op.value.append((APPEND, key, self.seq * 100 + self.number) if rng.random() < (0.6 if n else 0.1) else (READ, key, bounds))
+        transactor.transact(self.connections, node, op, rng.random() < 0.9)
+
+    def _loads(self, op, node):
+        if op.kind == LOAD:
+            loader.send(self.connections, node, op, self.rng)
+        else:
+            self.send(op, node)
+
     def _changes(self, op, node):
         """It goes on where it stopped, at any node. If no node has the changes from there, it goes on with what the last one has."""
         node = self.any_node() if self.roams or self.lacking else node
@@ -340,7 +374,7 @@ class Load:
 
 
 def verify(history, rows, workloads):
-    """{workload: problems} of the history and a dump of TABLES. The probes are appends to a list, so lists are always checked."""
+    """{workload: problems} of the history and a dump of tables(). The probes are appends to a list, so lists are always checked."""
     ops, lists, sets = defaultdict(list), defaultdict(list), defaultdict(list)
     for op in history:
         ops[op.workload].append(op)
@@ -348,7 +382,14 @@ def verify(history, rows, workloads):
         lists[key].append((rowid, (client, seq)))
     for _, _, key, client, seq in rows["member"]:
         sets[key].append((client, seq))
+    ranged, loaded = defaultdict(list), defaultdict(Counter)
+    for _, number, key, _ in rows.get("ranged", ()):
+        ranged[key].append(number)
+    for _, _, key, client, seq in rows.get("loaded", ()):
+        loaded[key][client, seq] += 1
     checks = {
+        "predicates": lambda own: check_predicates(own, ranged),
+        "loads": lambda own: check_loads(own, loaded),
         "registers": lambda own: check_registers(own, {row[1]: row[2] for row in rows["reg"]}),
         "sets": lambda own: check_sets(own, sets),
         "bank": lambda own: check_bank(own, {row[1]: row[2] for row in rows["acct"]}, [row[2:4] for row in rows["xfer"]], BANK),

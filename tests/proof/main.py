@@ -24,6 +24,7 @@ import edn
 import load
 import power
 import published
+import rolling
 from cluster_nodes import Cluster, Refused
 from durability.disks import Disks
 from nemesis import Clocks
@@ -34,6 +35,7 @@ from rqproxy import Proxy
 from trial import Trial
 
 BUILD = os.path.normpath(os.path.join(HERE, "../../build"))
+OPERATIONS = (*load.OPTIONAL, "members", "backups", "upgrade")
 STEP_BUDGET = "20000000"    # an endless write ends within the time of a fault
 
 
@@ -50,8 +52,10 @@ def arguments():
     parser.add_argument("--clients", type=int, help="default: 3 a node")
     parser.add_argument("--proxy", type=int, default=0, metavar="N", help="N more clients, which go through rq-proxy")
     parser.add_argument("--databases", type=int, default=0, metavar="N", help="N named databases with clients of their own; others are created, forked and dropped")
+    parser.add_argument("--operations", nargs="?", type=lambda text: text.split(","), const=OPERATIONS, default=(), metavar="A,B",
+                        help="add these to the trial (without a list, all): " + ", ".join(OPERATIONS))
     parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
-    parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all)")
+    parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all, except those of --operations)")
     parser.add_argument("--only", action="append", default=[], help="only faults with this in their names")
     parser.add_argument("--without", action="append", default=[], help="no faults with this in their names")
     parser.add_argument("--no-network", action="store_true", help="without namespaces, and so without faults of the network or of power")
@@ -61,6 +65,7 @@ def arguments():
     parser.add_argument("--elle", metavar="JAR", default=published.default_elle(),
                         help="Elle judges the transactions, too (default: $RQ_TEST_ELLE)")
     parser.add_argument("--porcupine", action="store_true", help="porcupine judges the registers, too; Go fetches and builds it")
+    parser.add_argument("--try-porcupine", action="store_true", help="like --porcupine, but skip it if Go is not installed")
     parser.add_argument("--out", help="folder for report and histories (default: a new one in build/proof)")
     parser.add_argument("--verbose", action="store_true", help="tell each fault")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
@@ -68,10 +73,16 @@ def arguments():
     args = parser.parse_args()
     args.clients = (args.clients or 3 * args.nodes) + args.proxy
     possible = load.OF_RQLITE if args.rqlited else tuple(load.WORKLOADS)
-    args.workloads = args.workloads or possible
+    chosen = args.workloads or [name for name in possible if name not in load.OPTIONAL]
+    args.workloads = [*chosen, *(name for name in load.OPTIONAL if name in args.operations and name not in chosen)]
     args.server = args.rqlited or args.rqd
+    args.porcupine |= args.try_porcupine and shutil.which("go") is not None
     if set(args.workloads) - set(possible):
         parser.error("rqlite has only these workloads: " + ", ".join(possible))
+    if set(args.operations) - set(OPERATIONS):
+        parser.error("--operations: choose from " + ", ".join(OPERATIONS))
+    if (args.operations or load.OPTIONAL.keys() & args.workloads) and (args.nodes < 3 or args.rqlited or args.witness or args.proxy or args.databases or args.long_writes):
+        parser.error("--operations and its workloads are for three or more nodes of rq, without --witness, --proxy, --databases and --long-writes")
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
     if args.proxy and (args.rqlited or args.witness):
@@ -86,7 +97,7 @@ def arguments():
     if not os.access(args.server, os.X_OK):
         parser.error("there is no program " + args.server)
     if args.elle and not (os.path.isfile(args.elle) and shutil.which("java")):
-        parser.error("--elle needs java and the file " + args.elle)
+        parser.error("Elle (--elle or RQ_TEST_ELLE) needs java and the file " + args.elle)
     return args
 
 
@@ -97,6 +108,8 @@ def set_up(args, stack, skipped):
             skipped.append("%s: %s" % (what, why_not))
             print("SKIP " + skipped[-1], flush=True)
         return not why_not
+    can("Elle", "optional; name its jar with --elle or RQ_TEST_ELLE" if "transactions" in args.workloads and not args.elle else None)
+    can("porcupine", "needs Go" if args.try_porcupine and not args.porcupine else None)
     folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="rqprove-", dir=args.dir))
     network = disks = clocks = None
     if can("faults of network, disks and power", None if cluster_net.inside() else "--no-network" if args.no_network else cluster_net.missing()):
@@ -121,7 +134,12 @@ def set_up(args, stack, skipped):
     proxy = Proxy(args.rqd, cluster.nodes, args.dir) if args.proxy else None
     if proxy:
         stack.callback(proxy.kill_tree)
-    return Trial(args, cluster, disks, clocks, proxy)
+    upgrade = None
+    if "upgrade" in args.operations:
+        old = rolling.old_programs()
+        if can("a rolling upgrade", None if old else "this clone lacks the commit of version " + rolling.VERSION):
+            upgrade = rolling.Upgrade(cluster, os.path.join(old, "rqd"))
+    return Trial(args, cluster, disks, clocks, proxy, upgrade)
 
 
 def conclude(args, trial, skipped):
@@ -147,6 +165,8 @@ def main():
     args = arguments()
     if args.porcupine and not cluster_net.inside():
         published.build_porcupine()
+    if "upgrade" in args.operations and not cluster_net.inside():
+        rolling.old_programs()      # Building them may need the network.
     if not args.no_network and not cluster_net.inside() and cluster_net.missing() is None:
         cluster_net.enter()
     exit_on_sigterm()
@@ -164,6 +184,9 @@ def main():
                 trial.load.quit.set()
             if trial.lifecycle:
                 trial.lifecycle.quit.set()
+            if trial.backups:
+                trial.backups.quit.set()
+        trial.check_operations()
         trial.cluster.kill()
         for i, node in enumerate(trial.cluster) if trial.tally.failed and trial.disks else ():
             if i in trial.disks.data():     # the disk goes with this program

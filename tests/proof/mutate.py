@@ -2,7 +2,7 @@
 """Proves that the checkers of tests/prove check: builds rq with one seeded bug after the other (mutants/*.patch), and runs a trial.
 
 A patch begins with what it breaks, the trial's options, and the checkers that must all find it. With "anything" the trial must
-fail, for example since a node doesn't start. Elle counts if its jar is there, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
+fail, for example since a node doesn't start. Elle counts if its jar is named, and porcupine if there is Go. Needs root. Prints a table row for each mutant.
 """
 
 import argparse
@@ -60,6 +60,10 @@ def main():
     failed = [patch for patch in patches if apply(HERE.parents[1], patch, "--dry-run").returncode]
     for patch in failed:
         print("FAIL %s doesn't apply any more" % patch.name)
+    absent = {"Elle: optional; name its jar with --elle or RQ_TEST_ELLE": not args.elle, "porcupine: needs Go": not shutil.which("go")}
+    skipped = [text for text, is_absent in absent.items() if is_absent and not args.patches]
+    for text in skipped:
+        print("SKIP " + text, flush=True)
     with tempfile.TemporaryDirectory(prefix="rq-mutants-") as name:
         tree = pathlib.Path(name)
         if not args.patches:
@@ -71,7 +75,7 @@ def main():
             killed, words = hunt(tree, patch, args) if built.returncode == 0 else (False, "doesn't build:\n" + built.stdout[-1500:])
             failed += [patch] * (not killed)
             print("| `%s` | %s | %s |" % (patch.stem, patch.read_text().split("\n")[0], words), flush=True)
-    print("%d passed, %d failed" % (len(patches) - len(failed), len(failed)))
+    print("%d passed, %d failed, %d skipped" % (len(patches) - len(failed), len(failed), len(skipped)))
     return 1 if failed else 0
 
 

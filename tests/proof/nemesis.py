@@ -66,9 +66,11 @@ class Fault:
 
 
 class Nemesis:
-    """full: the nodes that aren't a witness. disks: of some or all nodes, by the node's number, or None. clocks: a Clocks, or None."""
+    """full: the nodes that aren't a witness. disks: of some or all nodes, by the node's number, or None. clocks: a Clocks, or None.
+    members: a Members, or None. upgrade: an Upgrade, or None."""
 
-    def __init__(self, cluster, full, rng, disks, clocks, keeps_log):
+    def __init__(self, cluster, full, rng, disks, clocks, keeps_log, members, upgrade):
+        self.members, self.upgrade = members, upgrade
         self.cluster = cluster
         self.rng = rng
         self.disks = disks
@@ -94,6 +96,8 @@ class Nemesis:
             self.kinds.update({"power cut": 16, "power cut all": 12})
         if clocks:
             self.kinds["clock"] = 10
+        if members:
+            self.kinds.update({"remove node": 24, "wipe node": 12})
         self.count = Counter()
         self.faults = []
 
@@ -115,13 +119,20 @@ class Nemesis:
         last = self.differing[-1] if self.differing else None
         return None if last is None or last.over.is_set() else last.victim
 
+    def joining(self):
+        """The node that was replaced, and may not be a voter yet."""
+        return self.members and self.members.joining
+
     def choose(self, only, without):
         """By words in their names."""
         self.kinds = {k: w for k, w in self.kinds.items() if (not only or any(word in k for word in only)) and not any(word in k for word in without)}
 
     def draw(self):
         """One node at a time has other content: of two nobody would know which is right. Meanwhile nobody is to need its database."""
-        left_out = ("bad write", "differing write") if self.differs() else ()
+        left_out = ("bad write", "differing write") if self.differs() or self.joining() else ()
+        # Amid an upgrade, a diverged node is not repaired. And without its last old member, the cluster would raise its feature level.
+        if self.differs() or self.upgrade and self.upgrade.old:
+            left_out += ("differing write", "remove node", "wipe node")
         kinds = {k: w for k, w in self.kinds.items() if k not in left_out}
         return self.rng.choices(list(kinds), list(kinds.values()))[0] if kinds else None
 
@@ -241,6 +252,32 @@ class Nemesis:
         fault = Fault("SIGTERM to " + node.node_id, [node], self.revive)
         fault.exit_code = code
         return fault
+
+    def _upgrade(self):
+        node = self.rng.choice(self.upgrade.old)
+        code = node.stop()
+        self.upgrade.install(node)
+        self.down.add(node)
+        fault = Fault("upgrade of " + node.node_id, [node], self.revive)
+        fault.exit_code = code
+        return fault
+
+    def _remove_node(self):
+        self.members.settle()
+        node = self.victim()
+        self.members.remove(node, self.rng)
+
+        def add_again():
+            self.members.wipe(node)
+            node.start()
+        return Fault("removal of " + node.node_id, [node], add_again)
+
+    def _wipe_node(self):
+        """It loses its disk while it is a voter."""
+        self.members.settle()
+        node = self.victim()
+        self.members.wipe(node)
+        return self._dead("wipe of " + node.node_id, [node])
 
     def _transfer(self):
         node = self.victim()

@@ -1,7 +1,6 @@
 """Checkers that others have published, on the histories of edn.py. Each returns a list of problems, as ours do."""
 
 import os
-import shutil
 import subprocess
 
 from rqnode import NodeError
@@ -12,8 +11,8 @@ SHORT_HISTORY_BYTES = 4 << 20
 
 
 def default_elle():
-    """The jar beside the checkout, if it is there and can be run."""
-    return os.environ.get("RQ_TEST_ELLE") if shutil.which("java") else None
+    """The jar that the user has named, or None."""
+    return os.environ.get("RQ_TEST_ELLE") or None
 
 
 def build_porcupine():

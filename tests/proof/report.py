@@ -10,7 +10,7 @@ WIDTH, LEFT, PLOT, LANE = 1000, 56, 200, 16
 FASTEST, SLOWEST = 1e-4, 1e2    # seconds, at the ends of the picture's scale
 OUTCOMES = {ACKED: "#0072b2", FAILED: "#e69f00", UNKNOWN: "#cc0000"}
 # By the first word of a fault's kind. All others are faults of the network.
-FAMILIES = {"killed or restarted": ("#333333", "kill", "restart"), "power cut": ("#cc79a7", "power"), "paused or slow": ("#56b4e9", "stop", "slow"),
+FAMILIES = {"killed or restarted": ("#333333", "kill", "restart", "upgrade", "remove", "wipe"), "power cut": ("#cc79a7", "power"), "paused or slow": ("#56b4e9", "stop", "slow"),
             "full disk": ("#d55e00", "full"), "clock": ("#b8a800", "clock"), "other": ("#aaaaaa", "transfer", "strangers", "bad", "differing"),
             "network": ("#009e73",)}
 CHECKED = {
@@ -23,6 +23,12 @@ CHECKED = {
     "keys": "a write with an Idempotency-Key is done once, and has one answer",
     "changes": "each change of a row comes once, in order",
     "past": "a past state has exactly the writes up to its index",
+    "predicates": "transactions that read ranges are strictly serializable: no phantoms",
+    "loads": "a load is atomic, and is neither lost nor done twice",
+    "backups": "a backup is the state at its index, with every write acknowledged before it",
+    "restores": "a restored database equals its backup",
+    "members": "a removed node is no member; a replaced one becomes a voter",
+    "upgrade": "the feature level rises when the last node is upgraded, and no earlier",
     "databases": "no acknowledged database is lost; a fork equals its source at the fork's index",
     "availability": "no autocommit request through rq-proxy fails while at most one node is faulty",
 }

@@ -11,12 +11,15 @@ import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
 from check_availability import PROXY, check_availability, outages
+from check_backups import Restore, check_backups, check_restores
 from check_bank import check_bank
 from check_forks import SUMMARY, Fork, check_forks
 from check_lists import check_changes, check_lists, check_past, check_sets
+from check_loads import ROWS, check_loads
+from check_predicates import check_predicates
 from check_registers import check_registers
 from check_transactions import check_transactions
-from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 from trial import compare_dumps
 
 BANK = (2, 200)
@@ -495,6 +498,102 @@ class ForkTest(unittest.TestCase):
 
     def test_torn(self):
         self.assertEqual(self.kinds(25, [1], [2], [100, 100]), {"torn"})
+
+
+def kinds_of(problems):
+    return {problem.split(":")[0] for problem in problems}
+
+
+class PredicateTest(unittest.TestCase):
+    """The row with the id 100 * n has the value n."""
+
+    def txn(self, *steps, begin=0, end=1, outcome=ACKED):
+        """A step is an id to insert, or (low, high, the ids that were read)."""
+        asked = [(APPEND, 0, step) if isinstance(step, int) else (READ, 0, step[:2]) for step in steps]
+        told = [(APPEND, 0, step) if isinstance(step, int) else (READ, 0, step[2]) for step in steps]
+        return op(TRANSACTION, begin, end, asked, told, outcome)
+
+    def kinds(self, final, *ops):
+        return kinds_of(check_predicates(ops, {0: final}))
+
+    def test_serial(self):
+        self.assertFalse(self.kinds([100, 200], self.txn((0, 7, []), 100), self.txn((0, 7, [100]), 200, (2, 2, [200]))))
+
+    def test_write_skew(self):
+        self.assertEqual(self.kinds([100, 200], self.txn((1, 2, []), 100), self.txn((1, 2, []), 200)), {"phantom"})
+
+    def test_rows_outside_the_range(self):
+        self.assertFalse(self.kinds([100, 200], self.txn((0, 1, []), 100), self.txn((1, 2, []), 200)))
+
+    def test_a_repeated_read_grows(self):
+        self.assertEqual(self.kinds([100], self.txn(100), self.txn((0, 7, []), (0, 7, [100]))), {"phantom"})
+
+    def test_half_of_a_transaction(self):
+        self.assertEqual(self.kinds([100, 200], self.txn(100, 200), self.txn((0, 7, [200]))), {"phantom"})
+
+    def test_a_failed_transaction_orders_nothing(self):
+        self.assertFalse(self.kinds([100], self.txn((1, 2, []), 100), self.txn((1, 2, []), 200, outcome=FAILED)))
+
+    def test_real_time(self):
+        late = self.txn((0, 7, []), begin=2, end=3)
+        self.assertEqual(self.kinds([100], self.txn(100), late), {"not strictly serializable"})
+        self.assertFalse(self.kinds([100], self.txn(100, outcome=UNKNOWN), late))
+
+    def test_wrong_reads(self):
+        self.assertEqual(self.kinds([100], self.txn(100), self.txn((2, 3, [100]))), {"wrong rows"})
+        self.assertEqual(self.kinds([100], self.txn(100), self.txn((0, 3, [100, 100]))), {"wrong rows"})
+        self.assertEqual(self.kinds([100], self.txn(100, (0, 3, []))), {"own write missed"})
+        self.assertEqual(self.kinds([], self.txn(100, outcome=FAILED), self.txn((0, 3, [100]))), {"dirty"})
+
+    def test_lost(self):
+        self.assertEqual(self.kinds([], self.txn(100)), {"lost"})
+
+
+class LoadTest(unittest.TestCase):
+    def kinds(self, outcome, final, told=None):
+        """One load, and one read after it. final, told: their numbers of its rows."""
+        def counts(n):
+            return {"a": n} if n else {}
+        ops = [op(LOAD, 0, 1, "a", outcome=outcome), op(LOADED, 2, 3, told=counts(final if told is None else told))]
+        return kinds_of(check_loads(ops, {0: counts(final)}))
+
+    def test_all_or_nothing(self):
+        for outcome, final in ((ACKED, ROWS), (FAILED, 0), (UNKNOWN, ROWS), (UNKNOWN, 0)):
+            self.assertFalse(self.kinds(outcome, final))
+
+    def test_torn(self):
+        self.assertEqual(self.kinds(UNKNOWN, ROWS - 1, 0), {"torn"})
+        self.assertEqual(self.kinds(ACKED, ROWS, 1), {"torn"})
+
+    def test_outcomes(self):
+        self.assertEqual(self.kinds(ACKED, 2 * ROWS), {"duplicate"})
+        self.assertEqual(self.kinds(ACKED, 0), {"lost"})
+        self.assertEqual(self.kinds(FAILED, ROWS), {"ghost"})
+        self.assertEqual(self.kinds(ACKED, ROWS, 0), {"stale"})
+
+
+class BackupTest(unittest.TestCase):
+    def kinds(self, index, begin, summary=(("lst", 0, 0), ("xfer", 0, 0))):
+        """By default the backup is empty. An append at index 10 was acknowledged at time 1."""
+        write = append(0, 1, (1, 1))
+        write.index = 10
+        return kinds_of(check_backups([Fork("1", "default", index, True, begin, 5, summary)], [write], {"lst": [(1, 1, 0, 1, 1)], "xfer": []}, 100))
+
+    def test_state(self):
+        self.assertFalse(self.kinds(9, 0.5))
+        self.assertEqual(self.kinds(10, 0.5), {"lost"})
+        self.assertEqual(self.kinds(9, 0.5, "file is not a database"), {"unreadable"})
+
+    def test_stale(self):
+        self.assertEqual(self.kinds(9, 2), {"stale"})
+
+    def restored(self, *restores):
+        return not check_restores([Restore(Fork("1", "default", 1, True, 0, 1, summary), outcome, found) for summary, outcome, found in restores])
+
+    def test_restores(self):
+        self.assertTrue(self.restored(("a", ACKED, "a"), ("b", FAILED, "a"), ("c", ACKED, None), ("d", UNKNOWN, "c"), ("e", ACKED, "d")))
+        self.assertFalse(self.restored(("a", ACKED, "a"), ("b", ACKED, "a")))
+        self.assertFalse(self.restored(("a", ACKED, "a"), ("b", FAILED, "b")))
 
 
 class DumpTest(unittest.TestCase):

@@ -1,11 +1,13 @@
-"""Transactions that append to lists and read them, in each way that the API has."""
+"""Transactions that append to lists and read them, or insert rows and read ranges, in each way that the API has."""
 
 import time
 
+from check_predicates import value_of
 from connection import NoResult
 from history import ACKED, APPEND, FAILED, UNKNOWN
 
 TABLE = "CREATE TABLE txn(k INTEGER PRIMARY KEY, v TEXT NOT NULL)"
+RANGES = ["CREATE TABLE ranged(id INTEGER PRIMARY KEY, k INTEGER, v INTEGER)", "CREATE INDEX ranged_kv ON ranged(k, v)"]
 # A transaction that only reads is as current as its level says.
 PARAMS = "level=linearizable&timeout="
 BREAKS = "INSERT INTO txn VALUES(-1, NULL)"
@@ -20,8 +22,16 @@ class Refusal(Exception):
         self.clashed = clashed
 
 
-def statement(step):
+def _range_statement(kind, key, argument):
+    if kind == APPEND:
+        return "INSERT INTO ranged VALUES(%d, %d, %d)" % (argument, key, value_of(argument))
+    return "SELECT CAST(id AS TEXT) FROM ranged WHERE k = %d AND v BETWEEN %d AND %d" % (key, *argument)
+
+
+def statement(op, step):
     kind, key, number = step
+    if op.workload == "predicates":
+        return _range_statement(*step)
     if kind == APPEND:
         return "INSERT INTO txn VALUES(%d, '%d') ON CONFLICT(k) DO UPDATE SET v = v || ' ' || excluded.v" % (key, number)
     return "SELECT v FROM txn WHERE k = %d" % key
@@ -32,7 +42,7 @@ def numbers(text):
 
 
 def answered(step, rows):
-    return step if step[0] == APPEND else (*step[:2], numbers(rows[0][0]) if rows else [])
+    return step if step[0] == APPEND else (*step[:2], [number for (text,) in rows or () for number in numbers(text)])
 
 
 def rows_of(result):
@@ -127,7 +137,7 @@ def transact(connections, node, op, keeps):
     try:
         transaction.begin()
         for step in op.value:
-            op.told.append(answered(step, transaction.run(statement(step))))
+            op.told.append(answered(step, transaction.run(statement(op, step))))
         op.text = "" if keeps else "rolled back"
     except (NoResult, Refusal) as e:
         op.text = str(e)
@@ -146,7 +156,7 @@ def transact(connections, node, op, keeps):
 
 def _in_one_request(connections, node, op, keeps):
     try:
-        results = connections.post(node, "/db/request?transaction&" + PARAMS + connections.timeout, [*map(statement, op.value), *[BREAKS] * (not keeps)])["results"]
+        results = connections.post(node, "/db/request?transaction&" + PARAMS + connections.timeout, [*(statement(op, step) for step in op.value), *[BREAKS] * (not keeps)])["results"]
         op.told = [answered(step, rows_of(results[n])) for n, step in enumerate(op.value)]
         rows_of(results[-1])
         op.outcome = ACKED

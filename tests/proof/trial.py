@@ -10,10 +10,12 @@ from replication import bad_writes
 import databases
 import differing
 import load
+from backups import Backups
 from check_availability import PROXY, check_availability, outages
 from cluster_nodes import dump, execute, query, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
 from history import ACKED, ADD, APPEND, FAILED, SWAP, TRANSFER, UNKNOWN, WRITE
+from members import Members
 from nemesis import STOP_SECONDS_MAX, Nemesis
 from power import ForgetfulDisks
 from proxied import ProxiedWorker
@@ -46,7 +48,7 @@ def compare_dumps(dumps):
 
 
 class Trial:
-    def __init__(self, args, cluster, disks, clocks, proxy):
+    def __init__(self, args, cluster, disks, clocks, proxy, upgrade):
         self.args = args
         self.cluster = cluster
         self.full = cluster[:len(cluster) - args.witness]     # the nodes that have a database and take requests
@@ -63,6 +65,9 @@ class Trial:
         self.remarks = []
         self.tenants = [databases.Tenant(name, self.full) for name in ("default", *("tenant%d" % i for i in range(args.databases)))]
         self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed) if args.databases else None
+        self.upgrade = upgrade
+        self.members = Members(cluster) if "members" in args.operations else None
+        self.backups = Backups(self.full, args.seed, self.surprises, lambda: not (upgrade and upgrade.old)) if "backups" in args.operations else None
         self.load = self.long_writes = None
         self.begin = self.end = time.monotonic()
 
@@ -81,12 +86,14 @@ class Trial:
     def setup(self):
         self.cluster.start()
         print("formed after %.2f s" % self.cluster.wait_ready(60, self.full), flush=True)
-        self.nemesis = Nemesis(self.cluster, self.full, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag))
+        self.nemesis = Nemesis(self.cluster, self.full, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag),
+                               self.members, self.upgrade)
         self.nemesis.choose(self.args.only, self.args.without)
         if not self.nemesis.kinds:
             print("SKIP faults: none of those that were chosen can be made here")
         ballast = [databases.BALLAST] * bool(self.args.databases)
         shared = self.tenants[0].prepare(self.args.workloads, not self.args.rqlited, self.surprises, bad_writes.TABLE, differing.TABLE, *ballast)
+        shared.joining = self.nemesis.joining
         # What probes for recovery belongs to the history like the rest.
         *workers, self.prober = (load.Worker(i, shared, self.args.seed) for i in range(self.args.clients + 1))
         if self.args.long_writes:
@@ -107,6 +114,8 @@ class Trial:
         self.load.start()
         if self.lifecycle:
             self.lifecycle.thread.start()
+        if self.backups:
+            self.backups.thread.start()
         if self.args.long_writes:
             self.long_writes = LongWrites(self.full, self.args.seed)
 
@@ -115,9 +124,9 @@ class Trial:
 
     # -- one fault
 
-    def strike(self):
+    def strike(self, elapsed):
         n = self.nemesis
-        kind = n.draw()
+        kind = "upgrade" if self.upgrade and self.upgrade.is_due(elapsed) else n.draw()
         if kind is None:
             time.sleep(1.0)
             return
@@ -159,7 +168,7 @@ class Trial:
                 self.expect(node.root.poll() is None, "during %s: the launcher of %s ended with %s"
                            % (fault.text, node.node_id, node.root.returncode))
         seconds = time.monotonic() - fault.begin
-        hit = {*fault.hit, self.nemesis.differs()} - {None}
+        hit = {*fault.hit, self.nemesis.differs(), self.nemesis.joining()} - {None}
         if second or len(hit) > (len(self.cluster) - 1) // 2 or seconds < GOES_ON_AFTER:
             return
         healthy = [n for n in self.full if n not in hit]
@@ -176,6 +185,8 @@ class Trial:
 
     def recover(self):
         begin = time.monotonic()
+        if self.members:
+            self.members.settle()
         for node in self.full:
             while True:
                 op = self.probe(node)
@@ -206,7 +217,7 @@ class Trial:
             return None if problems else found
 
         problems, when = [], "%s, database %s" % (when, tenant.name)
-        tables = (*load.TABLES, "differing") if tenant is self.tenants[0] else load.TABLES
+        tables = (*load.tables(self.args.workloads), *["differing"] * (tenant is self.tenants[0]))
         try:
             found = wait_for("the same content everywhere", 60, dumps, 0.2)
         except NodeError as e:
@@ -244,6 +255,13 @@ class Trial:
         self.tally.check(not problems, "databases: %d problems, first: %s" % (len(problems), "\n    ".join(problems[:5])))
         self.check(self.lifecycle.forks, "no fork was acknowledged, so none is checked")
 
+    def check_operations(self):
+        """Also after a trial that has stopped early, since these problems may be the cause."""
+        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade)) if part}
+        for name, problems in (found | (self.backups.findings(self.tenants[0]) if self.backups else {})).items():
+            self.findings[name] = problems
+            self.tally.check(not problems, "%s: %d problems, first: %s" % (name, len(problems), "\n    ".join(problems[:5])))
+
     def check_proxy(self):
         def end_of(fault):
             """A node whose content differs has its database replaced later."""
@@ -272,11 +290,15 @@ class Trial:
             lines = list(filter(FILES_GIVEN_UP.search, said))
             self.check(not lines, "files: given up: %d times by %s, first: %s" % (len(lines), node.node_id, lines[:1]))
 
+    def elapsed(self, strikes):
+        """The share of the trial that is over."""
+        return strikes / self.args.faults if self.args.faults else (time.monotonic() - self.begin) / max(self.args.seconds, 1e-9)
+
     def run(self):
         self.setup()
         strikes = 0
-        while strikes < self.args.faults if self.args.faults else time.monotonic() - self.begin < self.args.seconds:
-            self.strike()
+        while self.elapsed(strikes) < 1 or self.upgrade and self.upgrade.old:
+            self.strike(self.elapsed(strikes))
             strikes += 1
             if strikes % QUIET_EVERY == 0:
                 self.recover()
@@ -284,6 +306,10 @@ class Trial:
         self.recover()
         if self.long_writes:
             self.long_writes.stop()
+        if self.upgrade:
+            self.upgrade.verify()
+        if self.backups:
+            self.backups.stop()
         self.load.stop()
         if self.lifecycle:
             self.lifecycle.stop()
@@ -313,6 +339,8 @@ class Trial:
         if self.lifecycle:
             self.lifecycle.verify("after a restart of all")
             self.check_databases()
+        if self.backups:
+            self.backups.verify()
         codes = self.cluster.stop()
         self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.check_logs()
@@ -335,6 +363,8 @@ class Trial:
                   % (len(self.nemesis.differing), len(known), max(known, default=0), sum(one.wrong_reads for one in self.nemesis.differing)))
         if self.lifecycle:
             print("  " + self.lifecycle.summary(self.nemesis.faults))
+        if self.backups:
+            print("  " + self.backups.summary(self.nemesis.faults))
         if isinstance(self.disks, ForgetfulDisks):
             print("  " + self.disks.summary())
         writes = sorted(op.end for op in self.history() if op.outcome == ACKED and op.kind in (WRITE, SWAP, APPEND, ADD, TRANSFER))

@@ -12,11 +12,13 @@ static uint64_t value_at(world *w, unsigned place, raft_index index) {
         return 0;
 }
 
-void check_horizon(world *w, uint64_t number, const sim_request *r, raft_index bound) {
-        if (bound < r->floor)
+void check_horizon(world *w, uint64_t number, const sim_request *r, uint64_t database, raft_index bound) {
+        const raft_index floor = database == 0 ? r->floor : r->named_floors[database - 1];
+        if (bound < floor)
                 world_fail(w, "linearizability",
-                           "read %lu on node %u gets the horizon %lu, but %lu was visible before it was asked",
-                           (unsigned long) number, r->node, (unsigned long) bound, (unsigned long) r->floor);
+                           "read %lu on node %u gets the horizon %lu for database %lu, but %lu was visible before it "
+                           "was asked", (unsigned long) number, r->node, (unsigned long) bound,
+                           (unsigned long) database, (unsigned long) floor);
 }
 
 void check_result(world *w, uint64_t number, const sim_request *r, bool counts) {

@@ -98,7 +98,7 @@ void check_overdue(world *w, uint64_t number, const sim_request *r);
 void check_requests_at_end(world *w);
 
 /* check_reads.c: linearizable by the order of the log and of real time. counts: somebody has waited. */
-void check_horizon(world *w, uint64_t number, const sim_request *r, raft_index bound);
+void check_horizon(world *w, uint64_t number, const sim_request *r, uint64_t database, raft_index bound);
 void check_result(world *w, uint64_t number, const sim_request *r, bool counts);
 
 /* check_bounds.c: memory and windows. */

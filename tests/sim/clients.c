@@ -78,12 +78,13 @@ static rq_err read(sim_node *n, uint64_t number, const sim_request *r, uint64_t 
 uint64_t clients_ask(world *w, unsigned node_number, bool write, driver_read_level level, uint32_t client) {
         clients *c = &w->clients;
         sim_node *n = w->nodes[node_number];
-        const sim_request new = {
+        sim_request new = {
                 .write = write, .level = level, .node = (uint8_t) node_number,
                 .place = (uint8_t) world_random(w, STORE_REGISTERS),
                 .client = client, .invoked_us = w->now_us, .deadline_us = w->now_us + w->tuning.timeout_us,
                 .floor = c->seen,
         };
+        store_named_floors(w, new.named_floors);
         rq_assert(rq_buf_append(&c->requests, &new, sizeof new) >= 0);
         uint64_t number = c->requests.size / sizeof new;
         c->pending++;

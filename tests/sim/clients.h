@@ -6,6 +6,7 @@
 
 #include "core/driver.h"
 #include "events.h"
+#include "store.h"
 
 typedef struct world world;
 typedef struct sim_node sim_node;
@@ -28,6 +29,7 @@ typedef struct sim_request {
         request_state state;
         uint64_t invoked_us, returned_us, deadline_us; /* virtual time */
         raft_index floor;          /* every answer that came before it was asked saw at most this */
+        raft_index named_floors[STORE_NAMED]; /* likewise, of the named databases */
         raft_index index;          /* of the answer */
         uint64_t value;
         bool passed_on;            /* a read: the store has it */
@@ -40,6 +42,7 @@ typedef struct clients {
         rq_buf requests;           /* request; number 1 is the first */
         rq_buf busy;               /* per client: u64 request that it waits for, 0: none */
         raft_index seen;           /* highest index of an answer */
+        raft_index named_seen[STORE_NAMED]; /* highest entry that a named database has applied ahead of the others */
         uint64_t writes, reads, stale_weak_reads;
         uint64_t horizon_reads;    /* served before their commit index was applied */
         uint64_t pending;

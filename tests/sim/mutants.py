@@ -3,7 +3,7 @@
 other (tests/sim/mutants/*.patch) and runs seeds until a checker or an assertion finds it.
 
 Each patch begins with a line that says what it breaks. The simulator has no real store, so a patch of the store names the
-unit test that must fail, as "Test: store_test_NAME". Prints one table row a mutant; ends with
+unit test that must fail, as "Test: store_test_NAME". A bug that few seeds show names the first one to try, as "Seed: N". Prints one table row a mutant; ends with
 "N passed, M failed": failed is a mutant that survived, or a patch that doesn't apply any more.
 """
 import argparse
@@ -51,7 +51,7 @@ def hunt(tree, seconds, first_seed):
     """Returns (killed, seed, checker, seconds)."""
     started = time.monotonic()
     try:
-        done = run(["build/bin/rq-sim", "--seeds", f"{first_seed}-100000000", "--mode", "all", "--seconds", str(seconds), "--last", "0"], tree,
+        done = run(["build/bin/rq-sim", "--seeds", f"{first_seed}-{first_seed + 100000000}", "--mode", "all", "--seconds", str(seconds), "--last", "0"], tree,
                    timeout=seconds + 60)
     except subprocess.TimeoutExpired:
         return True, "?", "hangs", time.monotonic() - started
@@ -82,7 +82,7 @@ def main():
         tree = pathlib.Path(name)
         copy_tree(tree)
         configured = run(["cmake", "-G", "Ninja", "-B", "build", "-DRQ_TESTS=ON", "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
-                          "-DCMAKE_C_FLAGS=-Wno-error"], tree)
+                          "-DRQ_WERROR=OFF"], tree)
         good, output = build(tree)
         if configured.returncode != 0 or not good:
             print(configured.stdout, output)
@@ -98,10 +98,12 @@ def main():
                 continue
             what = patch.read_text().split("\n", 1)[0]
             test = re.search(r"^Test: (\w+)$", patch.read_text(), re.M)
+            named_seed = re.search(r"^Seed: (\d+)$", patch.read_text(), re.M)
+            first_seed = int(named_seed[1]) if named_seed else options.from_seed
             applied = run(["patch", "-p1", "--no-backup-if-mismatch", "-i", str(patch)], tree)
             good, output = build(tree, test[1] if test else "rq-sim") if applied.returncode == 0 else (False, applied.stdout)
             if good:
-                killed, seed, checker, taken = run_test(tree, test[1]) if test else hunt(tree, options.seconds, options.from_seed)
+                killed, seed, checker, taken = run_test(tree, test[1]) if test else hunt(tree, options.seconds, first_seed)
                 passed, failed = passed + killed, failed + (not killed)
                 print(f"| {patch.stem} | {what} | {checker + ', ' + seed if killed else 'SURVIVED'} | {taken:.0f} s |", flush=True)
             else:

@@ -461,7 +461,7 @@ void shell_on_said(sim_node *n, const event *e) {
                         break;
                 case IPC_FETCH: store_fetch_again(s->w, n); break;
                 case IPC_STUCK: on_stuck(s, frame.body); break;
-                case IPC_HORIZON: horizon_on_request(&s->c, &frame); break;
+                case IPC_HORIZON: r = horizon_on_request(&s->c, &frame); break;
                 case IPC_VISIBLE: r = horizon_on_visible(&s->c, &frame); break;
                 default: rq_assert(false);
                 }

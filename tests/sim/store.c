@@ -40,7 +40,11 @@ uint64_t record_chain(uint64_t chain, const uint8_t *record) {
         return rq_hash_mix(chain, (uint64_t) rq_get_u32(record + 100) << 32 ^ record_peek_index(record)) | 1;
 }
 
-void store_done(store *s) { rq_buf_done(&s->reads); }
+void store_done(store *s) {
+        rq_buf_done(&s->reads);
+        for (unsigned i = 0; i < STORE_NAMED; i++)
+                rq_buf_done(&s->named[i].queue);
+}
 
 /* Some writes end the process that applies them: on all nodes, or on one. */
 static bool is_deadly(const world *w, const sim_node *n, uint64_t request) {
@@ -74,6 +78,7 @@ void store_start(world *w, sim_node *n) {
 }
 
 void store_die(world *w, sim_node *n, bool machine) {
+        store_close_named(w, n);
         n->store.up = false;
         n->store.incarnation++;
         n->store.reads.size = 0;
@@ -153,6 +158,7 @@ void store_send_batch(world *w, sim_node *n, const driver_batch *batch, uint32_t
                 from_us = n->shell->to_store_us;
         n->store.busy_until_us = from_us + LINK_US + (count == 0 ? 0 : world_random(w, APPLY_US) + 5ul * count);
         n->store.busy_until_us += store_long_write_us(w, n, batch, count);
+        store_route(w, n, batch, count);
         world_plan(w, n->store.busy_until_us - w->now_us, (event) {
                 .type = EVENT_STORE_BATCH, .node = (uint8_t) n->number, .tag = n->store.incarnation,
                 .number = n->incarnation, .data = message,

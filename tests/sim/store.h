@@ -10,7 +10,7 @@
 typedef struct world world;
 typedef struct sim_node sim_node;
 
-enum { STORE_REGISTERS = 4, STORE_OUT_MAX = 4, STORE_LEFT_OUT_MAX = 256 };
+enum { STORE_REGISTERS = 4, STORE_OUT_MAX = 4, STORE_LEFT_OUT_MAX = 256, STORE_NAMED = 2 };
 #define STORE_ODD_VALUE (UINT64_C(1) << 63) /* in a register: what this node alone has there */
 
 typedef struct store_state {
@@ -48,6 +48,13 @@ typedef struct store_read {
         uint64_t number;         /* in the order of arrival */
 } store_read;
 
+/* A named database, as far as the read horizon depends on it: which of its entries are visible. It has a writer of its
+ * own, so it may be ahead of store.now, which is the position of the slowest database. */
+typedef struct store_named {
+        raft_index applied;
+        rq_buf queue;            /* its entries that aren't applied, each with the time at which it will be */
+} store_named;
+
 typedef struct store {
         store_state now;         /* also survives the process: the runtime folder */
         store_state checkpoint;  /* survives the machine */
@@ -59,6 +66,7 @@ typedef struct store {
         uint64_t busy_until_us;
         rq_buf reads;            /* store_read: wait for their index */
         uint64_t read_count;
+        store_named named[STORE_NAMED];
         store_out out[STORE_OUT_MAX];
         store_in in;
         raft_index told_before; /* as far as it was when the database was lost, if it was: results up to it were told */
@@ -109,7 +117,11 @@ bool store_differs(const store_state *s); /* from what the log says */
 uint64_t store_long_write_us(world *w, const sim_node *n, const driver_batch *batch, uint32_t count);
 void store_request_horizon(world *w, sim_node *n);
 void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed);
-void store_on_visible(sim_node *n, uint64_t token);
+void store_on_visible(world *w, sim_node *n, uint64_t token, rq_bytes packed);
+void store_route(world *w, sim_node *n, const driver_batch *batch, uint32_t count);
+void store_close_named(world *w, sim_node *n); /* the process ends */
+/* The last entry of each named database that any store has made visible so far. */
+void store_named_floors(world *w, raft_index ret_floors[static STORE_NAMED]);
 void store_serve_reads(world *w, sim_node *n);
 
 /* Of a frame. */

@@ -1,11 +1,16 @@
 /* Long writes in the model of rq-store, and its side of the read horizon, as in services/store/horizon.c. The model
- * requests the horizon as soon as a read waits, so the rule is also tried between ordinary writes. */
+ * requests the horizon as soon as a read waits, so the rule is also tried between ordinary writes.
+ *
+ * Each entry also belongs to one of the named databases, whose writers take their own time. A read that waits requests
+ * the horizon of one of these too, and that must cover what any store had applied of that database. */
 #include "base/assert.h"
 #include "base/checksum.h"
 #include "consensus.pb-c.h"
 #include "world.h"
 
-enum { LONG_WRITE_ONE_IN = 24, LONG_WRITE_US_MAX = 2500 * 1000 };
+enum { LONG_WRITE_ONE_IN = 24, LONG_WRITE_US_MAX = 2500 * 1000, NAMED_LONG_ONE_IN = 8, PACKED_BYTES = 48 };
+
+typedef struct queued_entry { raft_index index; uint64_t done_us; } queued_entry;
 
 /* The same entries are long on all nodes, but each node takes its own time: from none to many elections. */
 uint64_t store_long_write_us(world *w, const sim_node *n, const driver_batch *batch, uint32_t count) {
@@ -23,21 +28,87 @@ uint64_t store_long_write_us(world *w, const sim_node *n, const driver_batch *ba
         return 0;
 }
 
+/* --- named databases: number i + 1 is store.named[i] ---------------------------- */
+
+static unsigned named_of(const world *w, raft_index index) {
+        return (unsigned) (rq_hash_mix(~w->o.seed, index) % STORE_NAMED);
+}
+
+static raft_index last_entry_of(const world *w, unsigned named, raft_index up_to) {
+        while (up_to > 0 && named_of(w, up_to) != named)
+                up_to--;
+        return up_to;
+}
+
+/* Applies the entries whose time has come. Nothing depends on them until somebody looks, so they need no events. */
+static void catch_up(world *w, sim_node *n, unsigned named) {
+        store_named *d = &n->store.named[named];
+        const queued_entry *queue = (const queued_entry *) (const void *) d->queue.data;
+        size_t done = 0;
+        for (; done < d->queue.size / sizeof *queue && queue[done].done_us <= w->now_us; done++)
+                if (d->applied < queue[done].index)
+                        d->applied = queue[done].index;
+        if (done > 0)
+                rq_buf_consume(&d->queue, done * sizeof *queue);
+        if (w->clients.named_seen[named] < d->applied)
+                w->clients.named_seen[named] = d->applied;
+}
+
+void store_route(world *w, sim_node *n, const driver_batch *batch, uint32_t count) {
+        for (raft_index index = batch->first; index < batch->first + count && w->tuning.long_writes; index++) {
+                queued_entry entry = { .index = index, .done_us = w->now_us + 1 };
+                if (world_random(w, NAMED_LONG_ONE_IN) == 0)
+                        entry.done_us += world_random(w, w->tuning.election_us);
+                if (n->store.up)
+                        rq_assert(rq_buf_append(&n->store.named[named_of(w, index)].queue, &entry, sizeof entry) >= 0);
+        }
+}
+
+void store_close_named(world *w, sim_node *n) {
+        for (unsigned i = 0; i < STORE_NAMED; i++) {
+                catch_up(w, n, i);
+                n->store.named[i].applied = 0;
+                n->store.named[i].queue.size = 0;
+        }
+}
+
+void store_named_floors(world *w, raft_index ret_floors[static STORE_NAMED]) {
+        for (unsigned i = 0; i < STORE_NAMED && w->tuning.long_writes; i++) {
+                for (unsigned node = 0; node < w->node_count; node++)
+                        catch_up(w, w->nodes[node], i);
+                const raft_index by_all = last_entry_of(w, i, w->clients.seen);
+                ret_floors[i] = by_all > w->clients.named_seen[i] ? by_all : w->clients.named_seen[i];
+        }
+}
+
+/* --- the horizon ---------------------------------------------------------------- */
+
+static void say(sim_node *n, ipc_type type, uint64_t token, const Rq__Horizon *body) {
+        uint8_t packed[PACKED_BYTES];
+        shell_say_for(n, type, token, rq_bytes_of(packed, rq__horizon__pack(body, packed)));
+}
+
 void store_request_horizon(world *w, sim_node *n) {
-        if (w->tuning.long_writes && n->store.reads.size > 0)
-                shell_say_for(n, IPC_HORIZON, n->store.read_count, (rq_bytes) {0});
+        Rq__Horizon body = RQ__HORIZON__INIT;
+        if (!w->tuning.long_writes || n->store.reads.size == 0)
+                return;
+        say(n, IPC_HORIZON, n->store.read_count, &body);
+        body.database = 1 + world_random(w, STORE_NAMED);
+        say(n, IPC_HORIZON, n->store.read_count, &body);
 }
 
 void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
         store_read *list = (store_read *) (void *) n->store.reads.data;
         Rq__Horizon *body = rq__horizon__unpack(NULL, packed.size, packed.data);
-        rq_assert(body != NULL);
+        rq_assert(body != NULL && body->database <= STORE_NAMED);
         for (size_t i = 0; i < n->store.reads.size / sizeof *list; i++) {
                 const sim_request *r = clients_request(w, list[i].request);
                 if (list[i].number > token || list[i].link_number != n->shell->link_number ||
                     r->level == DRIVER_READ_STRONG || list[i].index <= body->bound)
                         continue;
-                check_horizon(w, list[i].request, r, body->bound);
+                check_horizon(w, list[i].request, r, body->database, body->bound);
+                if (body->database != 0)
+                        continue;
                 list[i].index = body->bound;
                 w->clients.horizon_reads += body->bound <= n->store.now.applied;
         }
@@ -45,10 +116,19 @@ void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
         store_serve_reads(w, n);
 }
 
-void store_on_visible(sim_node *n, uint64_t token) {
-        uint8_t packed[32];
-        Rq__Horizon body = RQ__HORIZON__INIT;
-        body.bound = n->store.reopening || !n->store.asked ? UINT64_MAX : n->store.now.applied;
+/* A named database reports its own last entry, which may be below or above the position of the default database. */
+void store_on_visible(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
+        Rq__Horizon *asked = rq__horizon__unpack(NULL, packed.size, packed.data), body = RQ__HORIZON__INIT;
+        rq_assert(asked != NULL && asked->database <= STORE_NAMED);
         body.reached = n->store.now.applied;
-        shell_say_for(n, IPC_VISIBLE, token, rq_bytes_of(packed, rq__horizon__pack(&body, packed)));
+        if (asked->database != 0) {
+                const unsigned named = (unsigned) asked->database - 1;
+                catch_up(w, n, named);
+                body.reached = last_entry_of(w, named, body.reached);
+                if (body.reached < n->store.named[named].applied)
+                        body.reached = n->store.named[named].applied;
+        }
+        rq__horizon__free_unpacked(asked, NULL);
+        body.bound = n->store.reopening || !n->store.asked ? UINT64_MAX : body.reached;
+        say(n, IPC_VISIBLE, token, &body);
 }

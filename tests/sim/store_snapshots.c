@@ -366,7 +366,7 @@ void store_on_frame(world *w, sim_node *n, const event *e) {
                 store_on_horizon(w, n, f->request_id, body);
                 break;
         case IPC_VISIBLE:
-                store_on_visible(n, f->request_id);
+                store_on_visible(w, n, f->request_id, body);
                 break;
         case IPC_RESEED: {
                 Rq__Reseed *m = rq__reseed__unpack(NULL, body.size, body.data);

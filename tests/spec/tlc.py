@@ -2,7 +2,7 @@
 """Has TLC check the specification of the Raft core: its models, its mutants, and runs of the simulator against it. docs/internals/proof.md.
 
 TLC is tla2tools.jar, version 1.8 or later, which $RQ_TEST_TLC names.
-Without it, or without java, this program says so and skips what needs it.
+If none is named, this program says so and skips what needs it. A named jar that can't be run is an error.
 """
 
 import argparse
@@ -121,9 +121,11 @@ def main():
     tally = Tally()
     for mutant in TABLE["mutant"]:
         tally.check(RAFT.count(mutant["old"]) == 1, "mutant \"%s\": Raft.tla doesn't have its text once" % mutant["name"])
-    if not (JAR.is_file() and shutil.which("java")):
-        print("SKIP %s: needs java, and the path of tla2tools.jar in RQ_TEST_TLC" % ", ".join(args.parts))
+    if not os.environ.get("RQ_TEST_TLC"):
+        print("SKIP TLC (%s): optional; name tla2tools.jar with RQ_TEST_TLC" % ", ".join(args.parts))
         return tally.finish(len(args.parts))
+    if not tally.check(JAR.is_file() and shutil.which("java"), "RQ_TEST_TLC needs java and the file %s" % JAR):
+        return tally.finish(0)
     for part in args.parts:
         parts[part](args, tally)
     return tally.finish(0)

@@ -52,14 +52,14 @@ def document(response):
     return answer
 
 
-def execute(node, *statements, params="", timeout=30.0, client=None):
-    target = "/db/execute" + ("?" + params if params else "")
+def execute(node, *statements, params="", timeout=30.0, client=None, base=""):
+    target = base + "/db/execute" + ("?" + params if params else "")
     return document(ask(node, "POST", target, list(statements), timeout, client))
 
 
-def query(node, statement, level="strong", params="", timeout=30.0, client=None):
-    """Rows of one statement, as tuples."""
-    target = "/db/query?level=%s%s" % (level, "&" + params if params else "")
+def query(node, statement, level="strong", params="", timeout=30.0, client=None, base=""):
+    """Rows of one statement, as tuples. base: the path of a named database."""
+    target = "%s/db/query?level=%s%s" % (base, level, "&" + params if params else "")
     answer = document(ask(node, "POST", target, [statement], timeout, client))
     return [tuple(row) for row in answer["results"][0].get("values", [])]
 

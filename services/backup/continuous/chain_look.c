@@ -32,6 +32,7 @@ static rq_err on_segment(void *arg, const char *key, const object_meta *meta) {
         if (chain_parse_segment(key, &name) && (!l->end->has_log || name.last > l->end->last.last)) {
                 l->end->has_log = true;
                 l->end->last = name;
+                (void) snprintf(l->end->last.chain, sizeof name.chain, "%s", l->chain);
         }
         return RQ_OK;
 }

@@ -6,11 +6,10 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "continuous/base_file.h"
+#include "continuous/base_catalog.h"
 #include "continuous/chain_look.h"
 #include "continuous/extension_list.h"
 #include "continuous/folder_maker.h"
-#include "continuous/segment_file.h"
 #include "image_stream.h"
 #include "objects/sealed.h"
 #include "record.h"
@@ -33,9 +32,9 @@ typedef struct restoring {
         uint64_t next_base;      /* where the first one beyond the time stands, of the same cluster; 0: there is none */
         base_facts facts;
         rq_buf header;           /* of the base copy, until it is whole */
-        chain_name *segments;    /* behind the base copy, in order */
-        size_t segment_count, segment_capacity;
-        rq_buf file;             /* a segment as it comes */
+        base_catalog copied;     /* these three only with newest_access */
+        database_catalog catalog; /* as of the last entry */
+        access_report access;
         uint64_t index, term, clock_us; /* the last entry that was written */
         bool reached;            /* the next one is beyond the moment */
 } restoring;
@@ -44,8 +43,8 @@ static void restoring_done(restoring *x) {
         told_done(&x->told);
         folder_maker_done(&x->maker);
         rq_buf_done(&x->header);
-        rq_buf_done(&x->file);
-        free(x->segments);
+        base_catalog_done(&x->copied);
+        catalog_done(&x->catalog);
 }
 
 /* --- the base copy ----------------------------------------------------------------- */
@@ -133,6 +132,9 @@ rq_err moment_last(object_store *store, const char *key, const char *key_file, c
 
 static rq_err on_base_piece(void *arg, rq_bytes piece) {
         restoring *x = arg;
+        const rq_err picked = x->target->newest_access ? base_catalog_put(&x->copied, piece) : RQ_OK;
+        if (picked < 0)
+                return picked;
         if (x->header.size < BASE_HEADER_BYTES) {
                 const size_t missing = BASE_HEADER_BYTES - x->header.size;
                 const size_t size = piece.size < missing ? piece.size : missing;
@@ -166,6 +168,8 @@ static rq_err write_base(restoring *x) {
                 r = ended;
         if (r >= 0 && (x->facts.index != x->base.last || x->facts.term != x->base.term))
                 r = RQ_ECORRUPT;
+        if (r >= 0 && x->target->newest_access)
+                r = base_catalog_get(&x->copied, &x->catalog);
         if (r < 0 && x->problem->size == 0)
                 (void) rq_buf_printf(x->problem, "the base copy %s can't be used: %s", (const char *) key.data,
                                      cause.size > 0     ? (const char *) cause.data
@@ -180,24 +184,7 @@ static rq_err write_base(restoring *x) {
 
 /* --- the log behind it --------------------------------------------------------------- */
 
-static rq_err on_segment(void *arg, const char *key, const object_meta *meta) {
-        restoring *x = arg;
-        chain_name name;
-        (void) meta;
-        if (!chain_parse_segment(key, &name) || name.last <= x->base.last)
-                return RQ_OK;
-        (void) snprintf(name.chain, sizeof name.chain, "%s", x->base.chain);
-        if (x->segment_count == x->segment_capacity) {
-                const size_t capacity = 2 * x->segment_capacity + 64;
-                chain_name *segments = reallocarray(x->segments, capacity, sizeof *segments);
-                if (segments == NULL)
-                        return RQ_ENOMEM;
-                x->segments = segments;
-                x->segment_capacity = capacity;
-        }
-        x->segments[x->segment_count++] = name;
-        return RQ_OK;
-}
+static chain_source source_of(const restoring *x) { return (chain_source) { x->store, x->key, x->key_file }; }
 
 static bool is_beyond(const moment_target *t, uint64_t index, uint64_t clock_us) {
         return (t->kind == MOMENT_INDEX && index > t->index) || (t->kind == MOMENT_TIME && clock_us > t->time_us);
@@ -207,67 +194,55 @@ static bool is_there(const restoring *x) {
         return x->reached || (x->target->kind == MOMENT_INDEX && x->index == x->target->index);
 }
 
-/* Of a segment that begins before, the rest: two leaders may both have stored an entry. */
-static rq_err write_records(restoring *x, rq_bytes records, const char **why) {
-        size_t from = 0, at = 0;
-        while (at < records.size && !x->reached) {
+static rq_err write_records(restoring *x, rq_bytes records) {
+        size_t at = 0;
+        for (; at < records.size; at += record_peek_bytes(records.data + at)) {
                 const uint8_t *record = records.data + at;
-                const uint64_t index = record_peek_index(record), clock_us = record_peek_clock_us(record);
-                if (index == x->index && record_peek_term(record) != x->term)
-                        return *why = "it is of another log", RQ_ECORRUPT;
-                x->reached = index > x->index && is_beyond(x->target, index, clock_us);
+                x->reached = is_beyond(x->target, record_peek_index(record), record_peek_clock_us(record));
                 if (x->reached)
                         break;
-                at += record_peek_bytes(record);
-                if (index <= x->index) {
-                        from = at;
-                        continue;
-                }
-                x->index = index;
+                x->index = record_peek_index(record);
                 x->term = record_peek_term(record);
-                x->clock_us = clock_us;
+                x->clock_us = record_peek_clock_us(record);
         }
-        return told_write(&x->told, rq_bytes_of(records.data + from, at - from));
-}
-
-static rq_err on_file_piece(void *arg, rq_bytes piece) {
-        restoring *x = arg;
-        return x->file.size + piece.size > SHIPPED_HEADER_BYTES + 2 * (size_t) SHIPPED_BYTES_MAX
-                       ? RQ_ETOOBIG : rq_buf_append_bytes(&x->file, piece);
+        records.size = at;
+        const rq_err r = x->target->newest_access ? newest_access_follow(&x->catalog, records) : RQ_OK;
+        return r < 0 ? r : told_write(&x->told, records);
 }
 
 static rq_err write_segment(restoring *x, const chain_name *name) {
         RQ_CLEANUP(rq_buf_done) rq_buf key = {0}, records = {0}, cause = {0};
-        segment_facts facts;
-        char cluster[RQ_UUID_TEXT_BYTES];
-        const char *why = NULL;
-        object_meta meta;
-        rq_err r = chain_segment_key(x->key, name, &key);
-        x->file.size = 0;
-        if (r >= 0)
-                r = sealed_get(x->store, x->key_file, (const char *) key.data, &meta, on_file_piece, x, &cause,
-                               x->problem);
-        if (r < 0 && cause.size == 0)
-                return r;
-        if (r < 0)
-                why = (const char *) cause.data;
-        else
-                r = segment_file_decode(rq_buf_bytes(&x->file), &facts, &records, &why);
-        if (r >= 0 && (facts.first_index != name->first || facts.last_index != name->last ||
-                       strncmp(rq_uuid_text(&facts.cluster_id, cluster), name->chain, RQ_UUID_TEXT_BYTES - 1) != 0 ||
-                       !rq_uuid_equal(&facts.database_id, &x->facts.database_id) ||
-                       (facts.first_index == x->index + 1 && facts.previous_term != x->term))) {
-                why = "it isn't the segment that belongs there";
-                r = RQ_ECORRUPT;
-        }
-        if (r >= 0)
-                r = write_records(x, rq_buf_bytes(&records), &why);
-        if (r < 0 && why != NULL)
+        const chain_source source = source_of(x);
+        const chain_position at = { x->facts.database_id, x->index, x->term };
+        const rq_err r = chain_read_segment(&source, name, &at, &records, &cause, x->problem);
+        if (r < 0 && cause.size > 0 && chain_segment_key(x->key, name, &key) >= 0)
                 (void) rq_buf_printf(x->problem,
                                      "%s can't be used: %s. What comes before it can be restored: --to-index %" PRIu64,
-                                     (const char *) key.data, why, x->index);
-        return r;
+                                     (const char *) key.data, (const char *) cause.data, x->index);
+        return r < 0 ? r : write_records(x, rq_buf_bytes(&records));
 }
+
+/* *last_index is raised if an entry is written. */
+static rq_err write_newest_access(restoring *x, uint64_t *last_index) {
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        const chain_source source = source_of(x);
+        uint8_t head[RECORD_HEADER_BYTES];
+        record_header header = {
+                .kind = RECORD_CATALOG, .flags = RECORD_CRITICAL, .feature_level = record_kind_level(RECORD_CATALOG),
+                .index = x->index + 1, .term = x->term, .clock_us = x->clock_us + 1,
+                .database_id = x->facts.database_id,
+        };
+        rq_err r = newest_access_find(&source, &x->base, &x->facts.database_id, &x->catalog, &body, &x->access,
+                                      x->problem);
+        if (r < 0 || body.size == 0)
+                return r;
+        record_header_encode(head, &header, rq_buf_bytes(&body));
+        *last_index = header.index;
+        r = told_write(&x->told, rq_bytes_of(head, sizeof head));
+        return r < 0 ? r : told_write(&x->told, rq_buf_bytes(&body));
+}
+
+static bool is_below_ceiling(const restoring *x) { return x->facts.is_set && x->index < rq_get_u64(x->tail); }
 
 static rq_err tell_gap(const restoring *x, uint64_t next) {
         (void) rq_buf_printf(x->problem, "the backup has a gap: entries %" PRIu64 " to %" PRIu64
@@ -277,11 +252,12 @@ static rq_err tell_gap(const restoring *x, uint64_t next) {
 }
 
 static rq_err write_log(restoring *x) {
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        const chain_source source = source_of(x);
         uint8_t head[40], end[12] = {0};
-        rq_err r = chain_segment_prefix(x->key, x->base.chain, "", &prefix);
-        if (r >= 0)
-                r = object_list(x->store, (const char *) prefix.data, on_segment, x, x->problem);
+        size_t count;
+        rq_err r = chain_list_segments(&source, x->base.chain, x->base.last, &names, x->problem);
+        const chain_name *segments = chain_names_of(&names, &count);
         if (r >= 0)
                 r = told_begin(&x->maker, "rq-consensus", "consensus", &x->told, x->problem);
         memcpy(head, x->facts.database_id.bytes, RQ_UUID_BYTES);
@@ -290,8 +266,8 @@ static rq_err write_log(restoring *x) {
         rq_put_u64(head + 32, x->clock_us);
         if (r >= 0)
                 r = told_write(&x->told, rq_bytes_of(head, sizeof head));
-        for (size_t i = 0; r >= 0 && i < x->segment_count && !is_there(x); i++) {
-                const chain_name *name = &x->segments[i];
+        for (size_t i = 0; r >= 0 && i < count && !is_there(x); i++) {
+                const chain_name *name = &segments[i];
                 if (name->last <= x->index)
                         continue;
                 if (name->first > x->index + 1)
@@ -300,12 +276,15 @@ static rq_err write_log(restoring *x) {
         }
         if (r >= 0 && !x->reached && x->index < x->next_base)
                 return tell_gap(x, x->next_base);
-        rq_put_u64(end + 4, x->index);
         if (r >= 0 && x->target->kind == MOMENT_INDEX && x->index < x->target->index) {
                 (void) rq_buf_printf(x->problem, "the backup ends at entry %" PRIu64 ", before the one that is wanted: "
                                                  "--latest restores what there is", x->index);
                 return RQ_ENOENT;
         }
+        uint64_t last_index = x->index;
+        if (r >= 0 && x->target->newest_access && !is_below_ceiling(x))
+                r = write_newest_access(x, &last_index);
+        rq_put_u64(end + 4, last_index);
         if (r >= 0)
                 r = told_write(&x->told, rq_bytes_of(end, sizeof end));
         const rq_err ended = told_end(&x->told);
@@ -331,7 +310,7 @@ static rq_err restore_from_base(restoring *x, const char *data_dir, uint64_t *re
                 r = write_base(x);
         if (r >= 0)
                 r = write_log(x);
-        if (r >= 0 && x->facts.is_set && x->index < rq_get_u64(x->tail)) {
+        if (r >= 0 && is_below_ceiling(x)) {
                 *ret_ceiling = rq_get_u64(x->tail);
                 return RQ_EAGAIN;
         }
@@ -368,7 +347,8 @@ rq_err moment_restore(object_store *store, const char *key, const char *key_file
                 if (r < 0) /* what has vanished of a backup doesn't mean that there is none */
                         return r == RQ_ENOENT && x.has_base && target->kind == MOMENT_LATEST ? RQ_ECORRUPT : r;
                 *ret_found = (moment_found) { .base = x.base, .index = x.index, .clock_us = x.clock_us,
-                                              .ends_early = target->kind == MOMENT_TIME && !x.reached };
+                                              .ends_early = target->kind == MOMENT_TIME && !x.reached,
+                                              .access = x.access };
                 return RQ_OK;
         }
 }

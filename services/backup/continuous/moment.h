@@ -5,6 +5,7 @@
 #define RQ_BACKUP_MOMENT_H
 
 #include "continuous/chain_names.h"
+#include "continuous/newest_access.h"
 #include "objects/object_store.h"
 
 typedef enum moment_kind { MOMENT_LATEST, MOMENT_TIME, MOMENT_INDEX } moment_kind;
@@ -13,12 +14,14 @@ typedef struct moment_target {
         moment_kind kind;
         uint64_t index;      /* the last entry */
         uint64_t time_us;    /* Unix time; entries with a later clock are left out */
+        bool newest_access;  /* one more entry adopts the backup's newest access catalog, if that differs */
 } moment_target;
 
 typedef struct moment_found {
         chain_name base;         /* the copy that it began with */
         uint64_t index, clock_us; /* the last entry */
         bool ends_early;         /* nothing is stored of the time between it and the moment */
+        access_report access;    /* with newest_access */
 } moment_found;
 
 /* Of the cluster whose base copy is the newest, the last segment or base copy. key_file: NULL: what isn't encrypted.

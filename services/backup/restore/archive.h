@@ -35,4 +35,9 @@ void archive_done(archive *a);
 /* Copies a member to the beginning of an empty file. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
 rq_err archive_extract(int fd, archive_member member, int to_fd);
 
+/* For whoever restores a cluster from a full backup. */
+#define RESTORED_WITHOUT_ACCESS_TEXT                                                                                   \
+        "A full backup has no users, roles or tokens. If the cluster used access control, that is now disabled: run "  \
+        "the node with -auth, then rqctl access enable and rqctl access import"
+
 #endif

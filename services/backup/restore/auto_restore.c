@@ -110,6 +110,7 @@ static void on_known_database(auto_restore *a) {
                 decide(a, LOG_NOTICE, RQ_MSG_RESTORED, text);
                 if (a->fetched.named_count > 0)
                         rq_log_notice("Automatic restore: %zu named databases were restored", a->fetched.named_count);
+                rq_log_notice("Automatic restore: " RESTORED_WITHOUT_ACCESS_TEXT);
                 if (a->fetched.database.has_foreign_keys)
                         rq_log_notice(DATABASE_KEYS_ADVICE);
         } else if (a->starts_empty && a->settled && a->restored_count > 0) {

@@ -201,6 +201,8 @@ static rq_err make_folder(const fetch_source *source, const char *data_dir, rq_b
                 say("Restored", source, &f, "");
         if (r >= 0 && f.database.has_foreign_keys)
                 (void) puts(DATABASE_KEYS_ADVICE);
+        if (r >= 0)
+                (void) puts(RESTORED_WITHOUT_ACCESS_TEXT);
         return r;
 }
 
@@ -241,6 +243,19 @@ static rq_err read_moment(const restore_options *o, moment_target *ret_target, r
         return RQ_OK;
 }
 
+static void say_access(const access_report *access) {
+        if (access->is_enabled)
+                (void) printf("Access control is enabled, in its newest state of entry %" PRIu64
+                              " (users: %zu, tokens: %zu)\n", access->index, access->users, access->tokens);
+        else if (access->was_enabled)
+                (void) printf("Warning: access control was enabled at that point, but is DISABLED now, as at the end "
+                              "of the backup. Without -auth, the node admits everybody\n");
+        if (access->is_incomplete)
+                (void) printf("Warning: the backup cannot be read after entry %" PRIu64 ", so later changes to access "
+                              "control are lost. Start the node with -auth, and repeat any rqctl access enable and "
+                              "all revocations since then\n", access->index);
+}
+
 /* data_dir: NULL for the file of --to. */
 static rq_err make_moment(const restore_options *o, const fetch_source *source, const moment_target *target,
                           const char *data_dir, rq_buf *problem) {
@@ -253,6 +268,8 @@ static rq_err make_moment(const restore_options *o, const fetch_source *source, 
                 (void) printf("Restored from the continuous backup as of entry %" PRIu64 " of the log, of %s%s\n",
                               found.index, format_time((int64_t) (found.clock_us / 1000), when),
                               found.ends_early ? ": nothing later is in the backup" : "");
+        if (r >= 0)
+                say_access(&found.access);
         return r;
 }
 
@@ -295,8 +312,9 @@ static rq_err choose_latest(const fetch_source *source, char **ret_plain, rq_buf
 /* Of a continuous backup or, if *ret_plain is set then, not yet. */
 static rq_err make_wanted(const restore_options *o, const fetch_source *source, const char *data_dir, char **ret_plain,
                           rq_buf *problem) {
-        moment_target target;
+        moment_target target = {0};
         rq_err r = read_moment(o, &target, problem);
+        target.newest_access = data_dir != NULL;
         if (r >= 0 && target.kind == MOMENT_LATEST)
                 r = choose_latest(source, ret_plain, problem);
         return r < 0 || *ret_plain != NULL ? r : make_moment(o, source, &target, data_dir, problem);

@@ -102,7 +102,7 @@ rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal
 
 rq_err proposals_take_share(proposals *p, proposal *which, uint32_t bytes, uint32_t count_max, uint64_t bytes_max) {
         share *s = rq_table_get(&p->shares, which->database);
-        if (s != NULL && (s->count >= count_max || s->bytes + bytes > bytes_max))
+        if (s != NULL && (s->count >= count_max || (s->bytes >= bytes_max / 4 && s->bytes + bytes > bytes_max)))
                 return RQ_EFULL;
         if (s == NULL && ((s = calloc(1, sizeof *s)) == NULL || rq_table_put(&p->shares, which->database, s) < 0)) {
                 free(s);

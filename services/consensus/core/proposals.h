@@ -83,8 +83,9 @@ uint64_t proposals_bytes(const proposals *p); /* bytes of the bodies that are ke
  * Errors: RQ_EFULL, RQ_ENOMEM, RQ_EEXIST (the seed is taken). */
 rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal **ret_proposal);
 
-/* Counts a proposal of so many bytes, above 0, in the share of its database until it ends. A single one may exceed
- * bytes_max. Errors: RQ_EFULL, RQ_ENOMEM. */
+/* Counts a proposal of so many bytes, above 0, in the share of its database until it ends. A share that holds less
+ * than a quarter of bytes_max takes one of any size, so that small proposals cannot starve a large one.
+ * Errors: RQ_EFULL, RQ_ENOMEM. */
 rq_err proposals_take_share(proposals *p, proposal *which, uint32_t bytes, uint32_t count_max, uint64_t bytes_max);
 
 /* Takes a proposal back. Nothing has happened, and the caller says so itself. */

@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/condition.h"
 #include "io/log_batch.h"
 
 enum {
@@ -19,7 +20,7 @@ struct log_writer {
         log_batch batch;          /* the thread's own */
 
         pthread_mutex_t mutex;
-        pthread_cond_t work;
+        rq_condition work;
         /* Under the mutex: */
         log_queue queue;
         uint64_t entries;         /* in the queue */
@@ -66,9 +67,9 @@ static void report(log_writer *w, rq_err err, bool stalled) {
 
 /* Waits for space on the disk. False: the writer is to end. */
 static bool wait_for_space(log_writer *w) {
-        const struct timespec until = rq_clock_wait_time(rq_clock_mono_us() + WAIT_MS * 1000);
+        const uint64_t until_us = rq_clock_mono_us() + WAIT_MS * 1000;
         lock(w);
-        while (!w->stop && pthread_cond_timedwait(&w->work, &w->mutex, &until) == 0)
+        while (!w->stop && rq_condition_wait(&w->work, &w->mutex, until_us))
                 ; /* new work is no new space */
         bool go_on = !w->stop;
         unlock(w);
@@ -117,10 +118,8 @@ static void gather(log_writer *w, uint64_t expected, uint64_t until_us) {
                 const uint64_t wanted = expected > 1 && rq_clock_mono_us() < until_us ? expected : 1;
                 if (w->entries >= wanted)
                         break;
-                const struct timespec until = rq_clock_wait_time(until_us);
                 w->wake_at = wanted;
-                (void) (wanted > 1 ? pthread_cond_timedwait(&w->work, &w->mutex, &until)
-                                   : pthread_cond_wait(&w->work, &w->mutex));
+                (void) rq_condition_wait(&w->work, &w->mutex, wanted > 1 ? until_us : RQ_CONDITION_FOREVER);
         }
         w->wake_at = 0;
 }
@@ -164,12 +163,7 @@ rq_err log_writer_new(const log_place_options *options, hardstate_file *take_har
         }
         w->wake = wake;
         w->batch = (log_batch) { .place = { .fd = -1 }, .hard = { .fd = -1 } };
-        pthread_condattr_t monotonic;
-        (void) pthread_condattr_init(&monotonic);
-        (void) pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
         (void) pthread_mutex_init(&w->mutex, NULL);
-        (void) pthread_cond_init(&w->work, &monotonic);
-        (void) pthread_condattr_destroy(&monotonic);
 
         rq_err r = log_batch_open(options, &hard, &w->batch);
         if (r >= 0) {
@@ -192,14 +186,13 @@ log_writer *log_writer_free(log_writer *w) {
         if (w->has_thread) {
                 lock(w);
                 w->stop = true;
-                (void) pthread_cond_signal(&w->work);
+                rq_condition_signal(&w->work);
                 unlock(w);
                 (void) pthread_join(w->thread, NULL);
         }
         log_batch_close(&w->batch);
         rq_buf_done(&w->queue.items);
         rq_buf_done(&w->placements);
-        (void) pthread_cond_destroy(&w->work);
         (void) pthread_mutex_destroy(&w->mutex);
         free(w);
         return NULL;
@@ -217,7 +210,7 @@ rq_err log_writer_submit(log_writer *w, const log_write *write, uint64_t *ret_se
                 w->wake_at = 0;
         unlock(w);
         if (wake)
-                (void) pthread_cond_signal(&w->work);
+                rq_condition_signal(&w->work);
         return r;
 }
 

@@ -140,7 +140,7 @@ void feature_level_say_why(const consensus *c, char *text, size_t size) {
                 [FEATURE_LEVEL_LOADS_AND_GROUPS] = "loads, queued writes and BEGIN",
                 [FEATURE_LEVEL_STEPS] = "transactions of several requests and writes with a key",
                 [FEATURE_LEVEL_SESSIONS] = "sessions, vectors and ALTER COLUMN ... TO",
-                [FEATURE_LEVEL_FOREIGN_KEYS] = "foreign keys can be switched or databases created",
+                [FEATURE_LEVEL_FOREIGN_KEYS] = "named databases, access control and the foreign key switch",
         };
         const uint32_t next = level < FEATURE_LEVEL_FOREIGN_KEYS ? level + 1 : level;
         (void) snprintf(text, size,

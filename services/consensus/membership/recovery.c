@@ -219,7 +219,8 @@ static rq_err by_text(const log_io *io, int dir_fd, const char *dir_path, rq_byt
         if (r >= 0)
                 rq_log_warning("Node recovered successfully using raft/" PEERS_NAME
                                ": cluster %s of %u members, log up to index %" PRIu64
-                               "; what other nodes have acknowledged after that is lost",
+                               "; what other nodes have acknowledged after that is lost. Repeat any recent "
+                               "revocations of tokens or privileges",
                                rq_uuid_text(&id, uuid), members.count, f.log.last_index);
         return r;
 }
@@ -303,6 +304,7 @@ static void print_plan(const founding *f, long long db_bytes, const roll_answer 
                 printf("  the database file, %lld bytes; it applies the log as it starts\n", db_bytes);
         printf("\nMay be lost:\n  what other members have acknowledged and this node never got: everything after index "
                "%" PRIu64 ".\n"
+               "  That includes revocations of tokens and privileges: repeat the recent ones.\n"
                "  If another member that is left has a higher index (run this there), recover that one "
                "instead.\n",
                f->log.last_index);

@@ -76,6 +76,7 @@ typedef struct consensus {
         bool snapshots_unverified;  /* no independent database has confirmed this one, although one exists */
         uint32_t origin;            /* node/origin.h */
         bool store_damaged;         /* it cannot use a named database; it serves the others until a snapshot comes */
+        bool store_blocked;         /* it cannot copy or open one yet; its snapshots and backups wait for that */
         bool store_full;            /* it can't apply entries for lack of space */
 
         /* The parts, each with a state of its own: the service's own files, ... */

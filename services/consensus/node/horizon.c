@@ -5,13 +5,15 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "consensus.pb-c.h"
+#include "database_record.h"
 
 enum {
         POLL_US       = 500 * 1000, /* how long a poll waits for a member that is connected */
         FEATURE_LEVEL = 5,
         PEER_MINOR    = 8,
         IPC_MINOR     = 16,
-        PACKED_BYTES  = 32,
+        PACKED_BYTES  = 48,
+        INQUIRIES_MAX = 32,         /* more than a store has writers */
 };
 
 typedef struct request { raft_id from; uint64_t token; } request;
@@ -33,11 +35,18 @@ typedef struct poll_round {
         requests served;  /* they arrived before the poll began */
 } poll_round;
 
+/* The requests for the horizon of one database. */
+typedef struct inquiry {
+        uint64_t database;
+        poll_round poll;
+        requests waiting; /* for the next poll */
+} inquiry;
+
 struct horizon {
         /* No node outside the configuration of entry configuration_index has applied an entry beyond former_bound. */
         raft_index configuration_index, former_bound;
-        poll_round poll;
-        requests waiting; /* for the next poll */
+        uint32_t inquiry_count;
+        inquiry inquiries[INQUIRIES_MAX];
 };
 
 horizon *horizon_new(void) { return calloc(1, sizeof(horizon)); }
@@ -56,26 +65,39 @@ static bool send_to_peer(consensus *c, peer_horizon message) {
                peers_send_horizon(c->peers, &message) >= 0;
 }
 
-static bool send_to_store(consensus *c, ipc_type type, uint64_t token, rq_bytes body) {
+/* Of `message`, the store gets the token, the database and the indexes. */
+static bool send_to_store(consensus *c, ipc_type type, const peer_horizon *message) {
+        uint8_t packed[PACKED_BYTES];
+        Rq__Horizon body = RQ__HORIZON__INIT;
+        body.bound = message->bound;
+        body.reached = message->reached;
+        body.database = message->database;
         ipc_link *store = c->store != NULL ? ipc_connector_link(c->store) : NULL;
         return store != NULL && ipc_link_protocol_minor(store) >= IPC_MINOR &&
                driver_stream(c->driver)->state == STREAM_OPEN &&
-               ipc_link_send(store, type, token, body, (rq_bytes) {0}) >= 0;
-}
-
-static void respond_to_store(consensus *c, uint64_t token, raft_index bound, raft_index reached) {
-        uint8_t packed[PACKED_BYTES];
-        Rq__Horizon body = RQ__HORIZON__INIT;
-        body.bound = bound;
-        body.reached = reached;
-        (void) send_to_store(c, IPC_HORIZON, token, rq_bytes_of(packed, rq__horizon__pack(&body, packed)));
+               ipc_link_send(store, type, message->token, rq_bytes_of(packed, rq__horizon__pack(&body, packed)),
+                             (rq_bytes) {0}) >= 0;
 }
 
 /* --- the leader ------------------------------------------------------------- */
 
+/* NULL: there are too many. The last slot is kept for the default database, on which /readyz depends. */
+static inquiry *inquiry_for(horizon *h, uint64_t database) {
+        for (uint32_t i = 0; i < h->inquiry_count; i++)
+                if (h->inquiries[i].database == database)
+                        return &h->inquiries[i];
+        if (h->inquiry_count + (database != DEFAULT_DATABASE) >= INQUIRIES_MAX)
+                return NULL;
+        h->inquiries[h->inquiry_count] = (inquiry) { .database = database };
+        return &h->inquiries[h->inquiry_count++];
+}
+
 /* A member's newer request replaces its older one: the response is valid for both. */
-static void add_request(consensus *c, raft_id from, uint64_t token) {
-        requests *waiting = &c->horizon->waiting;
+static void add_request(consensus *c, raft_id from, uint64_t database, uint64_t token) {
+        inquiry *q = inquiry_for(c->horizon, database);
+        if (q == NULL)
+                return;
+        requests *waiting = &q->waiting;
         uint32_t i = 0;
         while (i < waiting->count && waiting->v[i].from != from)
                 i++;
@@ -86,9 +108,16 @@ static void add_request(consensus *c, raft_id from, uint64_t token) {
         consensus_wake(c);
 }
 
+static poll_round *find_poll(horizon *h, uint64_t token) {
+        for (uint32_t i = 0; i < h->inquiry_count && token != 0; i++)
+                if (h->inquiries[i].poll.token == token)
+                        return &h->inquiries[i].poll;
+        return NULL;
+}
+
 static void take_report(consensus *c, raft_id from, uint64_t token, raft_index bound, raft_index reached) {
-        poll_round *poll = &c->horizon->poll;
-        if (poll->token == 0 || token != poll->token)
+        poll_round *poll = find_poll(c->horizon, token);
+        if (poll == NULL)
                 return;
         for (uint32_t i = 0; i < poll->member_count; i++)
                 if (poll->members[i].id == from)
@@ -98,31 +127,32 @@ static void take_report(consensus *c, raft_id from, uint64_t token, raft_index b
         consensus_wake(c);
 }
 
-static polled poll_member(consensus *c, raft_id id, uint64_t token) {
+static polled poll_member(consensus *c, raft_id id, const inquiry *q) {
+        const peer_horizon message = { .to = id, .step = HORIZON_POLL, .token = q->poll.token,
+                                       .database = q->database };
         if (id == c->raft_id)
                 return (polled) { .id = id, .bound = driver_visible_here(c->driver, UINT64_MAX),
-                                  .awaited = send_to_store(c, IPC_VISIBLE, token, (rq_bytes) {0}) };
-        const peer_horizon message = { .to = id, .step = HORIZON_POLL, .token = token };
+                                  .awaited = send_to_store(c, IPC_VISIBLE, &message) };
         return (polled) { .id = id, .bound = driver_sent_until(c->driver, id), .awaited = send_to_peer(c, message) };
 }
 
-static void begin_poll(consensus *c) {
-        horizon *h = c->horizon;
-        poll_round *poll = &h->poll;
+static void begin_poll(consensus *c, inquiry *q) {
+        const horizon *h = c->horizon;
+        poll_round *poll = &q->poll;
         raft_index configuration_index;
         const membership *m = driver_membership(c->driver, &configuration_index);
         *poll = (poll_round) {
                 .term = raft_term_of(driver_raft(c->driver)), .deadline_us = rq_clock_mono_us() + POLL_US,
                 .bound = configuration_index == h->configuration_index ? h->former_bound : UINT64_MAX,
-                .served = h->waiting,
+                .served = q->waiting,
         };
-        h->waiting.count = 0;
+        q->waiting.count = 0;
         rq_random_bytes(&poll->token, sizeof poll->token); /* reports for an earlier run must not match */
         poll->token |= 1;
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 if (!m->members[i].witness) /* it has no store */
-                        poll->members[poll->member_count++] = poll_member(c, id, poll->token);
+                        poll->members[poll->member_count++] = poll_member(c, id, q);
         }
 }
 
@@ -134,20 +164,36 @@ static bool poll_is_over(const poll_round *poll) {
         return true;
 }
 
-static void end_poll(consensus *c) {
-        poll_round *poll = &c->horizon->poll;
-        peer_horizon response = { .step = HORIZON_RESPONSE, .bound = poll->bound, .reached = poll->reached };
+static void end_poll(consensus *c, inquiry *q) {
+        poll_round *poll = &q->poll;
+        peer_horizon response = { .step = HORIZON_RESPONSE, .bound = poll->bound, .reached = poll->reached,
+                                  .database = q->database };
         for (uint32_t i = 0; i < poll->member_count; i++)
                 response.bound = higher(response.bound, poll->members[i].bound);
         for (uint32_t i = 0; i < poll->served.count; i++) {
                 response.to = poll->served.v[i].from;
                 response.token = poll->served.v[i].token;
                 if (response.to == c->raft_id)
-                        respond_to_store(c, response.token, response.bound, response.reached);
+                        (void) send_to_store(c, IPC_HORIZON, &response);
                 else
                         (void) send_to_peer(c, response);
         }
         poll->token = 0;
+}
+
+/* False: it has neither a poll nor a request any more. */
+static bool advance_inquiry(consensus *c, inquiry *q) {
+        if (!leads(c) || q->poll.term != raft_term_of(driver_raft(c->driver)))
+                q->poll.token = 0;
+        if (!leads(c) || !raft_commit_is_current(driver_raft(c->driver)))
+                q->waiting.count = 0;
+        for (;;) {
+                if (q->poll.token != 0 && poll_is_over(&q->poll))
+                        end_poll(c, q);
+                if (q->poll.token != 0 || q->waiting.count == 0)
+                        return q->poll.token != 0;
+                begin_poll(c, q);
+        }
 }
 
 /* --- every member ----------------------------------------------------------- */
@@ -162,14 +208,21 @@ static void report(consensus *c, uint64_t token, raft_index store_bound, raft_in
                                                         .reached = reached });
 }
 
-void horizon_on_request(consensus *c, const ipc_frame *frame) {
+rq_err horizon_on_request(consensus *c, const ipc_frame *frame) {
+        Rq__Horizon *body = rq__horizon__unpack(NULL, frame->body.size, frame->body.data);
+        if (body == NULL)
+                return RQ_EPROTO;
+        const uint64_t database = body->database;
+        rq__horizon__free_unpacked(body, NULL);
         if (driver_feature_level(c->driver) < FEATURE_LEVEL)
-                return;
+                return RQ_OK;
         if (leads(c))
-                add_request(c, c->raft_id, frame->request_id);
+                add_request(c, c->raft_id, database, frame->request_id);
         else
                 (void) send_to_peer(c, (peer_horizon) { .to = raft_leader_of(driver_raft(c->driver)),
-                                                        .step = HORIZON_REQUEST, .token = frame->request_id });
+                                                        .step = HORIZON_REQUEST, .token = frame->request_id,
+                                                        .database = database });
+        return RQ_OK;
 }
 
 rq_err horizon_on_visible(consensus *c, const ipc_frame *frame) {
@@ -191,10 +244,10 @@ void horizon_on_peer(void *arg, const peer_horizon *message) {
         switch (message->step) {
         case HORIZON_REQUEST:
                 if (leads(c))
-                        add_request(c, message->from, message->token);
+                        add_request(c, message->from, message->database, message->token);
                 break;
         case HORIZON_POLL:
-                if (from_leader && !send_to_store(c, IPC_VISIBLE, message->token, (rq_bytes) {0}))
+                if (from_leader && !send_to_store(c, IPC_VISIBLE, message))
                         report(c, message->token, UINT64_MAX, 0);
                 break;
         case HORIZON_REPORT:
@@ -202,7 +255,7 @@ void horizon_on_peer(void *arg, const peer_horizon *message) {
                 break;
         case HORIZON_RESPONSE:
                 if (from_leader)
-                        respond_to_store(c, message->token, message->bound, message->reached);
+                        (void) send_to_store(c, IPC_HORIZON, message);
                 break;
         }
 }
@@ -226,21 +279,17 @@ static void note_former_members(consensus *c) {
 void horizon_turn(consensus *c) {
         horizon *h = c->horizon;
         note_former_members(c);
-        if (h->poll.token == 0 && h->waiting.count == 0)
-                return;
-        if (!leads(c) || h->poll.term != raft_term_of(driver_raft(c->driver)))
-                h->poll.token = 0;
-        if (!leads(c) || !raft_commit_is_current(driver_raft(c->driver)))
-                h->waiting.count = 0;
-        for (;;) {
-                if (h->poll.token != 0 && poll_is_over(&h->poll))
-                        end_poll(c);
-                if (h->poll.token != 0 || h->waiting.count == 0)
-                        return;
-                begin_poll(c);
-        }
+        for (uint32_t i = h->inquiry_count; i-- > 0;)
+                if (!advance_inquiry(c, &h->inquiries[i]))
+                        h->inquiries[i] = h->inquiries[--h->inquiry_count];
 }
 
 uint64_t horizon_deadline_us(const consensus *c) {
-        return c->horizon->poll.token != 0 ? c->horizon->poll.deadline_us : UINT64_MAX;
+        uint64_t due_us = UINT64_MAX;
+        for (uint32_t i = 0; i < c->horizon->inquiry_count; i++) {
+                const poll_round *poll = &c->horizon->inquiries[i].poll;
+                if (poll->token != 0 && poll->deadline_us < due_us)
+                        due_us = poll->deadline_us;
+        }
+        return due_us;
 }

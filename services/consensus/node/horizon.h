@@ -1,7 +1,7 @@
-/* The read horizon: an index beyond which no store of the cluster has made anything visible. A store whose writer is
- * busy with a long entry requests it, and serves weak and linearizable reads at that index instead of the commit index
- * (docs/decisions/0122). The leader determines it by polling all members. Any message may be lost: the store repeats
- * its request. */
+/* The read horizon: an index beyond which no store of the cluster has made anything of one database visible. A store
+ * whose writer is busy with a long entry requests it, and serves weak and linearizable reads at that index instead of
+ * the commit index (docs/decisions/0122, 0166). The leader determines it by polling all members. Any message may be
+ * lost: the store repeats its request. */
 #ifndef RQ_CONSENSUS_HORIZON_H
 #define RQ_CONSENSUS_HORIZON_H
 
@@ -11,7 +11,7 @@ typedef struct horizon horizon;
 horizon *horizon_new(void); /* NULL: out of memory. Freed with free() */
 
 /* Frames of this node's store: HORIZON, and the response to VISIBLE. Errors: RQ_EPROTO. */
-void horizon_on_request(consensus *c, const ipc_frame *frame);
+rq_err horizon_on_request(consensus *c, const ipc_frame *frame);
 rq_err horizon_on_visible(consensus *c, const ipc_frame *frame);
 
 void horizon_on_peer(void *arg, const peer_horizon *message); /* a callback of c->peers */

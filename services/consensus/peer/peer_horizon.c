@@ -8,6 +8,7 @@ void peer_horizon_encode(const peer_horizon *message, uint8_t out[static PEER_HO
         rq_put_u64(out + 32, message->token);
         rq_put_u64(out + 40, message->bound);
         rq_put_u64(out + 48, message->reached);
+        rq_put_u64(out + 56, message->database);
 }
 
 rq_err peer_horizon_decode(rq_bytes body, peer_horizon *ret_message) {
@@ -20,7 +21,7 @@ rq_err peer_horizon_decode(rq_bytes body, peer_horizon *ret_message) {
         *ret_message = (peer_horizon) {
                 .from = rq_get_u64(in), .to = rq_get_u64(in + 8), .term = rq_get_u64(in + 16),
                 .step = (horizon_step) step, .token = rq_get_u64(in + 32),
-                .bound = rq_get_u64(in + 40), .reached = rq_get_u64(in + 48),
+                .bound = rq_get_u64(in + 40), .reached = rq_get_u64(in + 48), .database = rq_get_u64(in + 56),
         };
         return RQ_OK;
 }

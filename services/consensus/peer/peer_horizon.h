@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "raft/raft_types.h"
 
-enum { PEER_HORIZON_BYTES = 56 };
+enum { PEER_HORIZON_BYTES = 64 };
 
 /* On the wire: numbers are never reused. */
 typedef enum horizon_step {
@@ -23,6 +23,7 @@ typedef struct peer_horizon {
         horizon_step step;
         uint64_t token;            /* chosen with a REQUEST or POLL, and repeated in the reply */
         raft_index bound, reached; /* in a REPORT or RESPONSE: as in Horizon of consensus.proto */
+        uint64_t database;         /* its number; a REPORT is identified by its token alone */
 } peer_horizon;
 
 void peer_horizon_encode(const peer_horizon *message, uint8_t out[static PEER_HORIZON_BYTES]);

@@ -133,15 +133,23 @@ static snapshot_verdict judge(const snapshot_receipt *s, const peer_snapshot_off
         return snapshot_judge(&facts, stage);
 }
 
+static raft_index base_index_of(const snapshot_receipt *s) {
+        return raft_trail_of(driver_raft(s->c->driver))->base_index;
+}
+
+/* Tells the sender where to continue with appends: after the snapshot, or after the log's base if that is later. */
+static void reply_not_needed(snapshot_receipt *s, const peer_snapshot_offer *offer) {
+        peer_snapshot_offer own = *offer;
+        if (own.index < base_index_of(s))
+                own.index = base_index_of(s);
+        reply(s, &own, PEER_SNAPSHOT_DONE, 0, 0);
+}
+
 /* Whether the log of this witness is to begin anew behind the position. If not, the sender is told where to go on. */
 static bool needs_position(snapshot_receipt *s, const peer_snapshot_offer *offer) {
-        const raft *r = driver_raft(s->c->driver);
-        peer_snapshot_offer own = *offer;
-        if (!log_has(s, offer->index, offer->index_term) && offer->index > raft_commit_of(r))
+        if (!log_has(s, offer->index, offer->index_term) && offer->index > raft_commit_of(driver_raft(s->c->driver)))
                 return true;
-        if (own.index < raft_trail_of(r)->base_index)
-                own.index = raft_trail_of(r)->base_index;
-        reply(s, &own, PEER_SNAPSHOT_DONE, 0, 0);
+        reply_not_needed(s, offer);
         return false;
 }
 
@@ -176,8 +184,14 @@ rq_err snapshot_receipt_on_offer(snapshot_receipt *s, const peer_snapshot_offer 
                 return RQ_OK;
         }
         const snapshot_verdict verdict = judge(s, offer, SNAPSHOT_OFFERED);
-        if (verdict != SNAPSHOT_WELCOME) {
-                reply(s, offer, verdict == SNAPSHOT_NOT_NEEDED ? PEER_SNAPSHOT_DONE : PEER_SNAPSHOT_FAILED, 0, 0);
+        /* An earlier leader's snapshot may have been newer. If this leader needs this node to commit, it never gets
+         * a newer one, so it has to send entries. */
+        if (verdict == SNAPSHOT_NOT_NEEDED || (offer->index < base_index_of(s) && !needs_any(s))) {
+                reply_not_needed(s, offer);
+                return RQ_OK;
+        }
+        if (verdict == SNAPSHOT_OF_NO_USE) {
+                reply(s, offer, PEER_SNAPSHOT_FAILED, 0, 0);
                 return RQ_OK;
         }
         forget(s);
@@ -337,6 +351,17 @@ static bool log_lacks_base(const snapshot_receipt *s) {
         return !log_has(s, s->base.index, s->base.term) && s->base.index > raft_commit_of(driver_raft(s->c->driver));
 }
 
+/* The log continues as it is. With the file, a forced recovery would take the snapshot for an unfinished one. */
+static void remove_needless_base(snapshot_receipt *s) {
+        if (s->base.configuration.size == 0 || s->phase != RECEIPT_NONE || log_lacks_base(s))
+                return;
+        const rq_err r = base_file_remove(s->c->o.io, s->c->o.dir_fd);
+        if (r < 0) /* the next FETCH tries again */
+                (void) rq_log_error(r, "Cannot delete %s/" BASE_FILE_NAME, s->c->o.dir_path);
+        else
+                base_file_done(&s->base);
+}
+
 bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_term term) {
         const base_file *base = &s->base;
         /* Until this FETCH, the marks of the previous database were in use, and must not get the new one's origin. */
@@ -347,6 +372,7 @@ bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_ter
         if (s->phase == RECEIPT_STAGING)
                 send_begin(s); /* the store wasn't there, or has lost the snapshot */
         snapshot_sends_store_came(s->c->sends, log_has(s, applied, term) ? applied : 0);
+        remove_needless_base(s);
         if (base->configuration.size == 0 || base->index != applied || base->term != term || !log_lacks_base(s))
                 return false;
         s->rebase_wanted = true;

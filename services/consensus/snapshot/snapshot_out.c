@@ -514,7 +514,13 @@ void snapshot_sends_on_reply(snapshot_sends *s, const peer_snapshot_reply *reply
 }
 
 void snapshot_sends_on_wanted(snapshot_sends *s, const peer_snapshot_wanted *wanted) {
-        if (send_to(s, wanted->from) != NULL || raft_role_of(driver_raft(s->c->driver)) != RAFT_LEADER)
+        if (raft_role_of(driver_raft(s->c->driver)) != RAFT_LEADER)
+                return;
+        /* The member's log may reach min_index already, and this node's store may get there only with the member's
+         * acknowledgements. So the log is probed there. If the probe is rejected, the log needs the snapshot too. */
+        driver_snapshot_done(s->c->driver, wanted->from, wanted->min_index);
+        consensus_wake(s->c);
+        if (send_to(s, wanted->from) != NULL)
                 return;
         wish *w = wish_of(s, wanted->from);
         /* The member asks again and again. It doesn't know that an image must be newer for this
@@ -522,7 +528,6 @@ void snapshot_sends_on_wanted(snapshot_sends *s, const peer_snapshot_wanted *wan
         if (!w->wanted || wanted->min_index > w->min_index)
                 w->min_index = wanted->min_index;
         w->wanted = true;
-        consensus_wake(s->c);
 }
 
 bool snapshot_sends_view(const snapshot_sends *s, raft_id id, uint64_t *ret_offset, uint64_t *ret_bytes) {

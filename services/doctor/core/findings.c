@@ -1,6 +1,7 @@
 #include "core/findings.h"
 
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 
 /* Some of it was said by others: nothing that a terminal obeys. */
@@ -46,11 +47,15 @@ finding_state finding_worse(finding_state a, finding_state b) {
         return rank[a] >= rank[b] ? a : b;
 }
 
+static bool precedes(const finding *a, const finding *b) {
+        if (a->state != b->state)
+                return finding_worse(a->state, b->state) == a->state;
+        return a->state == FINDING_OK && a->remedy[0] != '\0' && b->remedy[0] == '\0';
+}
+
 void findings_sort(findings *f) {
         for (size_t i = 1; i < f->count; i++)
-                for (size_t k = i; k > 0 && f->list[k].state != f->list[k - 1].state &&
-                                   finding_worse(f->list[k].state, f->list[k - 1].state) == f->list[k].state;
-                     k--) {
+                for (size_t k = i; k > 0 && precedes(&f->list[k], &f->list[k - 1]); k--) {
                         const finding held = f->list[k];
                         f->list[k] = f->list[k - 1];
                         f->list[k - 1] = held;

@@ -49,7 +49,7 @@ finding_state findings_worst(const findings *f);
 finding_state finding_worse(finding_state a, finding_state b);
 size_t findings_of_state(const findings *f, finding_state state);
 
-/* The worst first; those of one state stay in their order. */
+/* The worst first; those of one state stay in their order, but an OK with a remedy precedes those without. */
 void findings_sort(findings *f);
 
 /* The first one of the worst state; NULL: there is none at all. */

@@ -25,6 +25,10 @@ void check_host(findings *f, const rq_config *config);
 /* Ports and sockets: free, or this node's. status: own_node_status(), as below. */
 void check_ports(findings *f, const rq_config *config, const own_node *own, const json_t *status);
 
+/* Can other machines reach the Raft port without a certificate? That is a warning only if the status shows access
+ * control enabled, because version 0.3 exited with 0 (decision 0178). */
+void check_peers(findings *f, const rq_config *config, const json_t *status);
+
 /* What a node that runs says of itself. */
 void check_alarms(findings *f, const json_t *status);
 

@@ -13,8 +13,11 @@
 #include "cluster/backend.h"
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
+#include "request/audit.h"
 #include "request/endpoint.h"
+#include "request/permit.h"
 #include "routing_hint.h"
+#include "server/fields.h"
 
 enum {
         CHANGES_MINOR     = 13,
@@ -24,6 +27,7 @@ enum {
         CLIENT_BYTES_MAX  = 256 * 1024,       /* that the client hasn't taken yet */
         READERS_MAX       = 1000,             /* the store takes few more questions at a time */
         LINE_BYTES        = 160,
+        ERROR_LINE_BYTES  = FAILURE_TEXT_BYTES + LINE_BYTES,
 };
 
 #define NDJSON "application/x-ndjson; charset=utf-8"
@@ -33,6 +37,8 @@ enum {
 
 typedef struct changes_request {
         uint64_t next_index, next_sequence; /* index 0: from now on */
+        uint64_t rights_index;              /* the catalog index of the rights in the last question */
+        uint32_t select_losses;             /* of those rights */
         bool begun, events, known, goes_on;
         bool newest;
         bool caught_up; /* this node has applied all that was committed when the request came */
@@ -77,7 +83,7 @@ static const refusal off = { 404, ERROR_NOT_FOUND, "OFF" }, no_branch = { 404, E
 static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest) {
         const changes_request *r = exchange_own(ex);
         const bool is_event = r->begun && r->events;
-        char line[2 * LINE_BYTES], where[LINE_BYTES / 4] = "";
+        char line[ERROR_LINE_BYTES], where[LINE_BYTES / 4] = "";
         if (oldest > 0)
                 (void) snprintf(where, sizeof where, ",\"oldest\":%llu", (unsigned long long) oldest);
         const int size = snprintf(line, sizeof line, "%s{\"error\":\"%s\",\"code\":\"%s\"%s}\n%s",
@@ -96,6 +102,48 @@ static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest)
                 changes_send_back(conn, why.error);
         else
                 http_answer(conn, &head, bytes, (rq_bytes) {0});
+}
+
+/* A user must be able to read some table, and each one that the request names. Otherwise it would wait in vain. */
+static bool may_read(exchange *ex, uint64_t now_us, failure_answer *ret_refusal) {
+        if (!permit_check(ex, now_us, ret_refusal))
+                return false;
+        const database_rights *there = ex->rights;
+        if (there != NULL && !there->may_select) {
+                *ret_refusal = permit_deny(ex->identity, "the privilege select on any table of the database %s",
+                                           there->name.text);
+                return false;
+        }
+        for (rq_bytes rest = ex->params.tables; there != NULL && rest.size > 0;) {
+                const rq_bytes name = field_take(&rest, ',');
+                if (name.size > 0 && (rights_on_table(&there->now, name) & PRIVILEGE_SELECT) == 0) {
+                        *ret_refusal = permit_deny(ex->identity, "the privilege select on the table %.*s",
+                                                   (int) (name.size < 64 ? name.size : 64), (const char *) name.data);
+                        return false;
+                }
+        }
+        return true;
+}
+
+/* Continuing without a table would make the consumer miss its changes unnoticed. With `tables`, may_read() decides. */
+static bool has_all_its_tables(exchange *ex, failure_answer *ret_refusal) {
+        const changes_request *r = exchange_own(ex);
+        if (ex->rights == NULL || !r->begun || ex->params.tables.size > 0 ||
+            ex->rights->select_losses == r->select_losses)
+                return true;
+        *ret_refusal = permit_deny(ex->identity, "the privilege select on a table of this stream, because it was "
+                                                 "revoked. Resume the stream to continue without that table");
+        return false;
+}
+
+static void refuse_user(exchange *ex, failure_answer *why) {
+        const refusal how = { why->status, why->error, error_code_name(why->error) };
+        if (why->status == 403)
+                audit_denial(ex, rq_bytes_text(why->text));
+        for (char *c = why->text; *c != '\0'; c++) /* it goes into JSON as it is */
+                if (*c < ' ' || *c > '~' || *c == '"' || *c == '\\')
+                        *c = '?';
+        refuse(ex, how, why->text, 0);
 }
 
 /* --- batches -------------------------------------------------------------------------- */
@@ -120,10 +168,15 @@ static void tell_alive(exchange *ex, uint64_t next_index, uint64_t next_sequence
 
 static void begin_answer(exchange *ex) {
         changes_request *r = exchange_own(ex);
+        char fields[LINE_BYTES] = CHANGES_UNBUFFERED;
         const http_head head = { .status = 200, .content_type = r->events ? EVENTS : NDJSON, .served_by = true,
-                                 .fields = CHANGES_UNBUFFERED };
+                                 .fields = fields };
         if (r->begun)
                 return;
+        /* Lets rq-proxy notice a revocation that happens while it resumes the stream. */
+        if (ex->rights != NULL && (ex->rights->now.database & PRIVILEGE_SELECT) == 0 && ex->params.tables.size == 0)
+                (void) snprintf(fields, sizeof fields, CHANGES_UNBUFFERED "X-Rq-Revoked-Index: %llu\r\n",
+                                (unsigned long long) identity_revoked_index(ex->identity));
         r->begun = true;
         http_answer_begin(ex->conn, &head);
         if (r->events) /* a browser that lost its connection comes back after a second */
@@ -265,7 +318,7 @@ static void on_link_down(exchange *ex, ipc_role role) {
 }
 
 static rq_err send_ask(exchange *ex, ipc_link *store) {
-        const changes_request *r = exchange_own(ex);
+        changes_request *r = exchange_own(ex);
         Rq__ChangesRead m = RQ__CHANGES_READ__INIT;
         m.from_index = r->next_index;
         m.from_sequence = r->next_sequence;
@@ -273,6 +326,8 @@ static rq_err send_ask(exchange *ex, ipc_link *store) {
         m.wait_us = r->begun && !ex->params.once ? HEARTBEAT_US : 0; /* a refusal comes before the head of the answer */
         m.row_ids_only = ex->params.row_ids_only;
         m.server_sent = r->events;
+        r->rights_index = ex->rights != NULL ? ex->rights->now.catalog_index : 0;
+        r->select_losses = ex->rights != NULL ? ex->rights->select_losses : 0;
         return change_tables_ask(ex, store, m);
 }
 
@@ -280,8 +335,12 @@ static rq_err send_ask(exchange *ex, ipc_link *store) {
 static void ask(exchange *ex) {
         const changes_request *r = exchange_own(ex);
         ipc_link *store = ipc_connector_link(ex->gw->store);
+        failure_answer denial;
         exchange_renew_id(ex); /* a late answer to what was asked before is for nobody */
-        if (is_over(ex) && r->begun) {
+        if (permit_is_revocable(ex) &&
+            (!may_read(ex, rq_clock_mono_us(), &denial) || !has_all_its_tables(ex, &denial))) {
+                refuse_user(ex, &denial);
+        } else if (is_over(ex) && r->begun) {
                 end(ex, (rq_bytes) {0});
         } else if (r->begun && http_conn_queued(ex->conn) > CLIENT_BYTES_MAX) {
                 hold(ex, &for_client, ANSWER_WAIT_US);
@@ -295,6 +354,16 @@ static void ask(exchange *ex) {
         } else {
                 hold(ex, &for_store, STORE_AGAIN_US);
         }
+}
+
+/* The open question is asked again with the new rights, so that a table that was granted loses no change. */
+static void recheck(exchange *ex, uint64_t now_us) {
+        const changes_request *r = exchange_own(ex);
+        failure_answer denial;
+        if (!exchange_waits_for(ex, &for_changes) && !exchange_waits_for(ex, &for_client))
+                return; /* ask() follows soon */
+        if (!may_read(ex, now_us, &denial) || (!r->goes_on && ex->rights->now.catalog_index != r->rights_index))
+                again(ex);
 }
 
 static void drained(exchange *ex) {
@@ -414,6 +483,8 @@ static void gone(exchange *ex) {
                 backend_on_gone(ex);
 }
 
-const endpoint_functions changes_endpoint = { .complete = complete, .drained = drained, .gone = gone };
+const endpoint_functions changes_endpoint = { .complete = complete, .drained = drained, .gone = gone,
+                                              .recheck = recheck };
 const endpoint_functions changes_switch_endpoint = { .complete = complete, .gone = gone };
-const endpoint_functions branch_changes_endpoint = { .complete = read_branch, .drained = drained, .gone = gone };
+const endpoint_functions branch_changes_endpoint = { .complete = read_branch, .drained = drained, .gone = gone,
+                                                     .recheck = recheck };

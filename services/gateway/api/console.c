@@ -3,6 +3,7 @@
  *   /console/                 the page
  *   /console/VERSION/FILE     what it is made of
  *   /console/session          who is logged in, and what he may do
+ *   /console/rights           the same with grants (api/access_me.c)
  *   /console/figures/S        what the node did since S seconds of its clock, 0 for all that it remembers
  *   /console/login            makes a browser ask for name and password
  */
@@ -32,7 +33,7 @@ static const struct { const char *name; rq_permissions needs; } permissions[] = 
         { "all", RQ_MAY_ALL },       { "query", RQ_MAY_QUERY },   { "execute", RQ_MAY_EXECUTE },
         { "status", RQ_MAY_STATUS }, { "backup", RQ_MAY_BACKUP }, { "load", RQ_MAY_LOAD },
         { "remove", RQ_MAY_REMOVE }, { "ready", RQ_MAY_READY },   { "leader-ops", RQ_MAY_LEADER_OPS },
-        { "past", RQ_MAY_PAST },
+        { "past", RQ_MAY_PAST },     { "access", RQ_MAY_ACCESS },
 };
 
 static void write_user(json_writer *w, rq_bytes header) {
@@ -42,11 +43,23 @@ static void write_user(json_writer *w, rq_bytes header) {
         explicit_bzero(&auth, sizeof auth);
 }
 
+/* Translates the rights in the default database into permissions of the -auth file. */
+static rq_permissions permissions_of(identity *who) {
+        const database_rights *r = identity_rights(who, DEFAULT_DATABASE, DEFAULT_DATABASE_NAME);
+        if (r == NULL)
+                return 0;
+        const unsigned has = r->now.database;
+        return (rights_have_any(&r->now) ? RQ_MAY_QUERY : 0) | (r->may_write ? RQ_MAY_EXECUTE : 0) |
+               (has & PRIVILEGE_BACKUP ? RQ_MAY_BACKUP : 0) | (has & PRIVILEGE_LOAD ? RQ_MAY_LOAD : 0) |
+               (has & PRIVILEGE_PAST ? RQ_MAY_PAST : 0);
+}
+
 static void answer_session(gateway *gw, http_conn *conn) {
         const http_head head = {
                 .status = 200, .content_type = API_JSON, .nosniff = true, .fields = FRESH
         };
         const access_client client = access_client_of(gw->access, conn);
+        const rq_permissions may = client.may | (client.identity != NULL ? permissions_of(client.identity) : 0);
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         json_writer w = json_writer_of(&document, false);
         writer_open(&w, NULL, '{');
@@ -54,11 +67,13 @@ static void answer_session(gateway *gw, http_conn *conn) {
         writer_text(&w, "version", RQ_VERSION);
         writer_bool(&w, "users", access_is_on(gw->access));
         writer_bool(&w, "pending", client.is_pending);
-        if (client.is_known)
+        if (client.identity != NULL)
+                writer_text(&w, "user", client.identity->name);
+        else if (client.is_known)
                 write_user(&w, http_conn_request(conn)->authorization);
         writer_open(&w, "may", '{');
         for (size_t i = 0; i < sizeof permissions / sizeof permissions[0]; i++)
-                writer_bool(&w, permissions[i].name, rq_permissions_cover(client.may, permissions[i].needs));
+                writer_bool(&w, permissions[i].name, rq_permissions_cover(may, permissions[i].needs));
         writer_close(&w, '}');
         writer_close(&w, '}');
         if (w.err < 0)

@@ -18,7 +18,7 @@
 #include "request/endpoint.h"
 #include "store.pb-c.h"
 
-extern const endpoint_functions execute_endpoint, sql_endpoint;
+extern const endpoint_functions execute_endpoint, query_endpoint, sql_endpoint;
 
 typedef struct data_request {
         sql_body body;          /* the first member: sql_body.h */
@@ -215,6 +215,14 @@ static bool may_have_record(const exchange *ex) {
 /* A request whose first words are all reads counts as a read until the store says otherwise. */
 static void serve(exchange *ex) {
         const data_request *request = exchange_own(ex);
+        /* A user who may write no table adds nothing to the log. The store denies its writes as it does in a query. */
+        if (ex->identity != NULL && !ex->may_write && !ex->params.has_branch && !is_of(ex, &query_endpoint)) {
+                ex->op->request_mode = true;
+                ex->op->more.size = 0; /* its key */
+                operation_route(ex, false, false);
+                redirect_or_start(ex);
+                return;
+        }
         const bool writes = is_of(ex, &execute_endpoint) ||
                             (ex->op->request_mode && (!request->all_may_be_read || may_have_record(ex)));
         operation_route(ex, writes && !ex->params.has_branch, ex->params.has_branch);

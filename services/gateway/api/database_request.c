@@ -3,6 +3,7 @@
 #include "api/endpoints.h"
 #include "api/hrana_socket.h"
 #include "base/cleanup.h"
+#include "cluster/operation.h"
 #include "core/param_warnings.h"
 #include "database_mark.h"
 #include "session/named.h"
@@ -48,6 +49,10 @@ bool database_request_check(http_conn *conn, const endpoint *e, const params *p)
         else
                 return true;
         return false;
+}
+
+const char *database_request_name(const exchange *ex) {
+        return ex->params.database == DEFAULT_DATABASE ? DEFAULT_DATABASE_NAME : ex->op->database_name.text;
 }
 
 void database_request_resolve(exchange *ex, database_resolved *done) {

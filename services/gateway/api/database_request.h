@@ -21,6 +21,9 @@ bool database_request_take(http_conn *conn, char **path, size_t *size, params *p
 /* For a request with p->database_name: whether the endpoint serves it, with these parameters. False: it was refused. */
 bool database_request_check(http_conn *conn, const endpoint *e, const params *p);
 
+/* The name of params.database, once that is set. */
+const char *database_request_name(const exchange *ex);
+
 /* Sets params.database, in the way that the endpoint and the parameters need. */
 void database_request_resolve(exchange *ex, database_resolved *done);
 

@@ -2,7 +2,7 @@
  *
  *   GET    /databases                  lists them
  *   GET    /databases/NAME             describes one
- *   PUT    /databases/NAME             creates it
+ *   PUT    /databases/NAME             creates it, optionally with a user who is confined to it
  *   DELETE /databases/NAME             drops it
  *   POST   /databases/NAME/fork/NEW    copies it, optionally as of a point in time
  *   POST   /databases/NAME/undrop      restores a dropped one
@@ -13,10 +13,14 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "api/access_bodies.h"
+#include "api/access_documents.h"
 #include "base/cleanup.h"
 #include "cluster/lifecycle.h"
 #include "core/param_warnings.h"
+#include "request/audit.h"
 #include "request/endpoint.h"
+#include "request/permit.h"
 
 #define OPERATION(name) RQ__CATALOG_CHANGE__OPERATION__##name
 #define COMMON_PARAMS "timeout", "pretty", "min_index", "key_timeout", "redirect", "retries"
@@ -104,16 +108,35 @@ static void read_catalog(exchange *ex, const char *name, catalog_read_done *done
                                             : READ_LINEARIZABLE, done);
 }
 
+/* A user of the catalog sees the databases in which it has a privilege. */
+static bool is_visible(const exchange *ex, uint64_t number, const char *name) {
+        const database_rights *r = ex->identity != NULL ? identity_rights(ex->identity, number, name) : NULL;
+        return ex->identity == NULL || rq_permissions_cover(ex->may, RQ_MAY_ACCESS) ||
+               (r != NULL && rights_have_any(&r->now));
+}
+
+/* The size depends on every table. */
+static json_t *describe_for(const exchange *ex, const catalog_entry *e) {
+        const database_rights *r = ex->identity != NULL ? identity_rights(ex->identity, e->number, e->name) : NULL;
+        json_t *object = describe(e);
+        if (ex->identity != NULL && (r == NULL || (r->now.database & PRIVILEGE_SELECT) == 0))
+                (void) json_object_del(object, "bytes");
+        return object;
+}
+
 static void on_listed(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
         if (refusal != NULL) {
                 api_refuse_failed(ex, refusal);
                 return;
         }
         json_t *live = json_array(), *others = json_array();
-        bool is_whole = json_array_append_new(live, describe_default()) == 0;
+        bool is_whole = !is_visible(ex, DEFAULT_DATABASE, DEFAULT_DATABASE_NAME) ||
+                        json_array_append_new(live, describe_default()) == 0;
         for (size_t i = 0; i < catalog->count; i++) {
                 const catalog_entry *e = &catalog->entries[i];
-                is_whole &= json_array_append_new(e->state == DATABASE_LIVE ? live : others, describe(e)) == 0;
+                if (is_visible(ex, e->number, e->name))
+                        is_whole &= json_array_append_new(e->state == DATABASE_LIVE ? live : others,
+                                                          describe_for(ex, e)) == 0;
         }
         json_auto_t *document = json_pack("{s:o,s:o}", "databases", live, "dropped", others);
         respond(ex, 200, catalog->index, is_whole ? json_incref(document) : NULL);
@@ -125,12 +148,15 @@ static void on_found(exchange *ex, const failure_answer *refusal, const database
         const char *name = ex->op->database_name.text;
         const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, name) : NULL;
         const failure_answer missing = catalog_refuse_missing(name);
-        if (entry != NULL)
-                respond(ex, 200, catalog->index, describe(entry));
-        else if (refusal == NULL && database_name_is_default(rq_bytes_text(name)))
-                respond(ex, 200, catalog->index, describe_default());
-        else
+        if (refusal != NULL || (entry == NULL && !database_name_is_default(rq_bytes_text(name)))) {
                 api_refuse_failed(ex, refusal != NULL ? refusal : &missing);
+        } else if (is_visible(ex, entry != NULL ? entry->number : DEFAULT_DATABASE, name)) {
+                respond(ex, 200, catalog->index, entry != NULL ? describe_for(ex, entry) : describe_default());
+        } else {
+                const failure_answer denial = permit_deny(ex->identity, "any privilege in the database %s", name);
+                audit_denial(ex, rq_bytes_text(denial.text));
+                api_refuse_failed(ex, &denial);
+        }
 }
 
 static void show(exchange *ex) {
@@ -142,7 +168,7 @@ static void show(exchange *ex) {
 
 /* --- changes -------------------------------------------------------------------------- */
 
-enum { TAKES_FOREIGN_KEYS = 1, TAKES_SIZE_LIMIT = 2, TAKES_ID = 4 };
+enum { TAKES_FOREIGN_KEYS = 1, TAKES_SIZE_LIMIT = 2, TAKES_ID = 4, TAKES_OWNER = 8 };
 
 typedef struct action {
         unsigned method;
@@ -152,7 +178,7 @@ typedef struct action {
 } action;
 
 static const action actions[] = {
-        { METHOD_PUT, "", OPERATION(CREATE), TAKES_FOREIGN_KEYS | TAKES_SIZE_LIMIT },
+        { METHOD_PUT, "", OPERATION(CREATE), TAKES_FOREIGN_KEYS | TAKES_SIZE_LIMIT | TAKES_OWNER },
         { METHOD_DELETE, "", OPERATION(DROP), TAKES_ID },
         { METHOD_POST, "/fork/", OPERATION(FORK), TAKES_SIZE_LIMIT },
         { METHOD_POST, "/undrop", OPERATION(UNDROP), TAKES_ID },
@@ -190,14 +216,13 @@ static const char *read_member(const action *a, const char *name, const json_t *
                 order->number = (uint64_t) number;
                 return number > 0 ? NULL : "must be an id that GET /databases lists";
         }
+        if ((strcmp(name, "owner") == 0 || strcmp(name, "expires") == 0) && (a->members & TAKES_OWNER) != 0)
+                return NULL; /* for plan_owner() */
         return "is not an option of this request";
 }
 
-static const char *read_options(const action *a, rq_bytes body, lifecycle_order *order,
+static const char *read_options(const action *a, json_t *options, lifecycle_order *order,
                                 char room[static PROBLEM_BYTES]) {
-        json_auto_t *options = body.size == 0 ? json_object()
-                                              : json_loadb((const char *) body.data, body.size, JSON_REJECT_DUPLICATES,
-                                                           NULL);
         if (!json_is_object(options))
                 return "the body must be empty or a JSON object";
         for (void *at = json_object_iter(options); at != NULL; at = json_object_iter_next(options, at)) {
@@ -210,7 +235,40 @@ static const char *read_options(const action *a, rq_bytes body, lifecycle_order 
         }
         if (a->operation == OPERATION(SET_LIMIT) && !order->has_size_limit)
                 return "the body must be {\"size_limit\":BYTES}, with 0 for no limit";
+        if (json_object_get(options, "expires") != NULL && json_object_get(options, "owner") == NULL)
+                return "\"expires\" in the body applies to the token of \"owner\", which is missing";
         return NULL;
+}
+
+/* A role with every privilege in the new database, a user of the same name, and last its token. False: the request was
+ * refused. */
+static bool plan_owner(exchange *ex, const json_t *options, lifecycle_order *order) {
+        if (!ex->gw->access_copy.is_enabled) {
+                api_refuse(ex, 409, ERROR_CONFLICT, "nothing was created: an owner needs access control, which is not "
+                           "enabled. Run rqctl access enable");
+                return false;
+        }
+        access_order *o = access_order_new(ex);
+        if (o == NULL) {
+                api_refuse_busy(ex);
+                return false;
+        }
+        const char *name = body_text(o, options, "owner", true);
+        body_check_name(o, "user", name);
+        Rq__AccessOperation *role = access_order_add(o, ACCESS_KIND(CREATE_ROLE), name),
+                            *grant = access_order_add(o, ACCESS_KIND(GRANT), name),
+                            *user = access_order_add(o, ACCESS_KIND(CREATE_USER), name);
+        grant->database = access_order_text(o, order->name.text);
+        grant->privileges = PRIVILEGES_OF_DATABASE;
+        user->roles = &role->name;
+        user->n_roles = 1;
+        (void) access_order_add_token(o, name, json_object_get(options, "expires") ? body_expiry(o, options) : 0);
+        if (access_order_failed(o)) {
+                access_order_refuse(o, ex);
+                o = access_order_free(o);
+        }
+        order->owner = o;
+        return o != NULL;
 }
 
 static void respond_to_change(exchange *ex, unsigned status, const failure_answer *refusal,
@@ -221,8 +279,30 @@ static void respond_to_change(exchange *ex, unsigned status, const failure_answe
                 respond(ex, status, ex->op->done_index, describe_result(result->database));
 }
 
+/* The owner of a dropped database remains, because the database can be undropped. */
+static void refuse_taken_owner(exchange *ex, const failure_answer *refusal, const char *name) {
+        failure_answer answer = *refusal;
+        (void) snprintf(answer.text, sizeof answer.text,
+                        "%.128s, so nothing was created. Choose another owner; or create the database without one, and "
+                        "use rqctl grant; or first run rqctl user drop %.64s and rqctl role drop %.64s",
+                        refusal->text, name, name);
+        api_refuse_failed(ex, &answer);
+}
+
 static void on_created(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
-        respond_to_change(ex, 201, refusal, result);
+        const access_order *owner = lifecycle_owner(ex);
+        if (refusal != NULL && owner != NULL && refusal->error == ERROR_CONFLICT &&
+            strstr(refusal->text, "already exists") != NULL) {
+                refuse_taken_owner(ex, refusal, owner->change.operations[0]->name);
+        } else if (refusal != NULL || owner == NULL) {
+                respond_to_change(ex, 201, refusal, result);
+        } else if (result->repeated) {
+                access_order_refuse_repeated(ex, result->token);
+        } else {
+                json_t *token = document_of_new_token(owner->change.operations[owner->change.n_operations - 1],
+                                                      owner->token);
+                respond(ex, 201, ex->op->done_index, document_set(describe_result(result->database), "owner", token));
+        }
 }
 
 static void on_changed(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
@@ -242,13 +322,17 @@ static void change(exchange *ex) {
         lifecycle_order order = { .operation = a->operation, .foreign_keys = creates,
                                   .as_of_index = ex->params.as_of_index, .as_of_us = ex->params.as_of_us };
         char room[PROBLEM_BYTES];
-        const char *problem = read_options(a, rq_buf_bytes(&ex->body), &order, room);
+        json_auto_t *options = ex->body.size == 0 ? json_object()
+                                                  : json_loadb((const char *) ex->body.data, ex->body.size,
+                                                               JSON_REJECT_DUPLICATES, NULL);
+        const char *problem = read_options(a, options, &order, room);
         if (!database_name_read(forks ? rest : name, &order.name) ||
             (forks && !database_name_read(name, &order.source)))
                 problem = DATABASE_NAME_RULE;
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
-        else if (check_params(ex, forks ? allowed : allowed + 1))
+        else if (check_params(ex, forks ? allowed : allowed + 1) &&
+                 (json_object_get(options, "owner") == NULL || plan_owner(ex, options, &order)))
                 lifecycle_start(ex, &order, forks || creates ? on_created : on_changed);
 }
 

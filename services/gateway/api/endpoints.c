@@ -16,9 +16,20 @@
 #define ANY  METHOD_ANY
 
 #define PAGE_SUMS (PAGE_QUESTION_BYTES + (uint64_t) PAGE_SUMS_MAX * PAGE_SUM_BYTES)
+#define IMPORT    (UINT64_C(32) * 1024 * 1024)
 
 #define EVERYBODY ROUTE_OPEN
+#define ANY_USER  ROUTE_ANY_USER
 #define MAY(permission) RQ_MAY_##permission
+
+/* Rules (core/route.h). GRANT: the endpoint or the store must check each table that the request reaches. */
+#define ANYBODY             { .kind = RULE_ANYBODY }
+#define CLUSTER(permission) { .kind = RULE_CLUSTER, .permissions = MAY(permission) }
+#define GRANT               { .kind = RULE_DATABASE }
+#define DB(privileges_)     { .kind = RULE_DATABASE, .privileges = (privileges_) }
+#define P(privilege)        PRIVILEGE_##privilege
+#define STATISTICS          { .kind = RULE_DATABASE, .privileges = P(SELECT), .permissions = MAY(STATUS) }
+#define COMPARISON          { .kind = RULE_CLUSTER, .permissions = MAY(STATUS) | MAY(SNAPSHOT) }
 
 #define NOTHING   0
 #define STORE     (DOCUMENT_OF_STORE)
@@ -28,76 +39,155 @@
 #define FIGURES   (DOCUMENTS_FOR_FIGURES)
 #define MEMBERS   (DOCUMENT_OF_CONSENSUS | DOCUMENT_PROBE)
 
-/*          name          path           match   methods     who may                    refusal  body       waits for */
-#define ENDPOINTS(ROW)                                                                                                \
-        ROW(execute,      "/db/execute", PREFIX, POST,       MAY(EXECUTE),              JSON,    BODY_SQL,  NOTHING)  \
-        ROW(query,        "/db/query",   PREFIX, GET | POST, MAY(QUERY),                JSON,    BODY_SQL,  NOTHING)  \
-        ROW(request,      "/db/request", PREFIX, POST,       MAY(QUERY) | MAY(EXECUTE), JSON,    BODY_SQL,  NOTHING)  \
-        ROW(tx,           "/db/tx",      PREFIX, POST | DELETE, MAY(QUERY), JSON,  BODY_SQL,  NOTHING)  \
-        ROW(session,      "/session",    EXACT,  POST,       MAY(QUERY),                JSON,    BODY_NONE, NOTHING)  \
-        ROW(session_end,  "/session",    PREFIX, DELETE,     MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(changes,      "/db/changes", EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(changes_switch, "/db/changes", EXACT, PUT | DELETE, MAY(ALL),             TEXT,    BODY_NONE, NOTHING)  \
-        ROW(history,      "/db/history", EXACT,  PUT | DELETE, MAY(ALL),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(forget,       "/db/history/forget", EXACT, POST, MAY(ALL),                  TEXT,    BODY_NONE, NOTHING)  \
-        ROW(foreign_keys, "/db/foreign-keys", EXACT, GET,    MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(foreign_keys_switch, "/db/foreign-keys", EXACT, PUT | DELETE, MAY(ALL),     TEXT,    BODY_NONE, NOTHING)  \
-        ROW(foreign_keys_check, "/db/foreign-keys/check", EXACT, GET, MAY(QUERY),       TEXT,    BODY_NONE, NOTHING)  \
-        ROW(branch,       "/db/branches", EXACT, POST,       MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(branch_changes, "/db/branches/", PREFIX, GET,    MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(branch_apply, "/db/branches/", PREFIX, POST,     MAY(BRANCH) | MAY(LOAD),   TEXT,    BODY_NONE, NOTHING)  \
-        ROW(branch_end,   "/db/branches/", PREFIX, DELETE,   MAY(BRANCH),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(undo_look,    "/db/undo",    EXACT,  GET,        MAY(QUERY) | MAY(PAST),    TEXT,    BODY_NONE, NOTHING)  \
-        ROW(undo,         "/db/undo",    EXACT,  POST,       MAY(LOAD) | MAY(PAST),     TEXT,    BODY_NONE, NOTHING)  \
-        ROW(sql,          "/db/sql",     PREFIX, GET | POST, MAY(QUERY),                JSON,    BODY_SQL,  NOTHING)  \
-        ROW(hrana_pipeline, "/v2/pipeline", EXACT, POST,     MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
-        ROW(hrana_pipeline, "/v3/pipeline", EXACT, POST,     MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
-        ROW(hrana_cursor, "/v3/cursor",  EXACT,  POST,       MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
-        ROW(hrana_execute, "/v1/execute", EXACT, POST,       MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
-        ROW(hrana_batch,  "/v1/batch",   EXACT,  POST,       MAY(QUERY), JSON,    BODY_SQL,  NOTHING)  \
-        ROW(hrana_protobuf_pipeline, "/v3-protobuf/pipeline", EXACT, POST,                                            \
-            MAY(QUERY), JSON, BODY_SQL, NOTHING)                                                       \
-        ROW(hrana_protobuf_cursor, "/v3-protobuf/cursor", EXACT, POST,                                                \
-            MAY(QUERY), JSON, BODY_SQL, NOTHING)                                                       \
-        ROW(hrana_socket, "/v3/socket",  EXACT,  GET,        EVERYBODY,                 TEXT,    BODY_ANY,  NOTHING)  \
-        ROW(backup,       "/db/backup",  PREFIX, GET,        MAY(BACKUP),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(pages,        "/db/pages",   EXACT,  POST,       MAY(BACKUP),               TEXT,    PAGE_SUMS, NOTHING)  \
-        ROW(load,         "/db/load",    PREFIX, POST | PUT, MAY(LOAD),                 TEXT,    BODY_ANY,  NOTHING)  \
-        ROW(stats,        "/db/stats",   EXACT,  GET,        MAY(STATUS),               JSON,    BODY_NONE, COSTS)    \
-        ROW(stats_reset,  "/db/stats",   EXACT,  DELETE,     MAY(ALL),                  JSON,    BODY_NONE, RESET)    \
-        ROW(database_list, "/databases", EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(database_show, "/databases/", PREFIX, GET,       MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(database_change, "/databases/", PREFIX, PUT | POST | DELETE, MAY(ALL),      TEXT,    4096,      NOTHING)  \
-        ROW(namespaces, "/v1/namespaces/", PREFIX, POST | DELETE, MAY(ALL),             TEXT,    16384,     NOTHING)  \
-        ROW(remove,       "/remove",     PREFIX, DELETE,     MAY(REMOVE),               TEXT,    4096,      NOTHING)  \
-        ROW(promote,      "/promote",    EXACT,  POST,       MAY(JOIN),                TEXT,    4096,      NOTHING)  \
-        ROW(status,       "/status",     PREFIX, GET | HEAD, MAY(STATUS),               JSON,    BODY_NONE, SERVICES) \
-        ROW(nodes,        "/nodes",      PREFIX, GET,        MAY(STATUS),               JSON,    BODY_NONE, MEMBERS)  \
-        ROW(readyz,       "/readyz",     PREFIX, GET | HEAD, MAY(READY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(boot,         "/boot",       EXACT,  POST | PUT, MAY(LOAD),                 TEXT,    BODY_ANY,  NOTHING)  \
-        ROW(snapshot,     "/snapshot",   EXACT,  POST,       MAY(SNAPSHOT),             TEXT,    BODY_NONE, STORE)    \
-        ROW(reap,         "/reap",       EXACT,  POST,       MAY(SNAPSHOT),             JSON,    BODY_NONE, NOTHING)  \
-        ROW(leader,       "/leader",     EXACT,  GET,        MAY(LEADER_OPS),           JSON,    BODY_NONE, NOTHING)  \
-        ROW(stepdown,     "/leader",     EXACT,  POST,       MAY(LEADER_OPS),           JSON,    4096,      NOTHING)  \
-        ROW(drain,        "/drain",      EXACT,  GET | POST | DELETE, MAY(LEADER_OPS),   TEXT,    BODY_NONE, STORE)    \
-        ROW(comparison,   "/consistency", EXACT, GET,       MAY(STATUS),              TEXT,    BODY_NONE,           \
-            DOCUMENT_OF_CONSENSUS)                                                                                    \
-        ROW(compare,      "/consistency", EXACT, POST,      MAY(STATUS) | MAY(SNAPSHOT), TEXT, BODY_NONE, NOTHING)  \
-        ROW(hrana_version, "/v2",        EXACT,  GET | HEAD, EVERYBODY,                 TEXT,    BODY_NONE, NOTHING)  \
-        ROW(hrana_version, "/v3",        EXACT,  GET | HEAD, EVERYBODY,                 TEXT,    BODY_NONE, NOTHING)  \
-        ROW(requests,     "/requests",   PREFIX, GET | DELETE, MAY(ALL),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(hrana_version, "/v3-protobuf", EXACT, GET | HEAD, EVERYBODY,                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(licenses,     "/licenses",   EXACT,  GET,        MAY(STATUS),               TEXT,    BODY_NONE, NOTHING)  \
-        ROW(vars,         "/debug/vars", EXACT,  ANY,        MAY(STATUS),               JSON,    BODY_NONE, SERVICES) \
-        ROW(metrics,      "/metrics",    EXACT,  GET,        MAY(STATUS),               TEXT,    BODY_NONE, FIGURES)  \
-        ROW(console_bare, "/console",    EXACT,  ANY,        EVERYBODY,                 TEXT,    BODY_NONE, NOTHING)  \
-        ROW(console,      "/console",    PREFIX, GET | HEAD, MAY(UI),                   TEXT,    BODY_NONE, NOTHING)  \
-        ROW(embedded_info, "/info",      EXACT,  GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(embedded_export, "/export/", PREFIX, GET,        MAY(QUERY),                TEXT,    BODY_NONE, NOTHING)  \
-        ROW(server_version, "/version",  EXACT,  GET | HEAD, EVERYBODY,                 TEXT,    BODY_NONE, NOTHING)  \
-        ROW(root,         "/",           EXACT,  ANY & ~POST, EVERYBODY,                 TEXT,    BODY_NONE, NOTHING)  \
-        ROW(hrana_statements, "/",       EXACT,  POST,       MAY(QUERY),                JSON,    BODY_SQL,  NOTHING)  \
-        ROW(root,         "",            EXACT,  ANY,        EVERYBODY,                 TEXT,    BODY_NONE, NOTHING)
+/* Each row: name, path, match, methods;
+ *           what a user of the file needs, what a user of the catalog needs, type of a refusal, body, waits for. */
+#define ENDPOINTS(ROW)                                                                              \
+        ROW(execute,                 "/db/execute",           PREFIX, POST,                         \
+            MAY(EXECUTE),                GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(query,                   "/db/query",             PREFIX, GET | POST,                   \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(request,                 "/db/request",           PREFIX, POST,                         \
+            MAY(QUERY) | MAY(EXECUTE),   GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(tx,                      "/db/tx",                PREFIX, POST | DELETE,                \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(session,                 "/session",              EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_NONE, NOTHING)         \
+        ROW(session_end,             "/session",              PREFIX, DELETE,                       \
+            MAY(QUERY),                  GRANT,                   TEXT, BODY_NONE, NOTHING)         \
+        ROW(changes,                 "/db/changes",           EXACT,  GET,                          \
+            MAY(QUERY),                  GRANT,                   TEXT, BODY_NONE, NOTHING)         \
+        ROW(changes_switch,          "/db/changes",           EXACT,  PUT | DELETE,                 \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(history,                 "/db/history",           EXACT,  PUT | DELETE,                 \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(forget,                  "/db/history/forget",    EXACT,  POST,                         \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(foreign_keys,            "/db/foreign-keys",      EXACT,  GET,                          \
+            MAY(QUERY),                  GRANT,                   TEXT, BODY_NONE, NOTHING)         \
+        ROW(foreign_keys_switch,     "/db/foreign-keys",      EXACT,  PUT | DELETE,                 \
+            MAY(ALL),                    DB(P(SCHEMA)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(foreign_keys_check,      "/db/foreign-keys/check", EXACT,  GET,                         \
+            MAY(QUERY),                  DB(P(SELECT)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(branch,                  "/db/branches",          EXACT,  POST,                         \
+            MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(branch_changes,          "/db/branches/",         PREFIX, GET,                          \
+            MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(branch_apply,            "/db/branches/",         PREFIX, POST,                         \
+            MAY(BRANCH) | MAY(LOAD),     DB(P(BRANCH) | P(LOAD)), TEXT, BODY_NONE, NOTHING)         \
+        ROW(branch_end,              "/db/branches/",         PREFIX, DELETE,                       \
+            MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(undo_look,               "/db/undo",              EXACT,  GET,                          \
+            MAY(QUERY) | MAY(PAST),      DB(P(PAST)),             TEXT, BODY_NONE, NOTHING)         \
+        ROW(undo,                    "/db/undo",              EXACT,  POST,                         \
+            MAY(LOAD) | MAY(PAST),       DB(P(LOAD) | P(PAST)),   TEXT, BODY_NONE, NOTHING)         \
+        ROW(sql,                     "/db/sql",               PREFIX, GET | POST,                   \
+            MAY(QUERY),                  ANYBODY,                 JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_pipeline,          "/v2/pipeline",          EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_pipeline,          "/v3/pipeline",          EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_cursor,            "/v3/cursor",            EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_execute,           "/v1/execute",           EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_batch,             "/v1/batch",             EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_protobuf_pipeline, "/v3-protobuf/pipeline", EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_protobuf_cursor,   "/v3-protobuf/cursor",   EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(hrana_socket,            "/v3/socket",            EXACT,  GET,                          \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_ANY,  NOTHING)         \
+        ROW(backup,                  "/db/backup",            PREFIX, GET,                          \
+            MAY(BACKUP),                 DB(P(BACKUP)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(pages,                   "/db/pages",             EXACT,  POST,                         \
+            MAY(BACKUP),                 DB(P(BACKUP)),           TEXT, PAGE_SUMS, NOTHING)         \
+        ROW(load,                    "/db/load",              PREFIX, POST | PUT,                   \
+            MAY(LOAD),                   DB(P(LOAD)),             TEXT, BODY_ANY,  NOTHING)         \
+        ROW(stats,                   "/db/stats",             EXACT,  GET,                          \
+            MAY(STATUS),                 STATISTICS,              JSON, BODY_NONE, COSTS)           \
+        ROW(stats_reset,             "/db/stats",             EXACT,  DELETE,                       \
+            MAY(ALL),                    CLUSTER(ALL),            JSON, BODY_NONE, RESET)           \
+        ROW(database_list,           "/databases",            EXACT,  GET,                          \
+            MAY(QUERY),                  ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(database_show,           "/databases/",           PREFIX, GET,                          \
+            MAY(QUERY),                  ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(database_change,         "/databases/",           PREFIX, PUT | POST | DELETE,          \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, 4096,      NOTHING)         \
+        ROW(namespaces,              "/v1/namespaces/",       PREFIX, POST | DELETE,                \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, 16384,     NOTHING)         \
+        ROW(access_read,             "/access",               EXACT,  GET,                          \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
+        ROW(access_change,           "/access",               EXACT,  PUT | DELETE,                 \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, 4096,      NOTHING)         \
+        ROW(access_me,               "/access/me",            EXACT,  GET,                          \
+            ANY_USER,                    ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(access_check,            "/access/check",         EXACT,  GET,                          \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
+        ROW(access_change,           "/access/import",        EXACT,  POST,                         \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
+        ROW(access_read,             "/access/",              PREFIX, GET,                          \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
+        ROW(access_change,           "/access/",              PREFIX, PUT | POST | DELETE,          \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, 65536,     NOTHING)         \
+        ROW(remove,                  "/remove",               PREFIX, DELETE,                       \
+            MAY(REMOVE),                 CLUSTER(REMOVE),         TEXT, 4096,      NOTHING)         \
+        ROW(promote,                 "/promote",              EXACT,  POST,                         \
+            MAY(JOIN),                   CLUSTER(JOIN),           TEXT, 4096,      NOTHING)         \
+        ROW(status,                  "/status",               PREFIX, GET | HEAD,                   \
+            MAY(STATUS),                 CLUSTER(STATUS),         JSON, BODY_NONE, SERVICES)        \
+        ROW(nodes,                   "/nodes",                PREFIX, GET,                          \
+            MAY(STATUS),                 CLUSTER(STATUS),         JSON, BODY_NONE, MEMBERS)         \
+        ROW(readyz,                  "/readyz",               PREFIX, GET | HEAD,                   \
+            MAY(READY),                  CLUSTER(READY),          TEXT, BODY_NONE, NOTHING)         \
+        ROW(boot,                    "/boot",                 EXACT,  POST | PUT,                   \
+            MAY(LOAD),                   DB(P(LOAD)),             TEXT, BODY_ANY,  NOTHING)         \
+        ROW(snapshot,                "/snapshot",             EXACT,  POST,                         \
+            MAY(SNAPSHOT),               CLUSTER(SNAPSHOT),       TEXT, BODY_NONE, STORE)           \
+        ROW(reap,                    "/reap",                 EXACT,  POST,                         \
+            MAY(SNAPSHOT),               CLUSTER(SNAPSHOT),       JSON, BODY_NONE, NOTHING)         \
+        ROW(leader,                  "/leader",               EXACT,  GET,                          \
+            MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     JSON, BODY_NONE, NOTHING)         \
+        ROW(stepdown,                "/leader",               EXACT,  POST,                         \
+            MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     JSON, 4096,      NOTHING)         \
+        ROW(drain,                   "/drain",                EXACT,  GET | POST | DELETE,          \
+            MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     TEXT, BODY_NONE, STORE)           \
+        ROW(comparison,              "/consistency",          EXACT,  GET,                          \
+            MAY(STATUS),                 CLUSTER(STATUS),         TEXT, BODY_NONE, DOCUMENT_OF_CONSENSUS)\
+        ROW(compare,                 "/consistency",          EXACT,  POST,                         \
+            MAY(STATUS) | MAY(SNAPSHOT), COMPARISON,              TEXT, BODY_NONE, NOTHING)         \
+        ROW(hrana_version,           "/v2",                   EXACT,  GET | HEAD,                   \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(hrana_version,           "/v3",                   EXACT,  GET | HEAD,                   \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(requests,                "/requests",             PREFIX, GET | DELETE,                 \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(hrana_version,           "/v3-protobuf",          EXACT,  GET | HEAD,                   \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(licenses,                "/licenses",             EXACT,  GET,                          \
+            MAY(STATUS),                 CLUSTER(STATUS),         TEXT, BODY_NONE, NOTHING)         \
+        ROW(vars,                    "/debug/vars",           EXACT,  ANY,                          \
+            MAY(STATUS),                 CLUSTER(STATUS),         JSON, BODY_NONE, SERVICES)        \
+        ROW(metrics,                 "/metrics",              EXACT,  GET,                          \
+            MAY(STATUS),                 CLUSTER(STATUS),         TEXT, BODY_NONE, FIGURES)         \
+        ROW(console_bare,            "/console",              EXACT,  ANY,                          \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(console_rights,          "/console/rights",       EXACT,  GET,                          \
+            MAY(UI),                     CLUSTER(UI),             TEXT, BODY_NONE, NOTHING)         \
+        ROW(console,                 "/console",              PREFIX, GET | HEAD,                   \
+            MAY(UI),                     CLUSTER(UI),             TEXT, BODY_NONE, NOTHING)         \
+        ROW(embedded_info,           "/info",                 EXACT,  GET,                          \
+            MAY(QUERY),                  ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(embedded_export,         "/export/",              PREFIX, GET,                          \
+            MAY(QUERY),                  ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(server_version,          "/version",              EXACT,  GET | HEAD,                   \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(root,                    "/",                     EXACT,  ANY & ~POST,                  \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(hrana_statements,        "/",                     EXACT,  POST,                         \
+            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+        ROW(root,                    "",                      EXACT,  ANY,                          \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)
 
 enum { TEXT = false, JSON = true };
 
@@ -106,8 +196,9 @@ ENDPOINTS(ROW)
 #undef ROW
 
 static const endpoint endpoints[] = {
-#define ROW(name, path_, match_, methods_, needs_, json_, body_, waits_)                                               \
-        { .route = { .path = path_, .match = MATCH_##match_, .methods = (methods_), .needs = (needs_) },               \
+#define ROW(name, path_, match_, methods_, needs_, rule_, json_, body_, waits_)                                        \
+        { .route = { .path = path_, .match = MATCH_##match_, .methods = (methods_), .needs = (needs_),                 \
+                     .rule = rule_ },                                                                                  \
           .json = json_,                                                                                               \
           .body_bytes_max = (body_),                                                                                   \
           .waits_for = (waits_),                                                                                       \
@@ -176,7 +267,7 @@ static const struct {
         SCOPE(server_version, NODE),      SCOPE(embedded_info, NODE),
         SCOPE(embedded_export, NODE),     SCOPE(database_list, CATALOG),
         SCOPE(database_show, CATALOG),    SCOPE(database_change, CATALOG),
-        SCOPE(namespaces, CATALOG),
+        SCOPE(namespaces, CATALOG),       SCOPE(access_me, NODE),
 #undef SCOPE
 };
 
@@ -185,6 +276,10 @@ endpoint_scope endpoint_scope_of(const endpoint *e) {
                 if (scopes[i].functions == e->functions)
                         return scopes[i].scope;
         return SCOPE_CLUSTER;
+}
+
+bool endpoint_speaks_hrana(const endpoint *e) {
+        return e->json && (e->route.path[1] == 'v' || e->route.path[1] == '\0');
 }
 
 bool endpoint_only_reads(const endpoint *e) {

@@ -86,12 +86,17 @@ static void answer_invalid(exchange *ex, const char *text) {
         answer_error(ex, 400, text, PROTOCOL_ERROR, ERROR_INVALID_REQUEST);
 }
 
+/* The code for libSQL's clients, if the outcome is known. */
+static const char *code_of_status(unsigned status) {
+        return status == 503 ? "SQLITE_BUSY" : status == 401 || status == 403 ? "SQLITE_AUTH" : "SQLITE_ERROR";
+}
+
 static void answer_stopped(exchange *ex) {
         const hrana_stop *stop = &pipeline_of(ex)->run.stop;
         answer_error(ex, stop->status, stop->text.size > 0 ? (const char *) stop->text.data : "out of memory",
-                     stop->status == 503                                ? "SQLITE_BUSY"
-                     : error_code_effect(stop->error) == EFFECT_UNKNOWN ? "OUTCOME_UNKNOWN"
-                                                                        : "SQLITE_ERROR",
+                     stop->status != 503 && error_code_effect(stop->error) == EFFECT_UNKNOWN
+                             ? "OUTCOME_UNKNOWN"
+                             : code_of_status(stop->status),
                      stop->error);
 }
 
@@ -399,9 +404,9 @@ static void answer_expired(exchange *ex) {
 static void answer_failed(exchange *ex, const call_result *result) {
         char text[FAILURE_TEXT_BYTES];
         answer_error(ex, result->status, call_failure_text(result, text, sizeof text),
-                     result->status == 503                           ? "SQLITE_BUSY"
-                     : result->fields.error == ERROR_DEADLINE_PASSED ? "OUTCOME_UNKNOWN"
-                                                                     : "SQLITE_ERROR",
+                     result->status != 503 && result->fields.error == ERROR_DEADLINE_PASSED
+                             ? "OUTCOME_UNKNOWN"
+                             : code_of_status(result->status),
                      result->fields.error);
 }
 
@@ -635,8 +640,7 @@ static void start(exchange *ex) {
 static void on_settled(exchange *ex, const failure_answer *refusal) {
         const rq_bytes baton = pipeline_of(ex)->body.baton;
         if (refusal != NULL)
-                answer_error(ex, refusal->status, refusal->text,
-                             refusal->status == 503 ? "SQLITE_BUSY" : "SQLITE_ERROR", refusal->error);
+                answer_error(ex, refusal->status, refusal->text, code_of_status(refusal->status), refusal->error);
         else if (baton.size > 0 && database_mark_of(baton) != ex->params.database)
                 answer_invalid(ex, DATABASE_TOKEN_IS_FOREIGN("baton"));
         else

@@ -2,17 +2,24 @@
  * before the first is answered. */
 #include <stdio.h>
 
+#include "api/database_request.h"
 #include "api/hrana_socket.h"
 #include "base/cleanup.h"
 #include "cluster/catalog_requests.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
+#include "request/audit.h"
 #include "request/endpoint.h"
+#include "request/permit.h"
 #include "server/websocket_conn.h"
 
 extern const endpoint_functions hrana_socket_endpoint;
 
+#define NO_SUCH_USER  "no user with the permission query has this token"
+#define USERS_CHANGED "the users have changed: say hello again"
+
 static const rq_permissions needs = RQ_MAY_QUERY;
+static const route_rule rule = { .kind = RULE_DATABASE };
 
 static hrana_socket *socket_of(const exchange *ex) { return *(hrana_socket *const *) (const void *) ex->own; }
 
@@ -31,48 +38,92 @@ static void refuse(hrana_socket *s, const char *text, const char *code, error_co
                 hrana_socket_end(s, why, "");
 }
 
-static void set_permissions(hrana_socket *s, rq_permissions may) {
-        exchange_permit(s->ex, access_token_user(s->ex->gw->access, s->shown), may);
-        socket_streams_permit(s);
+static void refuse_for(hrana_socket *s, const failure_answer *refusal) {
+        if (refusal->status == 403)
+                audit_denial(s->ex, rq_bytes_text(refusal->text));
+        if (refusal->status == 503)
+                refuse(s, refusal->text, "SQLITE_BUSY", refusal->error, WEBSOCKET_TRY_LATER);
+        else
+                refuse(s, refusal->text, refusal->status == 403 ? "SQLITE_AUTH" : "AUTH_JWT_INVALID", refusal->error,
+                       WEBSOCKET_NORMAL);
 }
 
-static void greet(hrana_socket *s, rq_permissions may) {
+static void greet(hrana_socket *s, const access_answer *answer) {
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
-        named_refusal refusal = { .text = "" };
-        const bool allowed = rq_permissions_cover(may, needs);
-        set_permissions(s, may);
-        if (allowed && s->name[0] != '\0' && s->named == NULL) {
-                s->named = named_find(s->ex, rq_bytes_text(s->name), s->owner, &refusal);
-                if (s->named != NULL)
-                        named_hold(s->named);
+        exchange *ex = s->ex;
+        named_refusal expired;
+        failure_answer refusal;
+        s->greeted = false;
+        permit_admit(ex, answer, access_token_user(ex->gw->access, s->shown), rule);
+        if (ex->identity != NULL && !permit_enter_database(ex, database_request_name(ex), &refusal)) {
+                refuse_for(s, &refusal);
+                return;
         }
-        s->greeted = allowed && refusal.text[0] == '\0';
-        if (refusal.text[0] != '\0')
-                refuse(s, refusal.text, "SESSION_EXPIRED", refusal.error, WEBSOCKET_NORMAL);
-        else if (allowed)
-                hrana_socket_say(s, hrana_message_hello_ok(&message, s->encoding), &message);
-        else
-                refuse(s, "no user with the permission query has this token", "AUTH_JWT_INVALID",
-                       ERROR_UNAUTHORIZED, WEBSOCKET_NORMAL);
+        if (ex->identity != NULL)
+                s->owner = (rq_hash128) { .low = ex->identity->owner };
+        socket_streams_permit(s);
+        if (s->name[0] != '\0' && s->named == NULL) {
+                s->named = named_find(ex, rq_bytes_text(s->name), s->owner, &expired);
+                if (s->named == NULL) {
+                        refuse(s, expired.text, "SESSION_EXPIRED", expired.error, WEBSOCKET_NORMAL);
+                        return;
+                }
+                named_hold(s->named);
+        }
+        s->greeted = true;
+        hrana_socket_say(s, hrana_message_hello_ok(&message, s->encoding), &message);
+}
+
+static void forget_token(hrana_socket *s) {
+        if (s->token.data != NULL)
+                explicit_bzero(s->token.data, s->token.capacity);
+        rq_buf_done(&s->token);
+        s->token = (rq_buf) {0};
+}
+
+/* The socket may be gone after it. */
+static void take_answer(hrana_socket *s, const access_answer *answer) {
+        s->check = answer->verdict == ACCESS_LATER ? answer->check : 0;
+        if (s->check == 0)
+                forget_token(s);
+        switch (answer->verdict) {
+        case ACCESS_LATER:
+                hrana_socket_pace(s);
+                return;
+        case ACCESS_BUSY:
+                refuse(s, "too many passwords are being checked, nothing was done, try again", "SQLITE_BUSY",
+                       ERROR_OVERLOADED, WEBSOCKET_TRY_LATER);
+                return;
+        case ACCESS_SLOWED:
+                refuse(s, "too many wrong passwords for this user from this address, wait, and try again",
+                       "SQLITE_BUSY", ERROR_RATE_LIMITED, WEBSOCKET_TRY_LATER);
+                return;
+        case ACCESS_UNAVAILABLE:
+                refuse(s, answer->problem, "SQLITE_BUSY", ERROR_UNAVAILABLE, WEBSOCKET_TRY_LATER);
+                return;
+        case ACCESS_DENIED:
+                refuse(s, answer->problem != NULL ? answer->problem : NO_SUCH_USER,
+                       "AUTH_JWT_INVALID", ERROR_UNAUTHORIZED, WEBSOCKET_NORMAL);
+                return;
+        case ACCESS_GRANTED:
+                greet(s, answer);
+        }
+}
+
+static void check_hello(hrana_socket *s, access_stage stage) {
+        const access_answer answer = access_check_token(s->ex->gw->access, s->ex->conn, rq_buf_bytes(&s->token), needs,
+                                                        stage);
+        take_answer(s, &answer);
 }
 
 /* The socket may be gone after it. */
 static void take_hello(hrana_socket *s, rq_bytes token) {
-        const access_answer answer = access_check_token(s->ex->gw->access, s->ex->conn, token, needs);
         s->shown = access_token_hash(s->ex->gw->access, token);
         s->owner = access_token_identity(s->ex->gw->access, token);
-        if (answer.verdict == ACCESS_LATER) {
-                s->check = answer.check;
-                hrana_socket_pace(s);
-        } else if (answer.verdict == ACCESS_BUSY) {
-                refuse(s, "too many passwords are being checked, nothing was done, try again", "SQLITE_BUSY",
-                       ERROR_OVERLOADED, WEBSOCKET_TRY_LATER);
-        } else if (answer.verdict == ACCESS_SLOWED) {
-                refuse(s, "too many wrong passwords for this user from this address, wait, and try again",
-                       "SQLITE_BUSY", ERROR_RATE_LIMITED, WEBSOCKET_TRY_LATER);
-        } else {
-                greet(s, answer.may);
-        }
+        if (token.size > 0 && token.size <= JWT_BYTES_MAX && rq_buf_append_bytes(&s->token, token) < 0)
+                hrana_socket_end(s, WEBSOCKET_TRY_LATER, "no memory for this message");
+        else
+                check_hello(s, STAGE_FIRST);
 }
 
 /* --- messages ------------------------------------------------------------------------------------ */
@@ -143,25 +194,48 @@ static hrana_socket *next_socket(gateway *gw, uint32_t *cursor) {
 void hrana_socket_on_users(gateway *gw) {
         hrana_socket *s;
         for (uint32_t cursor = 0; (s = next_socket(gw, &cursor)) != NULL;) {
-                if (!s->greeted)
+                if (!s->greeted || s->ex->identity != NULL)
                         continue;
                 const rq_permissions may = access_may_still(gw->access, s->shown);
-                if (rq_permissions_cover(may, needs))
-                        set_permissions(s, may);
-                else
-                        hrana_socket_end(s, WEBSOCKET_NORMAL, "the users have changed: say hello again");
+                if (!rq_permissions_cover(may, needs)) {
+                        hrana_socket_end(s, WEBSOCKET_NORMAL, USERS_CHANGED);
+                        continue;
+                }
+                exchange_permit(s->ex, access_token_user(gw->access, s->shown), may);
+                socket_streams_permit(s);
         }
 }
 
-void hrana_socket_on_access(gateway *gw, uint64_t check, rq_permissions may) {
+static void recheck(exchange *ex, uint64_t now_us) {
+        hrana_socket *s = socket_of(ex);
+        failure_answer refusal;
+        if (s == NULL || !s->greeted)
+                return;
+        if (permit_check(ex, now_us, &refusal)) {
+                const bool has_changed = ex->may_write != ex->rights->may_write;
+                ex->may_write = ex->rights->may_write;
+                if (has_changed)
+                        socket_streams_permit(s);
+        } else if (refusal.status == 503) {
+                hrana_socket_end(s, WEBSOCKET_TRY_LATER, "this node cannot confirm the user, connect again");
+        } else {
+                hrana_socket_end(s, WEBSOCKET_NORMAL, refusal.status == 401 ? refusal.text : USERS_CHANGED);
+        }
+}
+
+void hrana_socket_on_access(gateway *gw, uint64_t check, access_stage stage, rq_permissions may) {
+        const access_answer decided = { .verdict = rq_permissions_cover(may, needs) ? ACCESS_GRANTED : ACCESS_DENIED,
+                                        .may = may };
         hrana_socket *s;
         for (uint32_t cursor = 0; (s = next_socket(gw, &cursor)) != NULL;) {
                 exchange *ex = s->ex;
                 const uint64_t id = ex->id;
                 if (s->check != check)
                         continue;
-                s->check = 0;
-                greet(s, may);
+                if (stage != STAGE_DECIDED)
+                        check_hello(s, stage);
+                else
+                        take_answer(s, &decided);
                 if (exchange_find(&gw->exchanges, id) != NULL)
                         take_messages(ex);
         }
@@ -197,6 +271,7 @@ static void on_free(exchange *ex) {
         if (s->named != NULL)
                 named_release(s->named);
         ex->gw->idle_exchanges--;
+        forget_token(s);
         hrana_texts_done(&s->texts);
         websocket_done(&s->frames);
         free(s);
@@ -296,5 +371,5 @@ static void complete(exchange *ex) {
 static void gone(exchange *ex) { exchange_free(ex); }
 
 const endpoint_functions hrana_socket_endpoint = {
-        .body = take_bytes, .complete = complete, .drained = on_drained, .gone = gone
+        .body = take_bytes, .complete = complete, .drained = on_drained, .gone = gone, .recheck = recheck
 };

@@ -11,10 +11,10 @@
 /* Does the client offer to speak Hrana over a WebSocket? */
 bool hrana_socket_is_offered(const http_request *request);
 
-/* The password of a client's hello was checked: gateway_on_access(). */
-void hrana_socket_on_access(gateway *gw, uint64_t check, rq_permissions may);
+/* A check that a client's hello may wait for has ended: gateway_on_access(). */
+void hrana_socket_on_access(gateway *gw, uint64_t check, access_stage stage, rq_permissions may);
 
-/* Other users were read: each client may do what its user may now. */
+/* The -auth file has changed: each of its users' clients may do what that user may now. */
 void hrana_socket_on_users(gateway *gw);
 
 /* The node is about to be stopped: ends those that have nothing in work, and no transaction open unless

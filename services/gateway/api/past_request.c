@@ -60,9 +60,13 @@ const char *past_request_read(const endpoint *e, const http_request *request, rq
 /* Nothing that is written to a branch gets into the database, so `branch` stands for `query` and `execute` there. */
 route past_request_route(const endpoint *e, const params *p) {
         route r = e->route;
-        if (p->has_as_of)
+        if (p->has_as_of) {
                 r.needs |= RQ_MAY_PAST;
-        if (p->has_branch)
+                r.rule.privileges |= PRIVILEGE_PAST;
+        }
+        if (p->has_branch) {
                 r.needs = (r.needs & ~(rq_permissions) (RQ_MAY_QUERY | RQ_MAY_EXECUTE)) | RQ_MAY_BRANCH;
+                r.rule.privileges |= PRIVILEGE_BRANCH;
+        }
         return r;
 }

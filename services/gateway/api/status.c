@@ -9,6 +9,7 @@
 
 #include "alarms/alarm_watch.h"
 #include "alarms/cluster_alarms.h"
+#include "api/database_status.h"
 #include "api/familiar.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -170,7 +171,11 @@ static void add_store(json_t *root, const exchange *ex) {
 
         merge_document(store, root, "consensus", documents_of(ex, DOCUMENT_OF_CONSENSUS));
         merge_document(store, root, "store", documents_of(ex, DOCUMENT_OF_STORE));
+        const bool is_described = database_status_select(ex, store);
         familiar_status(gw, store);
+        static const char *const derived[] = { "db_conf", "dir_size", "dir_size_friendly", "snapshot_store" };
+        for (size_t i = 0; !is_described && i < sizeof derived / sizeof derived[0]; i++)
+                (void) json_object_del(store, derived[i]);
         /* The keys by which clients find the leader are always there, and current: the documents may be older than the
          * last change. */
         set_text(store, "node_id", gw->config->node_id);
@@ -189,7 +194,7 @@ static void add_store(json_t *root, const exchange *ex) {
         if (json_object_get(store, "raft") == NULL)
                 set_text(add_object(store, "raft"), "error", NO_ANSWER);
 
-        extensions = json_object_get(json_object_get(store, "sqlite3"), "extensions");
+        extensions = json_object_get(json_object_get(documents_of(ex, DOCUMENT_OF_STORE), "sqlite3"), "extensions");
         json_t *section = add_object(root, "extensions");
         set_text(section, "dir", gw->config->extensions_path);
         (void) json_object_set_new(section, "names",
@@ -257,9 +262,10 @@ static void add_alarms(json_t *root, const exchange *ex) {
 
 static void begin(exchange *ex) { ex->gw->metrics.http.num_status++; }
 
-static void complete(exchange *ex) {
+static void respond(exchange *ex) {
         json_auto_t *root = json_object();
         json_auto_t *nothing = json_object();
+        (void) json_object_set_new(root, "access", json_pack("{s:b}", "enabled", ex->gw->access_copy.is_enabled));
         add_alarms(root, ex);
         add_build(root);
         add_cluster(root, ex->gw);
@@ -275,6 +281,8 @@ static void complete(exchange *ex) {
         json_t *found = ex->params.has_key && ex->params.key.size > 0 ? find_key(root, ex->params.key) : root;
         api_answer_tree(ex, found != NULL ? found : nothing, JSON_ENCODE_ANY | JSON_SORT_KEYS);
 }
+
+static void complete(exchange *ex) { database_status_await(ex, respond); }
 
 const endpoint_functions status_endpoint = { .begin = begin, .complete = complete };
 

@@ -56,7 +56,10 @@ static bool understand(const exchange *ex, tx_request *request) {
         if (commits)
                 rest.size -= suffix;
         request->database = database_mark_take(&rest);
-        return !(commits && http->method == METHOD_DELETE) && session_id_parse(rest, &request->id);
+        if ((commits && http->method == METHOD_DELETE) || !session_id_parse(rest, &request->id))
+                return false;
+        request->id = session_id_for(ex, request->id);
+        return true;
 }
 
 static bool has_statements(const tx_request *request) {
@@ -86,7 +89,7 @@ static rq_err put_end(exchange *ex, bool ended, rq_buf *document) {
         const char *before = pretty ? ",\n    " : ",", *colon = pretty ? ": " : ":";
         char name[SESSION_ID_DIGITS + DATABASE_MARK_BYTES_MAX + 1];
         rq_err r = RQ_OK;
-        rq_hex_write(request->id.bytes, RQ_UUID_BYTES, name);
+        rq_hex_write(session_id_for(ex, request->id).bytes, RQ_UUID_BYTES, name);
         database_mark_append(ex->params.database, name, sizeof name);
         if (request->command == ON_BEGIN && !ended)
                 r = rq_buf_printf(document, "%s\"transaction\"%s\"%s\"", before, colon, name);

@@ -4,36 +4,16 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "auth/password_thread.h"
-#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/rng.h"
 #include "core/access_cache.h"
-#include "core/attempts.h"
-#include "core/basic_auth.h"
-#include "core/password_places.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "users/password.h"
 #include "users/users.h"
 
-enum { LOOK_MS = 1000, NAME_BYTES_MAX = 256, SHOWN_BYTES = 64 };
-
-/* How fast passwords may be tried: for one user from one address, and for all users from one
- * address. */
-static const attempts_rate user_rate = { .burst = 10, .interval_ms = 1000 },
-                           address_rate = { .burst = 50, .interval_ms = 200 };
-
-/* A password that the thread is checking. Several requests may wait for it. */
-typedef struct check {
-        uint64_t id;             /* 0: free */
-        rq_hash128 hash;         /* of the header */
-        char name[NAME_BYTES_MAX], peer[HTTP_PEER_BYTES];
-        char *stored;            /* what it is checked against; NULL: nobody of that name, it never fits */
-        uint64_t keys[2];        /* of user and address, of the address */
-        password_claim claim;
-} check;
+enum { LOOK_MS = 1000 };
 
 typedef struct file_stamp { dev_t device; ino_t inode; off_t size; struct timespec changed, moved; } file_stamp;
 
@@ -42,197 +22,50 @@ struct access_control {
         const char *file;        /* borrowed from the configuration */
         rq_users *users;         /* NULL: no -auth */
         metrics *metrics;
-        void (*on_checked)(void *arg, uint64_t check, rq_permissions may);
+        const access_copy *copy;
+        access_hooks hooks;
         void (*on_changed)(void *arg); /* NULL: nobody asks */
-        void *arg;
 
         rq_hash_key key;
-        /* Headers that were looked at: a client that shows the same one again isn't guessing. */
-        access_cache right, wrong;
-        attempts attempts;
-        known_addresses known;
-        password_thread *thread; /* NULL: no hash was ever checked */
-        check checks[PASSWORD_JOBS_MAX];
-        uint64_t last_check;
+        access_cache right;      /* headers of the file's users that were found good */
+        logins *logins;
+        catalog_users catalog;
 
         file_stamp stamp;        /* of the file that was read, or refused */
         rq_timer look;
-        rq_log_limit wrong_log, slow_log, lacks_log;
 };
 
-bool access_is_on(const access_control *a) { return a->users != NULL; }
+static const access_answer unchecked = { .verdict = ACCESS_GRANTED, .may = RQ_MAY_ALL, .is_unchecked = true };
 
-/* --- wrong passwords -------------------------------------------------------- */
+bool access_has_file(const access_control *a) { return a->users != NULL; }
+bool access_is_on(const access_control *a) { return a->users != NULL || a->copy->is_enabled; }
 
-/* A name from a stranger, as the log shows it: what would confuse a reader is replaced. */
-static const char *shown(const char *name, char text[static SHOWN_BYTES]) {
-        size_t size = 0;
-        for (const char *p = name; *p != '\0' && size + 1 < SHOWN_BYTES; p++)
-                text[size++] = *p >= ' ' && *p <= '~' ? *p : '?';
-        text[size] = '\0';
-        return text;
+static bool is_open(const access_control *a) { return a->users == NULL && access_copy_is_off(a->copy); }
+static rq_permissions everybody(const access_control *a) { return a->users != NULL ? rq_users_everybody(a->users) : 0; }
+
+rq_permissions access_everybody(const access_control *a) { return a->users != NULL ? everybody(a) : RQ_MAY_ALL; }
+
+bool access_file_has_user(const access_control *a, const char *name) {
+        return a->users != NULL && rq_users_find(a->users, rq_bytes_text(name)) != NULL;
 }
 
-/* The address without its port, which is another one each time. "[::1]:4711" is ::1. */
-static const char *address_of(const char *peer, char text[static HTTP_PEER_BYTES]) {
-        const char *end = strrchr(peer, ':');
-        size_t size = end != NULL ? (size_t) (end - peer) : strlen(peer);
-        if (end != NULL && size > 2 && peer[0] == '[' && peer[size - 1] == ']') {
-                peer++;
-                size -= 2;
-        }
-        (void) snprintf(text, HTTP_PEER_BYTES, "%.*s", (int) size, peer);
-        return text;
+bool access_file_has_admin(const access_control *a) {
+        for (size_t i = 0; a->users != NULL && i < rq_users_count(a->users); i++)
+                if (rq_users_at(a->users, i)->may & RQ_MAY_ALL)
+                        return true;
+        return false;
 }
 
-static void log_refused(access_control *a, rq_log_limit *limit, const check *c, const char *what) {
-        char name[SHOWN_BYTES], user[SHOWN_BYTES + 16], client[HTTP_PEER_BYTES + 16], address[HTTP_PEER_BYTES];
-        const char *fields[] = {
-                RQ_MSG_LOGIN_REFUSED, rq_log_field_text(user, sizeof user, RQ_FIELD_USER, shown(c->name, name)),
-                rq_log_field_text(client, sizeof client, RQ_FIELD_CLIENT, address_of(c->peer, address)), NULL,
-        };
-        uint32_t suppressed;
-        a->metrics->http.auth_fail++;
-        if (rq_log_allowed(limit, &suppressed))
-                rq_log_write(LOG_WARNING, fields, "%s: \"%s\" from %s (%u more not shown)", what, name, c->peer,
-                             suppressed);
-}
-
-static void log_wrong(access_control *a, const check *c) {
-        log_refused(a, &a->wrong_log, c, "Wrong user name or password");
-}
-static void log_slowed(access_control *a, const check *c) {
-        log_refused(a, &a->slow_log, c, "Too many wrong passwords, to be slowed");
-}
-
-static void count_keys(access_control *a, check *c, const http_peer *peer) {
-        uint8_t text[sizeof peer->key + NAME_BYTES_MAX];
-        size_t name_size = strlen(c->name);
-        memcpy(text, peer->key, sizeof peer->key);
-        memcpy(text + sizeof peer->key, c->name, name_size);
-        c->keys[0] = rq_keyed_hash(&a->key, rq_bytes_of(text, sizeof peer->key + name_size)).low;
-        c->keys[1] = rq_keyed_hash(&a->key, rq_bytes_of(peer->key, sizeof peer->key)).high;
-        c->claim = (password_claim) {
-                .address = c->keys[1], .user = rq_keyed_hash(&a->key, rq_bytes_text(c->name)).low,
-                .known = known_addresses_has(&a->known, c->keys[1], rq_clock_mono_us()),
-        };
-}
-
-/* Counts a password that is to be looked at, and returns how long its client has to wait first.
- * Every password counts as wrong until it is found right. Many people may be behind an address that
- * a right one came from (a proxy, a NAT): there each name is counted alone, so that nobody keeps
- * the others out. */
-static uint32_t take_attempt(access_control *a, const check *c) {
-        uint64_t now_us = rq_clock_mono_us();
-        uint32_t wait_ms = attempts_take(&a->attempts, c->keys[0], user_rate, now_us);
-        if (wait_ms > 0 || c->claim.known)
-                return wait_ms;
-        wait_ms = attempts_take(&a->attempts, c->keys[1], address_rate, now_us);
-        if (wait_ms > 0)
-                attempts_give_back(&a->attempts, c->keys[0], user_rate);
-        return wait_ms;
-}
-
-static void give_attempt_back(access_control *a, const check *c) {
-        attempts_give_back(&a->attempts, c->keys[0], user_rate);
-        if (!c->claim.known)
-                attempts_give_back(&a->attempts, c->keys[1], address_rate);
-}
+/* --- users of the file ------------------------------------------------------ */
 
 /* Its key changes with the user's name and password. */
 static access_owner owner_of(const access_control *a, const rq_user *user) {
         const rq_hash128 name = rq_keyed_hash(&a->key, rq_bytes_text(user->name)),
                          password = rq_keyed_hash(&a->key, rq_bytes_text(user->password));
         const uint64_t both[] = { name.low, password.low };
-        return (access_owner) { .owner = rq_keyed_hash(&a->key, rq_bytes_of(both, sizeof both)).low, .may = user->may,
-                                .name = user->name };
+        return (access_owner) { .owner = rq_keyed_hash(&a->key, rq_bytes_of(both, sizeof both)).low, .name = user->name,
+                                .may = user->may | ROUTE_ANY_USER | ROUTE_NAMED };
 }
-
-/* A right password is taken off the attempts, and its address is known from now on. */
-static void password_was_right(access_control *a, const check *c, const rq_user *user) {
-        give_attempt_back(a, c);
-        known_addresses_put(&a->known, c->keys[1], rq_clock_mono_us());
-        access_cache_put(&a->right, c->hash, owner_of(a, user));
-}
-
-static void password_was_wrong(access_control *a, const check *c) {
-        access_cache_put(&a->wrong, c->hash, (access_owner) {0});
-        log_wrong(a, c);
-}
-
-/* --- hashes ----------------------------------------------------------------- */
-
-static void finish_check(access_control *a, check *c, bool fits) {
-        const rq_user *user = c->stored != NULL ? rq_users_find(a->users, rq_bytes_text(c->name)) : NULL;
-        uint64_t id = c->id;
-        rq_permissions may = rq_users_everybody(a->users);
-        /* The users may have changed meanwhile: the password counts if it fits what the file says
-         * now. */
-        const bool as_now = user != NULL ? c->stored != NULL && strcmp(user->password, c->stored) == 0
-                                         : c->stored == NULL;
-        if (fits && user != NULL && as_now) {
-                may |= user->may;
-                password_was_right(a, c, user);
-        } else if (as_now) {
-                password_was_wrong(a, c);
-        } else {
-                log_wrong(a, c);
-        }
-        if (c->stored != NULL)
-                explicit_bzero(c->stored, strlen(c->stored));
-        free(c->stored);
-        *c = (check) {0};
-        a->on_checked(a->arg, id, may);
-}
-
-static void on_password(void *arg, uint64_t id, bool fits) {
-        access_control *a = arg;
-        for (size_t i = 0; i < PASSWORD_JOBS_MAX; i++)
-                if (a->checks[i].id == id) {
-                        finish_check(a, &a->checks[i], fits);
-                        return;
-                }
-}
-
-static check *find_place(access_control *a, const password_claim *claim) {
-        password_claim taken[PASSWORD_JOBS_MAX];
-        check *place = NULL;
-        size_t count = 0;
-        for (size_t i = 0; i < PASSWORD_JOBS_MAX; i++)
-                if (a->checks[i].id != 0)
-                        taken[count++] = a->checks[i].claim;
-                else
-                        place = &a->checks[i];
-        return password_place_allowed(taken, count, claim) ? place : NULL;
-}
-
-/* Has the thread check a password. This is done even for a name that nobody has, so that the time
- * doesn't tell which names there are. */
-static rq_err begin_check(access_control *a, const check *c, const rq_user *user, rq_bytes password, uint64_t *ret_id) {
-        const rq_user *against = user != NULL ? user : rq_users_any_hashed(a->users);
-        check *place = find_place(a, &c->claim);
-        rq_err r = RQ_OK;
-        if (place == NULL)
-                return RQ_EFULL;
-        if (a->thread == NULL)
-                r = password_thread_new(a->loop, on_password, a, &a->thread);
-        if (r < 0)
-                return r;
-        char *stored = user != NULL ? strdup(user->password) : NULL;
-        if (user != NULL && stored == NULL)
-                return RQ_ENOMEM;
-        r = password_thread_check(a->thread, a->last_check + 1, against->password, password, c->claim.known);
-        if (r < 0) {
-                free(stored);
-                return r;
-        }
-        *place = *c;
-        place->stored = stored;
-        *ret_id = place->id = ++a->last_check;
-        return RQ_OK;
-}
-
-/* --- requests --------------------------------------------------------------- */
 
 static access_answer answer_of(access_control *a, rq_permissions may, rq_permissions needed) {
         bool covered = rq_permissions_cover(may, needed);
@@ -243,102 +76,115 @@ static access_answer answer_of(access_control *a, rq_permissions may, rq_permiss
         return (access_answer) { .verdict = covered ? ACCESS_GRANTED : ACCESS_DENIED, .may = covered ? may : 0 };
 }
 
-/* Checks a header that was not seen before. */
-static access_answer check_password(access_control *a, check *c, const basic_auth *auth, rq_permissions needed) {
-        const rq_user *user = rq_users_find(a->users, auth->user);
-        access_answer answer = { .verdict = ACCESS_DENIED };
-        rq_permissions nothing;
-        if (access_cache_find(&a->wrong, c->hash, &nothing)) {
-                log_wrong(a, c);
-                return answer;
-        }
-        uint32_t wait_ms = take_attempt(a, c);
-        if (wait_ms > 0) {
-                log_slowed(a, c);
-                return (access_answer) { .verdict = ACCESS_SLOWED, .wait_s = wait_ms / 1000 + 1 };
-        }
-        if (user != NULL ? user->is_hashed : rq_users_any_hashed(a->users) != NULL) {
-                answer.verdict = begin_check(a, c, user, auth->password, &answer.check) < 0 ? ACCESS_BUSY
-                                                                                            : ACCESS_LATER;
-                if (answer.verdict == ACCESS_BUSY)
-                        give_attempt_back(a, c);
-                return answer;
-        }
-        if (user == NULL || !rq_password_equal(user->password, auth->password)) {
-                password_was_wrong(a, c);
-                return answer;
-        }
-        password_was_right(a, c, user);
-        return answer_of(a, user->may | rq_users_everybody(a->users), needed);
+static rq_permissions password_was_right(access_control *a, const login *l, const rq_user *user) {
+        const access_owner owner = owner_of(a, user);
+        login_succeed(a->logins, l);
+        access_cache_put(&a->right, l->shown, owner);
+        return owner.may | everybody(a);
 }
 
-/* Answers a request whose password is known to be right, or is being checked. False: it is neither. */
-static bool check_cached(access_control *a, rq_bytes shown, rq_permissions needed, rq_hash128 *ret_hash,
-                         access_answer *ret_answer) {
-        const rq_permissions everybody = rq_users_everybody(a->users);
+/* The users may have changed meanwhile: the password counts if it fits what the file says now. */
+static void on_hashed(void *arg, uint64_t check, const login *l, const char *stored, bool fits) {
+        access_control *a = arg;
+        const rq_user *user = stored != NULL ? rq_users_find(a->users, rq_bytes_text(l->name)) : NULL;
+        const bool as_now = user != NULL ? strcmp(user->password, stored) == 0 : stored == NULL;
+        rq_permissions may = everybody(a);
+        if (fits && as_now)
+                may = password_was_right(a, l, user);
+        else
+                login_fail(a->logins, l, as_now);
+        a->hooks.on_checked(a->hooks.arg, check, STAGE_DECIDED, may);
+}
+
+static access_answer check_password(access_control *a, const client_credentials *c, const rq_user *user,
+                                    rq_permissions needed) {
+        access_answer answer;
+        login l;
+        login_init(a->logins, c->shown, c->basic->user, c->peer, &l);
+        if (!login_begin(a->logins, &l, &answer))
+                return answer;
+        if (user != NULL ? user->is_hashed : c->decoy != NULL)
+                return login_hash(a->logins, &l, c->basic->password, user != NULL ? user->password : NULL, c->decoy,
+                                  on_hashed, a);
+        if (user != NULL && rq_password_equal(user->password, c->basic->password))
+                return answer_of(a, password_was_right(a, &l, user), needed);
+        login_fail(a->logins, &l, true);
+        return (access_answer) { .verdict = ACCESS_DENIED };
+}
+
+/* --- requests --------------------------------------------------------------- */
+
+/* Answers for credentials that are known to be right, or are being checked. False: they are neither. */
+static bool check_cached(access_control *a, rq_hash128 shown, rq_permissions needed, uint64_t now_us,
+                         access_stage stage, access_answer *ret_answer) {
         rq_permissions may;
-        *ret_hash = rq_keyed_hash(&a->key, shown);
-        if (access_cache_find(&a->right, *ret_hash, &may)) {
-                *ret_answer = answer_of(a, may | everybody, needed);
+        if (a->users != NULL && access_cache_find(&a->right, shown, &may)) {
+                *ret_answer = answer_of(a, may | everybody(a), needed);
                 return true;
         }
-        for (size_t i = 0; i < PASSWORD_JOBS_MAX; i++)
-                if (a->checks[i].id != 0 && rq_hash128_equal(a->checks[i].hash, *ret_hash)) {
-                        *ret_answer = (access_answer) { .verdict = ACCESS_LATER, .check = a->checks[i].id };
-                        return true;
-                }
-        return false;
-}
-
-/* Answers a request that needs no password, or whose password is known or being checked. shown:
- * what the client shows, as it is. False: the password has to be looked at. */
-static bool check_known(access_control *a, rq_bytes shown, rq_permissions needed, rq_hash128 *ret_hash,
-                        access_answer *ret_answer) {
-        const rq_permissions everybody = rq_users_everybody(a->users);
-        if (rq_permissions_cover(everybody, needed) || shown.size == 0) {
-                *ret_answer = answer_of(a, everybody, needed);
+        identity *who = access_copy_is_off(a->copy) ? NULL : identities_find(&a->catalog.identities, shown);
+        if (who != NULL && (!catalog_users_are_known(&a->catalog, now_us, stage, ret_answer) ||
+                            catalog_users_check_cached(who, ret_answer)))
                 return true;
-        }
-        return check_cached(a, shown, needed, ret_hash, ret_answer);
+        *ret_answer = (access_answer) { .verdict = ACCESS_LATER, .check = logins_find_check(a->logins, shown) };
+        return ret_answer->check != 0;
 }
 
-static access_answer check_new(access_control *a, check *c, const basic_auth *auth, const http_peer *peer,
-                               rq_permissions needed) {
-        memcpy(c->name, auth->user.data, auth->user.size);
-        (void) strcpy(c->peer, peer->text);
-        count_keys(a, c, peer);
-        return check_password(a, c, auth, needed);
+/* The file decides for every name that it has. */
+static access_answer check_new(access_control *a, client_credentials c, rq_permissions needed, access_stage stage) {
+        const bool has_file = a->users != NULL, has_name = c.basic != NULL;
+        const rq_user *user = has_file && has_name ? rq_users_find(a->users, c.basic->user) : NULL,
+                      *hashed = has_file ? rq_users_any_hashed(a->users) : NULL;
+        const bool is_valid = has_name ? c.basic->user.size > 0 && c.basic->user.size < LOGIN_NAME_BYTES
+                                       : token_text_is_valid(c.token) || jwt_is_well_formed(c.token);
+        access_answer answer;
+        c.decoy = hashed != NULL ? hashed->password : NULL;
+        if (!is_valid)
+                return answer_of(a, everybody(a), needed);
+        if (user != NULL)
+                return check_password(a, &c, user, needed);
+        if (access_copy_is_off(a->copy) && !catalog_users_are_absent(&a->catalog, &c, stage, &answer))
+                return answer;
+        if (access_copy_is_off(a->copy))
+                return has_name ? check_password(a, &c, NULL, needed) : answer_of(a, everybody(a), needed);
+        if (!catalog_users_are_known(&a->catalog, rq_clock_mono_us(), stage, &answer))
+                return answer;
+        return catalog_users_check(&a->catalog, &c, stage);
 }
 
-static access_answer check_header(access_control *a, const http_conn *conn, rq_bytes header, rq_permissions needs) {
+static access_answer check_credentials(access_control *a, const http_conn *conn, rq_bytes header, rq_permissions needs,
+                                       uint64_t now_us, access_stage stage) {
+        const rq_hash128 shown = rq_keyed_hash(&a->key, header);
         access_answer answer;
         basic_auth auth;
         http_peer peer;
-        check c = {0};
-        if (check_known(a, header, needs, &c.hash, &answer))
+        if (check_cached(a, shown, needs, now_us, stage, &answer))
                 return answer;
-        if (!basic_auth_parse(header, &auth) || auth.user.size == 0 || auth.user.size >= NAME_BYTES_MAX)
-                return answer_of(a, rq_users_everybody(a->users), needs);
+        const rq_bytes token = basic_auth_bearer_token(header);
+        const bool is_basic = !token_text_is_valid(token) && basic_auth_parse(header, &auth);
         http_conn_peer(conn, &peer);
-        answer = check_new(a, &c, &auth, &peer, needs);
+        answer = check_new(a, (client_credentials) { .shown = shown, .basic = is_basic ? &auth : NULL, .token = token,
+                                              .peer = &peer }, needs, stage);
         explicit_bzero(&auth, sizeof auth);
         return answer;
 }
 
-/* Verifies a password that the request does not need, because the result of a write with an Idempotency-Key belongs to
- * its user. If it cannot be verified, the request is anonymous. */
-static access_answer verify_optional(access_control *a, const http_conn *conn, rq_bytes header, rq_permissions needs) {
-        access_answer answer = { .verdict = ACCESS_DENIED };
-        basic_auth auth;
-        http_peer peer;
-        check c = {0};
-        if (header.size == 0 || check_cached(a, header, needs, &c.hash, &answer) || !basic_auth_parse(header, &auth))
-                return answer;
-        http_conn_peer(conn, &peer);
-        if (auth.user.size > 0 && auth.user.size < NAME_BYTES_MAX)
-                answer = check_new(a, &c, &auth, &peer, needs);
-        explicit_bzero(&auth, sizeof auth);
+/* Without a file, while the store cannot say whether there are users. Operators must still see why it can't. */
+static access_answer check_undecided(access_control *a, const route *r, access_stage stage) {
+        enum { MONITORING = RQ_MAY_READY | RQ_MAY_STATUS | RQ_MAY_UI };
+        access_answer answer = { .verdict = ACCESS_GRANTED, .may = MONITORING, .is_unchecked = true };
+        if (r == NULL || r->rule.kind != RULE_CLUSTER || !rq_permissions_cover(MONITORING, r->needs))
+                (void) catalog_users_are_known(&a->catalog, 0, stage, &answer);
         return answer;
+}
+
+static access_answer check_header(access_control *a, const http_conn *conn, rq_bytes header, rq_permissions needs,
+                                  uint64_t now_us, access_stage stage) {
+        if (header.size == 0)
+                return answer_of(a, everybody(a) != 0 ? everybody(a) | ROUTE_ANY_USER : 0, needs);
+        if (needs != ROUTE_ANY_USER && rq_permissions_cover(everybody(a), needs))
+                return answer_of(a, everybody(a), needs);
+        return check_credentials(a, conn, header, needs, now_us, stage);
 }
 
 rq_bytes access_token_user(access_control *a, rq_hash128 shown) {
@@ -357,19 +203,28 @@ uint64_t access_key_user(access_control *a, const http_conn *conn) {
         return user.size > 0 ? rq_keyed_hash(&same_everywhere, user).low | 1 : 0;
 }
 
-access_answer access_check(access_control *a, http_conn *conn, const route *r) {
-        if (r->needs == ROUTE_OPEN || a->users == NULL)
+access_answer access_check(access_control *a, http_conn *conn, const route *r, access_stage stage) {
+        if (r->needs == ROUTE_OPEN)
                 return (access_answer) { .verdict = ACCESS_GRANTED, .may = RQ_MAY_ALL };
+        if (is_open(a))
+                return unchecked;
+        if (a->users == NULL && access_copy_is_undecided(a->copy))
+                return check_undecided(a, r, stage);
         const http_request *request = http_conn_request(conn);
-        if (request->idempotency_key.size > 0 && rq_permissions_cover(rq_users_everybody(a->users), r->needs)) {
-                const access_answer verified = verify_optional(a, conn, request->authorization, r->needs);
-                if (verified.verdict != ACCESS_DENIED && verified.verdict != ACCESS_SLOWED)
+        const rq_bytes header = request->authorization;
+        const uint64_t now_us = stage == STAGE_FIRST ? request->started_ns / 1000 : rq_clock_mono_us();
+        /* The result of a write with a key belongs to its user, so a password is verified even if it is not needed.
+         * If it cannot be verified, the request is anonymous. */
+        if (request->idempotency_key.size > 0 && header.size > 0 && rq_permissions_cover(everybody(a), r->needs)) {
+                const access_answer verified = check_credentials(a, conn, header, r->needs, now_us, stage);
+                if (verified.identity == NULL && verified.verdict != ACCESS_DENIED &&
+                    verified.verdict != ACCESS_SLOWED && verified.verdict != ACCESS_UNAVAILABLE)
                         return verified;
         }
-        return check_header(a, conn, request->authorization, r->needs);
+        return check_header(a, conn, header, r->needs, now_us, stage);
 }
 
-enum { BEARER_BYTES_MAX = BASIC_AUTH_BYTES_MAX * 4 / 3 + 16 };
+enum { BEARER_BYTES_MAX = JWT_BYTES_MAX + 16 };
 
 /* The header that has this token; empty: there is none, or it is too long to be valid. */
 static rq_bytes bearer_of(rq_bytes token, char header[static BEARER_BYTES_MAX]) {
@@ -381,11 +236,14 @@ static rq_bytes bearer_of(rq_bytes token, char header[static BEARER_BYTES_MAX]) 
         return rq_bytes_of(header, sizeof scheme - 1 + token.size);
 }
 
-access_answer access_check_token(access_control *a, const http_conn *conn, rq_bytes token, rq_permissions needs) {
+access_answer access_check_token(access_control *a, const http_conn *conn, rq_bytes token, rq_permissions needs,
+                                 access_stage stage) {
         char header[BEARER_BYTES_MAX];
-        if (a->users == NULL)
-                return (access_answer) { .verdict = ACCESS_GRANTED, .may = RQ_MAY_ALL };
-        const access_answer answer = check_header(a, conn, bearer_of(token, header), needs);
+        if (is_open(a))
+                return unchecked;
+        if (a->users == NULL && access_copy_is_undecided(a->copy))
+                return check_undecided(a, NULL, stage);
+        const access_answer answer = check_header(a, conn, bearer_of(token, header), needs, rq_clock_mono_us(), stage);
         explicit_bzero(header, sizeof header);
         return answer;
 }
@@ -416,52 +274,40 @@ rq_hash128 access_token_identity(const access_control *a, rq_bytes token) {
 
 rq_permissions access_may_still(access_control *a, rq_hash128 shown) {
         rq_permissions may = 0;
-        if (a->users == NULL)
+        if (is_open(a))
                 return RQ_MAY_ALL;
         (void) access_cache_find(&a->right, shown, &may);
-        return may | rq_users_everybody(a->users);
+        return may | everybody(a);
 }
 
 access_client access_client_of(access_control *a, const http_conn *conn) {
         const rq_bytes header = http_conn_request(conn)->authorization;
-        access_client client = { .may = a->users != NULL ? rq_users_everybody(a->users) : RQ_MAY_ALL };
-        rq_permissions may;
-        if (a->users == NULL || header.size == 0)
+        access_client client = { .may = access_is_on(a) ? everybody(a) : RQ_MAY_ALL };
+        if (!access_is_on(a) || header.size == 0)
                 return client;
-        const rq_hash128 hash = rq_keyed_hash(&a->key, header);
-        client.is_known = access_cache_find(&a->right, hash, &may);
-        if (!client.is_known) {
-                client.is_pending = check_header(a, conn, header, RQ_MAY_ALL).verdict == ACCESS_LATER;
-                client.is_known = access_cache_find(&a->right, hash, &may);
-        }
-        if (client.is_known)
-                client.may |= may;
+        /* Nobody waits, so the copy of the catalog has to do as it is. */
+        const access_answer answer = check_credentials(a, conn, header, ROUTE_ANY_USER, rq_clock_mono_us(),
+                                                       STAGE_FAILED);
+        client.is_pending = answer.verdict == ACCESS_LATER;
+        client.identity = answer.identity;
+        client.is_known = answer.identity != NULL || access_user(a, conn).size > 0;
+        client.may |= answer.may;
         return client;
 }
 
 bool access_lacks(access_control *a, const http_conn *conn, const route *r, char ret_text[static ACCESS_LACKS_BYTES]) {
         const rq_bytes header = http_conn_request(conn)->authorization;
-        char names[RQ_PERMISSION_NAMES_BYTES], name[NAME_BYTES_MAX] = "", safe_name[SHOWN_BYTES];
+        const rq_hash128 shown = rq_keyed_hash(&a->key, header);
+        char names[RQ_PERMISSION_NAMES_BYTES], name[LOGIN_SHOWN_BYTES];
         rq_permissions may;
-        basic_auth auth;
         http_peer peer;
-        uint32_t suppressed;
-        if (header.size == 0 || !access_cache_find(&a->right, rq_keyed_hash(&a->key, header), &may))
+        if (header.size == 0 || !access_cache_find(&a->right, shown, &may))
                 return false;
-        if (basic_auth_parse(header, &auth) && auth.user.size < sizeof name)
-                memcpy(name, auth.user.data, auth.user.size);
-        explicit_bzero(&auth, sizeof auth);
-        (void) rq_permission_names(r->needs & ~(may | rq_users_everybody(a->users)), names);
-        (void) snprintf(ret_text, ACCESS_LACKS_BYTES, "user %s lacks the permission %s", shown(name, safe_name), names);
+        (void) rq_permission_names(r->needs & ~(may | everybody(a)), names);
+        (void) snprintf(ret_text, ACCESS_LACKS_BYTES, "user %s lacks the permission %s",
+                        login_show_name(access_cache_name(&a->right, shown), name), names);
         http_conn_peer(conn, &peer);
-        char user[SHOWN_BYTES + 16], client[HTTP_PEER_BYTES + 16], address[HTTP_PEER_BYTES];
-        const char *fields[] = {
-                rq_log_field_text(user, sizeof user, RQ_FIELD_USER, safe_name),
-                rq_log_field_text(client, sizeof client, RQ_FIELD_CLIENT, address_of(peer.text, address)), NULL,
-        };
-        if (rq_log_allowed(&a->lacks_log, &suppressed))
-                rq_log_write(LOG_WARNING, fields, "Refused %s from %s: %s (%u more not shown)", r->path, peer.text,
-                             ret_text, suppressed);
+        logins_log_denial(a->logins, name, &peer, r->path, ret_text);
         return true;
 }
 
@@ -475,42 +321,43 @@ bool access_may_join(rq_permissions may, bool read_replica) {
         return rq_permissions_cover(may, join_permission(read_replica));
 }
 
-static bool split_credentials(rq_bytes credentials, basic_auth *ret_auth) {
-        const uint8_t *colon = credentials.size > 0 && credentials.size <= sizeof ret_auth->text
-                                       ? memchr(credentials.data, ':', credentials.size)
-                                       : NULL;
+static bool split_credentials(rq_bytes text, basic_auth *ret_auth) {
+        const uint8_t *colon = text.size <= sizeof ret_auth->text ? memchr(text.data, ':', text.size) : NULL;
         if (colon == NULL)
                 return false;
-        const size_t name_size = (size_t) (colon - credentials.data);
-        memcpy(ret_auth->text, credentials.data, credentials.size);
+        const size_t name_size = (size_t) (colon - text.data);
+        memcpy(ret_auth->text, text.data, text.size);
         ret_auth->user = rq_bytes_of(ret_auth->text, name_size);
-        ret_auth->password = rq_bytes_of(ret_auth->text + name_size + 1, credentials.size - name_size - 1);
-        return name_size > 0 && name_size < NAME_BYTES_MAX && memchr(credentials.data, '\0', credentials.size) == NULL;
+        ret_auth->password = rq_bytes_of(ret_auth->text + name_size + 1, text.size - name_size - 1);
+        return memchr(text.data, '\0', text.size) == NULL;
 }
 
-access_answer access_check_join(access_control *a, rq_bytes credentials, const char *address, bool read_replica) {
+/* A node repeats its request, so it need not wait for a read of the catalog. */
+access_answer access_check_join(access_control *a, rq_bytes text, const char *address, bool read_replica) {
         const rq_permissions needed = join_permission(read_replica);
+        const rq_hash128 shown = rq_keyed_hash(&a->key, text);
         access_answer answer;
         basic_auth auth;
         http_peer peer;
-        check c = {0};
-        if (a->users == NULL)
-                return (access_answer) { .verdict = ACCESS_GRANTED, .may = RQ_MAY_ALL };
-        if (check_known(a, credentials, needed, &c.hash, &answer))
-                return answer;
-        if (split_credentials(credentials, &auth)) {
+        if (!access_is_on(a) && !a->copy->is_damaged)
+                return unchecked;
+        if (text.size == 0 || rq_permissions_cover(everybody(a), needed))
+                return answer_of(a, everybody(a), needed);
+        if (!check_cached(a, shown, needed, rq_clock_mono_us(), STAGE_CONFIRMED, &answer)) {
                 http_peer_of(address, &peer);
-                answer = check_new(a, &c, &auth, &peer, needed);
-        } else {
-                answer = answer_of(a, rq_users_everybody(a->users), needed);
+                const client_credentials c = { .shown = shown, .basic = split_credentials(text, &auth) ? &auth : NULL,
+                                        .peer = &peer };
+                answer = check_new(a, c, needed, STAGE_CONFIRMED);
+                explicit_bzero(&auth, sizeof auth);
         }
-        explicit_bzero(&auth, sizeof auth);
-        return answer;
+        return answer.identity != NULL ? answer_of(a, answer.may, needed) : answer;
 }
 
 rq_err access_credentials_of(const access_control *a, const char *user, rq_buf *ret_credentials, rq_buf *problem) {
         return rq_users_credentials(a->users, a->file, user, ret_credentials, problem);
 }
+
+void access_catalog_changed(access_control *a) { logins_forget_wrong(a->logins); }
 
 void access_watch(access_control *a, void (*on_changed)(void *arg)) { a->on_changed = on_changed; }
 
@@ -540,7 +387,8 @@ static void renew_remembered(access_control *a) {
         for (size_t i = 0; owners != NULL && i < count; i++)
                 owners[i] = owner_of(a, rq_users_at(a->users, i));
         access_cache_keep(&a->right, owners, owners != NULL ? count : 0);
-        access_cache_clear(&a->wrong);
+        logins_forget_wrong(a->logins);
+        identities_clear(&a->catalog.identities); /* the file may have taken one of their names */
 }
 
 static rq_err read_users(access_control *a, rq_buf *problem) {
@@ -553,7 +401,7 @@ static rq_err read_users(access_control *a, rq_buf *problem) {
         a->users = users;
         renew_remembered(a);
         if (a->on_changed != NULL)
-                a->on_changed(a->arg);
+                a->on_changed(a->hooks.arg);
         return RQ_OK;
 }
 
@@ -593,20 +441,21 @@ static rq_err open_users(access_control *a) {
         return RQ_OK;
 }
 
-rq_err access_new(rq_loop *loop, const char *file, metrics *counters,
-                  void (*on_checked)(void *arg, uint64_t check, rq_permissions may), void *arg,
-                  access_control **ret_access) {
+rq_err access_new(rq_loop *loop, const char *file, const access_copy *copy, metrics *counters,
+                  const access_hooks *hooks, access_control **ret_access) {
         access_control *a = calloc(1, sizeof *a);
         if (a == NULL)
                 return RQ_ENOMEM;
         a->loop = loop;
         a->file = file;
         a->metrics = counters;
-        a->on_checked = on_checked;
-        a->arg = arg;
-        a->wrong_log = a->slow_log = a->lacks_log = (rq_log_limit) { .interval_ms = 1000, .burst = 5 };
+        a->copy = copy;
+        a->hooks = *hooks;
         rq_random_bytes(&a->key, sizeof a->key);
-        rq_err r = file[0] != '\0' ? open_users(a) : RQ_OK;
+        a->logins = logins_new(loop, &a->key, counters);
+        a->catalog = (catalog_users) { .logins = a->logins, .hooks = *hooks };
+        identities_init(&a->catalog.identities, copy);
+        const rq_err r = a->logins == NULL ? RQ_ENOMEM : file[0] != '\0' ? open_users(a) : RQ_OK;
         if (r < 0) {
                 (void) access_free(a);
                 return r;
@@ -618,9 +467,8 @@ rq_err access_new(rq_loop *loop, const char *file, metrics *counters,
 access_control *access_free(access_control *a) {
         if (a == NULL)
                 return NULL;
-        (void) password_thread_free(a->thread);
-        for (size_t i = 0; i < PASSWORD_JOBS_MAX; i++)
-                free(a->checks[i].stored);
+        (void) logins_free(a->logins);
+        identities_clear(&a->catalog.identities);
         rq_timer_done(&a->look);
         (void) rq_users_free(a->users);
         free(a);

@@ -10,7 +10,8 @@
 typedef struct job {
         rq_list node;
         uint64_t id;
-        bool fits;
+        bool fits;                        /* or: it was hashed */
+        password_hashed *on_hashed;       /* NULL: it is checked */
         size_t hash_bytes, password_size; /* hash with its NUL, then the password */
         char text[];
 } job;
@@ -51,7 +52,9 @@ static void *work(void *arg) {
                         continue;
                 }
                 (void) pthread_mutex_unlock(&t->lock);
-                j->fits = rq_password_fits_hash(j->text, rq_bytes_of(j->text + j->hash_bytes, j->password_size));
+                const rq_bytes password = rq_bytes_of(j->text + j->hash_bytes, j->password_size);
+                j->fits = j->on_hashed != NULL ? rq_password_hash(password, j->text)
+                                               : rq_password_fits_hash(j->text, password);
                 (void) pthread_mutex_lock(&t->lock);
                 rq_list_append(&t->done, &j->node);
                 rq_wake_signal(&t->wake);
@@ -68,11 +71,12 @@ static void on_wake(void *arg) {
                 (void) pthread_mutex_unlock(&t->lock);
                 if (j == NULL)
                         return;
-                uint64_t id = j->id;
-                bool fits = j->fits;
                 t->count--;
+                if (j->on_hashed != NULL)
+                        j->on_hashed(t->arg, j->id, j->fits ? j->text : NULL);
+                else
+                        t->on_checked(t->arg, j->id, j->fits);
                 job_free(j);
-                t->on_checked(t->arg, id, fits);
         }
 }
 
@@ -126,15 +130,16 @@ password_thread *password_thread_free(password_thread *t) {
         return NULL;
 }
 
-rq_err password_thread_check(password_thread *t, uint64_t id, const char *hash, rq_bytes password, bool first) {
-        size_t hash_bytes = strlen(hash) + 1;
+static rq_err submit(password_thread *t, uint64_t id, const char *hash, rq_bytes password, bool first,
+                     password_hashed *on_hashed) {
+        size_t hash_bytes = on_hashed != NULL ? RQ_PASSWORD_HASH_BYTES : strlen(hash) + 1;
         if (t->count >= PASSWORD_JOBS_MAX)
                 return RQ_EFULL;
         job *j = malloc(sizeof *j + hash_bytes + password.size);
         if (j == NULL)
                 return RQ_ENOMEM;
-        *j = (job) { .id = id, .hash_bytes = hash_bytes, .password_size = password.size };
-        memcpy(j->text, hash, hash_bytes);
+        *j = (job) { .id = id, .on_hashed = on_hashed, .hash_bytes = hash_bytes, .password_size = password.size };
+        memcpy(j->text, hash, strlen(hash) + 1);
         if (password.size > 0)
                 memcpy(j->text + hash_bytes, password.data, password.size);
         t->count++;
@@ -143,4 +148,12 @@ rq_err password_thread_check(password_thread *t, uint64_t id, const char *hash, 
         (void) pthread_cond_signal(&t->wanted);
         (void) pthread_mutex_unlock(&t->lock);
         return RQ_OK;
+}
+
+rq_err password_thread_check(password_thread *t, uint64_t id, const char *hash, rq_bytes password, bool first) {
+        return submit(t, id, hash, password, first, NULL);
+}
+
+rq_err password_thread_hash(password_thread *t, uint64_t id, rq_bytes password, password_hashed *on_hashed) {
+        return submit(t, id, "", password, false, on_hashed);
 }

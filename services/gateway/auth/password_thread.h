@@ -1,4 +1,4 @@
-/* Checks hashed passwords on a thread of its own, since one takes up to some 100 ms. At most
+/* Checks or hashes passwords on a thread of its own, since one takes up to some 100 ms. At most
  * PASSWORD_JOBS_MAX passwords wait or are checked. All functions are the loop's. */
 #ifndef RQ_GATEWAY_PASSWORD_THREAD_H
 #define RQ_GATEWAY_PASSWORD_THREAD_H
@@ -24,5 +24,11 @@ password_thread *password_thread_free(password_thread *thread);
 /* first: the job comes before those without this flag. Both texts are copied, and wiped when it is
  * done. Errors: RQ_EFULL, RQ_ENOMEM. */
 rq_err password_thread_check(password_thread *thread, uint64_t job, const char *hash, rq_bytes password, bool first);
+
+/* hash: borrowed; NULL: rq_password_hash() has failed. */
+typedef void password_hashed(void *arg, uint64_t job, const char *hash);
+
+/* Calls on_hashed once, instead of on_checked, with the same arg. Otherwise as above. */
+rq_err password_thread_hash(password_thread *thread, uint64_t job, rq_bytes password, password_hashed *on_hashed);
 
 #endif

@@ -4,14 +4,18 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "cluster/access_refresh.h"
 #include "cluster/database_names.h"
 #include "cluster/idempotency.h"
+#include "cluster/late_lock.h"
 #include "cluster/turn.h"
 #include "compat_0_3.h"
 #include "json/json_seconds.h"
 #include "messages/statement.h"
 #include "record.h"
+#include "request/audit.h"
 #include "request/endpoint.h"
+#include "request/permit.h"
 #include "request/warnings.h"
 
 static const http_head result_head = { .status = 200,
@@ -19,6 +23,7 @@ static const http_head result_head = { .status = 200,
                                        .served_by = true };
 
 enum { COLLECTED_BYTES_MAX = 16 * 1024 * 1024, ANSWER_MARGIN_US = 50 * 1000 };
+enum { STALE_RIGHTS_MAX = 16 }; /* refusals of one request, after which it is not sent again */
 enum { TAIL_BYTES_MAX = 192 + WARNINGS_JSON_BYTES };
 
 static bool is_write(const exchange *ex) { return ex->op->way == WAY_PROPOSE; }
@@ -81,6 +86,14 @@ static void finish_with(exchange *ex, failure_outcome outcome, failure_reason re
         finish_failed(ex, &answer);
 }
 
+static void finish_refused(exchange *ex, const failure_answer *refusal) {
+        ex->op->failed_for = refusal->status == 503 ? FAILED_OTHER : FAILED_INVALID;
+        ex->op->failed_how = FAILED_REFUSED;
+        if (refusal->status == 403)
+                audit_denial(ex, rq_bytes_text(refusal->text));
+        finish_failed(ex, refusal);
+}
+
 /* --- sending ---------------------------------------------------------------- */
 
 static bool store_has_past(const gateway *gw) {
@@ -107,7 +120,7 @@ static bool can_name_database(const exchange *ex) {
 static ipc_link *link_of(const exchange *ex) {
         if ((ex->params.database != 0 || ex->op->of_catalog) && !can_name_database(ex))
                 return NULL;
-        if (ex->params.has_min_epoch && !ex->gw->node.known)
+        if (ex->params.has_min_epoch && ex->gw->node.epoch == 0 && (!ex->gw->node.known || ex->params.min_epoch != 0))
                 return NULL; /* it isn't known yet of which epoch this node is */
         if (restore_wait_holds(ex))
                 return NULL;
@@ -177,6 +190,7 @@ static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .request_mode = ex->op->request_mode,
                 .render = render_of(ex),
                 .more = rq_buf_bytes(&ex->op->more),
+                .rights = permit_rights(ex),
                 .session = rq_bytes_text(ex->op->session),
         };
         return ex->op->of_catalog ? message_send_catalog_change(link, &entry) : message_send_propose(link, &entry);
@@ -197,12 +211,21 @@ static message_wait wait_of(const exchange *ex) {
         const params *p = &ex->params;
         if (ex->op->checks_readiness)
                 return WAIT_READINESS;
+        if (ex->op->reads_users)
+                return WAIT_VISIBLE;
         if (ex->op->is_barrier && knows_databases(ex->gw->store))
                 return WAIT_EVERY_DATABASE;
         const bool is_current = p->as_of_index == 0 && p->as_of_us == 0 && p->branch.size == 0;
         const bool is_query = !is_own(ex) && !ex->op->is_file && !ex->op->needs_committed && is_current;
         return is_query && ex->op->level != READ_STRONG && !(may_be_stale(ex) && p->freshness_strict) ? WAIT_VISIBLE
                                                                                                  : WAIT_COMMITTED;
+}
+
+static bool reads_only(const exchange *ex) {
+        if (ex->op->kind == EXCHANGE_CALL)
+                return !ex->may_write;
+        return ex->op->as_query ||
+               (ex->identity != NULL && !ex->may_write && ex->op->request_mode && !ex->params.has_branch);
 }
 
 static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
@@ -222,9 +245,10 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .database = p->database, .of_catalog = ex->op->of_catalog,
                 .export = ex->op->is_file || ex->op->of_catalog ? rq_buf_bytes(&ex->op->more) : (rq_bytes) {0},
                 .interactive = ex->op->interactive,
-                .reads_only = ex->op->kind == EXCHANGE_CALL ? !ex->may_write : ex->op->as_query,
+                .reads_only = reads_only(ex),
                 .as_query = ex->op->as_query,
                 .hides_answers = !ex->may_read_answers, .user = rq_buf_bytes(&ex->user),
+                .rights = ex->op->has_own_sql ? (rq_bytes) {0} : permit_rights(ex),
                 .as_of_index = p->as_of_index, .as_of_us = p->as_of_us,
                 .branch = p->branch, .branch_step = p->branch_step,
                 .branch_step_budget = ex->gw->config->write_step_budget,
@@ -273,6 +297,34 @@ static void wait_for_link(exchange *ex, uint64_t left_us) {
         rq_list_append(&ex->gw->waiting, &ex->waiting);
 }
 
+static void try_send(exchange *ex);
+
+static void on_users_read(exchange *ex, const failure_answer *refusal) {
+        if (refusal == NULL || (refusal->error == ERROR_TIMEOUT && exchange_time_left_us(ex) > 0))
+                try_send(ex);
+        else
+                finish_refused(ex, refusal);
+}
+
+/* False: it was refused, or waits until this node knows whether it may be sent. */
+static bool is_permitted(exchange *ex, uint64_t now) {
+        failure_answer refusal;
+        if (permit_is_revocable(ex) && !permit_check(ex, now, &refusal)) {
+                finish_refused(ex, &refusal);
+                return false;
+        }
+        if (ex->is_unchecked && is_write(ex) && access_refresh_doubts_off(ex->gw)) {
+                access_refresh(ex, true, on_users_read);
+                return false;
+        }
+        if (ex->rights == NULL)
+                return true;
+        ex->op->trip.rights_index = ex->rights->now.catalog_index;
+        if (ex->identity->is_audited && !ex->op->has_own_sql && !RQ_TAKE(ex->op->trip.was_audited, true))
+                audit_statements(ex, rq_buf_bytes(&ex->op->statements));
+        return true;
+}
+
 static void try_send(exchange *ex) {
         ex->op->error = ERROR_NONE;
         if (is_write(ex) && ((ex->params.database_is_hint && backend_confirms_name(ex)) || turn_wait(ex, try_send)))
@@ -293,6 +345,8 @@ static void try_send(exchange *ex) {
                 return;
         }
 
+        if (!is_permitted(ex, now))
+                return;
         operation_settle_session(ex);
         ex->op->trip.past_consensus = goes_past_consensus(ex);
         if (ex->op->trip.past_consensus)
@@ -332,6 +386,7 @@ void backend_start_internal(exchange *ex, operation_way way, read_level level, c
         ex->op->way = way;
         ex->op->level = level;
         ex->op->kind = EXCHANGE_OWN;
+        ex->op->has_own_sql = true;
         ex->op->done = done;
         ex->op->statements.size = 0;
         ex->op->result.size = 0;
@@ -424,6 +479,18 @@ static void on_no_database(exchange *ex) {
         turn_give_back(ex->gw, ex->params.database, &ex->op->interactive.id);
         turn_look_soon(ex->gw);
         database_confirm(ex, on_name_checked);
+}
+
+/* Nothing was done. The request is checked against the newer catalog, and then denied or sent again. */
+static void on_stale_rights(exchange *ex) {
+        if (ex->identity == NULL || ex->state != EX_SENT || ++ex->op->trip.stale_count > STALE_RIGHTS_MAX) {
+                finish_with(ex, FAILED_REFUSED, FAILED_STALE_RIGHTS, "");
+                return;
+        }
+        ex->op->trip.link_lost = false;
+        begin_anew(ex);
+        turn_look_soon(ex->gw);
+        access_refresh(ex, false, on_users_read);
 }
 
 /* --- results ---------------------------------------------------------------- */
@@ -549,6 +616,12 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                 on_no_database(ex);
                 return;
         }
+        if (result->status.request_error == ERROR_STALE_RIGHTS && ex->op->send == NULL) { /* a load is aborted */
+                on_stale_rights(ex);
+                return;
+        }
+        if (ex->identity != NULL && result->status.error != ERROR_NONE)
+                audit_denied_statement(ex, piece);
         if (idempotency_is_refusal(result->status.request_error)) {
                 ex->op->failed_for = FAILED_TIMEOUT;
                 ex->op->failed_how = FAILED_REFUSED;
@@ -625,9 +698,17 @@ void backend_on_failed(exchange *ex, const failure *f) {
                 on_no_database(ex);
                 return;
         }
+        if (f->reason == FAILED_STALE_RIGHTS && f->outcome == FAILED_REFUSED) {
+                on_stale_rights(ex);
+                return;
+        }
         if (f->reason == FAILED_NEEDS_LOG && !is_own(ex) && ex->op->interactive.step == STEP_NONE &&
             ex->op->request_mode && !is_write(ex) && !ex->op->trip.tried_log && ex->state == EX_SENT) {
                 move_to_log(ex);
+                return;
+        }
+        if (f->reason == FAILED_NEEDS_LOCK && ex->op->interactive.lock == LOCK_OFFERED && ex->state == EX_SENT) {
+                late_lock_take(ex);
                 return;
         }
         failure whole = *f;
@@ -780,6 +861,23 @@ bool backend_end(exchange *ex) {
                 backend_cancel(ex->gw, ex->id);
         finish_with(ex, sent && changes_branch(ex) ? FAILED_UNKNOWN : FAILED_REFUSED, FAILED_ENDED, "");
         return true;
+}
+
+/* The gateway doesn't know which tables a response has, so any loss in its database cuts it. A user's read that has not
+ * begun to respond is left to the store, which compares its rights at the read's position. */
+void backend_recheck(exchange *ex, uint64_t now) {
+        const bool is_under_way = ex->state == EX_STREAMING || (ex->state == EX_SENT && ex->identity == NULL);
+        failure_answer refusal;
+        if (!is_under_way || is_write(ex) || is_private_write(ex))
+                return;
+        if (permit_check(ex, now, &refusal)) {
+                if (ex->rights == NULL || ex->rights->narrowed_index <= ex->op->trip.rights_index)
+                        return;
+                refusal = permit_deny(ex->identity, "a privilege in the database %s that this response needed",
+                                      ex->rights->name.text);
+        }
+        backend_cancel(ex->gw, ex->id);
+        finish_refused(ex, &refusal);
 }
 
 static void on_deadline(exchange *ex) {

@@ -61,6 +61,9 @@ void backend_on_gone(exchange *ex);
 /* An administrator wants its end. false: it goes on, since it may be in the log already, or isn't here. */
 bool backend_end(exchange *ex);
 
+/* Cuts a read's response if its user may no longer have it (request/permit.h). */
+void backend_recheck(exchange *ex, uint64_t now_us);
+
 /* Nobody waits for this result any more. */
 void backend_cancel(gateway *gw, uint64_t request_id);
 

@@ -101,9 +101,11 @@ void catalog_read(exchange *client, const char *name, read_level level, catalog_
 }
 
 static unsigned status_of(error_code error) {
-        if (error == ERROR_NO_DATABASE)
+        if (error == ERROR_NO_DATABASE || error == ERROR_NOT_FOUND)
                 return 404;
-        return error == ERROR_DATABASE_EXISTS || error == ERROR_TOO_MANY_DATABASES ? 409 : 400;
+        const bool conflicts = error == ERROR_DATABASE_EXISTS || error == ERROR_TOO_MANY_DATABASES ||
+                               error == ERROR_CONFLICT || error == ERROR_TRANSACTION_CONFLICT;
+        return conflicts ? 409 : 400;
 }
 
 /* Consensus names the older member in its text. */
@@ -119,7 +121,7 @@ static failure_answer refusal_of(const exchange *ex, unsigned status, rq_bytes t
                 return answer_of(status, waits_for_upgrade(ex) ? ERROR_UPGRADE_PENDING : ex->op->error, text);
         if (result == NULL)
                 return answer_of(504, ERROR_OUTCOME_UNKNOWN,
-                                 rq_bytes_text("the outcome is unknown: GET /databases shows it"));
+                                 rq_bytes_text("the outcome is unknown: GET /databases or /access shows it"));
         return answer_of(status_of(error), error != ERROR_NONE ? error : ERROR_INVALID_REQUEST,
                          rq_bytes_text(result->error));
 }
@@ -147,6 +149,7 @@ void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_c
                 done(client, &busy, NULL);
                 return;
         }
+        exchange_permit_as(ex, client);
         if (client->conn != NULL)
                 http_conn_keep_on_eof(client->conn);
         exchange_hold(client, &for_catalog, HOLD_US);

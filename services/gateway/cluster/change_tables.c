@@ -1,6 +1,7 @@
 #include "cluster/change_tables.h"
 
 #include "cluster/backend.h"
+#include "request/permit.h"
 #include "server/fields.h"
 
 bool change_tables_fit(rq_bytes text) {
@@ -20,6 +21,7 @@ rq_err change_tables_ask(const exchange *ex, ipc_link *store, Rq__ChangesRead qu
                 return RQ_EVERSION;
         question.database = ex->params.database;
         question.branch = borrow(ex->params.branch);
+        question.rights = borrow(permit_rights(ex));
         question.tables = tables;
         for (rq_bytes rest = ex->params.tables; rest.size > 0 && question.n_tables < CHANGE_TABLES_MAX;) {
                 const rq_bytes name = field_take(&rest, ',');

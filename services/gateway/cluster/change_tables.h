@@ -15,8 +15,8 @@ enum {
 
 bool change_tables_fit(rq_bytes text);
 
-/* Sends the question under the exchange's id, for the tables and the branch of its parameters. Errors: RQ_ENOMEM, those
- * of ipc_link_send(). */
+/* Sends the question under the exchange's id, with its rights, for the tables and the branch of its parameters.
+ * Errors: RQ_ENOMEM, those of ipc_link_send(). */
 rq_err change_tables_ask(const exchange *ex, ipc_link *store, Rq__ChangesRead question);
 
 #endif

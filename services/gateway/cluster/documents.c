@@ -66,9 +66,9 @@ void documents_ask(exchange *ex, unsigned whose, void (*then)(exchange *ex)) {
                 ex->op->documents.asked |= DOCUMENT_OF_CONSENSUS;
         of_store.statements = (whose & DOCUMENT_STATEMENTS) != 0;
         of_store.forget = (whose & DOCUMENT_FORGET) != 0;
-        of_store.database = of_store.statements ? ex->params.database : 0;
+        of_store.database = ex->params.database;
         const ipc_link *store = ipc_connector_link(gw->store);
-        const bool understands = of_store.database == 0 ||
+        const bool understands = of_store.database == 0 || !of_store.statements ||
                                  (store != NULL && ipc_link_protocol_minor(store) >= DATABASES_MINOR);
         if ((whose & DOCUMENT_OF_STORE) != 0 && understands &&
             ask(ex, gw->store, rq_bytes_of(packed_of_store, rq__status_get__pack(&of_store, packed_of_store))))

@@ -57,7 +57,7 @@ const char *idempotency_begin(exchange *ex) {
             (deadline_us == 0 || deadline_us > idempotency_clock_us(ex->gw) + KEPT_ANSWER_US + CLOCK_SKEW_US))
                 return "X-Rq-Deadline must be a time in microseconds, at most 24 hours after X-Rq-Clock of /readyz";
         op->key_deadline_us = op->has_deadline ? deadline_us : derive_deadline_us(ex);
-        op->key_use.user = access_key_user(ex->gw->access, ex->conn);
+        op->key_use.user = ex->identity != NULL ? ex->identity->owner : access_key_user(ex->gw->access, ex->conn);
         return NULL;
 }
 

@@ -43,20 +43,22 @@ rq_err join_users_on_check(void *arg, ipc_link *link, const ipc_frame *frame) {
         case ACCESS_DENIED: answer(gw, frame->request_id, RQ__JOIN_CHECKED__VERDICT__DENIED); break;
         case ACCESS_LATER: wait_for_access(gw, frame->request_id, read_replica, a.check); break;
         case ACCESS_SLOWED: answer(gw, frame->request_id, RQ__JOIN_CHECKED__VERDICT__SLOWED); break;
+        case ACCESS_UNAVAILABLE:
         case ACCESS_BUSY: answer(gw, frame->request_id, RQ__JOIN_CHECKED__VERDICT__BUSY); break;
         }
         return RQ_OK;
 }
 
-void join_users_on_access(gateway *gw, uint64_t check, rq_permissions may) {
+void join_users_on_access(gateway *gw, uint64_t check, access_stage stage, rq_permissions may) {
         for (size_t i = 0; i < GATEWAY_JOINS_MAX; i++) {
                 const gateway_join j = gw->joins[i];
                 if (j.check != check)
                         continue;
                 gw->joins[i].check = 0;
                 answer(gw, j.request_id,
-                       access_may_join(may, j.read_replica) ? RQ__JOIN_CHECKED__VERDICT__GRANTED
-                                                            : RQ__JOIN_CHECKED__VERDICT__DENIED);
+                       stage != STAGE_DECIDED                 ? RQ__JOIN_CHECKED__VERDICT__BUSY /* it asks again */
+                       : access_may_join(may, j.read_replica) ? RQ__JOIN_CHECKED__VERDICT__GRANTED
+                                                              : RQ__JOIN_CHECKED__VERDICT__DENIED);
         }
 }
 
@@ -68,7 +70,7 @@ void join_users_on_link_down(gateway *gw) {
 void join_users_tell(gateway *gw) {
         RQ_CLEANUP(rq_buf_done) rq_buf credentials = {0}, problem = {0};
         ipc_link *link = ipc_connector_link(gw->consensus);
-        if (gw->config->join_as[0] == '\0' || !access_is_on(gw->access) || link == NULL ||
+        if (gw->config->join_as[0] == '\0' || !access_has_file(gw->access) || link == NULL ||
             ipc_link_protocol_minor(link) < JOIN_MINOR)
                 return;
         rq_err r = access_credentials_of(gw->access, gw->config->join_as, &credentials, &problem);

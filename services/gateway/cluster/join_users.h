@@ -7,7 +7,7 @@
 #include "state/gateway.h"
 
 rq_err join_users_on_check(void *arg, ipc_link *link, const ipc_frame *frame); /* IPC_JOIN_CHECK; arg: the gateway */
-void join_users_on_access(gateway *gw, uint64_t check, rq_permissions may);
+void join_users_on_access(gateway *gw, uint64_t check, access_stage stage, rq_permissions may);
 void join_users_on_link_down(gateway *gw);
 void join_users_tell(gateway *gw); /* tells consensus; to be called when it is there, and when the users have changed */
 

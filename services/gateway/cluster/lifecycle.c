@@ -59,6 +59,10 @@ static Rq__CatalogChange ordered_change(job *j) {
         change.foreign_keys = j->order.foreign_keys;
         change.size_limit = j->order.size_limit;
         change.key = j->key;
+        if (j->order.owner != NULL) {
+                change.access = &j->order.owner->change;
+                change.access->key = j->key;
+        }
         return change;
 }
 
@@ -268,6 +272,7 @@ static void on_free(exchange *ex) {
                 const Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PURGE, j->staged);
                 catalog_change_detached(ex->gw, &change);
         }
+        (void) access_order_free(j->order.owner);
         free(j);
 }
 
@@ -280,6 +285,7 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
         const rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
         job *j = malloc(sizeof *j);
         if (j == NULL) {
+                (void) access_order_free(order->owner);
                 api_refuse_busy(ex);
                 return;
         }
@@ -297,6 +303,8 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
         else
                 propose(ex);
 }
+
+const access_order *lifecycle_owner(exchange *ex) { return job_of(ex)->order.owner; }
 
 void lifecycle_gone(exchange *ex) {
         if (((const own_state *) exchange_own(ex))->load.load != NULL)

@@ -2,6 +2,7 @@
 #ifndef RQ_GATEWAY_LIFECYCLE_H
 #define RQ_GATEWAY_LIFECYCLE_H
 
+#include "cluster/access_order.h"
 #include "cluster/catalog_requests.h"
 
 typedef struct lifecycle_order {
@@ -11,11 +12,15 @@ typedef struct lifecycle_order {
         bool has_size_limit;            /* otherwise a fork has that of its source */
         uint64_t size_limit, number;    /* as in CatalogChange */
         uint64_t as_of_index, as_of_us; /* of a fork; both 0: the current state */
+        access_order *owner;            /* of CREATE: applied in the same entry, or NULL. lifecycle_start() takes it */
 } lifecycle_order;
 
 /* Takes exchange_own() and ex->on_free. The request's Idempotency-Key applies. done responds to the client, except that
  * a load which fails within a fork of a past state does so itself. */
 void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_done *done);
+
+/* For done: lifecycle_order.owner, borrowed. */
+const access_order *lifecycle_owner(exchange *ex);
 
 /* For endpoint_functions.gone. */
 void lifecycle_gone(exchange *ex);

@@ -16,6 +16,7 @@
 #include "record.h"
 #include "request/answers.h"
 #include "cluster/idempotency.h"
+#include "request/permit.h"
 #include "request/warnings.h"
 #include "state/gateway.h"
 
@@ -190,6 +191,7 @@ static rq_err send_chunk(exchange *chunk, ipc_link *link, uint64_t timeout_us) {
         if (!l->aborting) {
                 message.data = rq_buf_bytes(&l->flying);
                 message.chunk.last = l->last_sent;
+                message.chunk.principal = permit_rights(chunk);
                 if (l->number == 0 || l->last_sent)
                         message.chunk.key = rq_buf_bytes(&l->key);
                 if (l->gw->node.feature_level >= SQL_RULES_0_4) /* older members cannot decode such a chunk */
@@ -211,6 +213,8 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         if (ex == NULL)
                 return RQ_ENOMEM;
         ex->params.database = l->database;
+        if (!l->aborting && l->client != NULL)
+                exchange_permit_as(ex, l->client);
         ex->op->send = send_chunk;
         ex->on_free = on_piece_free;
         set_load(ex, l);

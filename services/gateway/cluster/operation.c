@@ -73,7 +73,7 @@ void operation_settle_session(exchange *ex) {
                 now.database = ex->params.database;
                 session_notes_write(&now, ex->op->session);
         }
-        if (node->known && now.epoch != node->epoch) {
+        if (node->epoch != 0 && now.epoch != node->epoch) {
                 if (now.epoch != 0) /* what it has written last may have been lost, and its ids be others' */
                         now.unknown = SESSION_LOST_ALL;
                 now.epoch = node->epoch;

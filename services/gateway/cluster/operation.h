@@ -38,6 +38,9 @@ typedef struct operation_trip {
         bool proposed_here;     /* it was proposed while this node led: the write is in this node's log, or nowhere */
         bool store_lost;        /* the link to the store broke since the request was sent */
         bool tried_log;         /* by its first words the request was a read, but it had to be proposed */
+        bool was_audited;
+        uint8_t stale_count;    /* how often the store has refused its rights as stale */
+        uint64_t rights_index;  /* the catalog index of the rights that it was sent with */
         uint64_t credit_due;    /* bytes that were passed on and not given back to the store yet */
 } operation_trip;
 
@@ -61,6 +64,8 @@ struct operation {
         bool checks_readiness;  /* its read is the check of /readyz */
         bool is_barrier;        /* its read follows the results of all earlier writes, of any database */
         bool of_catalog;        /* `more` is a CatalogQuery or a CatalogChange (catalog_requests.h) */
+        bool reads_users;       /* that query is for the access catalog (access_refresh.h) */
+        bool has_own_sql;       /* its statements are the gateway's, so the client's rights don't restrict them */
         key_use key_use;        /* of its Idempotency-Key (idempotency.h) */
         uint64_t key_deadline_us; /* cluster time after which it writes nothing under that key; 0: it has no key */
         uint16_t attempt;       /* X-Rq-Attempt; 0: none */
@@ -92,11 +97,12 @@ struct operation {
         uint64_t done_index;    /* index of the entry, as far as it is known; for a client, the highest of its calls */
         result_status done_status; /* for done: of a whole result; else zeros */
         bool result_cut;        /* `result` is only the beginning */
+        bool has_ended;         /* set by `done`: its transaction has ended, so this write is no longer under way */
 
         /* Private to the cluster client. */
         operation_trip trip;
         documents documents;
-        void (*on_resolved)(exchange *ex, const failure_answer *refusal); /* database_names.h */
+        void (*on_resolved)(exchange *ex, const failure_answer *refusal); /* database_names.h, access_refresh.h */
         uint32_t flushes_left;    /* queues that queue_flush_before() still waits for */
         uint64_t leader_until_us; /* monotonic: until when a leader is or was waited for; 0: it wasn't yet */
 

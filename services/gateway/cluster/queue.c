@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/duration.h"
+#include "cluster/access_refresh.h"
 #include "cluster/backend.h"
 #include "cluster/catalog_requests.h"
 #include "cluster/leader_wait.h"
@@ -18,6 +19,8 @@
 #include "messages/statement.h"
 #include "request/answers.h"
 #include "cluster/idempotency.h"
+#include "request/audit.h"
+#include "request/permit.h"
 #include "request/warnings.h"
 #include "size_limit.h"
 #include "state/gateway.h"
@@ -67,12 +70,27 @@ static rq_err state_init(queue_state *q, gateway *gw, uint64_t database) {
         return rq_timer_init(&q->timer, gw->loop, on_timer, q);
 }
 
+/* Ends a write's references to its user. */
+static void release_user(queued_write *w) {
+        if (w->identity == NULL)
+                return;
+        w->rights->holders--;
+        w->identity = identity_unref(w->identity);
+}
+
+static void release_users(const rq_list *list) {
+        for (rq_list *at = list->next; at != list; at = at->next)
+                release_user(RQ_LIST_ENTRY(at, queued_write, node));
+}
+
 static void state_done(queue_state *q) {
         write_queues *all = q->gw->queues;
         if (q->writes.next_sequence - 1 > all->last_sequence)
                 all->last_sequence = q->writes.next_sequence - 1;
         if (q->batch != NULL)
                 exchange_free(RQ_TAKE(q->batch, NULL));
+        release_users(&q->writes.waiting);
+        release_users(&q->writes.in_flight);
         write_queue_done(&q->writes);
         rq_timer_done(&q->timer);
         rq_list_remove(&q->node);
@@ -273,6 +291,8 @@ static void count_end(gateway *gw, const queued_write *w, batch_end_kind kind, w
                 log_failure(gw, w->sequence, error);
         else
                 gw->metrics.http.queued_executions_ok++;
+        if (w->identity != NULL && rq_bytes_equal(error.code, rq_bytes_text("\"SQLITE_AUTH\"")))
+                audit_denial_of(gw, w->identity, NULL, error.text);
 }
 
 /* Ends the writes of a batch that has ended. Behind a result that can't be read none can be read:
@@ -300,6 +320,7 @@ static void end_writes(queue_state *q, const batch_end *how) {
                 }
                 if (waiter != NULL)
                         tell_waiter(waiter, w, mark ? &done : &end, error);
+                release_user(w);
                 write_queue_free_write(w);
         }
         if (lost_count > 0)
@@ -358,6 +379,17 @@ static void try_again_in_doubt(queue_state *q) {
         try_again(q, false);
 }
 
+/* Ends a write that is not in a batch. */
+static void cancel(queue_state *q, queued_write *w, const batch_end *end) {
+        exchange *waiter = waiter_of(q->gw, w);
+        if (w->statement_count > 0)
+                count_end(q->gw, w, BATCH_REFUSED, (write_error) {0});
+        if (waiter != NULL)
+                tell_waiter(waiter, w, end, (write_error) {0});
+        release_user(w);
+        write_queue_cancel(&q->writes, w);
+}
+
 /* A dropped database can be restored, so acknowledged writes are kept. Clients that still wait are refused. */
 static void keep_for_undrop(queue_state *q) {
         batch_end end = { .kind = BATCH_REFUSED, .status = 404, .error = ERROR_NO_DATABASE,
@@ -367,14 +399,33 @@ static void keep_for_undrop(queue_state *q) {
         q->not_before_us = rq_clock_mono_us() + DROPPED_PAUSE_US;
         for (rq_list *at = q->writes.waiting.next, *next; at != &q->writes.waiting; at = next) {
                 queued_write *w = RQ_LIST_ENTRY(at, queued_write, node);
-                exchange *waiter = waiter_of(q->gw, w);
                 next = at->next;
-                if (waiter == NULL)
+                if (waiter_of(q->gw, w) != NULL)
+                        cancel(q, w, &end);
+        }
+}
+
+/* No write succeeds after its credentials are revoked, even if it was acknowledged. One whose token has only expired
+ * since still runs. */
+static void cancel_revoked(queue_state *q) {
+        const access_copy *copy = &q->gw->access_copy;
+        const batch_end end = { .kind = BATCH_REFUSED, .status = 401, .error = ERROR_UNAUTHORIZED,
+                                .why = "the queued write's credentials are no longer accepted" };
+        char text[128];
+        if (q->checked_index == copy->announced_index && q->checked_generation == copy->generation)
+                return;
+        q->checked_index = copy->announced_index;
+        q->checked_generation = copy->generation;
+        for (rq_list *at = q->writes.waiting.next, *next; at != &q->writes.waiting; at = next) {
+                queued_write *w = RQ_LIST_ENTRY(at, queued_write, node);
+                next = at->next;
+                if (w->identity != NULL ? !access_copy_is_off(copy) && identity_check(w->identity) != IDENTITY_REVOKED
+                                        : !w->is_unchecked || !copy->is_enabled)
                         continue;
-                if (w->statement_count > 0)
-                        count_end(q->gw, w, BATCH_REFUSED, (write_error) {0});
-                tell_waiter(waiter, w, &end, (write_error) {0});
-                write_queue_cancel(&q->writes, w);
+                (void) snprintf(text, sizeof text, "Queued write %llu is refused: its credentials were revoked",
+                                (unsigned long long) w->sequence);
+                gateway_log_error(q->gw, text);
+                cancel(q, w, &end);
         }
 }
 
@@ -434,7 +485,11 @@ static rq_err fill_batch(const queue_state *q, exchange *ex) {
                 if (w->statement_count == 0)
                         continue;
                 const message_key key = { .key = rq_buf_bytes(&w->key), .keep_s = w->keep_s, .use = w->use };
-                r = message_put_group(&ex->op->more, w->statement_count, w->transaction, &key);
+                ex->is_unchecked |= w->is_unchecked;
+                if (w->identity != NULL && (r = identity_update_rights(w->identity, w->rights)) < 0)
+                        break;
+                r = message_put_group(&ex->op->more, w->statement_count, w->transaction, &key,
+                                      w->identity != NULL ? rq_buf_bytes(&w->rights->encoded) : (rq_bytes) {0});
                 if (r >= 0)
                         r = rq_buf_append_bytes(&ex->op->statements, rq_buf_bytes(&w->statements));
         }
@@ -443,6 +498,12 @@ static rq_err fill_batch(const queue_state *q, exchange *ex) {
 
 static void send_batch(queue_state *q) {
         gateway *gw = q->gw;
+        cancel_revoked(q);
+        if (write_queue_empty(&q->writes)) {
+                if (gw->queues->on_progress != NULL)
+                        gw->queues->on_progress(gw);
+                return;
+        }
         (void) write_queue_take(&q->writes);
         exchange *ex = exchange_open_internal(gw, QUEUE_BATCH_WAIT_S * UINT64_C(1000000));
         if (ex == NULL) {
@@ -482,6 +543,11 @@ static rq_err admit(queue_state *q, exchange *ex) {
                                    "Idempotency-Key, nothing was done");
                 return RQ_OK;
         }
+        failure_answer refusal; /* it may have been parked */
+        if (permit_is_revocable(ex) && !permit_check(ex, rq_clock_mono_us(), &refusal)) {
+                api_refuse_failed(ex, &refusal);
+                return RQ_OK;
+        }
         bool transaction = ex->params.transaction || gw->config->queue_tx;
         rq_err r = write_queue_add(&q->writes, &ex->op->statements, ex->op->statement_count, transaction,
                                    rq_clock_mono_us(), &w);
@@ -490,6 +556,14 @@ static rq_err admit(queue_state *q, exchange *ex) {
         w->key = RQ_TAKE(ex->op->more, (rq_buf) {0});
         w->keep_s = w->key.size > 0 ? params_key_seconds(&ex->params) : 0;
         w->use = ex->op->key_use;
+        w->is_unchecked = ex->is_unchecked && access_refresh_doubts_off(gw);
+        if (ex->identity != NULL) {
+                w->identity = identity_ref(ex->identity);
+                w->rights = ex->rights;
+                w->rights->holders++;
+                if (ex->identity->is_audited)
+                        audit_statements(ex, rq_buf_bytes(&w->statements));
+        }
         gw->metrics.queue.objects_rx += ex->op->statement_count > 0; /* a mark is none */
         gw->metrics.http.queued_executions_num_stmts_rx += ex->op->statement_count;
         if (!ex->params.wait) {
@@ -568,6 +642,13 @@ static bool may_grow(rq_bytes statements) {
 
 void queue_accept(exchange *ex) {
         gateway *gw = ex->gw;
+        if (ex->identity != NULL && !ex->may_write) {
+                const failure_answer refusal = permit_deny(ex->identity, "a privilege to write in the database %s",
+                                                           ex->rights->name.text);
+                audit_denial(ex, rq_bytes_text(refusal.text));
+                api_refuse_failed(ex, &refusal);
+                return;
+        }
         if (ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements))) {
                 api_refuse(ex, 507, ERROR_DATABASE_FULL,
                            "nothing was done: the database is larger than its size limit: delete rows, drop tables, "

@@ -21,6 +21,7 @@ typedef struct queue_state {
         exchange *batch;              /* the batch on its way; NULL: there is none */
         rq_list parked;               /* exchanges that wait for room, or for a leader */
         uint64_t not_before_us;       /* the last batch was refused: nothing is sent sooner */
+        uint64_t checked_index, checked_generation; /* of the access catalog, when the writes were last checked */
 } queue_state;
 
 typedef struct write_queues {

@@ -10,6 +10,8 @@ enum {
         ANSWER_MS = 1000,         /* so long the desk has for a word, while no turn is on */
         ALONE_MS  = 5000,         /* where it hasn't answered, or can't help, it isn't asked again sooner */
         SHARED_PART = 50,         /* of a turn's longest time: so long further transactions begin in it */
+        BRIEF_PART = 5,           /* likewise: the longest time of a brief lock */
+        BRIEF_PAUSE_FACTOR = 10,
         SILENT_TICKS_MIN = 5,
         IDLE_S = 60,              /* then a named database's lock is freed, and its desk forgets who is silent */
 };
@@ -57,7 +59,8 @@ static void start_ticking(gateway *gw) {
 bool turn_writes_are_under_way(const gateway *gw, uint64_t database) {
         const exchange *ex;
         for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
-                if (ex->state == EX_SENT && ex->op->way == WAY_PROPOSE && ex->params.database == database)
+                if (ex->state == EX_SENT && ex->op->way == WAY_PROPOSE && !ex->op->has_ended &&
+                    ex->params.database == database)
                         return true;
         return false;
 }
@@ -117,6 +120,7 @@ static void on_no_answer(void *arg) {
 
 static void look(void *arg);
 static void on_tick(void *arg);
+static void on_brief_late(void *arg);
 
 /* --- the locks ------------------------------------------------------------------------- */
 
@@ -129,6 +133,8 @@ static rq_err lock_init(write_turn *t, gateway *gw, uint64_t database) {
         rq_err r = rq_timer_init(&t->timer, gw->loop, on_late, t);
         if (r >= 0)
                 r = rq_timer_init(&t->patience, gw->loop, on_no_answer, t);
+        if (r >= 0)
+                r = rq_timer_init(&t->brief_timer, gw->loop, on_brief_late, t);
         return r < 0 ? r : turn_desk_init(&t->desk, gw, database, &gw->turns->last_number);
 }
 
@@ -140,6 +146,7 @@ static void lock_done(write_turn *t) {
         rq_list_remove(&t->node);
         rq_timer_done(&t->timer);
         rq_timer_done(&t->patience);
+        rq_timer_done(&t->brief_timer);
         turn_desk_done(&t->desk);
         if (t->database == DEFAULT_DATABASE)
                 return;
@@ -196,7 +203,7 @@ static void take(write_turn *t, const rq_uuid *transaction) {
 static exchange *next_transaction(const write_turn *t) {
         for (rq_list *node = t->waiting.next; node != &t->waiting; node = node->next) {
                 exchange *ex = RQ_LIST_ENTRY(node, exchange, waiting);
-                if (ex->op->interactive.step == STEP_BEGIN)
+                if (ex->op->interactive.step == STEP_BEGIN || ex->op->interactive.step == STEP_RUN)
                         return ex;
         }
         return NULL;
@@ -286,6 +293,38 @@ void turn_give_back(gateway *gw, uint64_t database, const rq_uuid *transaction) 
         write_turn *t = find(gw, database);
         if (t != NULL)
                 give_back(t, transaction);
+}
+
+static bool holds(const write_turn *t, const rq_uuid *transaction) {
+        return t != NULL && t->granted && rq_uuid_equal(&t->holder, transaction);
+}
+
+bool turn_is_held_by(const exchange *ex) { return holds(find(ex->gw, ex->params.database), &ex->op->interactive.id); }
+
+static uint64_t brief_us(const gateway *gw) { return gw->config->turn_us / BRIEF_PART; }
+
+static void on_brief_late(void *arg) {
+        write_turn *t = arg;
+        const rq_uuid holder = t->brief_holder;
+        if (!holds(t, &holder))
+                return;
+        t->gw->metrics.gateway.turns_timed_out++;
+        t->brief_after_us = rq_clock_mono_us() + BRIEF_PAUSE_FACTOR * brief_us(t->gw);
+        give_back(t, &holder);
+}
+
+uint64_t turn_make_brief(const exchange *ex) {
+        write_turn *t = find(ex->gw, ex->params.database);
+        if (holds(t, &ex->op->interactive.id)) {
+                t->brief_holder = t->holder;
+                rq_timer_set(&t->brief_timer, brief_us(ex->gw));
+        }
+        return brief_us(ex->gw);
+}
+
+bool turn_allows_brief(const exchange *ex) {
+        const write_turn *t = find(ex->gw, ex->params.database);
+        return t == NULL || rq_clock_mono_us() >= t->brief_after_us;
 }
 
 /* Without its store this node can finish neither a transaction nor a write, so the others must not wait for it. */

@@ -38,6 +38,9 @@ typedef struct write_turn {
         bool owes_ready;   /* the desk waits to hear that no write is on its way from here */
         uint64_t desk_member; /* the member that has the desk; 0: it has sent nothing in this term */
         rq_timer timer;
+        rq_uuid brief_holder;    /* the transaction that last took the lock briefly */
+        rq_timer brief_timer;
+        uint64_t brief_after_us; /* nobody takes it briefly before */
         rq_list waiting;   /* exchanges that wait: writes, and transactions that want a turn */
         rq_uuid asked;     /* the transaction that the desk was asked about; zero: none */
         rq_timer patience; /* for its answer */
@@ -70,6 +73,13 @@ bool turn_take(exchange *ex, void (*again)(exchange *ex));
 bool turn_wait(exchange *ex, void (*again)(exchange *ex));
 
 bool turn_is_taken(const gateway *gw, uint64_t database);
+bool turn_is_held_by(const exchange *ex); /* by its transaction */
+
+/* For a transaction whose client has not asked for the lock (late_lock.h). After turn_take(), this limits it to a fifth
+ * of -transaction-turn-timeout, and returns that time. If a transaction exceeds it, no brief lock is allowed for ten
+ * times as long, so that slow clients can't hold up all writes. */
+uint64_t turn_make_brief(const exchange *ex);
+bool turn_allows_brief(const exchange *ex);
 
 /* Ends the turn of this transaction, if it has it, or wants it. */
 void turn_give_back(gateway *gw, uint64_t database, const rq_uuid *transaction);

@@ -23,6 +23,7 @@ typedef enum turn_word {
         /* Since version 0.4. Older gateways ignore them. */
         TURN_PROBE   = 8, /* from the leader's gateway to all, every TURN_TICK_MS while the lock is in use */
         TURN_ALIVE   = 9, /* the reply */
+        /* 10 and 11 belong to roll_call.c. */
 } turn_word;
 
 /* The word, the transaction and, unless it is 0, the number of the database whose lock it is about. */

@@ -2,9 +2,9 @@
 import { h, fill } from "./base/dom.js";
 import { checkDatabaseName, databaseName } from "./base/database.js";
 import { ApiError, json } from "./base/api.js";
-import { databaseSelector, rememberForLogin, resumeAfterLogin } from "./base/database_selector.js";
+import { databaseSelector, openGrantedDatabase, rememberForLogin, resumeAfterLogin } from "./base/database_selector.js";
 import { poll } from "./base/poll.js";
-import { may, openSession, session } from "./base/session.js";
+import { grantedDatabases, may, openSession, session } from "./base/session.js";
 import { sqlPage } from "./sql/page.js";
 import { dataPage } from "./data/page.js";
 import { schemaPage } from "./schema/page.js";
@@ -12,6 +12,7 @@ import { clusterPage } from "./cluster/page.js";
 import { showAlarms } from "./cluster/alarms.js";
 import { activityPage } from "./activity/page.js";
 import { transferPage } from "./transfer/page.js";
+import { accessPage } from "./access/page.js";
 
 /**
  * needs: the permission that the user lacks for it; "": none. address: what stands behind the name of the page and a slash.
@@ -20,7 +21,7 @@ import { transferPage } from "./transfer/page.js";
  */
 
 /** @type {PageKind[]} */
-const KINDS = [dataPage, sqlPage, schemaPage, clusterPage, activityPage, transferPage];
+const KINDS = [dataPage, sqlPage, schemaPage, clusterPage, activityPage, transferPage, accessPage];
 const STATE_MS = 3000;
 
 /** @type {Map<string, Page>} */
@@ -29,7 +30,9 @@ let leaving = new AbortController();
 
 /** @param {string} permission */
 function refused(permission) {
-  const takes = h("p", {}, "This page requires the ", h("code", {}, permission), " permission.");
+  const needsGrant = grantedDatabases() !== null && ["query", "load"].includes(permission);
+  const takes = needsGrant ? h("p", {}, `This page requires ${permission === "load" ? "the load or backup privilege" : "a grant"} on the database ${databaseName || "default"}.`)
+    : h("p", {}, "This page requires the ", h("code", {}, permission), " permission.");
   return session.user ? h("div.empty", {}, h("h2", {}, `Permission denied for ${session.user}`), takes)
     : h("div.empty", {}, h("h2", {}, "Login required"), takes, h("p", {}, h("a.button", { href: "login", onclick: rememberForLogin }, "Log in")));
 }
@@ -81,10 +84,12 @@ async function start() {
   if (resumeAfterLogin()) return;
   checkDatabaseName();
   await openSession();
+  if (openGrantedDatabase()) return;
+  const offered = KINDS.filter((k) => !session.user || k.needs() === ""); // the others invite an anonymous user to log in
   fill(document.body,
     h("a.skip", { href: "#main", onclick: (/** @type {Event} */ e) => { e.preventDefault(); document.querySelector("main")?.focus(); } }, "Skip to content"),
     h("header", {}, h("div.node", {}, h("h1", {}, session.node), may("status") ? state : null), databaseSelector(),
-      h("nav", { "aria-label": "Pages" }, KINDS.map((k) => h(`a${k.needs() ? ".closed" : ""}`, { href: `#${k.name}` }, k.title))),
+      h("nav", { "aria-label": "Pages" }, offered.map((k) => h(`a${k.needs() ? ".closed" : ""}`, { href: `#${k.name}` }, k.title))),
       h("div.user", {}, session.user ? h("span", {}, session.user) : session.users ? h("a", { href: "login", onclick: rememberForLogin }, "Log in") : null,
         h("span.quiet", {}, `rq ${session.version}`))),
     notice,

@@ -14,15 +14,25 @@ static size_t scheme_size(rq_bytes header) {
         return 0;
 }
 
-bool basic_auth_parse(rq_bytes header, basic_auth *ret_auth) {
-        size_t size = scheme_size(header);
-        if (size == 0)
-                return false;
+static rq_bytes value_after(rq_bytes header, size_t size) {
         header = rq_bytes_of(header.data + size, header.size - size);
         while (header.size > 0 && header.data[0] == ' ')
                 header = rq_bytes_of(header.data + 1, header.size - 1);
         while (header.size > 0 && header.data[header.size - 1] == ' ')
                 header.size--;
+        return header;
+}
+
+rq_bytes basic_auth_bearer_token(rq_bytes header) {
+        const size_t size = scheme_size(header);
+        return size == strlen("Bearer ") ? value_after(header, size) : (rq_bytes) {0};
+}
+
+bool basic_auth_parse(rq_bytes header, basic_auth *ret_auth) {
+        size_t size = scheme_size(header);
+        if (size == 0)
+                return false;
+        header = value_after(header, size);
         if (!base64_decode(header, ret_auth->text, sizeof ret_auth->text, &size))
                 return false;
         const uint8_t *colon = memchr(ret_auth->text, ':', size);

@@ -19,4 +19,7 @@ typedef struct basic_auth {
 /* False: there are no credentials, or none that can be understood. Wipe *ret_auth after use. */
 bool basic_auth_parse(rq_bytes header, basic_auth *ret_auth);
 
+/* What follows "Bearer"; empty: the header has another scheme. */
+rq_bytes basic_auth_bearer_token(rq_bytes header);
+
 #endif

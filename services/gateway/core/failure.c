@@ -38,6 +38,8 @@ static wording refused(const failure *f) {
                                    WITH_DETAIL };
         case FAILED_INVALID:
                 return (wording) { 400, ERROR_INVALID_REQUEST, 0, "invalid request", WITH_DETAIL };
+        case FAILED_DENIED:
+                return (wording) { 403, ERROR_SQLITE_AUTH, 0, "", WITH_DETAIL };
         case FAILED_NO_TRANSACTION:
                 return (wording) { 404, ERROR_NO_TRANSACTION, 0, "no such transaction", WITH_DETAIL };
         case FAILED_NOT_FOUND:
@@ -57,7 +59,11 @@ static wording refused(const failure *f) {
         case FAILED_STORE_FAILED:
                 return (wording) { 503, ERROR_UNAVAILABLE, 1,
                                    "a service of this node is not available, nothing was done", LOGGED };
+        case FAILED_STALE_RIGHTS:
+                return (wording) { 503, ERROR_UNAVAILABLE, 1,
+                                   "the user's rights have changed, nothing was done, try again", ALONE };
         case FAILED_OTHER:
+        case FAILED_NEEDS_LOCK:
         case FAILED_NEEDS_LOG:
                 break;
         }
@@ -112,6 +118,8 @@ unsigned failure_place(failure_outcome outcome, failure_reason reason) {
         if (outcome == FAILED_UNKNOWN || outcome == FAILED_COMMITTED)
                 return 12;
         switch (reason) {
+        case FAILED_STALE_RIGHTS:
+        case FAILED_NEEDS_LOCK:
         case FAILED_OTHER: return 0;
         case FAILED_NO_LEADER:
         case FAILED_NOT_LEADER: return 1;
@@ -124,6 +132,7 @@ unsigned failure_place(failure_outcome outcome, failure_reason reason) {
         case FAILED_NOT_FOUND:
         case FAILED_GONE:
         case FAILED_NO_DATABASE:
+        case FAILED_DENIED:
         case FAILED_INVALID: return 7;
         case FAILED_NEEDS_LOG: return 8;
         case FAILED_STORE_FAILED: return 9;

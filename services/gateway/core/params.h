@@ -33,6 +33,7 @@ typedef struct params {
         bool has_min_epoch;                  /* it was min_index=EPOCH.INDEX, as token tells it */
         bool database_is_hint;               /* the number is from the cache, and nothing depends on it yet */
         uint32_t base_bytes;                 /* the part of the request's target up to the end of the base URL */
+        uint32_t path_bytes;                 /* the same up to the end of the path, which was decoded in place */
         rq_bytes unknown[PARAMS_UNKNOWN_MAX]; /* the first keys that are not known */
         size_t unknown_count;
         const char *repeated;                /* a parameter that has different values; NULL: none */

@@ -10,7 +10,23 @@
 #include "server/http_method.h"
 #include "users/permissions.h"
 
-#define ROUTE_OPEN (UINT32_C(1) << 31) /* everybody may ask */
+#define ROUTE_OPEN     (UINT32_C(1) << 31) /* everybody may ask */
+#define ROUTE_ANY_USER (UINT32_C(1) << 30) /* a permission that every user has, "*" too */
+#define ROUTE_NAMED    (UINT32_C(1) << 29) /* one that every user of the file has, except "*" */
+
+typedef enum rule_kind {
+        RULE_NOBODY,
+        RULE_ANYBODY,
+        RULE_CLUSTER,         /* the permissions */
+        RULE_DATABASE,        /* the permissions, some grant in the database, and the privileges on all of it */
+} rule_kind;
+
+/* What a user of the access catalog needs. The store checks statements against its rights. */
+typedef struct route_rule {
+        uint8_t kind;
+        uint16_t privileges;  /* proto/rights.h */
+        rq_permissions permissions;
+} route_rule;
 
 typedef enum route_match { MATCH_EXACT, MATCH_PREFIX } route_match;
 
@@ -18,7 +34,8 @@ typedef struct route {
         const char *path;
         route_match match;
         unsigned methods;     /* allowed */
-        rq_permissions needs; /* all of these permissions, or ROUTE_OPEN; 0: nobody may ask */
+        rq_permissions needs; /* of a user of the -auth file: all of these, or ROUTE_OPEN; 0: nobody may ask */
+        route_rule rule;
 } route;
 
 /* path: percent-decoded. */

@@ -30,6 +30,9 @@ typedef struct queued_write {
         uint32_t statement_count; /* 0: it is a mark; whoever waits for it waits for all writes before it */
         bool transaction;
         bool in_doubt;           /* the caller's: an earlier attempt may have been committed */
+        bool is_unchecked;       /* the caller's, like the two that follow */
+        struct identity *identity;
+        struct database_rights *rights;
         uint64_t waiter;         /* the caller's id for the request that waits; 0: none does */
 } queued_write;
 

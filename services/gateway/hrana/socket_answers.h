@@ -14,7 +14,8 @@ typedef struct hrana_socket {
         rq_list streams;
         uint32_t stream_count, waiting;
         hrana_texts texts;       /* that the client stored, for all its streams */
-        uint64_t check;          /* of the password of its hello; 0: none */
+        uint64_t check;          /* that its hello waits for; 0: none */
+        rq_buf token;            /* of that hello */
         rq_hash128 shown;        /* the token of its hello */
         rq_hash128 owner;        /* whose that is: access_token_identity() */
         bool greeted;

@@ -14,6 +14,7 @@ typedef struct kept_stream {
         rq_list kept;
         rq_uuid name;
         uint64_t since_us;
+        uint64_t owner;          /* identity.owner; 0: no user of the catalog */
         hrana_stream stream;
 } kept_stream;
 
@@ -29,11 +30,8 @@ hrana_streams *hrana_streams_new(void) {
         return streams;
 }
 
-static uint64_t place_of(const rq_uuid *name) {
-        uint64_t place;
-        memcpy(&place, name->bytes, sizeof place);
-        return place;
-}
+/* Both halves count: session_id_for() changes only the second. */
+static uint64_t place_of(const rq_uuid *name) { return rq_get_u64(name->bytes) ^ rq_get_u64(name->bytes + 8); }
 
 static void remove_kept(hrana_streams *streams, kept_stream *k, hrana_stream *ret_stream) {
         (void) rq_table_remove(&streams->by_baton, place_of(&k->name));
@@ -70,6 +68,8 @@ static void look_through(hrana_streams *streams, uint64_t now_us) {
                 end_oldest(streams);
         }
 }
+
+static uint64_t owner_of(const exchange *client) { return client->identity != NULL ? client->identity->owner : 0; }
 
 /* NULL: there is none of this name. */
 static kept_stream *find(const hrana_streams *streams, uint64_t database, const rq_uuid *name) {
@@ -129,7 +129,8 @@ bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
 /* "tID-NUMBER-SETTINGS-ON.NOTES". If the transaction isn't here any more, or has gone on without its client, nobody
  * knows what became of it: the last request may have been its COMMIT. The session then goes on with the baton's notes.
  * Without them it would forget its temporary tables, and their names would mean tables of the database. */
-static bool take_transaction(hrana_streams *streams, uint64_t database, rq_bytes baton, hrana_stream *ret_stream) {
+static bool take_transaction(const exchange *client, uint64_t database, rq_bytes baton, hrana_stream *ret_stream) {
+        hrana_streams *streams = client->gw->hrana;
         char text[HRANA_BATON_BYTES];
         unsigned number, said, on;
         rq_uuid id;
@@ -144,7 +145,10 @@ static bool take_transaction(hrana_streams *streams, uint64_t database, rq_bytes
         session_notes notes = {0};
         if (dot != NULL && !session_notes_read(rq_bytes_text(dot + 1), &notes))
                 return false;
+        id = session_id_for(client, id);
         kept_stream *k = find(streams, database, &id);
+        if (k != NULL && k->owner != owner_of(client))
+                return false;
         if (k != NULL)
                 remove_kept(streams, k, ret_stream);
         if (k != NULL && ret_stream->batons == number)
@@ -169,14 +173,14 @@ bool hrana_streams_take(const exchange *client, rq_bytes baton, hrana_stream *re
         if (take_idle(baton, ret_stream))
                 return true;
         look_through(gw->hrana, rq_clock_mono_us());
-        if (take_transaction(gw->hrana, database, baton, ret_stream))
+        if (take_transaction(client, database, baton, ret_stream))
                 return true;
         /* "NAME", or "NAME." and the baton that the stream would have without its stored texts. */
         const bool has_state = baton.size > NAME_DIGITS && baton.data[NAME_DIGITS] == '.',
                    readable = (has_state || baton.size == NAME_DIGITS) &&
                               session_id_parse(rq_bytes_of(baton.data, NAME_DIGITS), &name);
         kept_stream *k = readable ? find(gw->hrana, database, &name) : NULL;
-        if (k != NULL && !session_in_transaction(&k->stream.session)) {
+        if (k != NULL && k->owner == owner_of(client) && !session_in_transaction(&k->stream.session)) {
                 remove_kept(gw->hrana, k, ret_stream);
                 return true;
         }
@@ -212,7 +216,8 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
         const session *s = &take_stream->session;
         const rq_uuid name = session_in_transaction(s) ? s->transaction : rq_uuid_random();
         take_stream->batons++;
-        write_baton(take_stream, &name, ++streams->count, ret_baton);
+        const rq_uuid shown = session_in_transaction(s) ? session_id_for(client, name) : name;
+        write_baton(take_stream, &shown, ++streams->count, ret_baton);
         take_stream->session.database = client->params.database;
         database_mark_append(client->params.database, ret_baton, HRANA_BATON_BYTES);
         if (hrana_stream_is_idle(take_stream)) {
@@ -221,7 +226,8 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
         }
         kept_stream *k = malloc(sizeof *k);
         if (k != NULL)
-                *k = (kept_stream) { .name = name, .since_us = rq_clock_mono_us(), .stream = *take_stream };
+                *k = (kept_stream) { .name = name, .since_us = rq_clock_mono_us(), .owner = owner_of(client),
+                                     .stream = *take_stream };
         if (k == NULL || rq_table_put(&streams->by_baton, place_of(&name), k) < 0) {
                 free(k);
                 hrana_stream_end(take_stream);

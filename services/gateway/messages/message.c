@@ -71,6 +71,11 @@ static uint8_t *put_origin(uint8_t *p, const message_entry *e) {
         return wire_put_bytes(p, 4, e->disk_uuid.data, e->disk_uuid.size);
 }
 
+/* Of a field with a number below 16. */
+static size_t field_size(rq_bytes bytes) {
+        return bytes.size == 0 ? 0 : 1 + wire_varint_bytes(bytes.size) + bytes.size;
+}
+
 static rq_err put_bytes(rq_buf *out, uint32_t field, rq_bytes bytes) {
         if (bytes.size == 0)
                 return RQ_OK;
@@ -80,8 +85,9 @@ static rq_err put_bytes(rq_buf *out, uint32_t field, rq_bytes bytes) {
         return r;
 }
 
-/* SqlGroup: statements 1, transaction 2, key 3, keep_s 4, user 5, request 6. */
-rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction, const message_key *k) {
+/* SqlGroup: statements 1, transaction 2, key 3, keep_s 4, user 5, request 6, principal 7. */
+rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction, const message_key *k,
+                         rq_bytes rights) {
         uint8_t head[4 * WIRE_VARINT_BYTES_MAX], numbers[5 * (1 + WIRE_VARINT_BYTES_MAX)], *p = numbers;
         const rq_bytes key = k->key;
         p = wire_put_number(p, 1, statement_count);
@@ -89,13 +95,15 @@ rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction
         p = wire_put_number(p, 4, k->keep_s);
         p = wire_put_number(p, 5, k->use.user);
         p = wire_put_number(p, 6, k->use.request);
-        const size_t size = (size_t) (p - numbers),
-                     key_size = key.size == 0 ? 0 : 1 + wire_varint_bytes(key.size) + key.size;
-        p = wire_put_varint(wire_put_varint(head, wire_tag(20, WIRE_BYTES)), size + key_size);
+        const size_t size = (size_t) (p - numbers);
+        p = wire_put_varint(wire_put_varint(head, wire_tag(20, WIRE_BYTES)),
+                            size + field_size(key) + field_size(rights));
         rq_err r = rq_buf_append(out, head, (size_t) (p - head));
         if (r >= 0)
                 r = rq_buf_append(out, numbers, size);
-        return r < 0 ? r : put_bytes(out, 3, key);
+        if (r >= 0)
+                r = put_bytes(out, 3, key);
+        return r < 0 ? r : put_bytes(out, 7, rights);
 }
 
 /* IdempotencyKey: session 1, before 3, transaction 4, keep_s 5, user 6, request 7, deadline_us 8,
@@ -125,11 +133,11 @@ rq_err message_put_key(rq_buf *out, const message_key *k) {
         return r < 0 ? r : wire_end(out, start);
 }
 
-/* Propose: kind 1, timeout_us 2, step_budget 3, database 4. SqlEntry: origin 1, statements 16,
+/* Propose: kind 1, timeout_us 2, step_budget 3, database 4. SqlEntry: origin 1, principal 4, statements 16,
  * transaction 17, mode 18, render 19, session 23, error_codes 26. */
 rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         size_t room = FIXED_BYTES_MAX + origin_size(e) + statements_size(e->statements, STATEMENTS_OF_ENTRY) +
-                      e->more.size + e->session.size;
+                      e->more.size + e->session.size + e->rights.size;
         uint8_t *body;
         rq_err r = reserve(link, FIXED_BYTES_MAX, room, &body);
         if (r < 0)
@@ -152,17 +160,20 @@ rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         p = wire_put_number(p, 26, true);
         if (e->more.size > 0 && !more_first)
                 p = (uint8_t *) memcpy(p, e->more.data, e->more.size) + e->more.size;
+        p = wire_put_bytes(p, 4, e->rights.data, e->rights.size); /* last: it replaces that of a prepared commit */
         ipc_link_commit(link, IPC_PROPOSE, e->request_id, (size_t) (payload - body), (size_t) (p - payload));
         return RQ_OK;
 }
 
 rq_err message_send_catalog_change(ipc_link *link, const message_entry *e) {
         uint8_t *body;
-        const rq_err r = reserve(link, FIXED_BYTES_MAX, FIXED_BYTES_MAX + origin_size(e) + e->more.size, &body);
+        const size_t room = FIXED_BYTES_MAX + origin_size(e) + e->more.size + e->rights.size;
+        const rq_err r = reserve(link, FIXED_BYTES_MAX, room, &body);
         if (r < 0)
                 return r;
         uint8_t *payload = wire_put_number(wire_put_number(body, 1, RECORD_CATALOG), 2, e->timeout_us);
-        const uint8_t *end = (uint8_t *) memcpy(put_origin(payload, e), e->more.data, e->more.size) + e->more.size;
+        uint8_t *end = (uint8_t *) memcpy(put_origin(payload, e), e->more.data, e->more.size) + e->more.size;
+        end = wire_put_bytes(end, 12, e->rights.data, e->rights.size); /* CatalogChange.principal */
         ipc_link_commit(link, IPC_PROPOSE, e->request_id, (size_t) (payload - body), (size_t) (end - payload));
         return RQ_OK;
 }
@@ -188,16 +199,17 @@ rq_err message_send_chunk(ipc_link *link, const message_chunk *c) {
 
 static size_t query_room(const message_query *q) {
         return FIXED_BYTES_MAX + statements_size(q->statements, STATEMENTS_OF_QUERY) + q->export.size +
-               q->session.size + q->user.size + 8 * WIRE_VARINT_BYTES_MAX;
+               q->session.size + q->user.size + q->rights.size + 10 * WIRE_VARINT_BYTES_MAX;
 }
 
-/* Interactive: id 1, step 2, step_budget 3, clock_start_us 4. */
+/* Interactive: id 1, step 2, step_budget 3, clock_start_us 4, write_lock 5. */
 static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
-        uint8_t fields[2 + RQ_UUID_BYTES + 3 * (1 + WIRE_VARINT_BYTES_MAX)], *end;
+        uint8_t fields[2 + RQ_UUID_BYTES + 4 * (1 + WIRE_VARINT_BYTES_MAX)], *end;
         end = wire_put_bytes(fields, 1, i->id.bytes, RQ_UUID_BYTES);
         end = wire_put_number(end, 2, (uint64_t) (i->step - STEP_RUN));
         end = wire_put_number(end, 3, i->step_budget);
         end = wire_put_number(end, 4, i->clock_start_us);
+        end = wire_put_number(end, 5, i->lock);
         return wire_put_message(p, 12, rq_bytes_of(fields, (size_t) (end - fields)));
 }
 
@@ -208,15 +220,15 @@ static uint8_t *put_pair(uint8_t *p, uint32_t field, uint64_t first, uint64_t se
         return wire_put_bytes(p, field, fields, (size_t) (end - fields));
 }
 
-/* Principal: reads_only 1, hides_answers 2, user 3. It is left out if it is empty. */
+/* Principal: reads_only 1, hides_answers 2, user 3, rights 4. It is left out if it is empty. */
 static uint8_t *put_principal(uint8_t *p, const message_query *q) {
-        const size_t size = 2u * ((unsigned) q->reads_only + q->hides_answers) +
-                            (q->user.size == 0 ? 0 : 1 + wire_varint_bytes(q->user.size) + q->user.size);
+        const size_t size = 2u * ((unsigned) q->reads_only + q->hides_answers) + field_size(q->user) +
+                            field_size(q->rights);
         if (size == 0)
                 return p;
         p = wire_put_varint(wire_put_varint(p, wire_tag(23, WIRE_BYTES)), size);
         p = wire_put_number(wire_put_number(p, 1, q->reads_only), 2, q->hides_answers);
-        return wire_put_bytes(p, 3, q->user.data, q->user.size);
+        return wire_put_bytes(wire_put_bytes(p, 3, q->user.data, q->user.size), 4, q->rights.data, q->rights.size);
 }
 
 /* Branch: id 1, clock_start_us 4. */

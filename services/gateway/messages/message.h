@@ -28,6 +28,7 @@ typedef struct message_entry {     /* PROPOSE with a SqlEntry */
         /* More fields of the SqlEntry, as they are: those of message_put_group(), or a transaction.
          * Empty: none. */
         rq_bytes more;
+        rq_bytes rights;           /* proto/rights.h; empty: no restrictions */
         rq_bytes session;          /* notes (session_notes.h); empty: it belongs to no session */
 } message_entry;
 
@@ -49,18 +50,21 @@ typedef struct message_key {
         bool ends_at_deadline, fences;
 } message_key;
 
-/* Appends a SqlGroup of an entry: so many of its statements are one client's request. key: empty: none. Errors:
- * RQ_ENOMEM. */
-rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction, const message_key *key);
+/* Appends a SqlGroup of an entry: so many of its statements are one client's request. key, rights: empty: none.
+ * Errors: RQ_ENOMEM. */
+rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction, const message_key *key,
+                         rq_bytes rights);
 
 /* A step of a transaction that the store keeps open (Interactive). */
 typedef enum message_step { STEP_NONE, STEP_RUN, STEP_BEGIN, STEP_COMMIT, STEP_ROLLBACK, STEP_ONCE } message_step;
+typedef enum message_lock { LOCK_UNSTATED, LOCK_OFFERED, LOCK_TAKEN } message_lock;
 
 typedef struct message_interactive {
         message_step step;         /* STEP_NONE: the query isn't part of such a transaction */
         rq_uuid id;
         uint64_t step_budget;
         uint64_t clock_start_us;   /* 0: this machine's clock is right */
+        message_lock lock;
 } message_interactive;
 
 typedef enum message_branch_step { BRANCH_READ, BRANCH_WRITE, BRANCH_MAKE, BRANCH_END } message_branch_step;
@@ -78,8 +82,8 @@ typedef struct message_query {     /* the Request of READ and QUERY */
         uint64_t freshness_us;     /* READ only; 0: none */
         bool freshness_strict;
         message_wait wait;         /* READ only */
-        bool reads_only, hides_answers; /* its Principal, with user */
-        rq_bytes user;
+        bool reads_only, hides_answers; /* its Principal, with user and rights */
+        rq_bytes user, rights;
         rq_bytes export;           /* from message_put_export(); empty: it is no export */
         message_interactive interactive;
         uint64_t database;
@@ -102,7 +106,7 @@ rq_err message_put_key(rq_buf *out, const message_key *key);
 /* level: the number of a ReadLevel. Errors: as ipc_link_reserve(). RQ_ETOOBIG also comes above what
  * a record of the log holds. That is so for reads, too, since the receiver would refuse them. */
 rq_err message_send_propose(ipc_link *link, const message_entry *entry);
-/* Of the entry, only the origin and the timeout count. more: a CatalogChange without its origin. */
+/* Of the entry, only the origin, the timeout and the rights count. more: a CatalogChange without its origin. */
 rq_err message_send_catalog_change(ipc_link *link, const message_entry *entry);
 rq_err message_send_chunk(ipc_link *link, const message_chunk *chunk);
 rq_err message_send_read(ipc_link *link, uint64_t request_id, unsigned level, const message_query *query);

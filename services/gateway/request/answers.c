@@ -60,6 +60,6 @@ void api_refuse_no_leader(exchange *ex, unsigned status) {
 void api_refuse_failed(exchange *ex, const failure_answer *answer) {
         const http_head head = { .status = answer->status, .error = answer->error, .nosniff = !answer->json,
                                  .content_type = answer->json ? API_JSON : API_TEXT,
-                                 .retry_after_s = answer->retry_after_s };
+                                 .retry_after_s = answer->retry_after_s, .authenticate = answer->status == 401 };
         api_respond(ex, &head, rq_bytes_text(answer->text), rq_bytes_text(answer->json ? "" : "\n"));
 }

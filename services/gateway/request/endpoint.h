@@ -19,6 +19,9 @@ typedef struct endpoint_functions {
         void (*drained)(exchange *ex);              /* little of the answer is queued now. NULL: backend_on_drained() */
         void (*gone)(exchange *ex); /* the client is gone: frees the exchange. NULL: backend_on_gone() */
         void (*sent)(exchange *ex);                 /* an answer that is a file is about to end, and was sent whole */
+        /* For a request that outlives changes of the access catalog: ends it if permit_check() fails. NULL:
+         * backend_recheck() */
+        void (*recheck)(exchange *ex, uint64_t now_us);
 } endpoint_functions;
 
 /* The body that a row takes: its limit in bytes, or one of these. */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
-#include "server/fields.h"
 #include "log/log_fields.h"
 
 enum {
@@ -158,6 +158,8 @@ void exchange_free(exchange *ex) {
         if (ex->on_free != NULL)
                 ex->on_free(ex);
         pool->hooks->reset(ex);
+        if (ex->identity != NULL)
+                exchange_set_identity(ex, NULL, NULL);
         gw->body_bytes -= ex->charged_bytes;
         exchange_trim(&ex->body);
         exchange_trim(&ex->location);
@@ -214,13 +216,12 @@ exchange *exchange_next(const exchange_pool *pool, uint32_t *cursor) {
 
 rq_bytes exchange_path_after(const exchange *ex, const char *prefix) {
         const http_request *request = http_conn_request(ex->conn);
-        const size_t base = ex->params.base_bytes;
-        const char *at = memmem(request->target + base, request->target_size - base, prefix, strlen(prefix));
+        const size_t base = ex->params.base_bytes, end = ex->params.path_bytes;
+        const char *at = memmem(request->target + base, end - base, prefix, strlen(prefix));
         if (at == NULL)
                 return (rq_bytes) {0};
         at += strlen(prefix);
-        rq_bytes rest = rq_bytes_of(at, request->target_size - (size_t) (at - request->target));
-        return field_take(&rest, '?');
+        return rq_bytes_of(at, end - (size_t) (at - request->target));
 }
 
 rq_err exchange_put_base_url(const exchange *ex, rq_buf *out) {
@@ -243,7 +244,22 @@ static void set_user(exchange *ex, rq_bytes user) {
                 (void) rq_buf_append_bytes(&ex->user, user);
 }
 
+void exchange_set_identity(exchange *ex, identity *who, database_rights *rights_there) {
+        identity *before = RQ_TAKE(ex->identity, who != NULL ? identity_ref(who) : NULL);
+        if (rights_there != NULL)
+                rights_there->holders++;
+        if (ex->rights != NULL)
+                ex->rights->holders--;
+        ex->rights = rights_there;
+        (void) identity_unref(before);
+}
+
 void exchange_permit_as(exchange *ex, const exchange *client) {
+        if (ex->identity != NULL || client->identity != NULL)
+                exchange_set_identity(ex, client->identity, client->rights);
+        ex->rule = client->rule;
+        ex->is_unchecked = client->is_unchecked;
+        ex->may = client->may;
         set_user(ex, rq_buf_bytes(&client->user));
         ex->may_write = client->may_write;
         ex->may_read_answers = client->may_read_answers;
@@ -251,6 +267,7 @@ void exchange_permit_as(exchange *ex, const exchange *client) {
 
 void exchange_permit(exchange *ex, rq_bytes user, rq_permissions may) {
         set_user(ex, user);
+        ex->may = may;
         ex->may_write = rq_permissions_cover(may, RQ_MAY_EXECUTE);
         ex->may_read_answers = rq_permissions_cover(may, RQ_MAY_BACKUP);
 }

@@ -50,7 +50,13 @@ struct exchange {
         uint64_t id;
         uint32_t slot, uses;
         params params;
-        bool may_write;            /* its client has the permission execute */
+        rq_permissions may;        /* its client's permissions */
+        /* For a user of the catalog (request/permit.h); else NULL. Both are held until the exchange ends. */
+        identity *identity;
+        database_rights *rights;   /* from the time that its database is known */
+        route_rule rule;
+        bool is_unchecked;         /* it was admitted because this node had no users */
+        bool may_write;            /* its client has the permission execute, or a privilege to write some table */
         bool may_read_answers;     /* its client may read idempotency records, which a backup contains, too */
         bool awaits_database;      /* its endpoint has not begun: the name of its database is being resolved */
         rq_buf user;               /* its client's verified name; empty: anonymous */
@@ -78,7 +84,7 @@ struct exchange {
  * declares a struct of at most EXCHANGE_OWN_BYTES for it. */
 static inline void *exchange_own(exchange *ex) { return ex->own; }
 
-/* The request's target after the first occurrence of prefix that follows the base URL, without the query.
+/* The request's decoded path after the first occurrence of prefix that follows the base URL.
  * Empty if it does not occur. */
 rq_bytes exchange_path_after(const exchange *ex, const char *prefix);
 
@@ -95,6 +101,9 @@ bool exchange_charge(exchange *ex, uint64_t bytes);
 void exchange_permit(exchange *ex, rq_bytes user, rq_permissions may);
 /* The same, for a request that is made on behalf of another. */
 void exchange_permit_as(exchange *ex, const exchange *client);
+
+/* Replaces both references. Accepts NULL for either. */
+void exchange_set_identity(exchange *ex, identity *who, database_rights *rights_there);
 
 /* The client's whole timeout, and what is left of it. */
 static inline uint64_t exchange_timeout_us(const exchange *ex) { return ex->deadline_us - ex->started_ns / 1000; }

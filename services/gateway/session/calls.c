@@ -4,7 +4,9 @@
 
 #include "cluster/backend.h"
 #include "cluster/idempotency.h"
+#include "cluster/late_lock.h"
 #include "cluster/turn.h"
+#include "request/permit.h"
 
 /* The state of a call's exchange. */
 typedef struct caller {
@@ -33,6 +35,7 @@ const char *call_failure_text(const call_result *result, char *text, size_t size
 static void finish(exchange *ex, const call_result *result) {
         const caller own = *(caller *) exchange_own(ex);
         const rq_uuid *transaction = &ex->op->interactive.id;
+        ex->op->has_ended = result->ended; /* or the lock's next holder would wait for it through the log */
         if (result->ended || own.kind == CALL_ROLLBACK || (own.kind == CALL_BEGIN && result->status != 200))
                 turn_give_back(ex->gw, ex->params.database, transaction);
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
@@ -167,6 +170,9 @@ static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
                 on_done(ex, status, document);
         } else if (op->done_status.transaction != TX_PREPARED) {
                 on_done(ex, 200, rq_bytes_text("{\"results\":[{}]"));
+        } else if (!ex->may_write && ex->identity != NULL) {
+                const failure_answer denial = permit_deny(ex->identity, "a privilege to write: nothing was committed");
+                fail(ex, denial.status, denial.error, denial.text);
         } else if (!ex->may_write) {
                 fail(ex, 500, ERROR_FORBIDDEN, "its user may only read: nothing of it was kept");
         } else {
@@ -191,6 +197,7 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         ex->may_read_answers |= c->reads_records;
         ex->may_write &= !c->reads_only;
         op->kind = EXCHANGE_CALL;
+        op->has_own_sql = c->reads_records;
         op->typed = c->typed;
         op->describe = c->describe;
         op->request_mode = true;
@@ -202,6 +209,8 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
                         c->kind > CALL_BEGIN || c->describe);
         if (c->reads_records)
                 operation_read_committed(op, READ_LINEARIZABLE);
+        if (c->kind == CALL_RUN && !c->may_be_read)
+                late_lock_offer(ex);
         if (c->in_session)
                 (void) operation_enter_session(ex, c->session);
         const rq_err r = rq_buf_append_bytes(&op->statements, c->statements);

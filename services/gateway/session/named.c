@@ -140,6 +140,8 @@ static void note_use(named_session *n) {
 static void on_abandoned(void *arg);
 
 static rq_hash128 user_of(const exchange *ex) {
+        if (ex->identity != NULL)
+                return (rq_hash128) { .low = ex->identity->owner };
         return access_identity(ex->gw->access, http_conn_request(ex->conn)->authorization);
 }
 

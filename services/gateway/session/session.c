@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hex.h"
+#include "request/exchange.h"
 #include "session/calls.h"
 #include "state/gateway.h"
 
@@ -127,6 +128,13 @@ void session_lose_counters(session *s) {
 rq_uuid session_id_new(const gateway *gw) {
         rq_uuid id = rq_uuid_random();
         memcpy(id.bytes, gw->node.disk_uuid, SESSION_ID_NODE_BYTES);
+        return id;
+}
+
+rq_uuid session_id_for(const exchange *client, rq_uuid id) {
+        uint8_t *random = id.bytes + SESSION_ID_NODE_BYTES;
+        if (client->identity != NULL)
+                rq_put_u64(random, rq_get_u64(random) ^ client->identity->owner);
         return id;
 }
 

@@ -55,8 +55,13 @@ void session_lose_counters(session *s);
  * know the id. Clients get them in hexadecimal. */
 enum { SESSION_ID_DIGITS = 2 * RQ_UUID_BYTES, SESSION_ID_NODE_BYTES = RQ_UUID_BYTES / 2 };
 
+struct exchange;
+
 rq_uuid session_id_new(const gateway *gw);
 bool session_id_parse(rq_bytes text, rq_uuid *ret_id);
+/* Turns a transaction's id into its name for this client, and back. A user of the catalog who sends another user's name
+ * thus means another transaction: it can neither learn the outcome, nor prevent the commit, nor free the write lock. */
+rq_uuid session_id_for(const struct exchange *client, rq_uuid id);
 bool session_id_is_foreign(const gateway *gw, const rq_uuid *id);
 
 #endif

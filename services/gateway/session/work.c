@@ -42,6 +42,9 @@ static error_code code_of(const call_result *done) {
         if (done->ended && (done->status == 404 || done->status == 500))
                 return ERROR_SQLITE_ABORT;
         switch (done->status) {
+        case 401:
+        case 403:
+                return ERROR_SQLITE_AUTH;
         case 503:
                 return ERROR_SQLITE_BUSY;
         case 413:
@@ -388,6 +391,14 @@ static void turn_keys_off(session_work *w) {
         w->in_call_start = was_in_call_start;
 }
 
+/* Switching constraints off needs the privilege schema. The store words the denial, and checks each write again.
+ * For foreign keys it checks only the writes (decision 0179). */
+static bool lacks_privilege(const session_work *w, sql_setting setting, sql_setting_act act) {
+        const database_rights *there = w->client->rights;
+        const bool relaxes = setting != SQL_RECURSIVE_TRIGGERS && setting != SQL_FOREIGN_KEYS && act == SQL_SETS_ON;
+        return relaxes && there != NULL && (rights_on_database(&there->now) & PRIVILEGE_SCHEMA) == 0;
+}
+
 /* PRAGMA foreign_keys and the like. Outside of a transaction the session handles them, and this returns true. Inside
  * of one it remembers them, and the store runs them, too. */
 static bool run_setting(session_work *w, rq_bytes sql) {
@@ -395,7 +406,7 @@ static bool run_setting(session_work *w, rq_bytes sql) {
         sql_setting_act act = SQL_ASKS;
         const sql_setting setting = sql_setting_of(sql, &act);
         const bool was_set = (s->settings & 1u << setting) != 0, on = act == SQL_SETS_ON;
-        if (setting == SQL_SETTINGS || (act == SQL_ASKS && !was_set))
+        if (setting == SQL_SETTINGS || (act == SQL_ASKS && !was_set) || lacks_privilege(w, setting, act))
                 return false;
         if (session_in_transaction(s)) {
                 if (act != SQL_ASKS && phase_is_active(s->phase))

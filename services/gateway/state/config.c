@@ -78,6 +78,7 @@ rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) 
                 .api_addr = rq_config_api_addr(config),
                 .self_url = rq_config_string(config, "http-self-url"),
                 .auth_file = rq_config_string(config, "auth"),
+                .access_staleness_us = (uint64_t) rq_config_duration_us(config, "access-staleness"),
                 .discovers = rq_config_string(config, "disco-mode")[0] != '\0',
                 .sends_changes = rq_config_string(config, "cdc-config")[0] != '\0',
                 .has_backups = rq_config_string(config, "auto-backup")[0] != '\0',

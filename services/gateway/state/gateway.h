@@ -63,7 +63,8 @@ typedef struct node_view {
         rq_uuid weak_store;           /* the store that answers weak reads by itself; zero: none does */
         uint8_t disk_uuid[RQ_UUID_BYTES];
         size_t disk_uuid_size;
-        uint64_t epoch;               /* the epoch of tokens (hazard 33): every forced recovery makes another one */
+        uint64_t epoch;               /* the epoch of tokens (hazard 33): every forced recovery makes another one.
+                                       * 0: not known yet, as on a node that has not joined a cluster */
         char node_id[NODE_TEXT_BYTES];
         char left_behind[2 * NODE_TEXT_BYTES]; /* why this node never has a leader again; "": it may */
         char leader_id[NODE_TEXT_BYTES], leader_raft_addr[NODE_TEXT_BYTES], leader_api_addr[NODE_TEXT_BYTES];
@@ -130,6 +131,9 @@ typedef struct gateway {
         rq_tls *tls;                  /* NULL: plain */
         rq_tls_watch *tls_watch;
         access_control *access;
+        access_copy access_copy;
+        struct password_thread *hashing; /* hashes new passwords; NULL until the first one */
+        struct access_refresher *access_refresher; /* cluster/access_refresh.h */
         ipc_connector *consensus, *store;
         ipc_connector *backup;        /* NULL: there are no automatic backups */
         service_seen seen_consensus, seen_store;
@@ -166,6 +170,7 @@ typedef struct gateway {
         uint32_t load_count;          /* requests of /db/load and /boot that are under way */
         gateway_join joins[GATEWAY_JOINS_MAX];
         rq_log_limit error_log, warning_log;
+        struct denial_quota *denials; /* of the catalog's users */
 
         void (*on_node)(void *arg);   /* called when node may have changed; NULL: nobody asks */
         void *on_node_arg;

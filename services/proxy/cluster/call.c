@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "cluster/nodes.h"
 #include "core/header_lines.h"
+#include "core/traffic.h"
 #include "server/fields.h"
 
 enum {
@@ -39,6 +40,7 @@ struct call {
         void *arg;
         call_request request;
         retry retry;
+        uint64_t database;             /* from traffic_database_key() */
         uint64_t started_us, deadline_us;
         uint64_t cluster_deadline_us;  /* the same for all attempts; 0: the cluster has no deadlines */
         char key[REQUEST_KEY_BYTES];   /* "": none of the proxy's */
@@ -274,7 +276,7 @@ static void on_head(void *arg, unsigned status, rq_bytes lines) {
                 c->error = ERROR_UNAVAILABLE;
         for (header_line line; header_next(&lines, &line);) {
                 if (header_is(&line, "x-rq-token"))
-                        lineage_note_token(&c->p->nodes->lineage, line.value);
+                        lineage_note_token(&c->p->nodes->lineage, c->database, line.value);
                 else if (header_is(&line, "x-rq-error"))
                         c->error = error_code_parse(line.value);
                 else if (header_is(&line, "content-length") ? strcmp(c->request.method, "HEAD") != 0
@@ -368,7 +370,7 @@ static rq_err send_to(call *c, node *n) {
         const request_head head = {
                 .method = request->method, .target = request->target, .fields = request->fields,
                 .host = c->has_host ? NULL : node_url_authority(&n->url),
-                .position = request->has_no_position ? NULL : &c->p->nodes->lineage,
+                .position = request->has_no_position ? NULL : &c->p->nodes->lineage, .database = c->database,
                 .key = c->key[0] != '\0' ? c->key : NULL,
                 .keeps_key = c->has_client_key && c->cluster_deadline_us != 0,
                 .deadline_us = c->cluster_deadline_us,
@@ -523,10 +525,14 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
         };
         c->request.target = copy_to(c->text, request->target);
         rq_bytes fields = c->request.fields = copy_to(c->text + request->target.size, request->fields);
+        rq_bytes namespace = {0};
         for (header_line line; header_next(&fields, &line);) {
                 c->has_host |= header_is(&line, "host");
                 c->has_client_key |= header_is(&line, "idempotency-key");
+                if (header_is(&line, "x-namespace"))
+                        namespace = line.value;
         }
+        c->database = traffic_database_key(request->method, request->target, namespace);
         if (request->mode == RETRY_KEYED && !c->has_client_key)
                 make_key(p->calls, c->key);
         p->counters.requests++;

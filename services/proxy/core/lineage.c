@@ -68,7 +68,7 @@ lineage_verdict lineage_judge(lineage *l, const lineage_vote *vote, bool own_is_
         }
         bar(l, l->own.epoch);
         l->own.epoch = epoch;
-        l->index = 0;
+        positions_clear(&l->positions);
         return LINEAGE_NEW_EPOCH;
 }
 
@@ -111,19 +111,20 @@ static bool read_own_token(const lineage *l, rq_bytes token, uint64_t *ret_index
                query_number(token, ret_index);
 }
 
-void lineage_note_token(lineage *l, rq_bytes token) {
+void lineage_note_token(lineage *l, uint64_t database, rq_bytes token) {
         uint64_t index;
-        if (l->is_known && read_own_token(l, token, &index) && index > l->index)
-                l->index = index;
+        if (l->is_known && database != 0 && read_own_token(l, token, &index))
+                positions_raise(&l->positions, database, index);
 }
 
-size_t lineage_min_index(const lineage *l, rq_bytes clients, char text[static LINEAGE_TOKEN_BYTES]) {
+size_t lineage_min_index(const lineage *l, uint64_t database, rq_bytes clients, char text[static LINEAGE_TOKEN_BYTES]) {
+        const uint64_t position = positions_get(&l->positions, database);
         uint64_t index = 0;
         if (!l->is_known)
                 return 0;
         if (clients.size > 0 && !query_number(clients, &index) && !read_own_token(l, clients, &index))
                 return 0;
-        if (index > l->index)
+        if (index > position)
                 return 0;
-        return (size_t) snprintf(text, LINEAGE_TOKEN_BYTES, "%016" PRIx64 ".%" PRIu64, l->own.epoch, l->index);
+        return (size_t) snprintf(text, LINEAGE_TOKEN_BYTES, "%016" PRIx64 ".%" PRIu64, l->own.epoch, position);
 }

@@ -1,9 +1,10 @@
-/* Which cluster the proxy serves, in which epoch, and the highest log position that its clients have seen. */
+/* Which cluster the proxy serves, in which epoch, and the log positions that its clients have seen. */
 #ifndef RQ_PROXY_LINEAGE_H
 #define RQ_PROXY_LINEAGE_H
 
 #include "base/bytes.h"
 #include "base/rng.h"
+#include "core/positions.h"
 
 enum { LINEAGE_BARRED_MAX = 32, LINEAGE_TOKEN_BYTES = 40 };
 
@@ -17,7 +18,7 @@ typedef struct identity {
 typedef struct lineage {
         bool is_known;
         identity own;
-        uint64_t index;
+        positions positions;
         uint64_t barred[LINEAGE_BARRED_MAX]; /* a ring of epochs that are never followed */
         unsigned barred_count;
 } lineage;
@@ -33,7 +34,7 @@ bool lineage_elect(lineage *l, const lineage_vote *votes, size_t count);
 
 typedef enum lineage_verdict {
         LINEAGE_OWN,
-        LINEAGE_NEW_EPOCH,     /* the proxy follows it from now on, and has forgotten its position */
+        LINEAGE_NEW_EPOCH,     /* the proxy follows it from now on, and has forgotten its positions */
         LINEAGE_OTHER_EPOCH,
         LINEAGE_OTHER_CLUSTER,
 } lineage_verdict;
@@ -42,12 +43,13 @@ typedef enum lineage_verdict {
  * cluster, such as a restored backup, and not its successor. */
 lineage_verdict lineage_judge(lineage *l, const lineage_vote *vote, bool own_is_served);
 
-/* Raises the position to that of an X-Rq-Token, unless it is of another epoch. */
-void lineage_note_token(lineage *l, rq_bytes token);
+/* Raises a database's position to that of an X-Rq-Token, unless it is of another epoch. database: from
+ * traffic_database_key(); 0: none. */
+void lineage_note_token(lineage *l, uint64_t database, rq_bytes token);
 
-/* Writes the position as a value for min_index, with a NUL, and returns its size. Returns 0 if the identity is not
- * known, or if the client's own decoded value must stay: it is later, of another epoch, or malformed. */
-size_t lineage_min_index(const lineage *l, rq_bytes clients, char text[static LINEAGE_TOKEN_BYTES]);
+/* Writes a database's position as a value for min_index, with a NUL, and returns its size. Returns 0 if the identity
+ * is not known, or if the client's own decoded value must stay: it is later, of another epoch, or malformed. */
+size_t lineage_min_index(const lineage *l, uint64_t database, rq_bytes clients, char text[static LINEAGE_TOKEN_BYTES]);
 
 /* Reads 32 hexadecimal digits, ignoring dashes. */
 bool lineage_read_id(rq_bytes text, rq_uuid *ret_id);

@@ -27,7 +27,7 @@ static bool choose_min_index(const request_head *head, rq_bytes query, char toke
         if (query_find(query, "min_index", &clients) &&
             (clients = query_decode(clients, plain, sizeof plain)).size == 0)
                 return false;
-        return lineage_min_index(head->position, clients, token) > 0;
+        return lineage_min_index(head->position, head->database, clients, token) > 0;
 }
 
 static char *put_target(char *p, const request_head *head, bool *ret_has_own_epoch) {

@@ -12,6 +12,7 @@ typedef struct request_head {
         rq_bytes target, fields;  /* the client's */
         const char *host;         /* only for a client that has sent none; else NULL */
         const lineage *position;  /* for min_index; NULL: the endpoint takes none */
+        uint64_t database;        /* whose position, as from traffic_database_key() */
         const char *key;          /* NULL: none, or the client's is among the fields */
         bool keeps_key;           /* the client may use its key again, so the record must outlive the deadline */
         uint64_t deadline_us;     /* 0: none */

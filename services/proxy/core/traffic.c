@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/duration.h"
+#include "catalog.h"
 #include "core/query.h"
 #include "server/fields.h"
 #include "server/http_method.h"
@@ -119,6 +120,33 @@ static bool take_database(rq_bytes *path) {
 /* rest: what follows /databases/NAME. Only these changes of the catalog honor an idempotency key. */
 static bool changes_catalog(unsigned method, rq_bytes rest) {
         return method == POST ? query_take_prefix(&rest, "/fork/") : rest.size == 0 && (method & (PUT | DELETE)) != 0;
+}
+
+/* Removes an encoded name from the start of *path, and returns its key. */
+static uint64_t take_database_key(rq_bytes *path) {
+        char plain[NAME_BYTES];
+        const rq_bytes all = *path;
+        skip_name(path);
+        const rq_bytes name = rq_bytes_of(all.data, all.size - path->size);
+        return traffic_state_key(STATE_NONE, query_decode(name, plain, sizeof plain));
+}
+
+uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes namespace) {
+        rq_bytes path, query;
+        uint64_t key;
+        query_split(target, &path, &query);
+        if (query_take_prefix(&path, "/databases/") || query_take_prefix(&path, "/v1/namespaces/")) {
+                key = take_database_key(&path);
+                if (query_take_prefix(&path, "/fork/"))
+                        return take_database_key(&path);
+                if ((path.size == 0 && strcmp(method, "GET") == 0) || query_take_prefix(&path, "/purge") ||
+                    query_take_prefix(&path, "/size-limit"))
+                        return 0;
+        } else {
+                key = traffic_state_key(STATE_NONE,
+                                        namespace.size > 0 ? namespace : rq_bytes_text(DEFAULT_DATABASE_NAME));
+        }
+        return query_take_prefix(&path, "/access") || query_take_prefix(&path, "/databases") ? 0 : key;
 }
 
 /* A WebSocket may have any path, but one that misplaces a database's name must not reach the default database. */

@@ -63,6 +63,11 @@ typedef struct traffic {
 /* method: METHOD_ of server/http_method.h. offers_hrana: the request is a WebSocket handshake for Hrana. */
 traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana);
 
+/* The key of the database whose log position a request uses, and its response raises. For a fork that is the new
+ * database. 0: none, because the request changes or shows only the catalog's metadata.
+ * namespace: the value of X-Namespace; empty: none. */
+uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes namespace);
+
 /* The key of the state with this decoded name; never 0. */
 uint64_t traffic_state_key(traffic_state state, rq_bytes name);
 

@@ -10,7 +10,7 @@
 #include "hrana/socket_streams.h"
 #include "server/websocket_conn.h"
 
-enum { TOKEN_BYTES_MAX = 1024 };
+enum { TOKEN_BYTES_MAX = 4000 }; /* a node accepts no longer JWT */
 
 static const char no_memory[] = "rq-proxy could not buffer this message, try again";
 static const stream_failure misplaced = {

@@ -79,6 +79,7 @@ rq_err socket_put_error(rq_buf *out, const call_response *response, const stream
         rq_bytes rest = response->body;
         const rq_bytes line = field_take(&rest, '\n');
         const bool is_transient = response->status == 503 || response->status == 429;
+        const char *code = response->error == ERROR_SQLITE_AUTH ? "SQLITE_AUTH" : "SQLITE_ERROR";
         return hrana_error_append_text(out, line.size > 0 ? line : rq_bytes_text("the node refused the request"),
-                                       is_transient ? "SQLITE_BUSY" : "SQLITE_ERROR", response->error);
+                                       is_transient ? "SQLITE_BUSY" : code, response->error);
 }

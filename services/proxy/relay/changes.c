@@ -12,7 +12,11 @@ enum { RECONNECT_PAUSE_US = 50 * 1000, FULL_PAUSE_US = 1000 * 1000 };
         "{\"error\":\"the cluster was recovered by force, and may have lost changes: read the tables again\","         \
         "\"code\":\"GONE\"}\n"
 
-#define DROPPED "\"code\":\"NO_DATABASE\""
+#define REVOKED "{\"error\":\"the credentials are no longer accepted\",\"code\":\"UNAUTHORIZED\"}\n"
+#define DENIED  "{\"error\":\"the user has lost its privileges in this database\",\"code\":\"SQLITE_AUTH\"}\n"
+#define NARROWED                                                                                                       \
+        "{\"error\":\"a privilege was revoked, so this stream may have lost a table. Resume the stream to continue "   \
+        "with the remaining tables\",\"code\":\"SQLITE_AUTH\"}\n"
 
 typedef struct stream {
         exchange exchange;       /* the first member */
@@ -26,13 +30,14 @@ typedef struct stream {
         bool has_start;          /* the client has named a position */
         char id[CHANGE_ID_BYTES]; /* of the last event passed on; "": none */
         uint64_t epoch;
+        uint64_t revoked_index;  /* of the last response, if table grants select its tables; otherwise 0 */
 
         call *call;
         rq_buf response_fields;
         bool has_begun;          /* the client has the head of the response */
         bool has_error;          /* the node has ended its stream with one */
         spool event;             /* the incomplete one */
-        bool is_dropped;         /* that error is NO_DATABASE */
+        rq_buf final_error;      /* that error, if the stream must not be resumed after it */
         bool is_writing;         /* on_gone must not free the stream */
 } stream;
 
@@ -43,6 +48,7 @@ static void destroy(stream *s) {
         rq_buf_done(&s->target);
         rq_buf_done(&s->fields);
         rq_buf_done(&s->response_fields);
+        rq_buf_done(&s->final_error);
         spool_done(&s->event);
         free(s);
 }
@@ -93,23 +99,31 @@ static void cut(stream *s) {
         destroy(s);
 }
 
+/* After a drop, the name may belong to another database. After a revocation, another node would continue the stream
+ * without the table. */
+static bool is_final(rq_bytes error) {
+        static const char dropped[] = "\"code\":\"NO_DATABASE\"", denied[] = "\"code\":\"SQLITE_AUTH\"";
+        return error.size > 0 && (memmem(error.data, error.size, dropped, strlen(dropped)) != NULL ||
+                                  memmem(error.data, error.size, denied, strlen(denied)) != NULL);
+}
+
 /* Without a start of the client's, the response begins only once its position is known. Otherwise a failover just after
- * the head would skip changes. An error is not passed on, because another node may not have it. A drop is final,
- * since the name may belong to another database by now. */
-static void pass_event(stream *s, rq_bytes text) {
+ * the head would skip changes. Only a final error is passed on, because another node may not have the others. */
+static rq_err pass_event(stream *s, rq_bytes text) {
         char heartbeat[CHANGE_HEARTBEAT_BYTES];
         const change_event event = change_event_parse(text);
         s->has_error |= event.is_error;
-        if (event.is_error && event.data.size > 0 && memmem(event.data.data, event.data.size, DROPPED, strlen(DROPPED)))
-                s->is_dropped = true;
+        if (event.is_error && is_final(event.data))
+                return rq_buf_append_bytes(&s->final_error, event.data);
         if (event.is_error || event.id.size == 0)
-                return;
+                return RQ_OK;
         memcpy(s->id, event.id.data, event.id.size);
         s->id[event.id.size] = '\0';
         begin_response(s);
         const rq_bytes piece = s->wants_events ? text : change_event_line(&event, heartbeat);
         if (s->conn != NULL && piece.size > 0)
                 exchange_pass_piece(s->conn, s->call, piece);
+        return RQ_OK;
 }
 
 /* --- from a node -------------------------------------------------------------- */
@@ -121,10 +135,11 @@ static rq_err pass_events(stream *s, rq_bytes piece) {
                 if (size == 0)
                         return spool_append(&s->event, piece);
                 const rq_bytes rest = rq_bytes_of(piece.data, size);
-                const rq_err r = held.size > 0 ? spool_append(&s->event, rest) : RQ_OK;
+                rq_err r = held.size > 0 ? spool_append(&s->event, rest) : RQ_OK;
+                if (r >= 0)
+                        r = pass_event(s, held.size > 0 ? spool_bytes(&s->event) : rest);
                 if (r < 0)
                         return r;
-                pass_event(s, held.size > 0 ? spool_bytes(&s->event) : rest);
                 spool_done(&s->event);
                 piece = rq_bytes_of(piece.data + size, piece.size - size);
         }
@@ -159,6 +174,14 @@ static rq_err keep_fields(stream *s, rq_bytes fields) {
         return rq_buf_append_text(&s->response_fields, "Content-Type: application/x-ndjson; charset=utf-8\r\n");
 }
 
+static uint64_t revoked_index_of(const call_response *response) {
+        const rq_bytes digits = header_value(response->fields, "x-rq-revoked-index");
+        uint64_t index = 0;
+        for (size_t i = 0; i < digits.size; i++)
+                index = index * 10 + (uint64_t) (digits.data[i] - '0');
+        return index;
+}
+
 static void on_response(void *arg, const call_response *response) {
         stream *s = arg;
         if (!response->is_partial)
@@ -166,7 +189,10 @@ static void on_response(void *arg, const call_response *response) {
         /* A position means nothing in another epoch. */
         if (s->has_begun && s->epoch != s->p->nodes->lineage.own.epoch) {
                 end(s, rq_bytes_text(NEW_EPOCH));
+        } else if (s->has_begun && response->status == 200 && revoked_index_of(response) > s->revoked_index) {
+                end(s, rq_bytes_text(NARROWED));
         } else if (response->is_partial && response->status == 200) {
+                s->revoked_index = revoked_index_of(response);
                 s->p->counters.streams_resumed += s->has_begun;
                 if (!s->has_begun && keep_fields(s, response->fields) < 0)
                         cut(s);
@@ -177,6 +203,8 @@ static void on_response(void *arg, const call_response *response) {
                 destroy(s);
         } else if (response->failure == ERROR_NONE && response->body.size > 0 && response->body.data[0] == '{') {
                 end(s, response->body);
+        } else if (response->failure == ERROR_NONE && (response->status == 401 || response->status == 403)) {
+                end(s, rq_bytes_text(response->status == 401 ? REVOKED : DENIED));
         } else {
                 cut(s);
         }
@@ -185,8 +213,8 @@ static void on_response(void *arg, const call_response *response) {
 static void on_end(void *arg, bool is_complete) {
         stream *s = arg;
         s->call = NULL;
-        if (s->is_dropped)
-                end(s, rq_bytes_text("{\"error\":\"the database was dropped\"," DROPPED "}\n"));
+        if (s->final_error.size > 0)
+                end(s, rq_buf_bytes(&s->final_error));
         else if (is_complete && s->is_once && !s->has_error)
                 end(s, (rq_bytes) {0});
         else

@@ -36,7 +36,8 @@ static json_t *document_of(proxy *p) {
                 rq_hex_write(all->lineage.own.cluster.bytes, RQ_UUID_BYTES, id);
                 (void) json_object_set_new(o, "cluster_id", json_string(id));
                 (void) json_object_set_new(o, "position", json_sprintf("%016" PRIx64 ".%" PRIu64,
-                                                                       all->lineage.own.epoch, all->lineage.index));
+                                                                       all->lineage.own.epoch,
+                                                                       all->lineage.positions.highest));
         }
         (void) json_object_set_new(o, "current", current >= 0 ? json_string(all->at[current]->url.text) : json_null());
         for (unsigned slot = 0; slot < all->roster.slot_count; slot++)

@@ -2,6 +2,7 @@
 #ifndef RQ_SHELL_CONTROL_CONTROL_H
 #define RQ_SHELL_CONTROL_CONTROL_H
 
+#include "core/answer_tree.h"
 #include "session.h"
 
 /* Of bench. */
@@ -25,11 +26,20 @@ typedef struct database_options {
         bool has_size_limit, no_foreign_keys;
 } database_options;
 
+/* Of the access commands. The strings may be NULL. */
+typedef struct access_options {
+        const char *roles, *claims;   /* separated by commas */
+        const char *expires, *comment, *owner;
+        bool no_password;
+        bool repeats_list;            /* --role, --claims or --table was given twice */
+} access_options;
+
 typedef struct control {
         session s;              /* the node that is asked, and how results look */
         bool yes;               /* --yes: nobody is asked whether to go on */
         bool watch;             /* --watch */
         bool help;              /* --help */
+        bool is_misused;        /* a task has reported wrong usage */
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
@@ -37,6 +47,7 @@ typedef struct control {
         bool once, replace;     /* of mirror; replace also of restore */
         restore_choice restore;
         database_options databases;
+        access_options access;
         bench_options bench;
 } control;
 
@@ -74,6 +85,36 @@ void control_database_limit(control *c, int count, char **words);
 void control_database_drop(control *c, int count, char **words);
 void control_database_undrop(control *c, int count, char **words);
 void control_database_purge(control *c, int count, char **words);
+/* access.c. An ignored option must not leave a credential with more rights or a longer life than was meant. Returns the
+ * message for such an option, or for a missing one; otherwise NULL. */
+const char *control_misused_access_option(const control *c, control_run run);
+void control_access_enable(control *c, int count, char **words);
+void control_access_disable(control *c, int count, char **words);
+void control_access_status(control *c, int count, char **words);
+void control_access_check(control *c, int count, char **words);
+void control_access_export(control *c, int count, char **words);
+void control_access_import(control *c, int count, char **words);
+void control_whoami(control *c, int count, char **words);
+/* roles.c. first: an object with "permissions" and "grants"; those after it are shown, too. */
+void control_show_rights(control *c, const json_value *first, bool are_roles);
+void control_role_list(control *c, int count, char **words);
+void control_role_create(control *c, int count, char **words);
+void control_role_drop(control *c, int count, char **words);
+void control_grant(control *c, int count, char **words);
+void control_revoke(control *c, int count, char **words);
+/* credentials.c */
+void control_user_list(control *c, int count, char **words);
+void control_user_create(control *c, int count, char **words);
+void control_user_roles(control *c, int count, char **words);
+void control_user_password(control *c, int count, char **words);
+void control_user_drop(control *c, int count, char **words);
+void control_token_list(control *c, int count, char **words);
+void control_token_create(control *c, int count, char **words);
+void control_token_revoke(control *c, int count, char **words);
+void control_key_list(control *c, int count, char **words);
+void control_key_add(control *c, int count, char **words);
+void control_key_revoke(control *c, int count, char **words);
+void control_key_remove(control *c, int count, char **words);
 /* foreign_keys.c */
 void control_foreign_keys(control *c, int count, char **words);
 void control_foreign_keys_on(control *c, int count, char **words);
@@ -102,6 +143,8 @@ void control_mirror(control *c, int count, char **words);
 void control_mirror_wait(control *c, int count, char **words);
 void control_mirror_status(control *c, int count, char **words);
 /* passwords.c */
+/* From the terminal, twice; or the first line of stdin. The caller wipes and frees it. NULL after a message. */
+char *control_read_password(control *c);
 void control_hash_password(control *c, int count, char **words);
 /* new_cluster.c */
 void control_init(control *c, int count, char **words);

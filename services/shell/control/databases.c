@@ -5,43 +5,10 @@
 #include "base/cleanup.h"
 #include "control/disk_use.h"
 #include "control/documents.h"
+#include "control/reply.h"
 #include "moments.h"
 
 enum { PATH_BYTES = 320, BODY_BYTES = 128 };
-
-/* A response of the node. */
-typedef struct reply {
-        http_answer answer;
-        rq_buf json; /* reading the body changes it */
-        answer_tree tree;
-        const json_value *root;
-} reply;
-
-static void reply_done(reply *r) {
-        http_answer_done(&r->answer);
-        rq_buf_done(&r->json);
-        answer_tree_done(&r->tree);
-}
-
-/* Returns whether the caller is to describe the result. Otherwise an error or the JSON was printed. */
-static bool ask(control *c, const char *method, const char *path, const char *body, reply *r) {
-        const http_request request = { .method = method, .path = rq_bytes_text(path), .body = rq_bytes_text(body),
-                                       .type = body[0] != '\0' ? "application/json" : NULL };
-        http_send(&c->s.http, &request, &r->answer);
-        if (r->answer.status == 404 && r->answer.error == ERROR_NONE)
-                session_error(&c->s, "the node has no /databases: upgrade all nodes to rq 0.4 or later");
-        else if (r->answer.status != 200 && r->answer.status != 201)
-                session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
-        else if (rq_buf_append_bytes(&r->json, rq_buf_bytes(&r->answer.body)) < 0 ||
-                 answer_tree_read(&r->tree, &r->answer.body, JSON_NO_BLOBS, &r->root) < 0)
-                session_error(&c->s, "the server is not an rq node: its response is not the expected JSON");
-        else if (c->s.style.form != ROWS_JSON)
-                return true;
-        else
-                (void) fprintf(c->s.out, "%.*s\n", (int) r->json.size - (r->json.data[r->json.size - 1] == '\n'),
-                               (const char *) r->json.data);
-        return false;
-}
 
 static bool read_name(control *c, const char *text, database_choice *ret_name) {
         if (database_choice_read(rq_bytes_text(text), ret_name))
@@ -50,14 +17,14 @@ static bool read_name(control *c, const char *text, database_choice *ret_name) {
         return false;
 }
 
-/* Like ask(), for /databases/NAME followed by the action. */
+/* Like reply_ask(), for /databases/NAME followed by the action. */
 static bool change(control *c, const char *method, const char *name, const char *action, const char *body, reply *r) {
         database_choice checked;
         char path[PATH_BYTES];
         if (!read_name(c, name, &checked))
                 return false;
         (void) snprintf(path, sizeof path, "databases/%s%s", checked.name, action);
-        return ask(c, method, path, body, r);
+        return reply_ask(c, method, path, body, r);
 }
 
 bool control_read_size(const char *text, uint64_t *ret_bytes) {
@@ -109,7 +76,7 @@ void control_database_list(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
         (void) count, (void) words;
-        if (!ask(c, "GET", "databases", "", &r))
+        if (!reply_ask(c, "GET", "databases", "", &r))
                 return;
         put_rows(&rows, json_member(r.root, "databases"));
         put_rows(&rows, json_member(r.root, "dropped"));
@@ -126,14 +93,37 @@ static void report_url(control *c, const char *verb, const char *name) {
                 control_done(c, "%s the database %s: %s/", verb, name, http_place(&created, place, sizeof place));
 }
 
+static void report_owner(control *c, const char *name, const json_value *token) {
+        const rq_bytes id = document_text(token, "id"), secret = document_text(token, "token"),
+                       expires = document_text(token, "expires");
+        report_url(c, "Created", name);
+        control_done(c, "Created the user and role %s, with all privileges in this database only.", c->access.owner);
+        control_done(c, "Token %.*s (expires: %.*s). It is shown only once:", TEXT_OF(id),
+                     TEXT_OF(expires.size > 0 ? expires : rq_bytes_text("never")));
+        control_done(c, "%.*s", TEXT_OF(secret));
+}
+
 void control_database_create(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
-        char body[BODY_BYTES];
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        const char *owner = c->access.owner;
         (void) count;
-        (void) snprintf(body, sizeof body, "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64 "}",
-                        c->databases.no_foreign_keys ? "false" : "true", c->databases.size_limit);
-        if (change(c, "PUT", words[1], "", body, &r))
+        if (rq_buf_printf(&body, "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64,
+                          c->databases.no_foreign_keys ? "false" : "true", c->databases.size_limit) < 0 ||
+            body_put_text(&body, "owner", owner) < 0 || body_put_text(&body, "expires", c->access.expires) < 0 ||
+            rq_buf_printf(&body, "}") < 0) {
+                session_error(&c->s, "out of memory");
+                return;
+        }
+        const bool describes = change(c, "PUT", words[1], "", (const char *) body.data, &r);
+        if (describes && owner == NULL)
                 report_url(c, "Created", words[1]);
+        else if (describes)
+                report_owner(c, words[1], json_member(r.root, "owner"));
+        if (owner != NULL && reply_may_have_lost_token(c, &r))
+                session_error(&c->s, "the database, its user and a token are created together or not at all. If rqctl "
+                              "database list shows %s, get a new token with rqctl token create %s --expires never, and "
+                              "revoke the lost one", words[1], owner);
 }
 
 void control_database_fork(control *c, int count, char **words) {
@@ -142,7 +132,7 @@ void control_database_fork(control *c, int count, char **words) {
         char action[PATH_BYTES - sizeof "databases/" - sizeof fork.name], body[BODY_BYTES] = "";
         (void) count;
         if (!read_name(c, words[1], &c->s.http.database) || !read_name(c, words[2], &fork) ||
-            (c->as_of != NULL && (!moment_enter(&c->s, c->as_of) || !moment_settle(&c->s))))
+            (c->as_of != NULL && (!moment_enter(&c->s, c->as_of) || !moment_settle_if_complete(&c->s))))
                 return;
         if (c->databases.has_size_limit) /* otherwise the fork has its source's limit */
                 (void) snprintf(body, sizeof body, "{\"size_limit\":%" PRIu64 "}", c->databases.size_limit);

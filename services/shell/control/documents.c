@@ -52,6 +52,16 @@ uint64_t document_number(const json_value *value) {
         return strtoull(text, NULL, 10);
 }
 
+rq_bytes document_text(const json_value *object, const char *member) {
+        const json_value *value = json_member(object, member);
+        return value != NULL && value->text.size > 0 ? value->text : rq_bytes_text("");
+}
+
+const json_value *document_first(const json_value *object, const char *member) {
+        const json_value *array = json_member(object, member);
+        return array != NULL ? array->first : NULL;
+}
+
 bool document_is(const json_value *value, const char *text) {
         return value != NULL && rq_bytes_equal(value->text, rq_bytes_text(text));
 }
@@ -68,6 +78,20 @@ void cell_put(rq_buf *row, const json_value *value) {
 
 void cell_put_text(rq_buf *row, const char *text) {
         cell_put(row, &(json_value) { .kind = JSON_STRING, .text = rq_bytes_text(text) });
+}
+
+void cell_put_list(rq_buf *row, const json_value *array) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        for (const json_value *item = array != NULL ? array->first : NULL; item != NULL; item = item->next)
+                (void) rq_buf_printf(&text, "%s%.*s", text.size > 0 ? "," : "", TEXT_OF(item->text));
+        cell_put_text(row, text.size > 0 ? (const char *) text.data : "");
+}
+
+void row_end(rq_buf *rows, rq_buf *row) {
+        if (row->size > 0)
+                (void) rq_buf_printf(rows, "%s%.*s]", rows->size > 0 ? "," : "", TEXT_OF(*row));
+        row->size = 0;
+        (void) rq_buf_append_text(row, "[");
 }
 
 void cell_put_address(rq_buf *row, const json_value *url, bool whole) {

@@ -16,7 +16,8 @@
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE,
-       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID };
+       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
+       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -55,7 +56,6 @@ static const control_task all[] = {
         { "leader transfer", "[NODE]", "transfer leadership to another node", .run = control_transfer, .most = 1 },
         { "recover", "[DIR]", "recover from the permanent loss of a majority, with only this node",
           .run = control_recover, .most = 1, .no_json = "a person must review what would be lost" },
-        { "user hash-password", "", "hash a password for the users file", .run = control_hash_password },
 
         { "database list", "", "list the databases, including dropped ones", .run = control_database_list,
           .group = "Databases" },
@@ -72,6 +72,48 @@ static const control_task all[] = {
         { "database purge", "NAME", "delete the dropped databases of this name permanently",
           .run = control_database_purge, .least = 1, .most = 1,
           .question = "Permanently delete the dropped data of %s? It can then no longer be restored." },
+
+        { "access enable", "", "admit the cluster's users and tokens, and enforce grants",
+          .run = control_access_enable, .group = "Access control" },
+        { "access disable", "", "admit only the users of the -auth files", .run = control_access_disable,
+          .question = "Disable access control? The cluster's users and tokens are refused until you enable it." },
+        { "access status", "", "show whether access control is enabled", .run = control_access_status },
+        { "access check", "", "list ineffective grants and other problems; exits with 1 if there are any",
+          .run = control_access_check },
+        { "access export", "", "print roles, users and JWT keys as JSON, without secrets",
+          .run = control_access_export },
+        { "access import", "FILE", "replace roles, users and JWT keys with an export (- for stdin)",
+          .run = control_access_import, .least = 1, .most = 1,
+          .question = "Import %s? Roles, users and JWT keys that it does not list are deleted." },
+        { "whoami", "", "show your own permissions and privileges", .run = control_whoami },
+        { "role list", "[ROLE]", "list roles and their grants", .run = control_role_list, .most = 1 },
+        { "role create", "ROLE", "create a role without privileges", .run = control_role_create, .least = 1,
+          .most = 1 },
+        { "role drop", "ROLE", "delete a role that no user or JWT key has", .run = control_role_drop, .least = 1,
+          .most = 1 },
+        { "grant", "ROLE PRIVILEGE,...", "give a role privileges in --database, or cluster permissions",
+          .run = control_grant, .least = 2, .most = 2 },
+        { "revoke", "ROLE PRIVILEGE,...", "take privileges or permissions from a role", .run = control_revoke,
+          .least = 2, .most = 2 },
+        { "user list", "", "list the cluster's users", .run = control_user_list },
+        { "user create", "USER", "create a user; asks for the password", .run = control_user_create, .least = 1,
+          .most = 1 },
+        { "user roles", "USER ROLE,...", "replace a user's roles; '' removes all", .run = control_user_roles,
+          .least = 2, .most = 2 },
+        { "user password", "USER", "change a user's password", .run = control_user_password, .least = 1, .most = 1 },
+        { "user drop", "USER", "delete a user, and revoke its tokens", .run = control_user_drop, .least = 1, .most = 1,
+          .question = "Delete the user %s, and revoke its tokens? This cannot be undone." },
+        { "user hash-password", "", "hash a password for the -auth file", .run = control_hash_password },
+        { "token list", "[USER]", "list tokens, without their secrets", .run = control_token_list, .most = 1 },
+        { "token create", "USER", "create a token, and print it once; needs --expires", .run = control_token_create,
+          .least = 1, .most = 1 },
+        { "token revoke", "ID", "revoke a token on all nodes", .run = control_token_revoke, .least = 1, .most = 1 },
+        { "jwt-key list", "", "list the public keys that verify JWTs", .run = control_key_list },
+        { "jwt-key add", "KEY FILE", "accept JWTs signed for this Ed25519 public key; needs --role",
+          .run = control_key_add, .least = 2, .most = 2 },
+        { "jwt-key revoke", "KEY JTI", "refuse the JWTs with this jti claim", .run = control_key_revoke, .least = 2,
+          .most = 2 },
+        { "jwt-key remove", "KEY", "refuse all JWTs of this key", .run = control_key_remove, .least = 1, .most = 1 },
 
         { "foreign-keys", "", "show whether foreign keys are enforced", .run = control_foreign_keys,
           .group = "Foreign keys" },
@@ -133,6 +175,12 @@ static const struct {
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
         { { "database create" }, "--no-foreign-keys", "do not enforce foreign keys" },
+        { { "database create" }, "--owner USER", "also create a user confined to it, and print a token" },
+        { { "database create", "token create" }, "--expires TIME", "the token's expiry: 30d, 12h, a date, or never" },
+        { { "token create" }, "--comment TEXT", "what the token is for" },
+        { { "user create", "jwt-key add" }, "--role ROLE,...", "the user's roles, or the key's one role" },
+        { { "user create", "user password" }, "--no-password", "the user logs in only with tokens" },
+        { { "jwt-key add" }, "--claims NAME,...", "other claims that its JWTs may have" },
         { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
         { { "backup", "dump", "database fork" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
@@ -145,7 +193,7 @@ static const struct {
         { { "restore" }, "--extensions-path PATHS", "the cluster's SQLite extensions, to write a file" },
         { { "history", "undo" }, "--from TIME", "range start: a request, 16:05, or -5h (default in history: -1h)" },
         { { "history", "undo" }, "--to TIME", "end of the range (default: now)" },
-        { { "undo" }, "--table TABLE,...", "revert only these tables" },
+        { { "undo", "grant", "revoke" }, "--table TABLE,...", "only these tables" },
         { { "mirror" }, "--once", "exit when the file is up to date" },
         { { "mirror" }, "--replace", "overwrite a file that is not a mirror of this cluster" },
         { { "bench" }, "--connections N", "concurrent requests (default: 16)" },
@@ -225,6 +273,7 @@ static bool takes_database(const control_task *task) {
         static const char *const names[] = {
                 "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check", "backup", "dump", "load",
                 "restore", "history", "undo", "history on", "history off", "history forget", "mirror", "bench",
+                "grant", "revoke",
         };
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
                 if (is_same(task->name, names[i]))
@@ -264,6 +313,9 @@ static const struct option flags[] = {
         { "size-limit", required_argument, NULL, SIZE_LIMIT },
         { "no-foreign-keys", no_argument, NULL, NO_FOREIGN_KEYS },
         { "id", required_argument, NULL, ID },
+        { "role", required_argument, NULL, ROLE },       { "claims", required_argument, NULL, CLAIMS },
+        { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
+        { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
         { "rate", required_argument, NULL, RATE },
@@ -329,6 +381,12 @@ static rq_err take_for_databases(const session *s, database_options *d, int flag
         return RQ_EINVAL;
 }
 
+static rq_err take_list(control *c, const char **list) {
+        c->access.repeats_list |= *list != NULL;
+        *list = optarg;
+        return RQ_OK;
+}
+
 static rq_err take(void *arg, int flag) {
         control *c = arg;
         switch (flag) {
@@ -338,7 +396,13 @@ static rq_err take(void *arg, int flag) {
         case POD: c->pod = true; return RQ_OK;
         case FROM: c->from = optarg; return RQ_OK;
         case TO: c->to = optarg; return RQ_OK;
-        case TABLE: c->tables = optarg; return RQ_OK;
+        case TABLE: return take_list(c, &c->tables);
+        case ROLE: return take_list(c, &c->access.roles);
+        case CLAIMS: return take_list(c, &c->access.claims);
+        case EXPIRES: c->access.expires = optarg; return RQ_OK;
+        case COMMENT: c->access.comment = optarg; return RQ_OK;
+        case OWNER: c->access.owner = optarg; return RQ_OK;
+        case NO_PASSWORD: c->access.no_password = true; return RQ_OK;
         case AS_OF: c->as_of = optarg; return RQ_OK;
         case ONCE: c->once = true; return RQ_OK;
         case REPLACE: c->replace = true; return RQ_OK;
@@ -480,7 +544,7 @@ static const char *misplaced_option(const control *c, const control_task *task) 
                 return "--no-foreign-keys applies only to database create";
         if (c->databases.id != 0 && task->run != control_database_undrop && task->run != control_database_purge)
                 return "--id applies only to database undrop and database purge";
-        return NULL;
+        return control_misused_access_option(c, task->run);
 }
 
 static void on_cancel(int number) {
@@ -560,5 +624,7 @@ int main(int argc, char **argv) {
                 c.s.failed = true;
         }
         session_done(&c.s);
+        if (c.is_misused)
+                return EXIT_OPTIONS;
         return http_cancelled && !c.watch ? EXIT_CANCELLED : c.s.failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -5,9 +5,9 @@
 #include "control/control.h"
 #include "io/terminal.h"
 #include "users/crypt_library.h"
+#include "users/password.h"
 
-/* From the terminal, twice; or the first line of standard input. */
-static char *read_password(control *c) {
+char *control_read_password(control *c) {
         char *line = NULL;
         size_t capacity = 0;
         char *first = terminal_ask_password("Password: ");
@@ -30,25 +30,18 @@ static char *read_password(control *c) {
 }
 
 void control_hash_password(control *c, int count, char **words) {
-        static struct crypt_data data;
-        char setting[CRYPT_GENSALT_OUTPUT_SIZE];
+        char hash[RQ_PASSWORD_HASH_BYTES];
         (void) count, (void) words;
-        const crypt_library *library = crypt_library_get();
-        if (library == NULL) {
+        if (crypt_library_get() == NULL) {
                 session_error(&c->s, "this machine has no libcrypt");
                 return;
         }
-        RQ_CLEANUP(rq_freep) char *password = read_password(c);
+        RQ_CLEANUP(rq_freep) char *password = control_read_password(c);
         if (password == NULL)
                 return;
-        /* yescrypt, what current systems have for their own users; the library takes its salt from the kernel */
-        const char *hash = library->gensalt_rn("$y$", 0, NULL, 0, setting, sizeof setting) != NULL
-                                   ? library->crypt_r(password, setting, &data)
-                                   : NULL;
-        if (hash == NULL || hash[0] == '*')
+        if (!rq_password_hash(rq_bytes_text(password), hash))
                 session_error(&c->s, "libcrypt cannot create a hash");
         else
                 (void) fprintf(c->s.out, c->s.style.form == ROWS_JSON ? "{\"hash\":\"%s\"}\n" : "%s\n", hash);
         explicit_bzero(password, strlen(password));
-        explicit_bzero(&data, sizeof data);
 }

@@ -272,8 +272,6 @@ static bool show_dropped(FILE *notes, const dropped_tables *dropped, const json_
                 return false;
         (void) fputs("Will be restored, with its rows, indexes and triggers: the table ", notes);
         text_put_shown(notes, rq_bytes_text(t->name), false);
-        if (t->seen + 1 < t->index)
-                (void) fprintf(notes, ", as it was after request %llu. This node has no later state", t->seen);
         (void) fputc('\n', notes);
         return true;
 }
@@ -438,8 +436,8 @@ void control_undo(control *c, int count, char **words) {
         const json_value *tables = json_member(root, "tables");
         const bool has_rows = tables != NULL && tables->first != NULL;
         warn_of_missing_tables(c, root);
-        dropped_tables_find(c, json_member(root, "schema"), &dropped);
-        if (!is_possible(c, is_named ? words[1] : NULL, root, &dropped, has_rows))
+        if (!dropped_tables_find(c, json_member(root, "schema"), &dropped) ||
+            !is_possible(c, is_named ? words[1] : NULL, root, &dropped, has_rows))
                 return;
         if (!as_json)
                 show_plan(c, root, &dropped);

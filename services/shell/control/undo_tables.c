@@ -60,27 +60,96 @@ static bool is_wanted(const control *c, const char *name) {
         return c->tables == NULL && strchr(name, ',') == NULL; /* a list of tables can't have that name */
 }
 
-void dropped_tables_find(control *c, const json_value *schema, dropped_tables *ret_tables) {
+static bool has_prefix(rq_bytes text, const char *prefix) {
+        return text.size >= strlen(prefix) && strncasecmp((const char *) text.data, prefix, strlen(prefix)) == 0;
+}
+
+static bool is_name(rq_bytes text, const char *name) { return text.size == strlen(name) && has_prefix(text, name); }
+
+/* Whether an entry of a plan's tables is this table, or holds its content if it is virtual. */
+static bool holds_rows_of(const json_value *entry, const char *name) {
+        const json_value *table = json_member(entry, "table");
+        return table == NULL || is_name(table->text, name) ||
+               (json_member(entry, "within_virtual") != NULL && has_prefix(table->text, name) &&
+                table->text.data[strlen(name)] == '_');
+}
+
+/* Whether an entry of a plan's schema changes may affect the table. existed: before that change. */
+static bool may_affect(const json_value *entry, const char *name, bool existed) {
+        RQ_CLEANUP(rq_buf_done) rq_buf dropped = {0};
+        const json_value *sql = json_member(entry, "sql"), *reloaded = json_member(entry, "reloaded");
+        if (sql == NULL)
+                return reloaded == NULL || reloaded->text.size == 0 || is_name(reloaded->text, name);
+        if (statement_drops_table(sql->text, &dropped))
+                return is_name(rq_buf_bytes(&dropped), name);
+        return !existed || !has_prefix(sql->text, "CREATE TABLE ");
+}
+
+/* A node may lack the state right before the drop, and read an earlier one. That one is as good if the recorded changes
+ * in between leave the table alone. */
+static bool is_last_state(control *c, const char *name, bool existed, unsigned long long seen,
+                          unsigned long long drop_index) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *root = NULL;
+        char path[80];
+        if (seen + 1 >= drop_index)
+                return true;
+        (void) snprintf(path, sizeof path, "db/undo?from=%llu&to=%llu", seen + 1, drop_index - 1);
+        http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_bytes_text(path), .endless = true },
+                  &answer);
+        if (answer.status == 200)
+                (void) answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root);
+        const json_value *tables = json_member(root, "tables"), *schema = json_member(root, "schema");
+        bool is_last = tables != NULL && schema != NULL && json_member(root, "incomplete") == NULL;
+        unsigned long long listed = 0;
+        for (const json_value *t = is_last ? tables->first : NULL; t != NULL && is_last; t = t->next)
+                is_last = !holds_rows_of(t, name);
+        for (const json_value *s = is_last ? schema->first : NULL; s != NULL && is_last; s = s->next, listed++)
+                is_last = !may_affect(s, name, existed);
+        if (is_last && listed == number_of(json_member(root, "schema_changes")))
+                return true;
+        if (answer.status != 200 && answer.status != 409 && answer.status != 410)
+                session_refused(&c->s, &answer, false);
+        else
+                session_error_with_code(&c->s, ERROR_GONE,
+                                        "cannot restore the table %s: this node's history lacks the state right before "
+                                        "request %llu, as after a crash, and the table may have changed since request "
+                                        "%llu. Run the undo on another node, or restore a backup%s",
+                                        name, drop_index, seen,
+                                        existed ? ". rqctl dump with --as-of saves the table's earlier state" : "");
+        return false;
+}
+
+bool dropped_tables_find(control *c, const json_value *schema, dropped_tables *ret_tables) {
         dropped_tables *d = ret_tables;
         for (const json_value *s = schema != NULL ? schema->first : NULL; s != NULL && d->count < DROPPED_MAX;
              s = s->next) {
-                RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
+                RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
                 const json_value *sql = json_member(s, "sql");
                 dropped_table one = { .statement = s, .index = number_of(json_member(s, "index")) };
                 unsigned long long ignored;
-                if (sql == NULL || one.index < 2 || !statement_drops_table(sql->text, &name))
+                if (sql == NULL || one.index < 2 || !statement_drops_table(sql->text, &text))
                         continue;
-                RQ_CLEANUP(rq_freep) char *then = find_table(c, one.index - 1, rq_buf_bytes(&name), &one.seen),
-                                          *now = then != NULL ? find_table(c, 0, rq_buf_bytes(&name), &ignored) : NULL;
-                bool is_new = then != NULL && is_wanted(c, then);
-                one.is_taken = now != NULL;
+                RQ_CLEANUP(rq_freep) char *name = find_table(c, one.index - 1, rq_buf_bytes(&text), &one.seen);
+                const bool existed = name != NULL;
+                if (!existed && one.seen > 0 && text.size > 0) /* it may be newer than the state that was read */
+                        name = strndup((const char *) text.data, text.size);
+                bool is_new = name != NULL && is_wanted(c, name);
                 for (size_t i = 0; i < d->count && is_new; i++) /* it was made again, and dropped again */
-                        is_new = strcasecmp(d->v[i].name, then) != 0;
-                if (is_new) {
-                        one.name = RQ_TAKE(then, NULL);
+                        is_new = strcasecmp(d->v[i].name, name) != 0;
+                if (!is_new)
+                        continue;
+                RQ_CLEANUP(rq_freep) char *now = find_table(c, 0, rq_buf_bytes(&text), &ignored);
+                one.is_taken = now != NULL;
+                if (!one.is_taken && !is_last_state(c, name, existed, one.seen, one.index))
+                        return false;
+                if (existed) {
+                        one.name = RQ_TAKE(name, NULL);
                         d->v[d->count++] = one;
                 }
         }
+        return true;
 }
 
 size_t dropped_tables_restorable(const dropped_tables *d) {
@@ -95,18 +164,25 @@ static void close_file(FILE **file) {
                 (void) fclose(*file);
 }
 
-/* The SQL of some tables lacks their counters of AUTOINCREMENT. Without its own, a table would give ids again. */
-static void put_counter(control *c, const dropped_table *t, FILE *file) {
+/* The SQL of some tables lacks their counters of AUTOINCREMENT. Without its own, a table would give ids again.
+ * Returns the index of the state that was read; 0: none was. */
+static unsigned long long put_counter(control *c, const dropped_table *t, FILE *file) {
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
-        unsigned long long ignored;
+        unsigned long long seen = 0;
         if (rq_buf_append_text(&sql, "SELECT format('DELETE FROM sqlite_sequence WHERE name = %Q; INSERT INTO "
                                      "sqlite_sequence VALUES(%Q, %d);', name, name, seq) FROM sqlite_sequence "
                                      "WHERE name = ") < 0 ||
             node_sql_quote(&sql, rq_bytes_text(t->name)) < 0 || rq_buf_printf(&sql, ";") < 0)
-                return;
-        RQ_CLEANUP(rq_freep) char *text = ask_one(c, t->seen, (const char *) sql.data, &ignored);
+                return 0;
+        RQ_CLEANUP(rq_freep) char *text = ask_one(c, t->seen, (const char *) sql.data, &seen);
         if (text != NULL)
                 (void) fprintf(file, "%s\n", text);
+        return seen;
+}
+
+/* Each request may reach another node, whose history differs. */
+static bool is_still_last_state(control *c, const dropped_table *t, unsigned long long seen) {
+        return seen == 0 || seen >= t->seen || is_last_state(c, t->name, true, seen, t->index);
 }
 
 /* Returns the error of a load's response, or an empty text. It lives as long as the response and the tree. */
@@ -136,7 +212,9 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
                           &(http_request) { .method = "GET", .path = rq_buf_bytes(&path), .download = file,
                                             .endless = true }, &saved);
         for (size_t i = 0; i < count && saved.status == 200; i++)
-                put_counter(c, &tables[i], file);
+                if (!is_still_last_state(c, &tables[i], saved.index) ||
+                    !is_still_last_state(c, &tables[i], put_counter(c, &tables[i], file)))
+                        return false;
         if (r >= 0 && saved.status == 200 && (fflush(file) != 0 || ferror(file) || fseeko(file, 0, SEEK_SET) != 0))
                 r = rq_err_from_errno(errno);
         if (r < 0) {

@@ -22,8 +22,8 @@ typedef struct dropped_tables {
 void dropped_tables_done(dropped_tables *d);
 
 /* Finds the tables that these changes of the schema have dropped. It says why if it can't look;
- * the rest of the undo may go on then. */
-void dropped_tables_find(control *c, const json_value *schema, dropped_tables *ret_tables);
+ * the rest of the undo may go on then. False: the node lacks a table's last state, which was reported. */
+bool dropped_tables_find(control *c, const json_value *schema, dropped_tables *ret_tables);
 
 size_t dropped_tables_restorable(const dropped_tables *d);
 

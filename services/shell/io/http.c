@@ -126,7 +126,9 @@ static rq_http_result perform(transfer *t, const char *url, rq_http_response *re
                 (void) fputs("\r\033[K", stderr);
         take_header(response, "X-Rqlite-Version", t->answer->version, sizeof t->answer->version);
         take_header(response, "X-Rqlite-Served-By", t->answer->served_by, sizeof t->answer->served_by);
-        char name[48] = "";
+        char name[48] = "", index[24] = "";
+        take_header(response, "X-Rq-Index", index, sizeof index);
+        t->answer->index = strtoull(index, NULL, 10);
         take_header(response, "X-Rq-Error", name, sizeof name);
         t->answer->error = error_code_parse(rq_bytes_text(name));
         return code;

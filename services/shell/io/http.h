@@ -57,6 +57,7 @@ typedef struct http_answer {
         bool sent;              /* without an answer: whether the node may have got the request */
         char version[32];       /* X-Rqlite-Version; "": none */
         char served_by[HTTP_NODE_BYTES];   /* X-Rqlite-Served-By; "": none */
+        unsigned long long index;          /* X-Rq-Index; 0: none */
         error_code error;       /* X-Rq-Error; ERROR_NONE: none. Use http_answer_error() */
         rq_buf body;
         char problem[HTTP_PROBLEM_BYTES];

@@ -16,6 +16,7 @@
 #include "disk/files_io.h"
 #include "disk/free_room.h"
 #include "disk/wal_index.h"
+#include "history/history.h"
 #include "kept_answer.h"
 #include "load/load_staging.h"
 #include "load/load_swap.h"
@@ -232,6 +233,7 @@ bool applier_may_take_long(const applier *a) {
 const struct pulse *applier_pulse(const applier *a) { return &a->entry.pulse; }
 struct statement_figures *applier_figures(const applier *a) { return a->options.figures; }
 struct temporaries *applier_temporaries(const applier *a) { return a->options.temporaries; }
+const struct rowid_conflicts *applier_rowid_conflicts(const applier *a) { return &a->entry.rowid_conflicts; }
 
 applier *applier_free(applier *a) {
         if (a == NULL)
@@ -811,6 +813,8 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         const uint64_t next = next_index(a, records);
         if (still_lacks_room(a, next))
                 return RQ_ENOSPC;
+        if (next > a->state.index + 1)
+                history_skip_to(files_history(a->files), next - 1);
         /* An entry may fail as only a broken machine makes it fail. Then it is tried again by itself, before the
          * other nodes are asked what they made of it. */
         do {

@@ -30,6 +30,7 @@ typedef struct applier_options {
         struct digester *digester; /* makes the digests that entries ask for; NULL: none is made */
         uint64_t changes_bytes_max; /* of changes of rows that are kept (changes/change_log.h) */
         uint64_t history_changes_bytes_max; /* of these, if only the history needs them; 0: as much */
+        const _Atomic uint64_t *history_share; /* disk space for its history and these changes; NULL or 0: no limit */
         bool new_keeps_history;     /* the history is on from the first write of a new cluster. The same on all nodes */
         /* The disk uuid of this node (Origin.disk_uuid): no answer is made to a write that another node took. NULL,
          * or zero as long as it isn't known: all writes are answered. To be changed only between two calls of
@@ -131,6 +132,7 @@ bool applier_may_take_long(const applier *a);     /* see entry_context.h. Any th
 const struct pulse *applier_pulse(const applier *a); /* likewise */
 struct statement_figures *applier_figures(const applier *a); /* the option, which reads use, too */
 struct temporaries *applier_temporaries(const applier *a);   /* likewise */
+const struct rowid_conflicts *applier_rowid_conflicts(const applier *a); /* any thread */
 
 /* For readers (hazard 21): hi is raised before the COMMIT of an entry, lo after it. Any thread. */
 uint64_t applier_hi(const applier *a);

@@ -92,7 +92,7 @@ static uint64_t free_pages_of_a_round(history *h) {
 static bool wipe_slice(applier *a) {
         const uint64_t pages = SLICE_BYTES / history_files(files_history(a->files))->page_size,
                        left = RQ_TAKE(a->tending.free_pages_left, 0);
-        if (rq_sqlite_wipe_free_pages == NULL || !a->state.history)
+        if (!a->state.history)
                 return true;
         if (a->suspect || a->load.open || free_room_to_spare(files_folder_fd(a->files)) < 4 * SLICE_BYTES)
                 return false;
@@ -116,6 +116,17 @@ static void go_on_wiping(applier *a) {
                 a->tending.wiped_index = a->state.index;
 }
 
+/* Pages and row changes each get half of the share, and whatever the other leaves unused. */
+static void keep_share(applier *a, history *h) {
+        const uint64_t share = a->options.history_share != NULL ? atomic_load(a->options.history_share) : 0;
+        if (share == 0)
+                return;
+        const uint64_t pages = history_span_get(h).disk_bytes;
+        const uint64_t for_changes = pages < share / 2 ? share - pages : share / 2;
+        const uint64_t changes = row_changes_shrink(&a->changes, &a->state, for_changes);
+        history_shrink(h, changes < share ? share - changes : 0);
+}
+
 static bool is_tended(const applier *a) {
         return a->state.history || a->tending.forgot || a->tending.prompt_until_us != 0;
 }
@@ -130,6 +141,7 @@ void applier_tend(applier *a) {
         const uint64_t slack_us = history_slack_us(h), wall_us = rq_clock_wall_us();
         history_trim(h, wall_us);
         row_changes_trim(&a->changes, &a->state, wall_us);
+        keep_share(a, h);
 
         if (a->tending.forgot && wipe_wal(a)) {
                 a->tending.forgot = false;

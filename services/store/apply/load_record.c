@@ -2,9 +2,11 @@
 
 #include <stdio.h>
 
+#include "access.h"
 #include "apply/applier_parts.h"
 #include "base/checksum.h"
 #include "base/cleanup.h"
+#include "core/marker.h"
 #include "disk/files_io.h"
 #include "kept_answer.h"
 #include "load/load_swap.h"
@@ -128,6 +130,10 @@ static rq_err refuse_restored(const load_record *l) {
         return RQ_ECONFIG;
 }
 
+static bool is_stale(const load_record *l) {
+        return marker_rights_are_stale(l->chunk.principal.data, l->chunk.principal.size);
+}
+
 /* The answer is its first byte, and a text. */
 static rq_err answer(load_record *l, entry_outcome *outcome) {
         const json_writer *json = l->a->entry.json;
@@ -156,6 +162,8 @@ static rq_err answer(load_record *l, entry_outcome *outcome) {
                 outcome->result.status.first_request = l->first.request;
         } else if (l->kept.size > 0) {
                 outcome->result.status.error = outcome->result.status.request_error = ERROR_KEY_OF_OTHER_USER;
+        } else if (is_stale(l)) {
+                outcome->result.status.error = outcome->result.status.request_error = ERROR_STALE_RIGHTS;
         }
         return r;
 }
@@ -168,6 +176,12 @@ static rq_err take(load_record *l, rq_bytes data) {
         const record_header *header = &l->rec->header;
         const bool left_out = header->kind == RECORD_LOAD_CHUNK && obstacle_is_left_out(&a->obstacle, header->index);
         rq_err r = RQ_OK;
+        if (is_stale(l)) {
+                (void) snprintf(l->problem, sizeof l->problem, "%s", ACCESS_STALE_TEXT);
+                load_staging_abort(a->staging, load, chunk->group, rq_bytes_text(l->problem));
+                l->answer = LOAD_REFUSED;
+                return RQ_OK;
+        }
         if ((!chunk->last || left_out) && chunk->key.size > 0 && header->kind == RECORD_LOAD_CHUNK)
                 r = find_earlier(l);
         if (r < 0)

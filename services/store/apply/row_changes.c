@@ -10,11 +10,6 @@
 
 enum { STARVED_TRIES_MAX = 4 };
 
-static void say_none_are_kept(void) {
-        rq_log_warning("This build uses the system's SQLite, which doesn't tell all changes of rows: this node keeps "
-                       "none");
-}
-
 static rq_err sync_changes(void *log, uint64_t index) { return change_log_sync(log, index); }
 
 static rq_err compress_changes(void *arg, uint64_t before_us, const compress_control *control) {
@@ -36,9 +31,7 @@ rq_err row_changes_open(row_changes *c, files *f, const store_state *state, cons
                 return r;
         say_use(c, state);
         change_log_set_clock(c->log, state->clock_us);
-        if (!store_state_records_changes(state) || !capture_is_possible()) {
-                if (state->changes_from != 0)
-                        say_none_are_kept();
+        if (!store_state_records_changes(state)) {
                 change_log_end(c->log);
                 compressor_set(files_compressor(f), COMPRESSOR_CHANGES, compress_changes, c);
                 return RQ_OK;
@@ -75,11 +68,6 @@ rq_err row_changes_write(row_changes *c, const store_state *state, const store_s
                 return capture_write(c->capture, false);
         if (!store_state_records_changes(next))
                 return RQ_OK;
-        if (!capture_is_possible()) {
-                if (state->changes_from == 0 && next->changes_from != 0)
-                        say_none_are_kept();
-                return RQ_OK;
-        }
         const bool is_new_cluster = next->history && state->feature_level < SQL_RULES_0_3;
         change_log_set_clock(c->log, is_new_cluster ? CHANGE_LOG_NO_PAST : next->clock_us);
         rq_err r = change_log_begin(c->log, &next->database_id, next->index);
@@ -131,6 +119,14 @@ void row_changes_trim(row_changes *c, const store_state *state, uint64_t now_us)
                 return;
         capture_abandon(c->capture);
         change_log_trim(c->log, now_us - time_us, now_us - history_slack_us(h));
+}
+
+uint64_t row_changes_shrink(row_changes *c, const store_state *state, uint64_t disk_bytes) {
+        if (c->capture == NULL || state->changes_from != 0)
+                return 0;
+        capture_abandon(c->capture);
+        change_log_shrink(c->log, disk_bytes);
+        return change_log_space_get(c->log).disk_bytes;
 }
 
 void row_changes_drop(row_changes *c, const store_state *state) {

@@ -65,7 +65,7 @@ static bool stops(void *arg) {
 static rq_err record_changes(branch *b, const files *f) {
         const change_log_options options = { .io = &files_io_kernel, .store_fd = files_folder_fd(f), .unnamed = true };
         rq_err r = change_log_new(&options, &b->changes);
-        if (r < 0 || !capture_is_possible())
+        if (r < 0)
                 return r;
         change_log_use(b->changes, 0, UINT64_MAX);
         r = change_log_begin(b->changes, &(rq_uuid) {0}, 0);
@@ -203,7 +203,9 @@ static const char *enter_session(branch *b, const Rq__Session *session) {
         b->run.temporary = &b->temporary;
         if (b->temporary.id == 0)
                 return NULL;
-        rq_err r = temporaries_get(c->temporaries, b->temporary.id, &image, &b->temporary.version);
+        rq_err r = temporaries_are_foreign(c->temporaries, b->temporary.id, statements_rights(c->statements))
+                           ? RQ_ENOENT
+                           : temporaries_get(c->temporaries, b->temporary.id, &image, &b->temporary.version);
         if (r >= 0 && image.size > 0) {
                 statements_forget(c->statements); /* a name may mean another table now */
                 r = temporary_image_put(c->db, rq_buf_bytes(&image));
@@ -240,6 +242,7 @@ static const char *run(branch *b, const Rq__Request *query) {
                                  .spill_fd = -1, .index = b->index, .count = query->n_statements,
                                  .transaction = query->transaction, .reads_only = request_reads_only(query),
                                  .as_query = query->as_query };
+        statements_set_rights(c->statements, request_rights(query));
         c->index = b->index;
         c->clock_us = b->clock_us;
         if (b->capture != NULL)

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "core/owner.h"
 #include "routing_hint.h"
 
 enum {
@@ -20,6 +21,7 @@ enum {
 
 typedef struct slot {
         uint8_t id[ID_BYTES];
+        owner owner;
         branch *branch;        /* NULL: it has ended, */
         const char *why_ended; /* for this reason; NULL: the slot was never used */
         uint64_t used_us;
@@ -70,6 +72,11 @@ static slot *find(branches *all, rq_bytes id) {
         return NULL;
 }
 
+static slot *find_own(branches *all, rq_bytes id, rq_bytes asker) {
+        slot *s = find(all, id);
+        return s != NULL && owner_admits(&s->owner, asker) ? s : NULL;
+}
+
 static slot *oldest_free(branches *all) {
         slot *found = NULL;
         for (slot *s = all->slots; s < all->slots + SLOTS; s++)
@@ -88,7 +95,7 @@ static branch *end(branches *all, slot *s, const char *why) {
 
 /* --- the interface ---------------------------------------------------------------------------- */
 
-rq_err branches_add(branches *all, rq_bytes id, branch *take_branch, const char **ret_problem) {
+rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_branch, const char **ret_problem) {
         rq_err r = id.size == ID_BYTES ? RQ_OK : RQ_EINVAL;
         (void) pthread_mutex_lock(&all->mutex);
         if (r >= 0 && find(all, id) == NULL) {
@@ -96,6 +103,7 @@ rq_err branches_add(branches *all, rq_bytes id, branch *take_branch, const char 
                 if (s != NULL) {
                         *s = (slot) { .branch = RQ_TAKE(take_branch, NULL), .used_us = rq_clock_mono_us() };
                         memcpy(s->id, id.data, ID_BYTES);
+                        owner_set(&s->owner, asker);
                         all->count++;
                 } else {
                         (void) atomic_fetch_sub(all->node_count, 1);
@@ -108,10 +116,10 @@ rq_err branches_add(branches *all, rq_bytes id, branch *take_branch, const char 
         return r;
 }
 
-rq_err branches_take(branches *all, rq_bytes id, const atomic_bool *stop, branch **ret_branch,
+rq_err branches_take(branches *all, rq_bytes id, rq_bytes asker, const atomic_bool *stop, branch **ret_branch,
                      const char **ret_problem) {
         (void) pthread_mutex_lock(&all->mutex);
-        slot *s = find(all, id);
+        slot *s = find_own(all, id, asker);
         while (s != NULL && s->taken && s->waiters < WAITERS_MAX && !atomic_load(stop)) {
                 const struct timespec until = rq_clock_wait_time(rq_clock_mono_us() + LOOK_US);
                 s->waiters++;
@@ -148,9 +156,9 @@ void branches_give_back(branches *all, branch *b, const char *why_ended) {
         (void) branch_free(ended);
 }
 
-change_log *branches_hold_changes(branches *all, rq_bytes id, uint64_t *ret_base) {
+change_log *branches_hold_changes(branches *all, rq_bytes id, rq_bytes asker, uint64_t *ret_base) {
         (void) pthread_mutex_lock(&all->mutex);
-        slot *s = find(all, id);
+        slot *s = find_own(all, id, asker);
         change_log *log = s != NULL && s->branch != NULL ? change_log_hold(branch_changes(s->branch)) : NULL;
         if (log != NULL) {
                 s->used_us = rq_clock_mono_us();

@@ -1,5 +1,5 @@
 /* The branches of this node, by their ids. This file limits their number and their time, and lets requests take turns.
- * Thread-safe. */
+ * `asker` is a request's encoded rights: another user's branch doesn't exist for it (core/owner.h). Thread-safe. */
 #ifndef RQ_STORE_BRANCHES_H
 #define RQ_STORE_BRANCHES_H
 
@@ -13,11 +13,11 @@ branches *branches_free(branches *all); /* no branch may be taken */
 
 /* Takes the branch, also if it fails. One that has this id already stays: its answer was lost on the way.
  * Errors, with a static text: RQ_EFULL, RQ_EINVAL. */
-rq_err branches_add(branches *all, rq_bytes id, branch *take_branch, const char **ret_problem);
+rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_branch, const char **ret_problem);
 
 /* Waits until the branch is free, and takes it until branches_give_back(). Errors, with a static text: RQ_ENOENT,
  * RQ_EFULL (too many wait for it), RQ_EAGAIN (*stop was set). */
-rq_err branches_take(branches *all, rq_bytes id, const atomic_bool *stop, branch **ret_branch,
+rq_err branches_take(branches *all, rq_bytes id, rq_bytes asker, const atomic_bool *stop, branch **ret_branch,
                      const char **ret_problem);
 
 /* why_ended: a static text that ends the branch, or NULL. */
@@ -25,7 +25,7 @@ void branches_give_back(branches *all, branch *b, const char *why_ended);
 
 /* The branch's changes, which the caller frees. They outlive it. NULL: there is no such branch.
  * *ret_base: the last entry of the database that the branch contains. */
-change_log *branches_hold_changes(branches *all, rq_bytes id, uint64_t *ret_base);
+change_log *branches_hold_changes(branches *all, rq_bytes id, rq_bytes asker, uint64_t *ret_base);
 
 /* Ends branches that are idle for too long, or whose state the history has lost. To be called about each second. */
 void branches_tend(branches *all);

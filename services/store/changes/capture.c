@@ -49,10 +49,6 @@ struct capture {
         rq_buf savepoints;      /* mark: those that SQLite has open */
 };
 
-bool capture_is_possible(void) {
-        return rq_sqlite_savepoint_hook != NULL && rq_sqlite_changed_table != NULL && rq_sqlite_changed_column != NULL;
-}
-
 rq_err capture_new(change_log *log, capture **ret_capture) {
         capture *c = calloc(1, sizeof *c);
         if (c == NULL)
@@ -386,8 +382,7 @@ static int wants_row(void *listeners) {
 }
 
 void capture_clear_at_once(sqlite3 *db, bool at_once) {
-        if (rq_sqlite_clear_hook != NULL)
-                rq_sqlite_clear_hook(db, at_once ? wants_row : NULL);
+        rq_sqlite_clear_hook(db, at_once ? wants_row : NULL);
 }
 
 void capture_attach(capture *c, sqlite3 *db) {

@@ -12,9 +12,6 @@
 
 typedef struct capture capture;
 
-/* Whether this SQLite tells what is needed. The system's doesn't. */
-bool capture_is_possible(void);
-
 /* log outlives the capture. Errors: RQ_ENOMEM. */
 rq_err capture_new(change_log *log, capture **ret_capture);
 capture *capture_free(capture *c); /* accepts NULL, returns NULL */

@@ -48,6 +48,7 @@ void change_ask_free(change_ask *ask) {
         (void) change_log_free(ask->branch);
         rq_buf_done(&ask->tables);
         rq_buf_done(&ask->names);
+        rq_buf_done(&ask->rights);
         rq_buf_done(&ask->lines);
         ask->sums = change_sums_free(ask->sums);
         free(ask);

@@ -34,6 +34,7 @@ typedef struct change_ask {
         void *step_arg;
         change_sums *sums;        /* so far */
         rq_buf tables, names;
+        rq_buf rights;            /* what filter.reader borrows */
 
         enum change_answer { CHANGES_READ, CHANGES_OFF, CHANGES_GONE } answer;
         rq_buf lines;

@@ -11,6 +11,8 @@
 #include "changes/change_items.h"
 #include "changes/sqlite_rows.h"
 #include "core/number_text.h"
+#include "core/sql_ddl.h"
+#include "core/sql_start.h"
 
 #define NOT_YET SIZE_MAX
 
@@ -30,6 +32,7 @@ typedef struct writer {
         rq_buf keys;          /* each behind its size */
         rq_buf types;         /* of the values of the row at hand that don't show them */
         uint64_t index, clock_us, sequence;
+        uint64_t first_sequence; /* where the entry at hand was entered */
         bool open;            /* a line is */
         rq_bytes topic;       /* by_table: of that line, and where it begins */
         size_t topic_at;
@@ -267,6 +270,10 @@ static void close_line(writer *w, bool whole) {
                 note(w, rq_buf_printf(w->out, "id: %" PRIu64 ".%" PRIu64 "\n\n", w->index, w->sequence));
 }
 
+static bool reads_all(const change_filter *filter) {
+        return (rights_on_database(&filter->reader) & PRIVILEGE_SELECT) != 0;
+}
+
 /* name: of its table; empty if it is of none. */
 static void open_event(writer *w, rq_bytes name) {
         if (w->open && w->filter->by_table && !rq_bytes_equal(name, w->topic))
@@ -281,8 +288,10 @@ static void open_event(writer *w, rq_bytes name) {
         if (w->filter->server_sent)
                 put(w, "data: ");
         note(w, rq_buf_printf(w->out, "{\"index\":%" PRIu64, w->index));
-        if (w->sequence > 0 && !w->filter->as_rqlite)
-                note(w, rq_buf_printf(w->out, ",\"sequence\":%" PRIu64, w->sequence));
+        /* The position of the first event would tell how many hidden ones precede it. */
+        const uint64_t sequence = reads_all(w->filter) ? w->sequence : w->first_sequence;
+        if (sequence > 0 && !w->filter->as_rqlite)
+                note(w, rq_buf_printf(w->out, ",\"sequence\":%" PRIu64, sequence));
         note(w, rq_buf_printf(w->out, ",\"commit_timestamp\":%" PRIu64 ",\"events\":[", w->clock_us / 1000));
 }
 
@@ -305,8 +314,14 @@ static bool begins_with(rq_bytes name, rq_bytes what) {
         return what.size == 0 || (what.size <= name.size && memcmp(what.data, name.data, what.size) == 0);
 }
 
+static bool may_read(const change_filter *filter, rq_bytes name) {
+        return reads_all(filter) || (rights_on_table(&filter->reader, name) & PRIVILEGE_SELECT) != 0;
+}
+
 bool change_filter_has(const change_filter *filter, rq_bytes name) {
         bool found = filter->table_count == 0;
+        if (!may_read(filter, name))
+                return false;
         for (size_t i = 0; i < filter->table_count && !found; i++)
                 found = filter->tables[i].size == name.size &&
                         strncasecmp((const char *) filter->tables[i].data, (const char *) name.data, name.size) == 0;
@@ -321,6 +336,23 @@ static inline bool is_wanted(const writer *w, rq_bytes name) {
         for (size_t i = 0; i < f->table_count && !found; i++)
                 found = begins_with(name, f->tables[i]);
         return found;
+}
+
+/* The changes of a virtual table are those of its shadow tables, so a grant on it covers them here. Only FTS and R*Tree
+ * are known to keep nothing else there. */
+static bool is_wanted_as_shadow(const writer *w, const table *t) {
+        static const char *const suffixes[] = { "_config", "_content", "_data", "_docsize", "_idx", "_node", "_parent",
+                                                "_rowid", "_segdir", "_segments", "_stat" };
+        if ((t->flags & SQLITE_TABLE_SHADOW) == 0 || reads_all(w->filter))
+                return false;
+        for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
+                const rq_bytes suffix = rq_bytes_text(suffixes[i]);
+                const size_t size = t->name.size - suffix.size;
+                if (t->name.size > suffix.size &&
+                    table_name_compare(rq_bytes_of(t->name.data + size, suffix.size), suffix) == 0)
+                        return change_filter_has(w->filter, rq_bytes_of(t->name.data, size));
+        }
+        return false;
 }
 
 static inline void put_row_id(writer *w, const char *name, int64_t id) {
@@ -345,7 +377,7 @@ static void row_change(writer *w, change_kind kind, bool told) {
                 check(w, change_get_signed(&w->in, &new_id));
         if (w->error < 0)
                 return;
-        if (!told || !is_wanted(w, t->name)) {
+        if (!told || !(is_wanted(w, t->name) || is_wanted_as_shadow(w, t))) {
                 if (has_old)
                         skip_row(w, t);
                 if (has_new)
@@ -387,6 +419,28 @@ static void row_change(writer *w, change_kind kind, bool told) {
         put(w, "}");
 }
 
+static void put_member(writer *w, const char *key, rq_bytes text) {
+        put(w, key);
+        note(w, json_text_append(w->out, text));
+}
+
+/* For a reader with table grants. A hidden table that is renamed to one of them brings rows that it has not seen. This
+ * writes exactly one event, because clients compute their position by counting. */
+static void put_filtered_schema_change(writer *w, rq_bytes sql) {
+        RQ_CLEANUP(sql_ddl_done) sql_ddl ddl = {0};
+        RQ_CLEANUP(rq_freep) char *subject = NULL;
+        note(w, sql_ddl_read(sql, &ddl));
+        note(w, sql_ddl_read_subject(sql, &subject));
+        if (subject != NULL && may_read(w->filter, rq_bytes_text(subject))) {
+                put_member(w, "{\"op\":\"SCHEMA\",\"table\":", rq_bytes_text(subject));
+                put_member(w, ",\"sql\":", sql_start(sql)); /* a comment before it may be about something else */
+        } else if (w->error >= 0 && ddl.kind == DDL_RENAME_TABLE && is_wanted(w, rq_bytes_text(ddl.new_name))) {
+                put_member(w, "{\"op\":\"RELOAD\",\"table\":", rq_bytes_text(ddl.new_name));
+        } else {
+                put(w, "{\"op\":\"SCHEMA\"");
+        }
+}
+
 static void text_change(writer *w, change_kind kind, bool told) {
         rq_bytes text = {0};
         check(w, change_get_bytes(&w->in, &text));
@@ -394,20 +448,23 @@ static void text_change(writer *w, change_kind kind, bool told) {
             (kind == CHANGE_RELOAD && text.size > 0 && !is_wanted(w, text)))
                 return;
         open_event(w, kind == CHANGE_RELOAD ? text : (rq_bytes) {0});
-        put(w, kind == CHANGE_SCHEMA ? "{\"op\":\"SCHEMA\"" : "{\"op\":\"RELOAD\"");
-        if (text.size > 0) {
-                put(w, kind == CHANGE_SCHEMA ? ",\"sql\":" : ",\"table\":");
-                note(w, json_text_append(w->out, text));
+        if (kind == CHANGE_SCHEMA && !reads_all(w->filter)) {
+                put_filtered_schema_change(w, text);
+        } else {
+                put(w, kind == CHANGE_SCHEMA ? "{\"op\":\"SCHEMA\"" : "{\"op\":\"RELOAD\"");
+                if (text.size > 0)
+                        put_member(w, kind == CHANGE_SCHEMA ? ",\"sql\":" : ",\"table\":", text);
         }
         put(w, "}");
 }
 
-static void read_entry(writer *w) {
+static void read_entry(writer *w, const change_cursor *from) {
         uint64_t index = 0, clock_us = 0, sequence = 0;
         check(w, change_get_number(&w->in, &index) && change_get_number(&w->in, &clock_us) &&
                          change_get_number(&w->in, &sequence));
         if (w->error >= 0 && index != w->index)
                 close_line(w, true);
+        w->first_sequence = index == from->index && from->sequence > sequence ? from->sequence : sequence;
         w->index = index;
         w->clock_us = clock_us;
         w->sequence = sequence;
@@ -428,7 +485,7 @@ rq_err change_json_write(rq_bytes piece, bool goes_on, const change_filter *filt
                 const size_t at = w.in.at;
                 check(&w, change_get_byte(&w.in, &kind));
                 if (kind == CHANGE_ENTRY) {
-                        read_entry(&w);
+                        read_entry(&w, cursor);
                         continue;
                 }
                 if (kind == CHANGE_ORIGIN) {

@@ -6,10 +6,12 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "rights.h"
 
 typedef struct change_filter {
         const rq_bytes *tables; /* changes of these only, in any case of letters */
         size_t table_count;     /* 0: of all */
+        rights reader;          /* and only of tables that it may select */
         bool row_ids_only, as_rqlite;
         bool server_sent;       /* each line is an event of an event stream, with the place behind it as its id */
         bool by_table;          /* each line is of one table, and comes behind a change_topic; `tables` are what

@@ -639,17 +639,29 @@ change_log_space change_log_space_get(change_log *log) {
         return space;
 }
 
+static void drop_first(change_log *log) {
+        (void) pthread_mutex_lock(&log->mutex);
+        drop_segment(log, log->segments[0]);
+        memmove(log->segments, log->segments + 1, --log->count * sizeof *log->segments);
+        (void) pthread_mutex_unlock(&log->mutex);
+}
+
+void change_log_shrink(change_log *log, uint64_t disk_bytes) {
+        while (change_log_space_get(log).disk_bytes > disk_bytes) {
+                if (log->count == 1 && (last_segment(log)->end == SEGMENT_HEAD || change_log_settle(log) < 0 ||
+                                        new_segment(log, log->newest) < 0))
+                        return;
+                drop_first(log);
+        }
+}
+
 void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us) {
         const uint64_t first_us = log->count > 0 ? segment_clock(&log->files, last_segment(log)) : 0;
         if (first_us > 0 && first_us < end_us && change_log_settle(log) >= 0)
                 (void) new_segment(log, log->newest);
         while (log->count > 1 &&
-               (is_oldest_written_before(log, before_us) || free_room_to_spare(log->options.store_fd) == 0)) {
-                (void) pthread_mutex_lock(&log->mutex);
-                drop_segment(log, log->segments[0]);
-                memmove(log->segments, log->segments + 1, --log->count * sizeof *log->segments);
-                (void) pthread_mutex_unlock(&log->mutex);
-        }
+               (is_oldest_written_before(log, before_us) || free_room_to_spare(log->options.store_fd) == 0))
+                drop_first(log);
 }
 
 void change_log_set_clock(change_log *log, uint64_t clock_us) { log->newest_us = clock_us; }

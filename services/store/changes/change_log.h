@@ -57,6 +57,9 @@ void change_log_use(change_log *log, uint64_t from, uint64_t history_bytes_max);
  * than end_us. Also deletes the oldest ones while the disk has no room to spare. Between transactions. */
 void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us);
 
+/* Deletes the oldest changes until at most so many bytes remain on disk. Between transactions. */
+void change_log_shrink(change_log *log, uint64_t disk_bytes);
+
 /* Sets the clock of the last applied entry, which the next segment records. CHANGE_LOG_NO_PAST: the cluster is new. */
 enum { CHANGE_LOG_NO_PAST = 1 };
 void change_log_set_clock(change_log *log, uint64_t clock_us);

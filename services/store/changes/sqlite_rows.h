@@ -1,5 +1,4 @@
-/* What our own SQLite tells of changes beyond the pre-update hook (packaging/sqlite/09-row-changes.patch).
- * The system's SQLite doesn't have these functions: they are NULL then, and no changes can be kept. */
+/* What our own SQLite tells of changes beyond the pre-update hook (packaging/sqlite/09-row-changes.patch). */
 #ifndef RQ_STORE_SQLITE_ROWS_H
 #define RQ_STORE_SQLITE_ROWS_H
 
@@ -18,18 +17,18 @@ enum {
         SQLITE_COLUMN_REAL    = 2, /* a whole number is a REAL, though the row has an INTEGER */
 };
 
-__attribute__((weak)) void rq_sqlite_savepoint_hook(sqlite3 *db, void (*hook)(void *arg, int op, int n), void *arg);
+void rq_sqlite_savepoint_hook(sqlite3 *db, void (*hook)(void *arg, int op, int n), void *arg);
 
 /* While it is set, DELETE without WHERE empties a table at once, as it does without a pre-update hook. That hook sees
  * the rows before, as long as `wants_row` says so, which gets the same arg. None of that counts as steps
  * (packaging/sqlite/18-clear-rows.patch). */
-__attribute__((weak)) void rq_sqlite_clear_hook(sqlite3 *db, int (*wants_row)(void *arg));
+void rq_sqlite_clear_hook(sqlite3 *db, int (*wants_row)(void *arg));
 
 /* Whether the transaction has written to a virtual table (packaging/sqlite/20-writes-virtual.patch). */
-__attribute__((weak)) int rq_sqlite_writes_virtual(sqlite3 *db);
+int rq_sqlite_writes_virtual(sqlite3 *db);
 
 /* Both only inside the pre-update hook. */
-__attribute__((weak)) void rq_sqlite_changed_table(sqlite3 *db, const void *ret_id[3], int *ret_flags);
-__attribute__((weak)) const char *rq_sqlite_changed_column(sqlite3 *db, int i, int *ret_flags);
+void rq_sqlite_changed_table(sqlite3 *db, const void *ret_id[3], int *ret_flags);
+const char *rq_sqlite_changed_column(sqlite3 *db, int i, int *ret_flags);
 
 #endif

@@ -53,7 +53,8 @@ static uint32_t extensions_sum(const extensions *e) {
         return hash != 0 && sum == 0 ? 1 : sum;
 }
 
-rq_err execution_profile_of(const extensions *e, bool foreign_keys, execution_profile *ret_profile) {
+rq_err execution_profile_of(const char *patch_set, const extensions *e, bool foreign_keys,
+                            execution_profile *ret_profile) {
         sqlite3 *db = NULL;
         execution_profile p = { .extensions = extensions_sum(e), .foreign_keys = foreign_keys };
         const char *option;
@@ -63,7 +64,7 @@ rq_err execution_profile_of(const extensions *e, bool foreign_keys, execution_pr
                 return RQ_ENOMEM;
         }
         (void) snprintf(p.sqlite_version, sizeof p.sqlite_version, "%s", sqlite3_libversion());
-        p.digest = mix_text(0, sqlite3_sourceid());
+        p.digest = mix_text(mix_text(0, sqlite3_sourceid()), patch_set); /* patches don't change the source ID */
         for (int i = 0; (option = sqlite3_compileoption_get(i)) != NULL; i++)
                 if (strncmp(option, "COMPILER=", 9) != 0) /* the probes show what the compiler has made of the code */
                         p.digest = mix_text(p.digest, option);

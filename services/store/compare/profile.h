@@ -1,4 +1,4 @@
-/* What outcomes depend on beside the log and the database (hazard 10): SQLite's version and build,
+/* What outcomes depend on beside the log and the database (hazard 10): SQLite's version, patches and build,
  * the machine's floating point, the extensions, -fk. Nodes tell each other their profiles. Where
  * these differ, the same entry may have another outcome. */
 #ifndef RQ_STORE_PROFILE_H
@@ -20,7 +20,9 @@ typedef struct execution_profile {
         char sqlite_version[PROFILE_VERSION_BYTES];
 } execution_profile;
 
-/* e may be NULL. Runs some SQL in memory, about a millisecond. Errors: RQ_ENOMEM. */
-rq_err execution_profile_of(const extensions *e, bool foreign_keys, execution_profile *ret_profile);
+/* patch_set identifies the patches of the SQLite that is linked in. e may be NULL. Runs some SQL in memory, about a
+ * millisecond. Errors: RQ_ENOMEM. */
+rq_err execution_profile_of(const char *patch_set, const extensions *e, bool foreign_keys,
+                            execution_profile *ret_profile);
 
 #endif

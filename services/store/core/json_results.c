@@ -216,8 +216,10 @@ void json_end(json_writer *w, const char *error) {
                 return;
         w->status.request_error = take_code(w);
         put_member(w, "\"error\"", error);
+        /* A disallowed pragma keeps the general code that version 0.3 gave it. */
+        const bool is_denial = w->status.request_error == ERROR_SQLITE_AUTH && strcmp(error, "disallowed pragma") != 0;
         if (w->options.codes && w->options.typed)
-                put_member(w, "\"code\"", error_code_name(ERROR_SQLITE_ERROR));
+                put_member(w, "\"code\"", error_code_name(is_denial ? ERROR_SQLITE_AUTH : ERROR_SQLITE_ERROR));
         if (w->options.codes)
                 put_member(w, w->options.typed ? "\"extended_code\"" : "\"code\"",
                            error_code_name(w->status.request_error));
@@ -230,10 +232,12 @@ void json_put_session(json_writer *w, const char *notes) {
         put_member(w, "\"session\"", notes);
 }
 
-void json_put_as_of(json_writer *w, uint64_t index, const char *time) {
-        char text[128];
-        (void) snprintf(text, sizeof text, "\"as_of\"%s{\"index\"%s%llu,\"time\"%s\"%s\"}", colon(w), colon(w),
-                        (unsigned long long) index, colon(w), time);
+void json_put_as_of(json_writer *w, uint64_t index, const char *time, bool is_complete) {
+        char text[160], incomplete[32] = "";
+        if (!is_complete)
+                (void) snprintf(incomplete, sizeof incomplete, ",\"incomplete\"%strue", colon(w));
+        (void) snprintf(text, sizeof text, "\"as_of\"%s{\"index\"%s%llu,\"time\"%s\"%s\"%s}", colon(w), colon(w),
+                        (unsigned long long) index, colon(w), time, incomplete);
         put(w, ",");
         break_line(w, 1);
         put(w, text);

@@ -97,8 +97,8 @@ void json_end(json_writer *w, const char *error);
 /* Behind that: what the session of the request remembers. */
 void json_put_session(json_writer *w, const char *notes);
 
-/* Likewise: which past state was read. */
-void json_put_as_of(json_writer *w, uint64_t index, const char *time);
+/* Likewise: which past state was read, and whether it has every change up to the requested point. */
+void json_put_as_of(json_writer *w, uint64_t index, const char *time, bool is_complete);
 
 /* What was written since json_begin or the last json_reset_bytes. The caller may send it and reset
  * the buffer at any time between calls. */

@@ -16,6 +16,12 @@ static inline uint64_t marker_outcome(const record_header *h) { return h->chunk_
 /* The database is to be copied at this point, for the fork whose number is the marker's index. */
 static inline bool marker_forks(const record_header *h) { return h->chunk_last; }
 
+/* The router writes this over the first byte of stale rights. It is no version of rights.h, so they grant nothing. */
+enum { MARKER_STALE_RIGHTS = 0 };
+static inline bool marker_rights_are_stale(const uint8_t *encoded, size_t size) {
+        return size > 0 && encoded[0] == MARKER_STALE_RIGHTS;
+}
+
 /* Appends the marker of a record. Errors: RQ_ENOMEM. */
 static inline rq_err marker_append(rq_buf *out, const record_header *of, uint64_t outcome, bool forks) {
         uint8_t bytes[RECORD_HEADER_BYTES];

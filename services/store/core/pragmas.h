@@ -18,6 +18,12 @@ typedef enum request_setting {
 
 const char *pragma_of_setting(request_setting setting);
 
+/* Whether this value lets writes break what the schema declares. */
+static inline bool pragma_relaxes_constraints(request_setting setting, bool on) {
+        return on ? setting == SETTING_IGNORE_CHECK_CONSTRAINTS || setting == SETTING_LEGACY_ALTER_TABLE
+                  : setting == SETTING_FOREIGN_KEYS;
+}
+
 typedef enum pragma_act {
         PRAGMA_RUN,  /* SQLite carries it out */
         PRAGMA_PASS, /* there is nothing to do */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "core/sql_start.h"
 #include "core/sql_text.h"
 
 typedef struct parser {
@@ -115,6 +116,32 @@ rq_err sql_ddl_read(rq_bytes sql, sql_ddl *ret_ddl) {
         ret_ddl->table = read_table(&p);
         ret_ddl->kind = creates ? DDL_CREATE_TABLE : drops ? DDL_DROP_TABLE : read_alteration(&p, ret_ddl);
         return p.out_of_memory ? RQ_ENOMEM : RQ_OK;
+}
+
+/* ON is a reserved word, so no name before the table can be mistaken for it. */
+static bool skip_to_table(parser *p) {
+        while (!accept(p, "ON"))
+                if (sql_text_next_token(p->sql, &p->at).kind == SQL_TOKEN_END)
+                        return false;
+        return true;
+}
+
+rq_err sql_ddl_read_subject(rq_bytes sql, char **ret_name) {
+        parser p = { .sql = sql_start(sql) };
+        char *name = NULL;
+        const bool creates = accept(&p, "CREATE"), is_ddl = creates || accept(&p, "ALTER") || accept(&p, "DROP");
+        (void) (accept(&p, "VIRTUAL") || accept(&p, "UNIQUE"));
+        const bool is_table = accept(&p, "TABLE");
+        if (is_ddl && (is_table || accept(&p, "VIEW") || (creates && skip_to_table(&p))))
+                name = read_table(&p);
+        if (p.out_of_memory || (is_table && accept(&p, "AS"))) {
+                free(name);
+                name = NULL;
+        }
+        if (p.out_of_memory)
+                return RQ_ENOMEM;
+        *ret_name = name;
+        return RQ_OK;
 }
 
 void sql_ddl_done(sql_ddl *ddl) {

@@ -29,6 +29,10 @@ typedef struct sql_ddl {
 rq_err sql_ddl_read(rq_bytes sql, sql_ddl *ret_ddl);
 void sql_ddl_done(sql_ddl *ddl);
 
+/* The table or view that a CREATE, ALTER or DROP concerns; for CREATE INDEX and CREATE TRIGGER, the one after ON.
+ * *ret_name is the caller's. NULL: the statement doesn't name it, or is CREATE TABLE ... AS. Errors: RQ_ENOMEM. */
+rq_err sql_ddl_read_subject(rq_bytes sql, char **ret_name);
+
 /* Whether the name occurs in the SQL as a word or in quotes. Errors: RQ_ENOMEM. */
 rq_err sql_ddl_mentions(rq_bytes sql, const char *name, bool *ret_found);
 

@@ -20,6 +20,7 @@
 
 /* Descriptors and pointers are borrowed for as long as the database is used. */
 typedef struct database_options {
+        uint64_t number; /* 0: the default database */
         int folder_fd; /* the directory of its files */
         const char *folder_path;
         int run_dir_fd;

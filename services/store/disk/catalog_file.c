@@ -61,6 +61,20 @@ static const char *next_name(DIR *listing) {
         return NULL;
 }
 
+uint64_t directory_bytes(int parent_fd, const char *name) {
+        DIR *listing = open_listing(parent_fd, name);
+        uint64_t bytes = 0;
+        if (listing == NULL)
+                return 0;
+        for (const char *child; (child = next_name(listing)) != NULL;) {
+                struct stat st;
+                if (fstatat(dirfd(listing), child, &st, 0) == 0 && S_ISREG(st.st_mode))
+                        bytes += (uint64_t) st.st_size;
+        }
+        (void) closedir(listing);
+        return bytes;
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): bounded by DEPTH_MAX */
 static rq_err remove_tree(int parent_fd, const char *name, int depth) {
         if (unlinkat(parent_fd, name, 0) == 0 || errno == ENOENT)

@@ -21,6 +21,8 @@ rq_err catalog_file_write(const files_io *io, int folder_fd, const database_cata
 rq_err directory_make(const files_io *io, int parent_fd, const char *name, int *ret_fd);
 /* Deletes a directory with all that it holds. A missing one is no error. */
 rq_err directory_remove(int parent_fd, const char *name);
+/* The size of the files in a directory, without subdirectories. 0 if it cannot be read. */
+uint64_t directory_bytes(int parent_fd, const char *name);
 
 void database_directory_name(uint64_t number, const char *suffix, char ret_name[static DATABASE_DIRECTORY_BYTES]);
 

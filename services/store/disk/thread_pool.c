@@ -7,11 +7,12 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/condition.h"
 
 struct thread_pool {
         thread_pool_options options;
         pthread_mutex_t mutex;
-        pthread_cond_t work, task_ended;
+        rq_condition work, task_ended;
 
         /* Under the mutex. */
         rq_list ready, timed; /* timed: by rising due_us */
@@ -80,13 +81,12 @@ static void wait_for_work(thread_pool *p) {
         p->idle_count++;
         if (has_unwatched_timer(p)) {
                 const uint64_t due_us = task_of(p->timed.next)->due_us;
-                const struct timespec until = rq_clock_wait_time(due_us);
                 p->watched_us = due_us;
-                (void) pthread_cond_timedwait(&p->work, &p->mutex, &until);
+                (void) rq_condition_wait(&p->work, &p->mutex, due_us);
                 if (p->watched_us == due_us)
                         p->watched_us = UINT64_MAX;
         } else {
-                (void) pthread_cond_wait(&p->work, &p->mutex);
+                (void) rq_condition_wait(&p->work, &p->mutex, RQ_CONDITION_FOREVER);
         }
         p->idle_count--;
 }
@@ -105,13 +105,13 @@ static void run_task(thread_pool *p, pool_task *task) {
         task->phase = TASK_RUNNING;
         task->again = false;
         if (needs_signal(p))
-                (void) pthread_cond_signal(&p->work);
+                rq_condition_signal(&p->work);
         (void) pthread_mutex_unlock(&p->mutex);
         const uint32_t ms = task->run(task->arg);
         (void) pthread_mutex_lock(&p->mutex);
         task->phase = TASK_ASLEEP;
         if (task->stopped)
-                (void) pthread_cond_broadcast(&p->task_ended);
+                rq_condition_broadcast(&p->task_ended);
         else if (ms == 0 || task->again)
                 make_ready(p, task);
         else if (ms != POOL_TASK_SLEEP)
@@ -140,7 +140,7 @@ static void unlock_and_notify(thread_pool *p) {
         const bool signals = needs_signal(p);
         (void) pthread_mutex_unlock(&p->mutex);
         if (signals)
-                (void) pthread_cond_signal(&p->work);
+                rq_condition_signal(&p->work);
 }
 
 void pool_task_wake(pool_task *task) {
@@ -168,7 +168,7 @@ void pool_task_stop(pool_task *task) {
         (void) pthread_mutex_lock(&p->mutex);
         task->stopped = true;
         while (task->phase == TASK_RUNNING)
-                (void) pthread_cond_wait(&p->task_ended, &p->mutex);
+                (void) rq_condition_wait(&p->task_ended, &p->mutex, RQ_CONDITION_FOREVER);
         if (task->phase != TASK_ASLEEP)
                 rq_list_remove(&task->node);
         task->phase = TASK_ASLEEP;
@@ -177,7 +177,6 @@ void pool_task_stop(pool_task *task) {
 
 rq_err thread_pool_new(const thread_pool_options *options, thread_pool **ret_pool) {
         rq_assert(options->threads_max > 0 && options->threads_max <= THREAD_POOL_THREADS_MAX);
-        pthread_condattr_t attributes;
         thread_pool *p = calloc(1, sizeof *p);
         if (p == NULL)
                 return RQ_ENOMEM;
@@ -186,11 +185,6 @@ rq_err thread_pool_new(const thread_pool_options *options, thread_pool **ret_poo
         rq_list_init(&p->ready);
         rq_list_init(&p->timed);
         (void) pthread_mutex_init(&p->mutex, NULL);
-        (void) pthread_condattr_init(&attributes);
-        (void) pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-        (void) pthread_cond_init(&p->work, &attributes);
-        (void) pthread_condattr_destroy(&attributes);
-        (void) pthread_cond_init(&p->task_ended, NULL);
         (void) pthread_mutex_lock(&p->mutex);
         const bool runs = add_thread(p);
         (void) pthread_mutex_unlock(&p->mutex);
@@ -208,12 +202,10 @@ thread_pool *thread_pool_free(thread_pool *p) {
         (void) pthread_mutex_lock(&p->mutex);
         rq_assert(rq_list_empty(&p->ready) && rq_list_empty(&p->timed));
         p->quit = true;
-        (void) pthread_cond_broadcast(&p->work);
+        rq_condition_broadcast(&p->work);
         (void) pthread_mutex_unlock(&p->mutex);
         for (uint32_t i = 0; i < p->thread_count; i++)
                 (void) pthread_join(p->threads[i], NULL);
-        (void) pthread_cond_destroy(&p->work);
-        (void) pthread_cond_destroy(&p->task_ended);
         (void) pthread_mutex_destroy(&p->mutex);
         free(p);
         return NULL;

@@ -15,16 +15,13 @@
 #include "disk/free_room.h"
 #include "disk/lone_file.h"
 #include "disk/memory_file.h"
+#include "disk/wal_frame.h"
 #include "disk/wal_room.h"
 #include "disk/wal_seal.h"
 #include "log/log.h"
 
 /* Milliseconds from SQLite's day 0 (Julian day) to 1970. */
 #define UNIX_EPOCH_MS INT64_C(210866760000000)
-
-#ifndef SQLITE_IOCAP_SUBPAGE_READ /* the system's library may be older than ours */
-#define SQLITE_IOCAP_SUBPAGE_READ 0
-#endif
 
 typedef enum file_role { ROLE_DATABASE, ROLE_WAL, ROLE_TEMP } file_role;
 
@@ -48,6 +45,8 @@ struct vfs {
         pin pin;               /* the state that it sees; */
         atomic_uint_fast64_t own_bytes; /* the end of what was written to its own wal_fd */
         rq_log_limit failure_log; /* the writer's thread */
+        wal_frame frame;          /* likewise */
+        uint64_t wal_bytes_bound; /* likewise */
         bool registered;
         uint64_t temporary_bytes, temporary_bytes_max; /* of a branch; 0: they aren't counted */
 
@@ -176,6 +175,8 @@ static rq_err read_at(const vfs_file *file, void *data, size_t size, uint64_t of
 static int file_read(sqlite3_file *base, void *data, int size, sqlite3_int64 offset) {
         vfs_file *file = (vfs_file *) base;
         size_t done = 0;
+        if (file->role == ROLE_WAL && file->writer)
+                wal_frame_note_read(&file->vfs->frame, (uint64_t) offset);
         if (hasty) {
                 if (delayed || !read_cached(file, data, (size_t) size, offset)) {
                         delayed = true;
@@ -205,25 +206,33 @@ static bool may_write(const vfs_file *file) {
         return file->role == ROLE_TEMP || (file->role == ROLE_WAL && file->writer);
 }
 
-static int file_write(sqlite3_file *base, const void *data, int size, sqlite3_int64 offset) {
-        vfs_file *file = (vfs_file *) base;
-        rq_err r;
-        if (!may_write(file))
-                return record(file, EIO, SQLITE_IOERR_WRITE);
-        if (file->role == ROLE_TEMP && !count_temporary(file, (uint64_t) offset + (uint64_t) size))
-                return SQLITE_FULL;
-        if (file->role == ROLE_WAL && file->vfs->of == NULL &&
-            !wal_room_is_left(&file->room, file->vfs->database_fd, data, (size_t) size, (uint64_t) offset))
+static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t offset) {
+        vfs *v = file->vfs;
+        if (v->of == NULL && !wal_room_is_left(&file->room, v->database_fd, data, size, offset)) {
+                wal_frame_drop(&v->frame);
                 return record(file, ENOSPC, SQLITE_IOERR_WRITE);
-        r = files_io_write_at(file->vfs->io, file->fd, data, (size_t) size, (uint64_t) offset);
+        }
+        if (offset + size > v->wal_bytes_bound)
+                v->wal_bytes_bound = offset + size;
+        const rq_err r = wal_frame_write(&v->frame, v->io, file->fd, data, size, offset);
         if (r < 0)
                 return record(file, write_errno(r), SQLITE_IOERR_WRITE);
-        if (file->role == ROLE_WAL)
-                wal_seal_wrote(&file->seal, (size_t) size, (uint64_t) offset);
-        if (file->role == ROLE_WAL && file->vfs->of != NULL &&
-            (uint64_t) offset + (uint64_t) size > atomic_load(&file->vfs->own_bytes))
-                atomic_store(&file->vfs->own_bytes, (uint64_t) offset + (uint64_t) size);
+        wal_seal_wrote(&file->seal, size, offset);
+        if (v->of != NULL && offset + size > atomic_load(&v->own_bytes))
+                atomic_store(&v->own_bytes, offset + size);
         return SQLITE_OK;
+}
+
+static int file_write(sqlite3_file *base, const void *data, int size, sqlite3_int64 offset) {
+        vfs_file *file = (vfs_file *) base;
+        if (!may_write(file))
+                return record(file, EIO, SQLITE_IOERR_WRITE);
+        if (file->role == ROLE_WAL)
+                return write_wal(file, data, (size_t) size, (uint64_t) offset);
+        if (!count_temporary(file, (uint64_t) offset + (uint64_t) size))
+                return SQLITE_FULL;
+        const rq_err r = files_io_write_at(file->vfs->io, file->fd, data, (size_t) size, (uint64_t) offset);
+        return r < 0 ? record(file, write_errno(r), SQLITE_IOERR_WRITE) : SQLITE_OK;
 }
 
 static int file_truncate(sqlite3_file *base, sqlite3_int64 size) {
@@ -368,7 +377,9 @@ static int file_shm_lock(sqlite3_file *base, int first, int count, int flags) {
 }
 
 static void file_shm_barrier(sqlite3_file *base) {
-        wal_index_barrier(index_of((vfs_file *) base));
+        const vfs_file *file = (vfs_file *) base;
+        rq_assert(!file->writer || !wal_frame_waits(&file->vfs->frame)); /* a commit becomes visible here */
+        wal_index_barrier(index_of(file));
 }
 
 static int file_shm_unmap(sqlite3_file *base, int delete) {
@@ -570,6 +581,7 @@ static rq_err make_vfs(const files_io *io, int folder_fd, int database_fd, int w
         v->folder_fd = folder_fd;
         v->database_fd = database_fd;
         v->wal_fd = wal_fd;
+        v->wal_bytes_bound = UINT64_MAX;
         v->base = sqlite3_vfs_find(NULL);
         if (v->base == NULL || wal_index_new(&v->index) < 0) {
                 vfs_free(v);
@@ -662,6 +674,7 @@ vfs *vfs_free(vfs *v) {
         }
         pin_set_free(v->pins);
         wal_index_free(v->index);
+        wal_frame_done(&v->frame);
         (void) pthread_mutex_destroy(&v->mutex);
         free(v);
         return NULL;
@@ -677,6 +690,13 @@ const char *vfs_reader_name(const vfs *v) {
 
 void vfs_set_clock(vfs *v, uint64_t clock_us) {
         atomic_store(&v->clock_us, clock_us);
+}
+
+bool vfs_wal_exceeds(vfs *v, uint64_t bytes) {
+        struct stat st;
+        if (v->wal_bytes_bound > bytes && fstat(v->wal_fd, &st) == 0)
+                v->wal_bytes_bound = (uint64_t) st.st_size;
+        return v->wal_bytes_bound > bytes;
 }
 
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max) { v->temporary_bytes_max = bytes_max; }

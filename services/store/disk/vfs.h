@@ -51,6 +51,10 @@ const char *vfs_reader_name(const vfs *v);
 /* Sets the time of the writer's date functions, in microseconds since 1970. */
 void vfs_set_clock(vfs *v, uint64_t clock_us);
 
+/* Whether the WAL's file is larger. Asks the kernel only if the writes so far leave that possible. The writer's
+ * thread. */
+bool vfs_wal_exceeds(vfs *v, uint64_t bytes);
+
 /* For a branch: the writer's temporary files have at most so many bytes together (VFS_TOO_MUCH), and take only the room
  * that a branch may take (VFS_FULL). */
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max);

@@ -7,11 +7,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "access.h"
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "changes/sqlite_rows.h"
 #include "clash.h"
+#include "core/marker.h"
 #include "core/result_queue.h"
 #include "disk/free_room.h"
 #include "execute/kept_answers.h"
@@ -30,7 +32,7 @@ static const char clash[] = CLASH_TEXT;
 
 static const char *run_steps(request_run *r, const record_header *header) {
         const entry_home *home = &r->c->home;
-        bool same = true;
+        bool same = true, denied = false;
         r->digests = true;
         if (!request_run_begin(r))
                 return NULL;
@@ -43,12 +45,17 @@ static const char *run_steps(request_run *r, const record_header *header) {
                         request_run_enter_session(r);
                 r->count = step->statements;
                 r->answers = 0;
+                r->inserted = false;
                 request_run_step(r);
                 if (r->error < 0 || r->again_alone) {
                         request_run_abandon(r);
                         return NULL;
                 }
                 same = request_run_is_open(r) && r->answers == step->answers;
+                denied = !same && r->denials > step->denials; /* a privilege was revoked since the step */
+                if (!same && r->inserted)
+                        rowid_conflicts_note(&r->c->rowid_conflicts, r->entry->statements + r->first, r->count,
+                                             step->clock_us);
         }
         if (same) /* else its client goes on with what it was told before */
                 request_run_note_session(r);
@@ -57,6 +64,10 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 (void) request_run_end(r, false);
         if (same && problem == NULL)
                 return NULL;
+        if (denied) {
+                request_run_count(r, SQLITE_AUTH, 0, 0);
+                return request_run_fail(r, ERROR_SQLITE_AUTH, r->denial);
+        }
         request_run_count(r, SQLITE_BUSY, 0, 0);
         return request_run_fail(r, ERROR_TRANSACTION_CONFLICT, clash);
 }
@@ -277,7 +288,9 @@ static rq_err answer_refused(const Rq__SqlEntry *entry, error_code code, rq_buf 
         result->offset = results->size;
         result->spill_fd = -1;
         const rq_err r = put_request_error(results, stmt_rows_options(entry->render, entry->error_codes), code,
-                                           code == ERROR_SUPERSEDED ? KEPT_SUPERSEDED_TEXT : KEPT_LATE_TEXT);
+                                           code == ERROR_STALE_RIGHTS ? ACCESS_STALE_TEXT
+                                           : code == ERROR_SUPERSEDED ? KEPT_SUPERSEDED_TEXT
+                                                                      : KEPT_LATE_TEXT);
         result->size = results->size - result->offset;
         return r;
 }
@@ -351,6 +364,8 @@ static rq_err keep_first_problem(const request_run *r, rq_bytes key, uint64_t cl
 static void run_group(request_run *r, const record_header *header, const Rq__SqlGroup *group) {
         const uint64_t seed = r->group == 0 ? header->seed : rq_hash_mix(header->seed, r->group);
         r->transaction = group->transaction;
+        const ProtobufCBinaryData principal = group->principal.len > 0 ? group->principal : r->entry->principal;
+        statements_set_rights(r->c->statements, rq_bytes_of(principal.data, principal.len));
         writer_functions_begin_entry(&r->c->functions, seed, header->step_budget);
         const char *problem = request_run_all(r);
         if (problem != NULL)
@@ -629,6 +644,14 @@ static const char *run_entry(request_run *r, const record_header *header, json_w
         return request_run_all(r);
 }
 
+/* One stale group refuses the whole entry, so that the gateway can resend the others in their order. */
+static bool has_stale_rights(const Rq__SqlEntry *entry) {
+        for (size_t i = 0; i < entry->n_groups; i++)
+                if (marker_rights_are_stale(entry->groups[i]->principal.data, entry->groups[i]->principal.len))
+                        return true;
+        return marker_rights_are_stale(entry->principal.data, entry->principal.len);
+}
+
 rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, bool alone,
                  applier_wanted wanted, void *wanted_arg, rq_buf *results, entry_outcome *ret_outcome) {
         rq_arena_reset(c->arena);
@@ -653,8 +676,9 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
                 .reused = &reused,
         };
-        error_code refusal = ERROR_NONE;
-        rq_err e = key.size > 0 ? admit(c, entry, header->clock_us, &kept, &again, &refusal) : RQ_OK;
+        error_code refusal = has_stale_rights(entry) ? ERROR_STALE_RIGHTS : ERROR_NONE;
+        rq_err e = key.size > 0 && refusal == ERROR_NONE ? admit(c, entry, header->clock_us, &kept, &again, &refusal)
+                                                         : RQ_OK;
         if (e < 0)
                 return e;
 
@@ -664,6 +688,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 if (answered)
                         begin_answer(&r, c->json);
                 atomic_store_explicit(&c->running_index, header->index, memory_order_relaxed);
+                statements_set_rights(c->statements, rq_bytes_of(entry->principal.data, entry->principal.len));
                 const char *problem = take_session(c, entry, &r, &notes)
                                               ? run_entry(&r, header, answered ? c->json : NULL)
                                               : request_run_fail(&r, ERROR_INVALID_REQUEST, SESSION_NOTES_UNREADABLE);
@@ -672,6 +697,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 const bool nothing_done = problem == clash || obstacle_is_too_large(c->obstacle, header->index),
                            may_come_again = nothing_done && key.size > 0 && key.data[0] != '\0';
                 atomic_store_explicit(&c->running_index, 0, memory_order_relaxed);
+                statements_set_rights(c->statements, (rq_bytes) {0}); /* loads share the connection */
                 if (r.schema_changed)
                         statements_forget(c->statements);
                 e = r.error < 0 ? r.error : r.again_alone ? RQ_ECANCELED : RQ_OK;
@@ -707,7 +733,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
         outcome.has_result = asked;
         outcome.result.request_id = asked ? entry->origin->request_id : 0;
         outcome.result.index = header->index;
-        outcome.hash = r.hash;
+        outcome.hash = refusal == ERROR_STALE_RIGHTS ? rq_hash_mix(0, SQLITE_AUTH) : r.hash;
         *ret_outcome = outcome;
         return RQ_OK;
 }

@@ -7,7 +7,7 @@
 #include "execute/entry_context.h"
 #include "key_use.h"
 #include "log_entry.pb-c.h"
-#include "core/sql_shape.h"
+#include "base/sql_shape.h"
 
 /* Why nothing of the entry is done, as a text for the client; NULL: the entry is run. An entry is
  * skipped on every node, either by the operator's word or because no node can apply it (hazard 3). */

@@ -89,6 +89,10 @@ rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *ho
         if (r >= 0)
                 r = prepare(db, "ROLLBACK TO unit", &c->rollback_to);
         if (r >= 0)
+                r = prepare(db, "SAVEPOINT \"rq:0\"", &c->begin_statement);
+        if (r >= 0)
+                r = prepare(db, "RELEASE \"rq:0\"", &c->end_statement);
+        if (r >= 0)
                 r = statements_new(db, STATEMENTS_WRITER, home->extensions, &c->statements);
         if (r < 0)
                 return r;
@@ -109,7 +113,8 @@ void entry_context_done(entry_context *c) {
         writer_functions_done(&c->functions);
         vector_guard_done(&c->vectors);
         kept_answers_done(&c->kept);
-        sqlite3_stmt **own[] = { &c->begin, &c->commit, &c->rollback, &c->savepoint, &c->release, &c->rollback_to };
+        sqlite3_stmt **own[] = { &c->begin, &c->commit, &c->rollback, &c->savepoint, &c->release, &c->rollback_to,
+                                 &c->begin_statement, &c->end_statement };
         for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
                 (void) sqlite3_finalize(*own[i]);
                 *own[i] = NULL;
@@ -124,7 +129,7 @@ rq_err entry_set_level(entry_context *c, uint32_t level) {
                 return RQ_OK;
         rq_assert(level < SQL_RULES_0_2 || c->old_sqlite == NULL);
         c->functions.text.old_rules = level < SQL_RULES_0_2;
-        c->functions.rowid_max_refused = level < SQL_RULES_0_2 || !writer_functions_draw_rowids();
+        c->functions.rowid_max_refused = level < SQL_RULES_0_2;
         c->functions.knows_lowest_id = level >= SQL_RULES_0_3;
         c->functions.counts_patterns = level >= SQL_RULES_0_3;
         c->vectors.is_on = level >= SQL_RULES_0_4;

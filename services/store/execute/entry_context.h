@@ -14,6 +14,7 @@
 #include "disk/files_io.h"
 #include "execute/kept_answers.h"
 #include "execute/obstacle.h"
+#include "execute/rowid_conflicts.h"
 #include "record.h"
 #include "sqlite/request_settings.h"
 #include "sqlite/sqlite_3_40.h"
@@ -53,6 +54,7 @@ typedef struct entry_context {
         writer_functions functions; /* they answer random(), changes() and the like in this entry */
         vector_guard vectors;
         sqlite3_stmt *begin, *commit, *rollback, *savepoint, *release, *rollback_to;
+        sqlite3_stmt *begin_statement, *end_statement; /* the savepoint around each statement of a transaction */
         kept_answers kept;
         bool committing;            /* we are committing; any other commit is refused */
         uint32_t level;             /* the SQL level by whose rules the entry runs (record.h) */
@@ -77,6 +79,7 @@ typedef struct entry_context {
         const rq_uuid *disk_uuid;   /* entry_options */
         struct temporaries *temporaries; /* likewise */
         capture *capture;           /* records changes of rows; NULL: nobody does */
+        rowid_conflicts rowid_conflicts;
         _Atomic uint64_t running_index;
         _Atomic bool may_take_long; /* a load, VACUUM or ALTER COLUMN runs: its time grows with the database */
         pulse pulse;                /* of a load, its verification, or ALTER COLUMN */

@@ -11,10 +11,12 @@
 #include "execute/perform.h"
 #include "execute/temporaries.h"
 #include "execute/unit.h"
+#include "rights.h"
 #include "sqlite/sql_error.h"
 #include "sqlite/temporary_image.h"
 
 void request_run_count(request_run *r, int code, int64_t changes, int64_t last_id) {
+        r->inserted |= last_id != 0;
         if (r->digests)
                 r->answers = answer_digest_outcome(r->answers, code, changes, last_id);
         r->hash = rq_hash_mix(r->hash, (uint64_t) (uint32_t) code);
@@ -64,12 +66,29 @@ static run_next refuse_write(request_run *r) {
         return RUN_TEXT_ENDS;
 }
 
+static run_next deny(request_run *r, const char *denial) {
+        request_run_count(r, SQLITE_AUTH, 0, 0);
+        request_run_answer_problem(r, SQLITE_AUTH, ERROR_NONE, false, denial, false);
+        r->denials++;
+        r->denial = denial;
+        r->failed = true;
+        return RUN_TEXT_ENDS;
+}
+
+/* A client can write session state itself, and may have lost its right to a setting. So each write is checked. */
+static const char *denial_of_settings(const entry_context *c) {
+        return c->settings.said != 0 && request_settings_relax_constraints(&c->settings)
+                       ? statements_denial_of_relaxing(c->statements)
+                       : NULL;
+}
+
 /* Whether the request must become an entry of the log: only temporary tables may be written here, and this statement
  * writes to the database, or may. st: NULL: SQLite doesn't know the statement. */
 static bool stops_for_log(request_run *r, const statement *st) {
         if (!r->only_temporary || r->reads_only)
                 return false;
         r->needs_log = st == NULL || st->control != CONTROL_NONE || (!st->readonly && !st->writes_temporary);
+        r->stopped_at_rows = r->needs_log && st != NULL && st->changes_rows && !st->finds_tables;
         return r->needs_log;
 }
 
@@ -89,6 +108,8 @@ static bool prepare_row(entry_context *c, const Rq__Statement *text, rq_bytes sq
 
 /* Answers a statement that couldn't be prepared. */
 static run_next answer_unprepared(request_run *r, const statement *st, const Rq__Statement *text) {
+        if (st->denied)
+                return deny(r, st->problem);
         if (unit_blames_machine(r, st->extended_code))
                 return RUN_FAILED;
         request_run_count(r, st->code, 0, 0);
@@ -101,6 +122,11 @@ static run_next answer_unprepared(request_run *r, const statement *st, const Rq_
 
 static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cursor, rq_bytes rest) {
         entry_context *c = r->c;
+        const char *denial = st->readonly ? NULL : denial_of_settings(c);
+        if (denial != NULL) {
+                statements_release(c->statements, st);
+                return deny(r, denial);
+        }
         if (stops_for_log(r, st)) {
                 statements_release(c->statements, st);
                 return RUN_NEEDS_LOG;
@@ -123,6 +149,33 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
         return next;
 }
 
+static run_next run_vacuum(request_run *r, bool last) {
+        const char *denial = statements_denial(r->c->statements, NULL, PRIVILEGE_SCHEMA);
+        return denial != NULL ? deny(r, denial) : stops_for_log(r, NULL) ? RUN_NEEDS_LOG : perform_vacuum(r, last);
+}
+
+static bool declares_foreign_key(rq_bytes definition) {
+        size_t at = 0;
+        for (sql_token t; (t = sql_text_next_token(definition, &at)).kind != SQL_TOKEN_END;)
+                if (sql_token_is(t, "references"))
+                        return true;
+        return false;
+}
+
+static run_next run_alter(request_run *r, const sql_alter *alter, bool last) {
+        RQ_CLEANUP(rq_buf_done) rq_buf table = {0};
+        if (sql_alter_name(alter->table, &table) < 0) {
+                r->error = RQ_ENOMEM;
+                return RUN_FAILED;
+        }
+        const char *scope = declares_foreign_key(alter->definition) ? NULL : (const char *) table.data;
+        const char *denial = denial_of_settings(r->c) ?: statements_denial(r->c->statements, scope, PRIVILEGE_SCHEMA);
+        return denial != NULL           ? deny(r, denial)
+               : stops_for_log(r, NULL) ? RUN_NEEDS_LOG
+               : r->reads_only          ? refuse_write(r)
+                                        : perform_alter(r, alter, last);
+}
+
 /* Runs the first statement of *rest, and makes *rest what follows it. *ret_any: there was one. */
 static run_next run_first(request_run *r, const Rq__Statement *text, parameter_cursor *cursor, rq_bytes *rest,
                           bool *ret_any) {
@@ -138,13 +191,11 @@ static run_next run_first(request_run *r, const Rq__Statement *text, parameter_c
         }
         if (sql_text_is_vacuum(*rest, rest)) {
                 *ret_any = true;
-                return stops_for_log(r, NULL) ? RUN_NEEDS_LOG : perform_vacuum(r, statements_blank(*rest));
+                return run_vacuum(r, statements_blank(*rest));
         }
         if (c->level >= SQL_RULES_0_3 && sql_alter_read(*rest, &alter, rest)) {
                 *ret_any = true;
-                return stops_for_log(r, NULL) ? RUN_NEEDS_LOG
-                       : r->reads_only        ? refuse_write(r)
-                                              : perform_alter(r, &alter, statements_blank(*rest));
+                return run_alter(r, &alter, statements_blank(*rest));
         }
         const rq_err e = statements_prepare(c->statements, *rest, &st, rest);
         if (e < 0) {
@@ -240,7 +291,8 @@ static rq_err keep_temporary(request_run *r) {
         RQ_CLEANUP(rq_buf_done) rq_buf image = {0};
         uint64_t id = t->id, version = t->version;
         /* An entry of the log always brings an id. On a branch it is assigned when the first table exists. */
-        if (!none && id == 0 && r->c->home.is_branch && (id = temporaries_add(r->c->temporaries, &version)) == 0)
+        if (!none && id == 0 && r->c->home.is_branch &&
+            (id = temporaries_add(r->c->temporaries, statements_rights(r->c->statements), &version)) == 0)
                 return RQ_ENOMEM;
         r->notes->temporary = none ? 0 : id;
         if (none || r->c->temporaries == NULL || !temporaries_has(r->c->temporaries, id))
@@ -313,6 +365,7 @@ bool request_run_begin(request_run *r) {
 }
 
 void request_run_step(request_run *r) {
+        r->denials = 0;
         r->failed = false;
         if (disallowed(r)) {
                 request_run_count(r, SQLITE_AUTH, 0, 0);

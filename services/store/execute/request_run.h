@@ -36,6 +36,8 @@ typedef struct request_run {
         bool writes;         /* a statement that isn't a read was prepared */
         bool reads_only;     /* its user may not write, and is told so */
         bool as_query;       /* with reads_only: /db/query is the cause */
+        uint32_t denials;    /* statements that lacked a privilege; */
+        const char *denial;  /* the message of the last one */
         char *first_problem; /* of the group, in RUN_PROBLEM_BYTES; NULL: not asked for */
         error_code first_code;   /* its code */
         error_code request_code; /* of the last problem that was returned for the request as a whole */
@@ -44,7 +46,9 @@ typedef struct request_run {
         const Rq__Temporary *temporary; /* the session's temporary tables before it; NULL: they end with the request */
         bool only_temporary; /* a statement that writes to the database isn't run: */
         bool needs_log;      /* there was one, or one that violates a deferred foreign key */
+        bool stopped_at_rows; /* that statement changes rows, and finds no table by a value */
         uint64_t hash;
+        bool inserted;       /* a statement has reported a new rowid; the caller resets it */
         bool digests;        /* what the client is told is digested, into */
         uint64_t answers;    /* this digest (execute/answer_digest.h) */
         /* The statement whose rows are answered and digested; NULL: they may differ between nodes. */

@@ -6,10 +6,12 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/rng.h"
+#include "core/owner.h"
 
 typedef struct kept {
         rq_list node;
         uint64_t id, version, used_us;
+        owner owner;
         rq_buf image;
 } kept;
 
@@ -67,7 +69,7 @@ static kept *find(const temporaries *t, uint64_t id) {
         return NULL;
 }
 
-/* Nobody can guess another session's number: who knows it may use the tables. */
+/* Nobody can guess another session's number: a client without restrictions who knows it may use the tables. */
 static uint64_t new_number(void) {
         uint64_t number = 0;
         while (number == 0)
@@ -75,10 +77,11 @@ static uint64_t new_number(void) {
         return number;
 }
 
-uint64_t temporaries_add(temporaries *t, uint64_t *ret_version) {
+uint64_t temporaries_add(temporaries *t, rq_bytes asker, uint64_t *ret_version) {
         kept *k = calloc(1, sizeof *k);
         if (k == NULL)
                 return 0;
+        owner_set(&k->owner, asker);
         const uint64_t id = k->id = new_number();
         *ret_version = k->version = new_number();
         k->used_us = rq_clock_mono_us();
@@ -89,6 +92,16 @@ uint64_t temporaries_add(temporaries *t, uint64_t *ret_version) {
         t->count++;
         (void) pthread_mutex_unlock(&t->mutex);
         return id;
+}
+
+bool temporaries_are_foreign(temporaries *t, uint64_t id, rq_bytes asker) {
+        if (asker.size == 0)
+                return false;
+        (void) pthread_mutex_lock(&t->mutex);
+        const kept *k = find(t, id);
+        const bool is_foreign = k != NULL && !owner_admits(&k->owner, asker);
+        (void) pthread_mutex_unlock(&t->mutex);
+        return is_foreign;
 }
 
 bool temporaries_has(temporaries *t, uint64_t id) {

@@ -29,8 +29,11 @@ typedef struct temporaries temporaries;
 temporaries *temporaries_new(void); /* NULL: out of memory */
 temporaries *temporaries_free(temporaries *t); /* accepts NULL, returns it */
 
-/* Returns the number of a new session's, which has no tables yet; 0: out of memory. */
-uint64_t temporaries_add(temporaries *t, uint64_t *ret_version);
+/* Returns the number of a new session's, which has no tables yet; 0: out of memory. They belong to the user of the
+ * encoded rights `asker` (core/owner.h). */
+uint64_t temporaries_add(temporaries *t, rq_bytes asker, uint64_t *ret_version);
+/* Whether they belong to another user, who must be told that they are lost. */
+bool temporaries_are_foreign(temporaries *t, uint64_t id, rq_bytes asker);
 /* Appends the image; nothing: there are no tables. RQ_ENOENT: they are lost, or another node's; RQ_ENOMEM. */
 rq_err temporaries_get(temporaries *t, uint64_t id, rq_buf *image, uint64_t *ret_version);
 bool temporaries_has(temporaries *t, uint64_t id);

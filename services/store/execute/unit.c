@@ -93,15 +93,15 @@ void unit_undo_to_savepoint(request_run *r, uint32_t number) {
 }
 
 /* Set around each statement of a transaction that the request has begun. SQLite undoes what fails by its own rules;
- * this savepoint undoes what fails by ours. */
+ * this savepoint undoes what fails by ours. The entry's context has its SAVEPOINT and RELEASE prepared. */
 enum { SAVEPOINT_OF_STATEMENT = 0 };
 
-void unit_begin_statement(request_run *r) { (void) unit_at_savepoint(r, "SAVEPOINT", SAVEPOINT_OF_STATEMENT); }
+void unit_begin_statement(request_run *r) { (void) control(r, r->c->begin_statement); }
 
 void unit_end_statement(request_run *r, bool keep) {
         if (sqlite3_get_autocommit(r->c->db))
                 return; /* the statement has ended the whole transaction */
         if (!keep)
                 unit_undo_to_savepoint(r, SAVEPOINT_OF_STATEMENT);
-        (void) unit_at_savepoint(r, "RELEASE", SAVEPOINT_OF_STATEMENT);
+        (void) control(r, r->c->end_statement);
 }

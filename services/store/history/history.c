@@ -177,6 +177,14 @@ void history_trim(history *h, uint64_t now_us) {
         (void) pthread_mutex_unlock(&h->work);
 }
 
+void history_shrink(history *h, uint64_t disk_bytes) {
+        if (pthread_mutex_trylock(&h->work) != 0)
+                return;
+        while (history_span_get(h).disk_bytes > disk_bytes)
+                drop_oldest(h);
+        (void) pthread_mutex_unlock(&h->work);
+}
+
 /* --- commits ------------------------------------------------------------------------------------ */
 
 /* Under the mutex. False: there is no memory for it. */
@@ -236,6 +244,14 @@ void history_committed(history *h, const store_state *state, const wal_position 
                 if (!noted)
                         history_forget(h);
         }
+}
+
+void history_skip_to(history *h, uint64_t index) {
+        (void) pthread_mutex_lock(&h->mutex);
+        history_commit *last = commit_count(h) > 0 ? commit_at(h, commit_count(h) - 1) : NULL;
+        if (last != NULL && index > last->last_index)
+                last->last_index = index;
+        (void) pthread_mutex_unlock(&h->mutex);
 }
 
 void history_copied(history *h, uint32_t frames) {
@@ -659,6 +675,7 @@ rq_err history_find(history *h, const history_moment *moment, history_mark *ret_
         if (r >= 0 && commits > 0)
                 *ret_mark = (history_mark) { .epoch = h->epoch, .place = h->end, .in_memory = true,
                                              .commit = *commit_at(h, commits - 1), .is_first = commits == 1,
+                                             .next_index = commits < commit_count(h) ? commit_at(h, commits)->index : 0,
                                              .frames = h->earlier_frames + commit_at(h, commits - 1)->frames };
         else if (r >= 0)
                 *ret_mark = (history_mark) { .epoch = h->epoch,

@@ -31,6 +31,9 @@ history *history_free(history *h); /* no past may be open */
 /* Notes a commit. The history begins and ends as state->history says. */
 void history_committed(history *h, const store_state *state, const wal_position *at);
 
+/* No entry after the last commit, up to this index, is for this database. */
+void history_skip_to(history *h, uint64_t index);
+
 /* So many frames are in the database file. To be called before SQLite learns it. */
 void history_copied(history *h, uint32_t frames);
 
@@ -39,6 +42,9 @@ void history_forget(history *h);
 
 /* Deletes what is too old, or takes room that the disk needs. */
 void history_trim(history *h, uint64_t now_us);
+
+/* Deletes the oldest segments until at most so many bytes remain on disk. It skips that during a checkpoint. */
+void history_shrink(history *h, uint64_t disk_bytes);
 
 /* --- the checkpoint's thread --------------------------------------------------------------- */
 
@@ -92,6 +98,7 @@ typedef struct history_mark {
         history_commit commit; /* this one, */
         uint64_t frames;       /* which ends so many frames behind the start of the store. Else 0 */
         bool is_first;         /* the next piece begins with it */
+        uint64_t next_index;   /* of the commit after it; 0: there was none */
 } history_mark;
 
 /* Where to look for a moment. Errors: RQ_ENOENT (no history is kept), RQ_ECANCELED (the moment is too early). */

@@ -132,6 +132,7 @@ static rq_err find_commit(past *p, const history_moment *moment) {
         if (count == 0)
                 return RQ_ECORRUPT;
         p->mark.commit = commits[count - 1];
+        p->mark.next_index = count < head.commit_count ? commits[count].index : head.last.index;
         p->mark.place = p->next;
         return RQ_OK;
 }
@@ -178,6 +179,7 @@ void past_rest(past *p) {
 }
 
 const history_commit *past_commit(const past *p) { return &p->mark.commit; }
+uint64_t past_next_index(const past *p) { return p->mark.next_index; }
 uint32_t past_page_size(const past *p) { return files_of(p)->page_size; }
 
 /* --- pages ----------------------------------------------------------------------------------- */

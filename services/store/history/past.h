@@ -14,6 +14,7 @@ rq_err past_open(history *h, const history_moment *moment, past **ret_past);
 past *past_close(past *p);
 
 const history_commit *past_commit(const past *p);
+uint64_t past_next_index(const past *p); /* of the history's next commit; 0: there was none at past_open() */
 uint32_t past_page_size(const past *p);
 
 /* Page 1 is in rollback mode. *ret_page: borrowed until the next call. page: from 1 to the commit's pages.

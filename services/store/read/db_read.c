@@ -190,7 +190,8 @@ static void end_answer(db_reader *r, const char *problem) {
         if (r->query->as_of != NULL) {
                 char time[PAST_TIME_BYTES];
                 past_ask_time(past_commit(past_db_past(r->past))->clock_us, time);
-                json_put_as_of(r->json, r->past_index, time);
+                json_put_as_of(r->json, r->past_index, time,
+                               past_ask_is_complete(r->files, r->applier, r->query->as_of, r->past));
         }
         if (!r->in_session)
                 return;
@@ -286,7 +287,7 @@ static rq_err scan_text(db_reader *r, rq_bytes sql, scan *ret_scan) {
                 if (e < 0)
                         return e;
                 if (st.problem != NULL) {
-                        s.changes = st.code == SQLITE_AUTH;
+                        s.changes = st.code == SQLITE_AUTH && !st.denied;
                         s.rows_at = SIZE_MAX; /* the answer will be the error */
                         break;
                 }
@@ -537,6 +538,11 @@ static db_read_outcome refuse(db_reader *r, const char *text) {
         return DB_READ_INVALID;
 }
 
+static db_read_outcome refuse_with_code(db_reader *r, int code, const char *text) {
+        const db_read_outcome outcome = refuse(r, text);
+        return code == SQLITE_AUTH && request_rights(r->query).size > 0 ? DB_READ_DENIED : outcome;
+}
+
 /* Sends the rows of one statement, which must have some, as a file. */
 static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
         const Rq__Statement *in = r->query->n_statements == 1 ? r->query->statements[0] : NULL;
@@ -550,7 +556,7 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
         if (statements_prepare(r->statements, sql_of(in), &st, &rest) < 0)
                 return fail(r, "out of memory");
         if (st.problem != NULL)
-                return refuse(r, st.problem);
+                return refuse_with_code(r, st.code, st.problem);
         const char *why = st.stmt == NULL || sqlite3_column_count(st.stmt) == 0 || !statements_blank(rest)
                                   ? "a file has the rows of one statement"
                           : !st.readonly ? STATEMENTS_IN_QUERY
@@ -565,7 +571,8 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
                 if (r->gave_up || is_stopped(r))
                         outcome = DB_READ_STOPPED;
                 else if (code != SQLITE_DONE)
-                        outcome = code == SQLITE_NOMEM ? fail(r, "out of memory") : refuse(r, error_text(r, code));
+                        outcome = code == SQLITE_NOMEM ? fail(r, "out of memory")
+                                                       : refuse_with_code(r, code, error_text(r, code));
         }
         if (st.stmt != NULL)
                 statements_release(r->statements, &st);
@@ -688,6 +695,7 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
         copy_answer_prepare(r->files, query);
         renew_statistics(r);
         statements_hide_answers(r->statements, request_hides_answers(query));
+        statements_set_rights(r->statements, request_rights(query));
         json_begin(r->json, &options);
         sqlite_memory_read_begin();
         db_read_outcome outcome;

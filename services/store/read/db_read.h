@@ -34,6 +34,7 @@ typedef enum db_read_outcome {
         DB_READ_NEEDS_LOG, /* request_mode, and a statement isn't readonly: nothing was run */
         DB_READ_FAILED,    /* db_reader_problem() says why */
         DB_READ_INVALID,   /* likewise, and the statement is to blame */
+        DB_READ_DENIED,    /* likewise, and the statement of an export lacks a privilege */
 } db_read_outcome;
 
 /* Gives room for the next piece, which is written there so that it needn't be copied. send() then

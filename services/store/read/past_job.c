@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "request.h"
+
 enum { PASTS_MAX = 32 };
 
 static rq_err say(past_job *job, rq_err r, const char *before, const char *problem) {
@@ -37,10 +39,26 @@ static rq_err read_from(const database *d, past_job *job, past_db *db, uint64_t 
         return RQ_OK;
 }
 
+/* Only a fork exports a backup without the idempotency records. */
+static bool is_for_fork(const Rq__Request *request) {
+        return request_export_content(request) == RQ__EXPORT__CONTENT_BACKUP &&
+               request->exported->backup->without_records;
+}
+
+static rq_err refuse_incomplete(past_job *job, past_db *db, uint64_t index) {
+        (void) snprintf(job->problem, sizeof job->problem,
+                        "this node's history lacks that exact state, after a crash or because writes were applied "
+                        "together. Use another node, or one of the nearest states: as_of=%" PRIu64 " or as_of=%" PRIu64,
+                        index, past_next_index(past_db_past(db)));
+        return RQ_ECANCELED;
+}
+
 static rq_err read_past(const database *d, past_job *job) {
         past_db *db = NULL;
         uint64_t index;
         rq_err r = past_ask_open(d->files, d->applier, job->query->as_of, 0, &db, &index, job->problem);
+        if (r >= 0 && is_for_fork(job->query) && !past_ask_is_complete(d->files, d->applier, job->query->as_of, db))
+                r = refuse_incomplete(job, db, index);
         if (r >= 0)
                 r = read_from(d, job, db, index);
         (void) past_db_close(db);
@@ -58,15 +76,17 @@ static rq_err make_branch(const database *d, past_job *job) {
         if (r < 0)
                 return r;
         past_ask_time(past_commit(past_db_past(db))->clock_us, time);
+        const bool is_complete = past_ask_is_complete(d->files, d->applier, job->query->as_of, db);
         r = branch_new(d->files, applier_temporaries(d->applier), db, &b);
         if (r < 0)
                 return say(job, RQ_EIO, "no branch can be made: ", rq_err_text(r));
         past_rest(past_db_past(db));
-        r = branches_add(d->branches, id_of(job), b, &problem);
+        r = branches_add(d->branches, id_of(job), request_rights(job->query), b, &problem);
         if (r < 0)
                 return say(job, r, "", problem);
-        (void) snprintf(json, sizeof json, "{\"branch\":\"%.*s\",\"as_of\":{\"index\":%" PRIu64 ",\"time\":\"%s\"}",
-                        (int) id_of(job).size, (const char *) id_of(job).data, index, time);
+        (void) snprintf(json, sizeof json, "{\"branch\":\"%.*s\",\"as_of\":{\"index\":%" PRIu64 ",\"time\":\"%s\"%s}",
+                        (int) id_of(job).size, (const char *) id_of(job).data, index, time,
+                        is_complete ? "" : ",\"incomplete\":true");
         job->answer(job->arg, index, rq_bytes_text(json), &(result_status) {0});
         return RQ_OK;
 }
@@ -93,7 +113,7 @@ static rq_err use_branch(const database *d, past_job *job) {
         const Rq__BranchOperation__Step step = step_of(job);
         const char *problem;
         branch *b;
-        rq_err r = branches_take(d->branches, id_of(job), job->stop, &b, &problem);
+        rq_err r = branches_take(d->branches, id_of(job), request_rights(job->query), job->stop, &b, &problem);
         if (r < 0)
                 return r == RQ_ENOENT ? say_ended(job, problem) : say(job, r, "", problem);
         const bool ends = step == RQ__BRANCH_OPERATION__STEP__END;

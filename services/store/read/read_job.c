@@ -28,6 +28,8 @@ static read_event *run_query(read_worker *w, read_job *job, db_reader *reader) {
                 return failure(job, READ_FAILED, db_reader_problem(reader));
         case DB_READ_INVALID:
                 return failure(job, READ_INVALID, db_reader_problem(reader));
+        case DB_READ_DENIED:
+                return failure(job, READ_DENIED, db_reader_problem(reader));
         case DB_READ_STOPPED:
                 break;
         }
@@ -51,6 +53,9 @@ static read_event *run_step(read_worker *w, read_job *job) {
                 break;
         case STEP_REFUSED:
                 e = failure(job, READ_BUSY, result.problem);
+                break;
+        case STEP_NEEDS_LOCK:
+                e = failure(job, READ_NEEDS_LOCK, "");
                 break;
         case STEP_STOPPED:
                 break;

@@ -53,8 +53,10 @@ typedef enum read_event_kind {
         READ_PIECE,      /* more will come */
         READ_LAST,       /* the end of the answer, possibly empty */
         READ_NEEDS_LOG,
+        READ_NEEDS_LOCK,
         READ_FAILED,     /* text: why; part of the answer may have been sent */
         READ_INVALID,    /* likewise, and the statement is to blame */
+        READ_DENIED,     /* likewise, and it lacks a privilege */
         READ_STARVED,    /* it had no credit for READ_STARVED_US, or made room for others */
         READ_STOPPED,    /* after read_pool_cancel() */
         READ_BUSY,       /* text: why nothing was done for now */

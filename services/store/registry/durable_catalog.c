@@ -78,15 +78,16 @@ static rq_err apply_changes(durable_catalog *d, uint64_t index) {
                 record_header header;
                 catalog_outcome outcome;
                 rq_bytes body;
+                bool has_expired = false;
                 rq_err r = record_decode(rq_bytes_of(d->changes.data + d->next_bytes, d->changes.size - d->next_bytes),
                                          &header, &body);
                 if (r >= 0)
-                        d->next_has_lost |= catalog_expire(&d->next, header.clock_us);
+                        r = catalog_advance(&d->next, &header, &has_expired);
                 if (r >= 0 && header.kind == RECORD_CATALOG)
                         r = catalog_apply(&d->next, &header, body, &outcome);
                 if (r < 0)
                         return r;
-                d->next_has_lost |= d->next.count < count;
+                d->next_has_lost |= has_expired || d->next.count < count;
                 d->next_bytes += RECORD_HEADER_BYTES + body.size;
         }
         return RQ_OK;

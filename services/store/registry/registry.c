@@ -27,6 +27,7 @@ enum {
 typedef struct left_entry { uint64_t index; bool for_room; } left_entry;
 
 static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
+static uint64_t higher(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
 /* --- which databases are open ----------------------------------------------------------------- */
 
@@ -148,6 +149,8 @@ void registry_release(database_use *use) {
 bool registry_is_applied(const database_use *use, uint64_t index) { return slot_reached(use->slot) >= index; }
 bool registry_is_durable(const database_use *use, uint64_t index) { return slot_floor(use->slot) >= index; }
 
+rq_err registry_blocked_by(const database_use *use) { return use->slot->blocked_by; }
+
 const char *registry_waits_for(const database_use *use) {
         switch (use->slot->phase) {
         case SLOT_FORKING: return "this node has copied the fork";
@@ -155,6 +158,25 @@ const char *registry_waits_for(const database_use *use) {
         case SLOT_RUNNING: return "this node has applied the earlier writes to the database";
         default: return "this node has opened the database";
         }
+}
+
+uint64_t registry_reached_index(const registry *r, uint64_t number) {
+        const slot *s = rq_table_get(&r->slots, number);
+        return s != NULL ? lower(slot_reached(s), r->catalog->index) : r->catalog->index;
+}
+
+/* A writer raises hi before each COMMIT (hazard 21). A loaded file becomes visible when the loop takes its output.
+ * A fork is acknowledged when it is routed, and so fixes the order of all earlier entries of its source. */
+uint64_t registry_visible_index(const registry *r, uint64_t number) {
+        const database *main = r->options.main;
+        if (number == DEFAULT_DATABASE)
+                return higher(higher(applier_hi(main->applier), main->state.index), r->main_forked_index);
+        const slot *s = rq_table_get(&r->slots, number);
+        if (s == NULL)
+                return r->catalog->index;
+        const bool task_has_it = s->phase == SLOT_OPENING || s->phase == SLOT_CLOSING;
+        const uint64_t hi = task_has_it || s->db.applier == NULL ? 0 : applier_hi(s->db.applier);
+        return higher(higher(hi, s->applied_index), s->forked_index);
 }
 
 void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *arg) {
@@ -172,7 +194,7 @@ static bool expects(slot *s, uint64_t index) {
         if (s->last_index <= s->durable_index)
                 s->dirty_index = index;
         s->last_index = index;
-        if (s->phase == SLOT_FAILED)
+        if (s->phase == SLOT_FAILED || s->is_shed)
                 return false;
         rq_list_remove(&s->touched);
         rq_list_append(&s->registry->touched, &s->touched);
@@ -215,7 +237,7 @@ void registry_flush(registry *r, const rq_uuid *disk_uuid) {
 
 void registry_check_forks(registry *r, const slot *source) {
         EACH_SLOT(&r->others, s)
-                if (s->phase == SLOT_FORKING && s->source == NULL && s->entry.source == source->entry.number &&
+                if (slot_awaits_source(s) && s->entry.source == source->entry.number &&
                     s->entry.number <= source->applied_index)
                         slot_fail(s, PASSED_FORK);
 }
@@ -243,6 +265,8 @@ rq_err registry_create(registry *r, const catalog_entry *entry, const record_hea
                 e = slot_for(r, catalog_find(r->catalog, entry->source), &source);
         if (e < 0)
                 return e;
+        if (entry->is_fork)
+                *(source != NULL ? &source->forked_index : &r->main_forked_index) = entry->number;
         const uint64_t source_index = source != NULL ? source->applied_index : r->options.main->state.index;
         if (!exists && source_index >= entry->number)
                 slot_fail(s, PASSED_FORK);
@@ -253,10 +277,8 @@ rq_err registry_create(registry *r, const catalog_entry *entry, const record_hea
 
 /* --- databases that cannot continue ----------------------------------------------------------- */
 
-static bool awaits_source(const slot *s) { return s->phase == SLOT_FORKING && s->source == NULL; }
-
 static void fail_if_source_has_failed(slot *s) {
-        const slot *source = awaits_source(s) ? rq_table_get(&s->registry->slots, s->entry.source) : NULL;
+        const slot *source = slot_awaits_source(s) ? rq_table_get(&s->registry->slots, s->entry.source) : NULL;
         if (source != NULL && source->phase == SLOT_FAILED)
                 slot_fail(s, "it is a fork of a database that is damaged");
 }
@@ -266,7 +288,7 @@ static bool is_needed(const registry *r, const slot *s) {
         if (!is_gone(s))
                 return true;
         EACH_SLOT(&r->others, fork)
-                for (const slot *at = fork; !is_gone(fork) && at != NULL && awaits_source(at);
+                for (const slot *at = fork; !is_gone(fork) && at != NULL && slot_awaits_source(at);
                      at = rq_table_get(&r->slots, at->entry.source))
                         if (at->entry.source == s->entry.number)
                                 return true;
@@ -275,7 +297,7 @@ static bool is_needed(const registry *r, const slot *s) {
 
 /* Its task then fails instead of trying again. A fork releases the checkpoints of its source. */
 static void cancel_if_purged(slot *s) {
-        if (atomic_load(&s->is_retrying) && !is_needed(s->registry, s))
+        if (atomic_load(&s->retried) != RQ_OK && !is_needed(s->registry, s))
                 atomic_store(&s->stop, true);
 }
 
@@ -327,8 +349,12 @@ static void end_abandoned_load(slot *s, const record_header *last) {
             last->clock_us <= s->db.state.clock_us + LOAD_IDLE_US)
                 return;
         tick.feature_level = record_kind_level(RECORD_NOOP);
-        if (rq_buf_reserve(&s->pending, RECORD_HEADER_BYTES) >= 0)
-                (void) queue_marker(s, &tick, false);
+        if (rq_buf_reserve(&s->pending, RECORD_HEADER_BYTES) < 0)
+                return;
+        (void) queue_marker(s, &tick, false);
+        s->busy_index = last->index + 1; /* that entry may have been reported as applied, and positions never fall */
+        if (s->dirty_index == last->index)
+                s->dirty_index++;
 }
 
 void registry_tick(registry *r, const record_header *last) {
@@ -350,6 +376,7 @@ void registry_tick(registry *r, const record_header *last) {
         }
         registry_flush(r, &r->disk_uuid);
         release_purged(r);
+        blocked_slots_tick(r);
         rq_task_post(&r->settle);
 }
 
@@ -375,14 +402,14 @@ static void add_slot(const slot *s, registry_summary *sum) {
         const uint64_t reached = slot_reached(s), durable = slot_floor(s);
         sum->damaged_count += s->phase == SLOT_FAILED && !is_gone(s);
         sum->forking_count += s->phase == SLOT_FORKING;
-        sum->fork_lacks_space |= s->phase == SLOT_FORKING && atomic_load(&s->lacks_space);
+        sum->blocked_count += s->blocked_by != RQ_OK;
         if (durable == UINT64_MAX)
                 return;
         sum->durable_index = lower(sum->durable_index, durable);
         sum->applied_index = lower(sum->applied_index, reached);
         const uint64_t queued_before = sum->queued_bytes;
         sum->queued_bytes += s->pending.size;
-        sum->disk_full |= s->phase == SLOT_OPENING && atomic_load(&s->lacks_space);
+        sum->disk_full |= s->phase == SLOT_OPENING && atomic_load(&s->retried) == RQ_ENOSPC;
         if (!slot_has_writer(s) || !add_writer(s, sum))
                 sum->unstuck_index = lower(sum->unstuck_index, reached);
         if (sum->longest_queue_bytes < sum->queued_bytes - queued_before)
@@ -526,6 +553,7 @@ void registry_close(registry *r) {
         for (size_t i = 0; i < sizeof pools / sizeof pools[0]; i++)
                 *pools[i] = thread_pool_free(*pools[i]);
         rq_closep(&r->directory_fd);
+        r->main_forked_index = 0;
 }
 
 rq_err registry_new(const registry_options *options, database_catalog *catalog, registry **ret_registry) {

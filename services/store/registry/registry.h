@@ -14,6 +14,7 @@ enum {
         REGISTRY_WORKERS_MAX = 16,
         REGISTRY_IDLE_US     = 30 * 1000 * 1000,
         REGISTRY_RANGES_MAX  = 64,
+        REGISTRY_BLOCKED_BYTES_MAX = 32 * 1024 * 1024, /* of records for all blocked databases */
 };
 
 typedef struct registry registry;
@@ -48,7 +49,7 @@ int registry_directory_fd(const registry *r); /* while it is open */
 /* --- using a database ------------------------------------------------------------------------- */
 
 typedef enum use_event {
-        USE_NEWS,   /* it is running now, or has applied more, or has made a checkpoint */
+        USE_NEWS,   /* it is running or blocked now, or has applied more, or has made a checkpoint */
         USE_EVICT,  /* its file was replaced: leave soon. USE_NEWS follows when it runs again */
         USE_FAILED, /* it is damaged, or the registry closes: release the use in the callback */
 } use_event;
@@ -75,8 +76,15 @@ void registry_release(database_use *use); /* accepts one that isn't in use */
 /* Whether it has all of its entries up to index, which must be routed; and whether its files have them. */
 bool registry_is_applied(const database_use *use, uint64_t index);
 bool registry_is_durable(const database_use *use, uint64_t index);
+/* Why it is blocked: RQ_ENOSPC, or another error that is retried. RQ_OK: it isn't. */
+rq_err registry_blocked_by(const database_use *use);
 /* Why a use has to wait, as the end of a sentence. */
 const char *registry_waits_for(const database_use *use);
+
+/* For the read horizon. A named database has all of its entries up to the reached index. No entry of a database,
+ * which may be the default one, beyond the visible index has taken effect for a client of this store. */
+uint64_t registry_reached_index(const registry *r, uint64_t number);
+uint64_t registry_visible_index(const registry *r, uint64_t number);
 
 /* Calls visit for each running database. */
 void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *arg);
@@ -108,8 +116,8 @@ typedef struct registry_summary {
         uint64_t queued_bytes, longest_queue_bytes, skipped_index;
         uint64_t stuck_index, large_index; /* the lowest, as in apply_status; 0: none */
         uint64_t unstuck_index;            /* as applied_index, of the databases that aren't stuck */
-        bool held, disk_full, fork_lacks_space, stopped;
-        uint32_t open_count, damaged_count, forking_count;
+        bool held, disk_full, stopped;
+        uint32_t open_count, damaged_count, forking_count, blocked_count;
 } registry_summary;
 void registry_summarize(const registry *r, registry_summary *ret_summary);
 

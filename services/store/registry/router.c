@@ -3,17 +3,20 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/checksum.h"
 #include "base/cleanup.h"
 #include "core/marker.h"
 #include "disk/catalog_file.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "log_entry.pb-c.h"
+#include "registry/access_journal.h"
 #include "registry/durable_catalog.h"
 #include "registry/router_results.h"
+#include "registry/stale_rights.h"
 #include "wire.h"
 
-enum { STATEMENTS_FIELD = 16, HISTORY_FIELD = 25, ONLY_DEFAULT_FIELD = 50, OPERATION_FIELD = 2 };
+enum { HISTORY_FIELD = 25 };
 
 struct router {
         registry_events events; /* the service's */
@@ -21,6 +24,7 @@ struct router {
         database *main;
         const files_io *io;
         registry *registry;
+        access_journal *journal;
         database_catalog catalog;
         durable_catalog *durable; /* NULL: it isn't active */
         record_header last;       /* the last routed record; zero after a start */
@@ -28,6 +32,7 @@ struct router {
 
         rq_uuid disk_uuid;
         rq_buf for_main;          /* records and markers of the batch at hand */
+        rq_buf marked;            /* a body with stale rights */
         apply_output results;     /* likewise */
         uint64_t skipped_index;   /* by the default database */
 
@@ -42,6 +47,13 @@ registry *router_registry(const router *r) { return r->registry; }
 bool router_is_active(const router *r) { return r->durable != NULL; }
 const database_catalog *router_catalog(const router *r) { return &r->catalog; }
 const database_catalog *router_durable_catalog(const router *r) { return durable_catalog_get(r->durable); }
+
+/* After a restart, the gateway may know a later catalog than the store. */
+bool router_rights_are_stale(const router *r, rq_bytes encoded) {
+        const access_catalog *access = r->catalog.access;
+        return access != NULL && rights_decode(encoded).catalog_index <= access_catalog_index(access) &&
+               access_rights_are_stale(access_catalog_content(access), encoded);
+}
 
 /* --- positions -------------------------------------------------------------------------------- */
 
@@ -193,7 +205,10 @@ static rq_err route_change(router *r, const record_header *header, rq_bytes body
         rq_err e = catalog_apply(&r->catalog, header, body, &outcome);
         if (e >= 0 && outcome.number == header->index)
                 e = registry_create(r->registry, catalog_find(&r->catalog, outcome.number), header, &copies);
-        if (r->catalog.count < count) /* so that the files go soon */
+        if (e >= 0)
+                access_journal_write(r->journal, header->index, body, &outcome);
+        /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation. */
+        if (r->catalog.count < count || access_catalog_index(r->catalog.access) == header->index)
                 r->wanted_floor = header->index;
         if (e >= 0)
                 e = router_result_of_change(&r->results, &r->disk_uuid, header->index, body, &r->catalog, &outcome);
@@ -210,6 +225,11 @@ static void digest_missing(const router *r, uint64_t index, const database_recor
         r->events.on_digest(r->events.arg, &result);
 }
 
+static rq_err mark_stale_rights(router *r, uint8_t kind, rq_bytes *body) {
+        const access_catalog *access = r->catalog.access;
+        return access != NULL ? stale_rights_mark(access_catalog_content(access), kind, body, &r->marked) : RQ_OK;
+}
+
 static rq_err route_inner(router *r, const record_header *header, const database_record *inner) {
         const catalog_entry *entry = catalog_find(&r->catalog, inner->database);
         record_header unwrapped = *header;
@@ -218,35 +238,21 @@ static rq_err route_inner(router *r, const record_header *header, const database
                 unwrapped.flags &= (uint8_t) ~RECORD_CRITICAL;
         if (entry == NULL && inner->kind == RECORD_DIGEST)
                 digest_missing(r, header->index, inner);
-        const rq_err e = catalog_entry_takes(entry, inner->kind)
-                                 ? registry_queue(r->registry, entry, &unwrapped, inner->body)
-                                 : router_result_no_database(&r->results, &r->disk_uuid, header->index, inner);
+        rq_bytes body = inner->body;
+        rq_err e = mark_stale_rights(r, inner->kind, &body);
+        if (e >= 0)
+                e = catalog_entry_takes(entry, inner->kind)
+                            ? registry_queue(r->registry, entry, &unwrapped, body)
+                            : router_result_no_database(&r->results, &r->disk_uuid, header->index, inner);
         const uint64_t outcome = inner->kind == RECORD_DIGEST ? MARKER_NO_CHANGE : 0;
         return e < 0 ? e : marker_append(&r->for_main, header, outcome, false);
 }
 
-/* Whether this SqlEntry of the default database erases the history of the whole cluster. */
-static bool forgets_everywhere(rq_bytes entry) {
-        bool forgets = false;
-        uint32_t field;
-        uint64_t number = 0;
-        rq_bytes bytes;
-        for (size_t at = 0; at < entry.size;) {
-                if (!wire_get_field(entry, &at, &field, &number, &bytes) || field == STATEMENTS_FIELD ||
-                    (field == ONLY_DEFAULT_FIELD && number != 0))
-                        return false;
-                if (field == HISTORY_FIELD)
-                        forgets = number == RQ__HISTORY_SWITCH__HISTORY_FORGET;
-        }
-        return forgets;
-}
-
 /* Acts as a PURGE without a name, followed by the same entry for each live database. Nobody gets their results. */
 static rq_err route_forgetting(router *r, const record_header *header) {
-        uint8_t purge[2 * WIRE_VARINT_BYTES_MAX], forget[2 * WIRE_VARINT_BYTES_MAX];
-        const uint8_t *purge_end = wire_put_number(purge, OPERATION_FIELD, RQ__CATALOG_CHANGE__OPERATION__PURGE),
-                      *forget_end = wire_put_number(forget, HISTORY_FIELD, RQ__HISTORY_SWITCH__HISTORY_FORGET);
-        const rq_bytes change = rq_bytes_of(purge, (size_t) (purge_end - purge));
+        uint8_t forget[2 * WIRE_VARINT_BYTES_MAX];
+        const uint8_t *forget_end = wire_put_number(forget, HISTORY_FIELD, RQ__HISTORY_SWITCH__HISTORY_FORGET);
+        const rq_bytes change = catalog_purge_of_all();
         record_header copy = *header;
         catalog_outcome outcome;
         copy.kind = RECORD_CATALOG;
@@ -263,6 +269,19 @@ static rq_err route_forgetting(router *r, const record_header *header) {
         return e;
 }
 
+/* A record of the default database. Its checksum is verified before a marked copy gets a new one. */
+static rq_err route_main(router *r, rq_bytes record, record_header *header) {
+        uint8_t head[RECORD_HEADER_BYTES];
+        rq_bytes body = rq_bytes_of(record.data + RECORD_HEADER_BYTES, header->body_bytes);
+        rq_err e = mark_stale_rights(r, header->kind, &body);
+        if (e < 0 || body.data != r->marked.data ||
+            rq_crc32c(0, record.data + RECORD_HEADER_BYTES, body.size) != header->body_crc)
+                return e < 0 ? e : rq_buf_append_bytes(&r->for_main, record);
+        record_header_encode(head, header, body);
+        e = rq_buf_append(&r->for_main, head, sizeof head);
+        return e < 0 ? e : rq_buf_append_bytes(&r->for_main, body);
+}
+
 static bool is_unknown(const router *r, const record_header *header) {
         const rq_uuid *id = &r->main->state.database_id;
         return header->feature_level > RECORD_FEATURE_LEVEL ||
@@ -275,8 +294,7 @@ static rq_err route(router *r, rq_bytes record) {
         database_record inner = {0};
         rq_bytes body = {0};
         rq_err e = record_header_decode(record.data, &header);
-        const bool forgets = e >= 0 && header.kind == RECORD_SQL &&
-                             forgets_everywhere(rq_bytes_of(record.data + RECORD_HEADER_BYTES, header.body_bytes));
+        const bool forgets = e >= 0 && catalog_record_forgets(&r->catalog, &header, record.data + RECORD_HEADER_BYTES);
         if (e >= 0 && (forgets || record_is_marker(&header))) /* the default database checks the other bodies */
                 e = record_decode(record, &header, &body);
         if (e < 0)
@@ -287,7 +305,10 @@ static rq_err route(router *r, rq_bytes record) {
                 return rq_buf_append_bytes(&r->for_main, record);
         }
         e = durable_catalog_note_term(r->durable, header.index, header.term);
-        if (e >= 0 && (catalog_expire(&r->catalog, header.clock_us) || header.kind == RECORD_CATALOG))
+        bool has_expired = false;
+        if (e >= 0)
+                e = catalog_advance(&r->catalog, &header, &has_expired);
+        if (e >= 0 && (has_expired || header.kind == RECORD_CATALOG))
                 e = durable_catalog_note_change(r->durable, &header,
                                                 header.kind == RECORD_CATALOG ? body : (rq_bytes) {0});
         if (e < 0)
@@ -296,10 +317,10 @@ static rq_err route(router *r, rq_bytes record) {
         router_passed(r, header.index, header.term);
         if (header.kind == RECORD_CATALOG)
                 return route_change(r, &header, body);
-        if (forgets)
+        if (forgets && catalog_record_forgets(&r->catalog, &header, body.data)) /* its token may just have gone */
                 e = route_forgetting(r, &header);
         if (header.kind != RECORD_DATABASE)
-                return e < 0 ? e : rq_buf_append_bytes(&r->for_main, record);
+                return e < 0 ? e : route_main(r, record, &header);
         /* A malformed record is so on every node, and does nothing. */
         return decoded >= 0 ? route_inner(r, &header, &inner) : marker_append(&r->for_main, &header, 0, false);
 }
@@ -311,6 +332,7 @@ static rq_err flush(router *r) {
                              "The database in %s has applied other entries than the log has. Move the directory "
                              "away, so that another node fills it", r->main->options.folder_path);
         rq_buf_done(&r->for_main);
+        rq_buf_done(&r->marked);
         registry_flush(r->registry, &r->disk_uuid);
         if (r->results.count > 0)
                 r->events.on_output(r->events.arg, &r->results);
@@ -361,7 +383,7 @@ rq_err router_open(router *r) {
                 const rq_err activated = activate(r);
                 return activated < 0 ? rq_log_error(activated, "Cannot open the named databases") : RQ_OK;
         }
-        if (r->catalog.count > 0)
+        if (r->catalog.count > 0 || r->catalog.access != NULL)
                 return refuse(r, RQ_ECORRUPT, "the default database is older than it");
         /* The default database hasn't reached the first floor. The router becomes active again when it does. */
         router_passed(r, main->index, main->term);
@@ -380,6 +402,7 @@ void router_close(router *r, bool saves) {
         registry_close(r->registry);
         catalog_done(&r->catalog);
         rq_buf_done(&r->for_main);
+        rq_buf_done(&r->marked);
         apply_output_done(&r->results);
         r->last = (record_header) {0};
         r->halted = false;
@@ -394,8 +417,10 @@ rq_err router_new(const registry_options *options, router **ret_router) {
         *r = (router) {
                 .events = options->events, .loop = options->loop, .main = options->main,
                 .io = io != NULL ? io : &files_io_kernel, .save_log = { .interval_ms = 60000, .burst = 1 },
+                .journal = access_journal_new(options->loop),
         };
-        if (registry_new(options, &r->catalog, &r->registry) < 0) {
+        if (r->journal == NULL || registry_new(options, &r->catalog, &r->registry) < 0) {
+                (void) access_journal_free(r->journal);
                 free(r);
                 return RQ_ENOMEM;
         }
@@ -408,6 +433,7 @@ router *router_free(router *r) {
                 return NULL;
         router_close(r, true);
         (void) registry_free(r->registry);
+        (void) access_journal_free(r->journal);
         free(r);
         return NULL;
 }

@@ -28,6 +28,9 @@ bool router_is_active(const router *r);
 const database_catalog *router_catalog(const router *r);         /* its index is that of the last routed record */
 const database_catalog *router_durable_catalog(const router *r); /* its index is the floor. It must be active */
 
+/* Whether a read with these rights must be refused now (access.h). */
+bool router_rights_are_stale(const router *r, rq_bytes encoded);
+
 /* Whether these records, whose headers were checked, must go through router_take(). */
 bool router_wants(const router *r, rq_bytes records);
 /* While it isn't active: the default database has got, or has, the records up to here. */

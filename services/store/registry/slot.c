@@ -44,6 +44,7 @@ static void set_phase(slot *s, slot_phase phase) {
 static database_options options_of(slot *s) {
         const registry *r = s->registry;
         database_options o = r->options.main->options;
+        o.number = s->entry.number;
         o.folder_fd = -1;
         o.folder_path = s->path;
         o.applied = &s->wake;
@@ -126,6 +127,7 @@ static void give_up(const slot *s, rq_err r) {
 void slot_fail(slot *s, const char *why) {
         const registry_events *events = &s->registry->options.events;
         set_phase(s, SLOT_FAILED);
+        s->blocked_by = RQ_OK;
         rq_buf_done(&s->pending);
         slot_tell(s, USE_FAILED);
         if (!atomic_load(&s->stop)) /* else it was purged, and its task was cancelled */
@@ -315,6 +317,10 @@ static void on_wake(void *arg) {
         registry *r = s->registry;
         if (atomic_exchange(&s->is_done, false)) {
                 pool_task_stop(&s->task);
+                s->awaits_restart = s->is_shed && s->result >= 0;
+                if (s->awaits_restart)
+                        return;
+                s->blocked_by = RQ_OK;
                 if (s->phase == SLOT_FORKING)
                         on_copied(s);
                 else if (s->phase == SLOT_OPENING)

@@ -5,6 +5,7 @@
  *                              │  │       └──► leaving (its file was replaced) ──► opening
  *                              │  └──► failed (also from forking and running)
  *
+ * A slot is *blocked* while its copy or its opening fails and is retried, or its source is blocked.
  * A database without a slot is closed, and its files have all of its entries. */
 #ifndef RQ_STORE_SLOT_H
 #define RQ_STORE_SLOT_H
@@ -38,12 +39,16 @@ typedef struct slot {
         uint32_t use_count, entered_count;
         uint32_t fork_count; /* copies that are being made of it */
         uint64_t used_us, evict_us;
+        rq_err blocked_by;   /* as of the last tick; RQ_OK: it isn't blocked */
+        bool is_shed;        /* its records are dropped, and the log keeps them. It doesn't run before a restart */
+        bool awaits_restart; /* it is shed, and its task has succeeded */
 
         rq_buf pending;           /* records that its writer hasn't got */
         uint64_t last_index;      /* of the last record that was routed to it */
         uint64_t submitted_index; /* of the last one that its writer has got */
         uint64_t applied_index, durable_index;
         uint64_t busy_index, dirty_index; /* the first record since it last had all applied; and all durable */
+        uint64_t forked_index;            /* of the last routed fork of it */
         uint64_t gone_index;              /* failed: the routed position when it was first seen purged; else 0 */
 
         database db;
@@ -53,7 +58,8 @@ typedef struct slot {
 
         /* The task's, until it has set is_done. */
         pool_task task;
-        atomic_bool is_done, is_retrying, lacks_space, stop;
+        atomic_bool is_done, stop;
+        atomic_int retried;       /* the error after which it tries again; RQ_OK: none */
         bool trims;               /* it gives the allocator's free memory back after closing */
         rq_err result, logged;
         const char *damage;
@@ -80,6 +86,7 @@ struct registry {
 
         rq_uuid disk_uuid;
         uint64_t skipped_index;
+        uint64_t main_forked_index; /* of the last routed fork of the default database */
         rq_uuid gateways[REGISTRY_GATEWAYS_MAX];
         size_t gateway_count;
         rq_buf left_out;            /* the entries that all nodes leave out */
@@ -90,6 +97,7 @@ struct registry {
                 for (slot *(s) = RQ_LIST_ENTRY(at_, slot, node); (s) != NULL; (s) = NULL)
 
 static inline bool slot_is_busy(const slot *s) { return s->last_index > s->applied_index; }
+static inline bool slot_awaits_source(const slot *s) { return s->phase == SLOT_FORKING && s->source == NULL; }
 static inline bool slot_has_writer(const slot *s) { return s->phase == SLOT_RUNNING || s->phase == SLOT_DRAINING; }
 
 /* The database has no entry that isn't applied, or isn't durable, up to these; UINT64_MAX: none at all. */
@@ -115,6 +123,9 @@ uint32_t slot_open_task(void *arg);
 uint32_t slot_close_task(void *arg);
 uint32_t slot_copy_task(void *arg);
 void slot_close_files(slot *s);
+
+/* blocked.c. To be called about each second. */
+void blocked_slots_tick(registry *r);
 
 /* registry.c. The source has been opened at its applied index, and may have passed the marker of a fork. */
 void registry_check_forks(registry *r, const slot *source);

@@ -14,8 +14,7 @@ enum { RETRY_MS = 2000 };
 
 static uint32_t finish(slot *s, rq_err result) {
         s->result = result;
-        atomic_store(&s->is_retrying, false);
-        atomic_store(&s->lacks_space, false);
+        atomic_store(&s->retried, RQ_OK);
         atomic_store(&s->is_done, true);
         rq_wake_signal(&s->wake);
         return POOL_TASK_SLEEP;
@@ -31,8 +30,7 @@ static uint32_t finish_or_retry(slot *s, rq_err r, const char *what) {
                                        "grows meanwhile. %s, or drop and purge the database", what, s->entry.name,
                                     s->path, r == RQ_ENOSPC ? "Free some disk space" : "Remove the cause");
         s->logged = r;
-        atomic_store(&s->is_retrying, true);
-        atomic_store(&s->lacks_space, r == RQ_ENOSPC);
+        atomic_store(&s->retried, r);
         rq_wake_signal(&s->wake);
         return RETRY_MS;
 }

@@ -9,6 +9,7 @@
 #include "core/pragmas.h"
 #include "record.h"
 #include "sqlite/extensions.h"
+#include "sqlite/sqlite_uses.h"
 
 static const char temp_refused[] = "temporary tables, views, triggers and indexes last until their request ends: send "
                                    "them to /db/request, with the statements that use them, or in a session";
@@ -157,6 +158,7 @@ static int on_read(authorizer *a, const char *table) {
                 a->missing = true;
                 return refuse(a, "no such table: %s", table);
         }
+        a->seen.finds_tables |= strncasecmp(table, "pragma_", 7) == 0 || strcasecmp(table, "vector_top_k") == 0;
         if (strcasecmp(table, "vector_top_k") == 0) {
                 a->seen.lengthy = true;
                 a->missing = a->rules == STATEMENTS_WRITER && a->level < SQL_RULES_0_3;
@@ -164,6 +166,9 @@ static int on_read(authorizer *a, const char *table) {
                                            table)
                                   : SQLITE_OK;
         }
+        if (a->restricted && is_answers(table))
+                return refuse(a, "not authorized: %s holds the results of all users' writes, and no privilege allows "
+                              "reading it", table);
         /* A refused read is retried through the log. There the message must not depend on the user. */
         if (a->rules == STATEMENTS_WRITER && a->level >= SQL_RULES_0_4 && is_answers(table))
                 return refuse(a, "reading %s needs the permission backup, and is not allowed in a write or a "
@@ -330,6 +335,24 @@ static int authorize(void *arg, int action, const char *first, const char *secon
         }
 }
 
+/* authorize() doesn't hear of a table that is copied in bulk, or only joined by NATURAL or USING. */
+static int on_use(void *arg, int use, const char *name, const char *second, int flags) {
+        authorizer *a = arg;
+        if (!a->preparing && use == USE_READ && is_indirect_private_read(a, SQLITE_READ, name))
+                return SQLITE_DENY;
+        if (!a->preparing) /* SQLite prepares a statement again if its plan depends on a parameter */
+                return a->running && a->running_has_barriers && needs_is_view_read(use, flags) ? USE_BARRIER
+                                                                                               : SQLITE_OK;
+        if (a->level >= SQL_RULES_0_4) {
+                if ((use == USE_UPDATE || use == USE_DELETE) && is_answers(name)) /* this message comes first */
+                        (void) on_change(a, false, name, NULL, NULL);
+                if (use == USE_READ && (is_answers(name) || strcasecmp(name, "sqlite_dbpage") == 0) &&
+                    on_read(a, name) != SQLITE_OK)
+                        return SQLITE_DENY;
+        }
+        return a->restricted ? needs_note(&a->recorder, use, name, second, flags) : SQLITE_OK;
+}
+
 rq_err authorizer_init(authorizer *a, sqlite3 *db, statements_rules rules, const extensions *e) {
         int on = 0;
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &on);
@@ -338,7 +361,14 @@ rq_err authorizer_init(authorizer *a, sqlite3 *db, statements_rules rules, const
                 return RQ_ENOMEM;
         *a = (authorizer) { .rules = rules, .level = RECORD_FEATURE_LEVEL, .extensions = e, .foreign_keys = on != 0 };
         (void) sqlite3_set_authorizer(db, authorize, a);
+        rq_sqlite_use_hook(db, on_use, a);
         return RQ_OK;
+}
+
+void authorizer_done(authorizer *a, sqlite3 *db) {
+        (void) sqlite3_set_authorizer(db, NULL, NULL);
+        rq_sqlite_use_hook(db, NULL, NULL);
+        needs_recorder_done(&a->recorder);
 }
 
 void authorizer_set_level(authorizer *a, sqlite3 *db, uint32_t level) {

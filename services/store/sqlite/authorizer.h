@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "core/pragmas.h"
 #include "core/transaction_stack.h"
+#include "sqlite/needs.h"
 #include "sqlite/statements.h"
 
 enum { REFUSAL_BYTES = 1024 };
@@ -21,7 +22,7 @@ typedef struct statement_traits {
         bool skews; /* it may leave SQLite with other estimates than a restart would bring */
         bool lengthy; /* it calls a function that isn't brief */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
-        bool asks_pragma;
+        bool asks_pragma, finds_tables;
         bool reads_answers; /* it reads the idempotency records */
         bool asks_journal_mode; /* it asks for the journal mode, and sets none */
         control_kind control;
@@ -38,11 +39,13 @@ typedef struct authorizer {
         bool has_settings; /* a reader has those of a session: to make one isn't nothing, even the usual one */
         bool shows_pages;  /* to be true while a statement is prepared that stores nothing */
         bool hides_answers; /* a reader's client may not read the idempotency records */
+        bool restricted;    /* the client has rights (rights.h), so needs are recorded */
         /* A client's statement is running: SQLite may prepare it again, and its virtual tables prepare statements of
-         * their own. The second is its reads_answers. */
-        bool running, running_reads_answers;
+         * their own. The others are its reads_answers, and has_barriers of its needs. */
+        bool running, running_reads_answers, running_has_barriers;
         /* Of the statement that was prepared last: */
         statement_traits seen;
+        needs_recorder recorder; /* if restricted */
         bool refused;      /* it may not run: why is in refusal, */
         bool missing;      /* and for a client of version 0.1 what it names doesn't exist */
         bool is_write;     /* or it is a write on a connection that reads */
@@ -59,6 +62,7 @@ typedef struct authorizer {
  * it that aren't listed. e may be NULL. a and e stay where they are until db is closed or has
  * another authorizer. Errors: RQ_ENOMEM. */
 rq_err authorizer_init(authorizer *a, sqlite3 *db, statements_rules rules, const struct extensions *e);
+void authorizer_done(authorizer *a, sqlite3 *db);
 
 /* To be called between two statements. */
 void authorizer_set_level(authorizer *a, sqlite3 *db, uint32_t level);

@@ -8,9 +8,6 @@
 #include "log/log.h"
 #include "sqlite/wipe.h"
 
-/* The system's library may be older than ours (packaging/Sqlite.cmake). */
-enum { FUNCTION_ARGUMENTS_MAX = SQLITE_VERSION_NUMBER >= 3048000 ? 1000 : 127 };
-
 /* These are SQLite's own defaults, but there is no other database to ATTACH. */
 static const struct { int id, value; } limits[] = {
         { SQLITE_LIMIT_LENGTH,              1000000000 },
@@ -19,7 +16,7 @@ static const struct { int id, value; } limits[] = {
         { SQLITE_LIMIT_EXPR_DEPTH,          1000       },
         { SQLITE_LIMIT_COMPOUND_SELECT,     500        },
         { SQLITE_LIMIT_VDBE_OP,             5000000    }, /* of one statement: memory */
-        { SQLITE_LIMIT_FUNCTION_ARG,        FUNCTION_ARGUMENTS_MAX },
+        { SQLITE_LIMIT_FUNCTION_ARG,        1000       },
         { SQLITE_LIMIT_ATTACHED,            0          },
         { SQLITE_LIMIT_LIKE_PATTERN_LENGTH, CONNECTION_PATTERN_BYTES },
         { SQLITE_LIMIT_VARIABLE_NUMBER,     32766      },
@@ -85,8 +82,7 @@ rq_err connection_error(int sqlite_code) {
 
 static int configure(sqlite3 *db, connection_kind kind) {
         int r = SQLITE_OK;
-        if (rq_sqlite_wipe_deleted != NULL)
-                rq_sqlite_wipe_deleted(db);
+        rq_sqlite_wipe_deleted(db);
         for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
                 (void) sqlite3_limit(db, limits[i].id, limits[i].value);
                 if (sqlite3_limit(db, limits[i].id, -1) != limits[i].value)

@@ -47,9 +47,10 @@ static int bind_named(sqlite3_stmt *stmt, rq_bytes name, const Rq__Value *value,
         }
         if (name.size + 2 > sizeof prefixed || memchr(name.data, '\0', name.size) != NULL)
                 return SQLITE_OK; /* no statement has a parameter of this name, so it is ignored, as unknown ones are */
+        memcpy(prefixed + 1, name.data, name.size);
+        prefixed[name.size + 1] = '\0';
         for (const char *prefix = ":@$"; *prefix != '\0'; prefix++) {
-                (void) snprintf(prefixed, sizeof prefixed, "%c%.*s", *prefix, (int) name.size,
-                                (const char *) name.data);
+                prefixed[0] = *prefix;
                 int index = sqlite3_bind_parameter_index(stmt, prefixed);
                 int rc = index > 0 ? bind_value(stmt, index, value) : SQLITE_OK;
                 if (rc != SQLITE_OK)

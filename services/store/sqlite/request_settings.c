@@ -11,6 +11,13 @@ bool request_settings_changes(const request_settings *s, request_setting setting
         return on != now;
 }
 
+bool request_settings_relax_constraints(const request_settings *s) {
+        for (request_setting setting = SETTING_NONE + 1; setting < SETTING_COUNT; setting++)
+                if ((s->unusual & 1u << setting) != 0 && pragma_relaxes_constraints(setting, !usual(s, setting)))
+                        return true;
+        return false;
+}
+
 static rq_err carry_out(const request_settings *s, request_setting setting, bool on) {
         char sql[64];
         if (setting == SETTING_FOREIGN_KEYS) /* the pragma does nothing in a transaction, and there always is one */

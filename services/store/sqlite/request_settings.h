@@ -27,6 +27,8 @@ static inline bool request_settings_are_plain(const request_settings *s) {
 }
 
 bool request_settings_changes(const request_settings *s, request_setting setting, bool on);
+/* Whether the request or its session has switched constraints off. */
+bool request_settings_relax_constraints(const request_settings *s);
 
 /* The caller forgets its prepared statements afterwards. Errors: RQ_ENOMEM. */
 rq_err request_settings_set(request_settings *s, request_setting setting, bool on);

@@ -9,11 +9,11 @@
 typedef void row_hook_fn(void *arg, sqlite3 *db, int op, const char *schema, const char *table, sqlite3_int64 old_id,
                          sqlite3_int64 new_id);
 
-/* sqlite3.h declares these only for a library that was built with the hook. They are NULL if it was not. */
-__attribute__((weak)) void *sqlite3_preupdate_hook(sqlite3 *db, row_hook_fn *hook, void *arg);
-__attribute__((weak)) int sqlite3_preupdate_old(sqlite3 *db, int i, sqlite3_value **ret_value);
-__attribute__((weak)) int sqlite3_preupdate_new(sqlite3 *db, int i, sqlite3_value **ret_value);
-__attribute__((weak)) int sqlite3_preupdate_blobwrite(sqlite3 *db);
+/* sqlite3.h declares these only with SQLITE_ENABLE_PREUPDATE_HOOK, which is defined for the library alone. */
+void *sqlite3_preupdate_hook(sqlite3 *db, row_hook_fn *hook, void *arg);
+int sqlite3_preupdate_old(sqlite3 *db, int i, sqlite3_value **ret_value);
+int sqlite3_preupdate_new(sqlite3 *db, int i, sqlite3_value **ret_value);
+int sqlite3_preupdate_blobwrite(sqlite3 *db);
 
 typedef struct row_hook {
         row_hook_fn *call;

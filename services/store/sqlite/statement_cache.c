@@ -47,6 +47,7 @@ void cached_statement_free(statement_cache *cache, cached_statement *c) {
         }
         (void) sqlite3_finalize(c->stmt);
         statement_figure_give_back(cache->figures, c->figure);
+        free(c->needs);
         free(c);
 }
 

@@ -18,6 +18,8 @@ enum { CACHED_TEXT_MAX = 16 * 1024 }; /* a longer text is prepared each time */
 typedef struct cached_statement {
         sqlite3_stmt *stmt;
         statement_traits traits;
+        needs *needs;             /* owned; NULL: it was prepared for a client without restrictions */
+        uint64_t schema_stamp;    /* for which the needs hold (sqlite_uses.h) */
         statement_figure *figure; /* NULL: its runs aren't counted */
         size_t consumed;  /* how many bytes of the text the statement has */
         bool busy;        /* somebody uses it: it isn't found, and stays */

@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/table.h"
 #include "base/utf8.h"
-#include "core/sql_shape.h"
+#include "base/sql_shape.h"
 
 enum { DROPPED_AT_ONCE = STATEMENT_FIGURES_MAX / 10 };
 

@@ -1,4 +1,4 @@
-/* What statements have cost this process since it was started, by their shape (core/sql_shape.h), and the last slow
+/* What statements have cost this process since it was started, by their shape (base/sql_shape.h), and the last slow
  * ones. Its memory is bounded: the shapes that took least time make room for new ones. Any thread may call. */
 #ifndef RQ_STORE_STATEMENT_FIGURES_H
 #define RQ_STORE_STATEMENT_FIGURES_H

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "core/sql_shape.h"
+#include "base/sql_shape.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 
@@ -22,11 +22,13 @@ static void describe(const statement_figures *all, sqlite3_stmt *stmt, char text
 static void tell(statement_figures *all, const statement_run *run, sqlite3_stmt *stmt) {
         const uint64_t took_ms = run->took_ns / 1000000, waited_ms = run->waited_us / 1000;
         char text[SQL_SHAPE_BYTES_MAX], statement[SQL_SHAPE_BYTES_MAX + 16], duration[48], waited[48], rows[48], at[48];
+        char id[48];
         describe(all, stmt, text);
         const char *fields[] = {
                 RQ_MSG_SLOW_STATEMENT, rq_log_field_u64(duration, sizeof duration, RQ_FIELD_DURATION, took_ms),
                 rq_log_field_u64(waited, sizeof waited, RQ_FIELD_WAITED, waited_ms),
                 rq_log_field_u64(rows, sizeof rows, RQ_FIELD_ROWS, run->rows),
+                rq_log_field_u64(id, sizeof id, RQ_FIELD_DATABASE_ID, all->database),
                 rq_log_field_text(statement, sizeof statement, RQ_FIELD_STATEMENT, text),
                 run->index != 0 ? rq_log_field_u64(at, sizeof at, RQ_FIELD_INDEX, run->index) : NULL, NULL,
         };

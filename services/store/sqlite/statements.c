@@ -15,6 +15,7 @@
 #include "sqlite/authorizer.h"
 #include "sqlite/extensions.h"
 #include "sqlite/sqlite_memory.h"
+#include "sqlite/sqlite_uses.h"
 #include "sqlite/statement_cache.h"
 
 enum {
@@ -34,7 +35,12 @@ struct statements {
         bool trusted_only;
         uint64_t schema_index;
         cached_statement *last_trusted; /* since trusted_begin; NULL: the last one asked for wasn't trusted */
+        rights rights;
+        bool searches_vectors; /* the running statement of a restricted client names vector_top_k() */
+        char denial[DENIAL_BYTES];
 };
+
+static const char client_data_name[] = "rq:statements";
 
 rq_err statements_new(sqlite3 *db, statements_rules rules, const extensions *e, statements **ret) {
         statements *s = calloc(1, sizeof *s);
@@ -43,8 +49,10 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const extensions *e, 
         s->db = db;
         statement_cache_init(&s->cache);
         rq_err r = authorizer_init(&s->authorizer, db, rules, e);
+        if (r >= 0 && sqlite3_set_clientdata(db, client_data_name, s, NULL) != SQLITE_OK)
+                r = RQ_ENOMEM;
         if (r < 0) {
-                free(s);
+                (void) statements_free(s);
                 return r;
         }
         *ret = s;
@@ -57,7 +65,8 @@ statements *statements_free(statements *s) {
         statement_cache_done(&s->cache);
         if (s->loose != NULL)
                 cached_statement_free(&s->cache, s->loose);
-        (void) sqlite3_set_authorizer(s->db, NULL, NULL);
+        authorizer_done(&s->authorizer, s->db);
+        (void) sqlite3_set_clientdata(s->db, client_data_name, NULL, NULL);
         free(s);
         return NULL;
 }
@@ -98,6 +107,54 @@ bool statements_take_skewed(statements *s) {
 
 static bool is_writer(const statements *s) { return s->authorizer.rules == STATEMENTS_WRITER; }
 
+/* --- rights ----------------------------------------------------------------------- */
+
+rq_bytes statements_rights(const statements *s) { return s->rights.encoded; }
+
+void statements_set_rights(statements *s, rq_bytes encoded) {
+        if (encoded.size == 0 && !s->rights.restricted)
+                return;
+        s->rights = encoded.size > 0 ? rights_decode(encoded) : (rights) {0};
+        s->authorizer.restricted = s->rights.restricted;
+        s->searches_vectors = false;
+}
+
+const char *statements_denial(statements *s, const char *table, unsigned privileges) {
+        const rq_bytes name = table != NULL ? rq_bytes_text(table) : (rq_bytes) {0};
+        return need_is_met(table != NULL ? &name : NULL, privileges, &s->rights, s->denial) ? NULL : s->denial;
+}
+
+const char *statements_denial_of_relaxing(statements *s) {
+        if (statements_denial(s, NULL, PRIVILEGE_SCHEMA) == NULL)
+                return NULL;
+        const size_t size = strlen(s->denial);
+        (void) snprintf(s->denial + size, sizeof s->denial - size,
+                        ", which a write needs after a pragma such as foreign_keys=OFF has switched constraints off");
+        return s->denial;
+}
+
+const char *statements_search_denial(sqlite3 *db, const char *table) {
+        statements *s = sqlite3_get_clientdata(db, client_data_name);
+        return s != NULL && s->searches_vectors ? statements_denial(s, table, PRIVILEGE_SELECT) : NULL;
+}
+
+/* Makes *ret a denial if the rights don't meet the needs. */
+static bool is_denied(statements *s, const needs *n, statement *ret) {
+        if (!s->rights.restricted || needs_are_met(n, &s->rights, s->denial))
+                return false;
+        *ret = (statement) { .problem = s->denial, .code = SQLITE_AUTH, .extended_code = SQLITE_AUTH, .denied = true };
+        return true;
+}
+
+/* Whether preparing the text now would give the same needs and the same plan. Replicas cache different statements, and
+ * SQLite would prepare an outdated one again only after the comparison. */
+static bool fits_rights(const statements *s, const cached_statement *c) {
+        if (!s->rights.restricted)
+                return c->needs == NULL || !c->needs->has_barriers;
+        return c->needs != NULL && c->schema_stamp == rq_sqlite_schema_stamp(s->db) &&
+               c->needs->has_barriers == needs_want_barriers(c->needs, &s->rights);
+}
+
 /* --- preparing -------------------------------------------------------------------- */
 
 __attribute__((format(printf, 4, 5)))
@@ -117,6 +174,8 @@ static bool refused_by_name(statements *s, rq_bytes sql, statement *ret) {
         rq_bytes word = sql_text_first_word(sql);
         if (word.size != 6 || strncasecmp((const char *) word.data, "vacuum", 6) != 0)
                 return false;
+        if (is_denied(s, &(const needs) { .database = PRIVILEGE_SCHEMA }, ret))
+                return true;
         fail(s, ret, SQLITE_AUTH, "%s",
              is_writer(s) ? "VACUUM INTO is not available: a client has no files, use /db/backup?vacuum"
                           : STATEMENTS_IN_QUERY);
@@ -186,6 +245,16 @@ static int prepare_instead(const statements *s, sqlite3_stmt **stmt) {
         return sqlite3_prepare_v3(s->db, instead, -1, SQLITE_PREPARE_PERSISTENT, stmt, NULL);
 }
 
+/* Prepares a statement again if one of its errors could reveal a row that a view leaves out. */
+static int prepare_with_barriers(statements *s, rq_bytes sql, sqlite3_stmt **stmt, size_t *ret_consumed) {
+        needs_recorder *recorder = &s->authorizer.recorder;
+        if (!needs_want_barriers(&recorder->seen, &s->rights))
+                return SQLITE_OK;
+        (void) sqlite3_finalize(*stmt);
+        recorder->with_barriers = true;
+        return prepare_piecewise(s, sql, stmt, ret_consumed);
+}
+
 /* Prepares a statement again, so that it shows each node's page numbers. It must only show rows,
  * and call no function that could fail because of their values. */
 static int prepare_with_pages(statements *s, rq_bytes sql, sqlite3_stmt **stmt, size_t *ret_consumed) {
@@ -205,6 +274,8 @@ static rq_err explain_failure(statements *s, rq_bytes sql, int code, uint64_t me
         /* If the system has refused no memory, it is the statement's own outcome. */
         if (code == SQLITE_NOMEM && sqlite_memory_failures() != memory_failures)
                 return RQ_ENOMEM;
+        if (a->refused && is_denied(s, &a->recorder.seen, ret))
+                return RQ_OK;
         if (code == SQLITE_NOMEM)
                 fail(s, ret, SQLITE_NOMEM, "statement too complex: preparing it takes too much memory");
         else if (a->refused)
@@ -251,6 +322,11 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
                 (void) sqlite3_finalize(stmt);
                 return RQ_ENOMEM;
         }
+        if (s->rights.restricted && (c->needs = needs_copy(&s->authorizer.recorder.seen)) == NULL) {
+                cached_statement_free(&s->cache, c);
+                return RQ_ENOMEM;
+        }
+        c->schema_stamp = rq_sqlite_schema_stamp(s->db);
         c->consumed = consumed;
         c->traits = *seen;
         c->traits.inserts = seen->inserts && may_insert(sql);
@@ -272,11 +348,18 @@ static rq_err prepare_text(statements *s, rq_bytes sql, statement *ret, cached_s
         }
         if (refused_by_name(s, sql, ret))
                 return RQ_OK;
+        s->authorizer.recorder.with_barriers = false;
         int rc = prepare_piecewise(s, sql, &stmt, &consumed);
+        if (rc == SQLITE_OK && stmt != NULL)
+                rc = prepare_with_barriers(s, sql, &stmt, &consumed);
         if (rc == SQLITE_OK && stmt != NULL)
                 rc = prepare_with_pages(s, sql, &stmt, &consumed);
         if (rc == SQLITE_OK && stmt != NULL)
                 rc = prepare_instead(s, &stmt);
+        if (s->rights.restricted && s->authorizer.recorder.out_of_memory) {
+                (void) sqlite3_finalize(stmt);
+                return RQ_ENOMEM;
+        }
         if (rc != SQLITE_OK)
                 return explain_failure(s, sql, rc, failures, ret);
         if (stmt != NULL) {
@@ -331,6 +414,7 @@ static statement describe(const cached_statement *c) {
         st.uses_changes = traits->uses_changes;
         st.writes_temporary = traits->writes_temporary && !st.readonly;
         st.makes_temporary = traits->makes_temporary && !st.readonly;
+        st.finds_tables = traits->finds_tables;
         st.analyzes = traits->analyzes;
         st.changes_schema = traits->ddl;
         st.changes_rows = traits->changes && !traits->ddl && !st.readonly;
@@ -346,19 +430,28 @@ rq_err statements_prepare(statements *s, rq_bytes sql, statement *ret, rq_bytes 
                 sql = sql_start(sql);
 
         cached_statement *c = statement_cache_find(&s->cache, sql);
+        const bool fits = c != NULL && fits_rights(s, c);
         if (s->trusted_only) {
-                s->last_trusted = c != NULL && cached_statement_is_trusted(c, s->schema_index) ? c : NULL;
+                s->last_trusted = fits && cached_statement_is_trusted(c, s->schema_index) ? c : NULL;
                 if (s->last_trusted == NULL)
                         return RQ_EAGAIN;
         }
-        if (c != NULL) {
+        if (fits) {
                 rest = rest_behind(sql, c->consumed);
         } else {
+                if (c != NULL)
+                        cached_statement_free(&s->cache, RQ_TAKE(c, NULL));
                 rq_err r = prepare_new(s, sql, &st, &c, &rest);
                 if (r < 0)
                         return r;
         }
-        if (c != NULL) {
+        if (c != NULL && is_denied(s, c->needs, &st)) {
+                if (!c->listed)
+                        cached_statement_free(&s->cache, c);
+                rest = (rq_bytes) {0};
+        } else if (c != NULL) {
+                s->searches_vectors = s->rights.restricted && c->needs->searches_vectors;
+                s->authorizer.running_has_barriers = c->needs != NULL && c->needs->has_barriers;
                 c->busy = true;
                 if (!c->listed)
                         s->loose = c;

@@ -39,6 +39,17 @@ void statements_set_foreign_keys(statements *s, bool enforced);
 void statements_note_settings(statements *s, bool has_settings);
 /* Whether a reader refuses statements on the idempotency records (execute/kept_answers.h). At first it does not. */
 void statements_hide_answers(statements *s, bool hides);
+/* From now on statements_prepare() denies what these rights (rights.h) don't allow. They are borrowed until the next
+ * call. Empty, as at first: there are no restrictions. */
+void statements_set_rights(statements *s, rq_bytes encoded);
+rq_bytes statements_rights(const statements *s);
+/* For what SQLite doesn't prepare. Returns NULL if the rights have these privileges on the table (NULL: on the
+ * database), or else a denial for the client, which is valid until the next denial. */
+const char *statements_denial(statements *s, const char *table, unsigned privileges);
+/* The same for a write with constraints switched off. */
+const char *statements_denial_of_relaxing(statements *s);
+/* The same for vector_top_k(), which is about to read this table for the statement that runs on db. */
+const char *statements_search_denial(sqlite3 *db, const char *table);
 /* Counts what is prepared from now on in these figures, which outlive the statements. */
 void statements_count_in(statements *s, statement_figures *figures);
 statements *statements_free(statements *s); /* finalizes all of them; to be called before sqlite3_close */
@@ -49,6 +60,7 @@ typedef struct statement {
         bool inserts;         /* INSERT or REPLACE at the top level */
         bool changes_rows;    /* INSERT, UPDATE, DELETE; false: DDL and others, 0 changes */
         bool uses_changes;    /* calls changes() */
+        bool finds_tables;    /* it looks tables up while it runs, as pragma_table_info() does */
         bool analyzes;        /* ANALYZE */
         bool changes_schema;  /* DDL, ANALYZE, REINDEX */
         bool makes_vector_index; /* CREATE INDEX with libsql_vector_idx(), not the form that the schema stores */
@@ -70,6 +82,7 @@ typedef struct statement {
         int code;             /* SQLite's primary code of that problem (SQLITE_AUTH: refused by our rules) */
         int extended_code;    /* and its extended code */
         bool is_write;        /* the problem is that it writes, and this connection reads */
+        bool denied;          /* the problem is a missing privilege, and valid until the next denial */
 } statement;
 
 /* Prepares the first statement of sql. *ret_rest is what follows it, up to the first NUL, which

@@ -40,7 +40,7 @@ rq_err stmt_describe(statements *s, rq_bytes sql, json_writer *w) {
         rq_err r = statements_prepare(s, sql, &st, &rest);
         if (r < 0)
                 return r;
-        if (st.problem != NULL && st.code != SQLITE_AUTH) {
+        if (st.problem != NULL && (st.code != SQLITE_AUTH || st.denied)) {
                 json_note_code(w, sql_error_code(st.extended_code));
                 json_error_result(w, st.problem, true);
         } else if (st.stmt == NULL) {

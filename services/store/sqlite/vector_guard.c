@@ -276,7 +276,7 @@ void vector_guard_begin(vector_guard *g, vector_watch watch) {
         refresh(g);
         if (watch != VECTOR_WATCH_ROWS)
                 return;
-        if (g->count == 0 || sqlite3_preupdate_hook == NULL) {
+        if (g->count == 0) {
                 g->watch = VECTOR_WATCH_NOTHING;
                 return;
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "record.h"
+#include "sqlite/statements.h"
 #include "sqlite/vector_functions.h"
 #include "sqlite/vector_index.h"
 
@@ -235,6 +236,17 @@ static int find_index(sqlite3_stmt *stmt, sqlite3_value *name, bool takes_schema
         return code == SQLITE_OK ? sqlite3_step(stmt) : code;
 }
 
+static int check_rights(cursor *c, sqlite3 *db, sqlite3_stmt *schema_row) {
+        const char *name = (const char *) sqlite3_column_text(schema_row, 0);
+        if (name == NULL)
+                return SQLITE_NOMEM;
+        const char *denial = statements_search_denial(db, name);
+        if (denial == NULL)
+                return SQLITE_ROW;
+        (void) fail(c, denial);
+        return SQLITE_AUTH;
+}
+
 static int search_index(cursor *c, const table *t, sqlite3_value *name, sqlite3_value *wanted) {
         static const char sql[] = "SELECT tbl_name, sql, name FROM main.sqlite_schema WHERE type = 'index' AND "
                                   "name = ? COLLATE NOCASE";
@@ -244,6 +256,8 @@ static int search_index(cursor *c, const table *t, sqlite3_value *name, sqlite3_
         int code = sqlite3_prepare_v2(t->db, sql, -1, &stmt, NULL);
         if (code == SQLITE_OK)
                 code = find_index(stmt, name, !has_old_rules);
+        if (code == SQLITE_ROW)
+                code = check_rights(c, t->db, stmt);
         if (code == SQLITE_ROW)
                 code = has_old_rules ? open_source_0_3(c, t->db, stmt, &from) : open_source(c, t->db, stmt, &from);
         else if (code == SQLITE_DONE)

@@ -1,15 +1,14 @@
-/* Takes the bytes of deleted rows out of the database file (packaging/sqlite/19-wipe.patch, decision 0103). The
- * system's SQLite doesn't have these functions: they are NULL then. */
+/* Takes the bytes of deleted rows out of the database file (packaging/sqlite/19-wipe.patch, decision 0103). */
 #ifndef RQ_STORE_WIPE_H
 #define RQ_STORE_WIPE_H
 
 #include <sqlite3.h>
 
 /* From now on, a page that this connection writes has zeros wherever it has no content. So has its VACUUM INTO. */
-__attribute__((weak)) void rq_sqlite_wipe_deleted(sqlite3 *db);
+void rq_sqlite_wipe_deleted(sqlite3 *db);
 
 /* Writes zeros to free pages, which SQLite leaves as they were. To be called after BEGIN. It writes *left pages at
  * most, and reads few more. It counts that down: if some are left, all free pages are done. Returns SQLite's code. */
-__attribute__((weak)) int rq_sqlite_wipe_free_pages(sqlite3 *db, int *left);
+int rq_sqlite_wipe_free_pages(sqlite3 *db, int *left);
 
 #endif

@@ -7,7 +7,7 @@
 #include "sqlite/value_steps.h"
 #include "sqlite/vector_functions.h"
 
-extern void rq_sqlite_set_changes(sqlite3 *db, sqlite3_int64 changes) __attribute__((weak));
+extern void rq_sqlite_set_changes(sqlite3 *db, sqlite3_int64 changes);
 
 enum {
         STEPS_PER_CALL = 1000, /* steps of SQLite's virtual machine between two looks at the budget */
@@ -30,10 +30,6 @@ static void on_random(sqlite3_context *context, int count, sqlite3_value **value
 /* Gives SQLite the id of a new row in a table that has the largest one. SQLite asks until it gets
  * an id that is free. */
 static sqlite3_int64 on_draw_rowid(void *w) { return (sqlite3_int64) rq_rng_next(&((writer_functions *) w)->rng); }
-
-bool writer_functions_draw_rowids(void) {
-        return SQLITE_VERSION_NUMBER >= 3044000 && strcmp(RQ_SQLITE_ORIGIN, "system") != 0;
-}
 
 static void on_randomblob(sqlite3_context *context, int count, sqlite3_value **values) {
         (void) count;
@@ -160,7 +156,7 @@ static void on_update(void *arg, int operation, const char *schema, const char *
 }
 
 bool writer_functions_have_table(const writer_functions *w) {
-        return w->no_change != NULL && rq_sqlite_set_changes != NULL;
+        return w->no_change != NULL;
 }
 
 /* Opens the temporary database, so that PRAGMA database_list names it from the start, and it has a page to copy. */
@@ -198,10 +194,8 @@ rq_err writer_functions_install(writer_functions *w, sqlite3 *db, bool with_tabl
         *w = (writer_functions) {
                 .draw_rowid = on_draw_rowid, .db = db, .rowid_max_refused = true, .text = { .steps = &w->steps }
         };
-#if SQLITE_VERSION_NUMBER >= 3044000
         if (sqlite3_set_clientdata(db, "rq:rowid", w, NULL) != SQLITE_OK)
                 return RQ_ENOMEM;
-#endif
         for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++)
                 /* INNOCUOUS: defaults, triggers and views may call them. They aren't DETERMINISTIC,
                  * since SQLite would then compute random() only once (hazard 8). */
@@ -214,7 +208,7 @@ rq_err writer_functions_install(writer_functions *w, sqlite3 *db, bool with_tabl
                 r = vector_functions_install(db);
         if (r < 0)
                 return r;
-        r = with_table || rq_sqlite_set_changes == NULL ? make_nothing(w) : open_temporary(w);
+        r = with_table ? make_nothing(w) : open_temporary(w);
         if (r < 0)
                 return r;
         sqlite3_progress_handler(db, STEPS_PER_CALL, on_progress, w);

@@ -44,10 +44,6 @@ typedef struct writer_functions {
         text_functions text;
 } writer_functions;
 
-/* Whether this SQLite takes ids behind the largest rowid from the entry. The system's SQLite draws
- * them for itself. */
-bool writer_functions_draw_rowids(void);
-
 /* Registers everything on db; w must stay where it is. with_table: for entries below SQL_RULES_0_3, which find an empty
  * table of ours in the schema temp. */
 rq_err writer_functions_install(writer_functions *w, sqlite3 *db, bool with_table);

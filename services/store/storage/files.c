@@ -489,7 +489,7 @@ uint64_t files_wal_disk_bytes(const files *f) {
         return fstat(f->found.wal_fd, &st) == 0 ? (uint64_t) st.st_size : 0;
 }
 
-bool files_wal_is_large(const files *f) { return files_wal_disk_bytes(f) > WAL_BYTES_AT_REST; }
+bool files_wal_is_large(const files *f) { return vfs_wal_exceeds(f->vfs, WAL_BYTES_AT_REST); }
 
 bool files_wal_is_dear(const files *f) {
         return files_wal_is_large(f) && free_room(f->found.wal_fd) < FREE_ROOM_RESERVE_BYTES;

@@ -15,13 +15,18 @@
 #include "execute/temporaries.h"
 #include "record.h"
 #include "request.h"
+#include "sqlite/extensions.h"
 #include "sqlite/stmt_describe.h"
 #include "sqlite/temporary_image.h"
 #include "storage/view.h"
+#include "transactions/session_tables.h"
+#include "wire.h"
 
 enum { TRY_US = 1000, TRY_FILE_READS_MAX = 32, TRY_QUERY_BYTES_MAX = 16 * 1024, QUICK_BYTES_MAX = 1024 * 1024 };
 enum { KEPT_BYTES = 1024 * 1024, FLUSH_BYTES = 32 * 1024 };
 enum { STATEMENTS_FIELD = 16, MODE_FIELD = 18, STEPS_FIELD = 21, SESSION_FIELD = 23, TEMPORARY_FIELD = 24 };
+enum { PRINCIPAL_FIELD = 4 };
+enum { REPEAT_BYTES_MAX = 256 * 1024, REPEAT_STEPS_MAX = 1000 * 1000 }; /* all writes wait for a repetition */
 enum { ONCE_ANSWER_BYTES_MAX = 64 * 1024 * 1024 };
 
 struct open_transaction {
@@ -34,11 +39,11 @@ struct open_transaction {
         bool suspect;            /* a failure may have left something wrong in the connection's memory */
         uint64_t schema_index, index, clock_us;
         uint64_t seed;           /* of the latest step; 0: there was none */
+        uint64_t vm_steps;       /* of all its statements */
         rq_buf entry;            /* the entry that it becomes, field by field */
         request_run run;
         session_notes notes;     /* of its session, if run.notes isn't NULL */
-        rq_buf temporary;        /* the session's temporary tables when it began; empty: there were none */
-        uint64_t temporary_version;
+        session_tables tables;
         bool once;               /* the statements stand for themselves, and may yet become an entry */
         char problem[TRANSACTION_PROBLEM_BYTES];
         bool answer_is_entry;
@@ -66,12 +71,15 @@ static bool stops(void *arg) {
 
 static void free_one(open_transaction **t) { *t = open_transaction_free(*t); }
 
-rq_err open_transaction_new(files *f, const applier *a, open_transaction **ret) {
+rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count, open_transaction **ret) {
         static const entry_options options = { .spill_dir_fd = -1 };
         RQ_CLEANUP(free_one) open_transaction *t = calloc(1, sizeof *t);
         if (t == NULL)
                 return RQ_ENOMEM;
         t->applier = a;
+        t->tables = (session_tables) { .context = &t->context, .all = applier_temporaries(a),
+                                       .held_count = held_count };
+        t->schema_index = applier_lo(a); /* the connection reads a schema that is at least as new */
         rq_err r = view_new(f, &t->view);
         if (r < 0)
                 return r;
@@ -101,7 +109,7 @@ open_transaction *open_transaction_free(open_transaction *t) {
                 entry_context_done(&t->context);
         (void) view_free(t->view);
         rq_buf_done(&t->entry);
-        rq_buf_done(&t->temporary);
+        session_tables_done(&t->tables);
         free(t);
         return NULL;
 }
@@ -149,6 +157,7 @@ void open_transaction_roll_back(open_transaction *t) {
                 return;
         t->begun = false;
         t->stop = NULL;
+        session_tables_leave(&t->tables, !t->schema_changed && !t->suspect && t->run.error >= 0);
         t->run.error = RQ_OK;
         t->run.digests = false;
         t->run.json = NULL;
@@ -156,13 +165,13 @@ void open_transaction_roll_back(open_transaction *t) {
         if (!sqlite3_get_autocommit(t->context.db))
                 (void) sqlite3_exec(t->context.db, "ROLLBACK", NULL, NULL, NULL);
         (void) request_run_end(&t->run, false);
+        t->suspect |= t->run.error < 0; /* it may still have temporary tables or settings */
         if (t->schema_changed)
                 statements_forget(t->context.statements);
         t->schema_changed = false;
         entry_rolled_back(&t->context);
         view_end(t->view);
         t->entry.size = 0;
-        rq_buf_done(&t->temporary);
         t->once = false;
 }
 
@@ -190,7 +199,7 @@ rq_err open_transaction_begin(open_transaction *t) {
         }
         t->schema_index = applied_index;
         t->begun = true;
-        t->clock_us = 0;
+        t->clock_us = t->vm_steps = 0;
         t->entry.size = 0;
         t->answer_is_entry = false;
         t->notes = (session_notes) {0};
@@ -215,6 +224,7 @@ static rq_err note_step(open_transaction *t, const Rq__Request *query, uint64_t 
         step.clock_us = t->clock_us;
         step.seed = seed;
         step.answers = t->run.answers;
+        step.denials = t->run.denials;
         return r < 0 ? r : put_message(&t->entry, STEPS_FIELD, &step.base);
 }
 
@@ -241,45 +251,32 @@ static bool flush(void *arg, json_writer *w) {
 
 /* --- the session's temporary tables ------------------------------------------------------- */
 
-static struct temporaries *temporaries_of(const open_transaction *t) { return applier_temporaries(t->applier); }
-
-/* Errors: RQ_ENOENT: they are lost. */
-static rq_err enter_temporary(open_transaction *t) {
-        if (t->notes.temporary == 0)
-                return RQ_OK;
-        if (temporaries_of(t) == NULL)
-                return RQ_ENOENT;
-        rq_err r = temporaries_get(temporaries_of(t), t->notes.temporary, &t->temporary, &t->temporary_version);
-        if (r < 0 || t->temporary.size == 0)
-                return r;
-        statements_forget(t->context.statements); /* a name may mean another table now */
-        r = temporary_image_put(t->context.db, rq_buf_bytes(&t->temporary));
-        t->context.has_temporary = r >= 0;
-        return r;
-}
-
 /* From the first temporary table on, the session's notes have a number for them. */
 static void number_temporary(open_transaction *t) {
-        if (t->notes.temporary == 0 && temporaries_of(t) != NULL)
-                t->notes.temporary = temporaries_add(temporaries_of(t), &t->temporary_version);
+        if (t->notes.temporary == 0 && t->tables.all != NULL)
+                t->notes.temporary = temporaries_add(t->tables.all, statements_rights(t->context.statements),
+                                                     &t->tables.version);
 }
 
-/* Keeps them as they are now. */
-static rq_err keep_temporary(const open_transaction *t) {
-        RQ_CLEANUP(rq_buf_done) rq_buf image = {0};
-        if (t->notes.temporary == 0 || sqlite3_txn_state(t->context.db, "temp") != SQLITE_TXN_WRITE)
-                return RQ_OK;
-        const rq_err r = temporary_image_take(t->context.db, &image);
-        return r < 0 ? r : temporaries_set(temporaries_of(t), t->notes.temporary, t->temporary_version,
-                                           rq_hash_mix(t->temporary_version, t->clock_us), rq_buf_bytes(&image));
+static rq_err keep_temporary(open_transaction *t) {
+        return session_tables_save(&t->tables, t->notes.temporary, t->clock_us);
+}
+
+/* Whether the request is one INSERT, UPDATE or DELETE that cannot see them. Its entry goes without them then, which
+ * spares every node two passes over the schema. An extension might find tables in any way. */
+static bool ignores_temporary(const open_transaction *t, const Rq__Request *query) {
+        uint32_t crc32c;
+        return t->run.stopped_at_rows && query->n_statements == 1 && t->tables.image.size > 0 &&
+               extensions_at(t->context.home.extensions, 0, &crc32c) == NULL &&
+               !session_tables_may_concern(&t->tables, query->statements[0]);
 }
 
 /* For the entry: all nodes run it with the tables that were there before it. */
 static rq_err put_temporary(const open_transaction *t, rq_buf *out) {
         Rq__Temporary message = RQ__TEMPORARY__INIT;
-        message.image = (ProtobufCBinaryData) { t->temporary.size, t->temporary.data };
+        message.image = (ProtobufCBinaryData) { t->tables.image.size, t->tables.image.data };
         message.id = t->notes.temporary;
-        message.version = t->temporary_version;
+        message.version = t->tables.version;
         return message.id != 0 ? put_message(out, TEMPORARY_FIELD, &message.base) : RQ_OK;
 }
 
@@ -293,7 +290,7 @@ static const char *begin_entry(open_transaction *t, const Rq__Session *session) 
                 if (!session_notes_read(rq_bytes_of(session->notes.data, session->notes.len), &t->notes))
                         return SESSION_NOTES_UNREADABLE;
                 t->run.notes = &t->notes;
-                r = enter_temporary(t);
+                r = session_tables_enter(&t->tables, t->notes.temporary);
                 if (r == RQ_ENOENT)
                         return TEMPORARIES_GONE_TEXT;
                 request_run_enter_session(&t->run);
@@ -348,6 +345,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         crash_reading(query->n_statements > 0 ? query : NULL);
         request_run_step(r);
         crash_reading(NULL);
+        t->vm_steps += t->context.functions.steps;
         if (r->schema_changed)
                 statements_forget(t->context.statements);
         t->schema_changed |= r->schema_changed;
@@ -408,20 +406,9 @@ static uint64_t right_time_us(const Rq__Interactive *step) {
         return step->clock_start_us == 0 ? rq_clock_wall_us() : step->clock_start_us + rq_clock_mono_us();
 }
 
-transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,
-                                         transaction_send send, void *arg) {
-        if (t->entry.size == 0) {
-                const char *problem = begin_entry(t, query->session);
-                if (problem != NULL)
-                        return break_off(t, problem);
-        }
-        if (query->render != NULL && query->render->describe)
-                return describe(t, query);
-        if (t->seed == 0)
-                rq_random_bytes(&t->seed, sizeof t->seed);
-        const uint64_t now_us = right_time_us(query->interactive);
-        t->clock_us = now_us > t->clock_us ? now_us : t->clock_us + 1;
-        t->seed = rq_hash_mix(t->seed, t->clock_us);
+/* Runs the query with the clock and the seed that are set. */
+static transaction_outcome take_step(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,
+                                     transaction_send send, void *arg) {
         t->query = query;
         t->stop = stop;
         t->send = send;
@@ -439,6 +426,24 @@ transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request 
         t->stop = NULL;
         t->query = NULL;
         return outcome;
+}
+
+transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,
+                                         transaction_send send, void *arg) {
+        statements_set_rights(t->context.statements, request_rights(query));
+        if (t->entry.size == 0) {
+                const char *problem = begin_entry(t, query->session);
+                if (problem != NULL)
+                        return break_off(t, problem);
+        }
+        if (query->render != NULL && query->render->describe)
+                return describe(t, query);
+        if (t->seed == 0)
+                rq_random_bytes(&t->seed, sizeof t->seed);
+        const uint64_t now_us = right_time_us(query->interactive);
+        t->clock_us = now_us > t->clock_us ? now_us : t->clock_us + 1;
+        t->seed = rq_hash_mix(t->seed, t->clock_us);
+        return take_step(t, query, stop, send, arg);
 }
 
 /* The text of a statement may say more than one thing: what was done for nothing is undone with the view. */
@@ -462,7 +467,7 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request
                 return break_off(t, "a statement has failed and ended the request: send the statements one by one");
         rq_buf field = {0};
         number_temporary(t);
-        const rq_err r = put_temporary(t, &field);
+        const rq_err r = ignores_temporary(t, query) ? RQ_OK : put_temporary(t, &field);
         open_transaction_roll_back(t);
         rq_buf_done(&t->entry);
         t->entry = field;
@@ -510,6 +515,65 @@ bool open_transaction_try(open_transaction *t, const Rq__Request *query, transac
         return *ret_outcome == TRANSACTION_GOES_ON && !t->run.failed; /* what was in its way may have been the haste */
 }
 
+/* --- moving to the current state: docs/decisions/0180 ------------------------------------ */
+
+static bool is_repeatable(const open_transaction *t) {
+        return !t->context.has_temporary && !t->schema_changed && t->entry.size <= REPEAT_BYTES_MAX &&
+               t->vm_steps <= REPEAT_STEPS_MAX;
+}
+
+bool open_transaction_wants_lock(const open_transaction *t, const Rq__Request *query) {
+        return is_repeatable(t) && (query->render == NULL || !query->render->describe) &&
+               rowid_conflicts_expected(applier_rowid_conflicts(t->applier), query->statements, query->n_statements,
+                                        right_time_us(query->interactive));
+}
+
+bool open_transaction_is_current(const open_transaction *t) { return applier_hi(t->applier) == t->schema_index; }
+
+static bool discard(void *arg, uint64_t index, rq_bytes json) {
+        (void) arg;
+        (void) index;
+        (void) json;
+        return true;
+}
+
+bool open_transaction_repeat(open_transaction *t, const open_transaction *old, const Rq__Request *query,
+                             const atomic_bool *stop) {
+        /* Digests leave out what pragmas and EXPLAIN say about the schema. */
+        if (!is_repeatable(old) || applier_schema_index(t->applier) > old->schema_index)
+                return false;
+        Rq__SqlEntry *done = rq__sql_entry__unpack(NULL, old->entry.size, old->entry.data);
+        if (done == NULL)
+                return false;
+        Rq__Request again = *query;
+        again.statements = done->statements;
+        statements_set_rights(t->context.statements, request_rights(query));
+        bool same = old->entry.size == 0 || begin_entry(t, done->session) == NULL;
+        for (size_t i = 0; same && i < done->n_steps; i++) {
+                const Rq__TransactionStep *step = done->steps[i];
+                again.n_statements = step->statements;
+                t->clock_us = step->clock_us;
+                t->seed = step->seed;
+                same = take_step(t, &again, stop, discard, NULL) == TRANSACTION_GOES_ON &&
+                       t->run.answers == step->answers;
+                again.statements += step->statements;
+        }
+        rq__sql_entry__free_unpacked(done, NULL);
+        return same;
+}
+
+/* --- the commit ---------------------------------------------------------------------------- */
+
+/* The entry runs all steps again, with the rights of the commit. */
+static rq_err end_entry(open_transaction *t, rq_bytes principal) {
+        const rq_err r = rq_buf_reserve(&t->entry, 1 + WIRE_VARINT_BYTES_MAX + principal.size);
+        if (r < 0)
+                return r;
+        uint8_t *end = wire_put_bytes(t->entry.data + t->entry.size, PRINCIPAL_FIELD, principal.data, principal.size);
+        t->entry.size = (size_t) (end - t->entry.data);
+        return put_temporary(t, &t->entry);
+}
+
 transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Request *query) {
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         const bool changed = sqlite3_txn_state(t->context.db, "main") == SQLITE_TXN_WRITE;
@@ -523,7 +587,7 @@ transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Reque
                                                     : TRANSACTION_GOES_ON;
         }
         /* Errors: the client would be told that all is kept. */
-        if ((changed ? put_temporary(t, &t->entry) : keep_temporary(t)) < 0)
+        if ((changed ? end_entry(t, request_rights(query)) : keep_temporary(t)) < 0)
                 return break_off(t, "out of memory: the transaction was rolled back");
         rq_buf entry = t->entry;
         t->entry = (rq_buf) {0};
@@ -549,4 +613,5 @@ result_status open_transaction_status(const open_transaction *t) {
 }
 
 const char *open_transaction_problem(const open_transaction *t) { return t->problem; }
+uint64_t open_transaction_held_temporary(const open_transaction *t) { return t->tables.held_id; }
 uint64_t open_transaction_index(const open_transaction *t) { return t->index; }

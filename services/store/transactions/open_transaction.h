@@ -24,8 +24,8 @@ enum {
 typedef struct open_transaction open_transaction;
 
 /* a: tells which index the transaction sees. The object may be begun again and again, and keeps its
- * connection. Errors: as view_new(). */
-rq_err open_transaction_new(files *f, const applier *a, open_transaction **ret);
+ * connection. held_count: the node's (session_tables.h). Errors: as view_new(). */
+rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count, open_transaction **ret);
 open_transaction *open_transaction_free(open_transaction *t);
 
 /* Begins on the database as it is now. Errors: RQ_EAGAIN, RQ_ENOMEM, RQ_EIO, RQ_ENOSPC. */
@@ -54,10 +54,21 @@ transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request 
                                          transaction_send send, void *arg);
 /* Instead, behind open_transaction_begin(): runs statements that stand for themselves, with their session's
  * temporary tables, and keeps what becomes of those. TRANSACTION_OVER: they must run as an entry, mostly because they
- * write to the database, and nothing was done. The answer is the field temporary of that entry. */
+ * write to the database, and nothing was done. The answer is the field temporary of that entry, or
+ * empty if it needs none. */
 transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request *query, const atomic_bool *stop);
 /* The same, as the first step, in no time. false: it takes longer, and nothing is left of the transaction. */
 bool open_transaction_try(open_transaction *t, const Rq__Request *query, transaction_outcome *ret_outcome);
+
+/* Whether the query would probably conflict over a new rowid, and the steps so far are cheap to repeat. */
+bool open_transaction_wants_lock(const open_transaction *t, const Rq__Request *query);
+/* Whether nothing was committed since it began. */
+bool open_transaction_is_current(const open_transaction *t);
+/* Runs the steps of `old` on t, which has just begun, with the limits of query. True: all had the same results, and t
+ * can take the place of `old`. False: t is to be rolled back. */
+bool open_transaction_repeat(open_transaction *t, const open_transaction *old, const Rq__Request *query,
+                             const atomic_bool *stop);
+
 /* TRANSACTION_OVER: the answer is the body of an entry, which lacks only its origin. It is empty if
  * nothing was changed. TRANSACTION_GOES_ON: something is in the way of the commit, and the answer
  * says what. */
@@ -66,6 +77,8 @@ void open_transaction_roll_back(open_transaction *t); /* whether it was begun or
 /* To be called when nobody needs it for now. It rolls back. false: it is to be freed, because a failure
  * has struck its connection (docs/decisions/0019), or because it takes much memory. */
 bool open_transaction_rest(open_transaction *t);
+/* The number of the temporary tables that its connection still has, or 0. Only their session may use it next. */
+uint64_t open_transaction_held_temporary(const open_transaction *t);
 
 rq_bytes open_transaction_answer(const open_transaction *t);
 result_status open_transaction_status(const open_transaction *t); /* of that answer; TX_PREPARED if it is an entry */

@@ -1,18 +1,23 @@
 #include "transactions/transactions.h"
 
 #include <inttypes.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/rng.h"
+#include "core/owner.h"
 #include "execute/temporaries.h"
+#include "request.h"
+#include "session_notes.h"
+#include "transactions/spares.h"
 
-enum { SPARES_MAX = 8, /* connections that are kept for the next ones */
-       ENDED_MAX  = 1024 /* ended transactions that are remembered, so that their clients can be told why */ };
+enum { ENDED_MAX = 1024 }; /* ended transactions that are remembered, so that their clients can be told why */
 
 /* A BEGIN may wait for a leader while its client goes, whose ROLLBACK doesn't. */
 static const char before_it_began[] = "it was rolled back before it began";
@@ -21,10 +26,12 @@ static const char rolled_back[] = "it was rolled back";
 typedef struct entry {
         struct entry *next;
         rq_uuid id;
+        owner owner;
         open_transaction *transaction;
         uint64_t begun_us, used_us, written_bytes; /* written_bytes: of files_stats, when the transaction began */
         bool busy;
         bool continued;          /* a step has followed its BEGIN, so another BEGIN is a late copy */
+        bool asked_for_lock;
         bool doomed;             /* its ROLLBACK has arrived */
         const atomic_bool *stop; /* of the step that runs on a reader thread; NULL: none, or its BEGIN */
 } entry;
@@ -38,12 +45,12 @@ struct transactions {
         transaction_budget own_budget;
         pthread_mutex_t mutex;
         entry *first;
-        open_transaction *spares[SPARES_MAX];
-        uint32_t spare_count;
+        spares spares;
         ended ended[ENDED_MAX]; /* a ring */
         uint32_t ended_next;
         uint32_t unbegun;       /* those of them that hadn't begun */
         entry *leaving;         /* they have ended, and a thread rolls them back */
+        open_transaction *expired; /* a spare that the same thread closes, before any others that have expired */
         bool thread_runs, thread_works; /* runs: it is to be joined */
         pthread_t thread;
         transactions_stats stats;
@@ -56,6 +63,7 @@ rq_err transactions_new(files *f, const applier *a, const transaction_limits *li
         *t = (transactions) { .files = f, .applier = a, .limits = *limits };
         if (limits->budget == NULL)
                 t->limits.budget = &t->own_budget;
+        spares_init(&t->spares, &t->limits.budget->surplus_spares);
         (void) pthread_mutex_init(&t->mutex, NULL);
         *ret = t;
         return RQ_OK;
@@ -105,8 +113,7 @@ transactions *transactions_free(transactions *t) {
                 (void) open_transaction_free(e->transaction);
                 free(e);
         }
-        for (uint32_t i = 0; i < t->spare_count; i++)
-                (void) open_transaction_free(t->spares[i]);
+        spares_done(&t->spares);
         (void) pthread_mutex_destroy(&t->mutex);
         free(t);
         return NULL;
@@ -150,18 +157,20 @@ static const char *why_ended(const transactions *t, const rq_uuid *id) {
 
 /* --- steps -------------------------------------------------------------------------------- */
 
-/* NULL: none is idle. */
-static open_transaction *take_spare(transactions *t) {
-        (void) pthread_mutex_lock(&t->mutex);
-        open_transaction *one = t->spare_count > 0 ? t->spares[--t->spare_count] : NULL;
-        (void) pthread_mutex_unlock(&t->mutex);
-        return one;
+/* A connection for the first step of a transaction. NULL: none is idle. */
+static open_transaction *spare_for(transactions *t, const Rq__Request *query) {
+        const Rq__Session *session = query->session;
+        session_notes notes;
+        const bool has_notes = session != NULL &&
+                               session_notes_read(rq_bytes_of(session->notes.data, session->notes.len), &notes);
+        return spares_take(&t->spares, has_notes ? notes.temporary : 0);
 }
 
 /* Begins on a connection that is idle, or on a new one. */
 static rq_err take_connection(transactions *t, open_transaction *take_spare, open_transaction **ret) {
         open_transaction *one = take_spare;
-        rq_err r = one != NULL ? RQ_OK : open_transaction_new(t->files, t->applier, &one);
+        rq_err r = one != NULL ? RQ_OK
+                               : open_transaction_new(t->files, t->applier, &t->limits.budget->held_temporaries, &one);
         if (r >= 0)
                 r = open_transaction_begin(one);
         if (r < 0)
@@ -171,15 +180,13 @@ static rq_err take_connection(transactions *t, open_transaction *take_spare, ope
         return r;
 }
 
+/* Surplus spares take only the memory and descriptors that the node would allow for further open transactions. */
 static void keep_connection(transactions *t, open_transaction *one) {
-        const bool good = open_transaction_rest(one);
-        (void) pthread_mutex_lock(&t->mutex);
-        if (good && t->spare_count < SPARES_MAX) {
-                t->spares[t->spare_count++] = one;
-                one = NULL;
-        }
-        (void) pthread_mutex_unlock(&t->mutex);
-        (void) open_transaction_free(one);
+        const uint32_t open = atomic_load(&t->limits.budget->open), most = t->limits.count_max;
+        if (open_transaction_rest(one))
+                spares_put(&t->spares, one, open < most ? most - open : 0, rq_clock_mono_us());
+        else
+                (void) open_transaction_free(one);
 }
 
 static void count(transactions *t, uint64_t *counter) {
@@ -198,14 +205,25 @@ static void end(transactions *t, entry *e, const char *why) {
         free(e);
 }
 
-static void *roll_back_leaving(void *arg) {
+static void close_expired(transactions *t, open_transaction *first) {
+        for (open_transaction *one = first; one != NULL; one = spares_take_expired(&t->spares, rq_clock_mono_us()))
+                (void) open_transaction_free(one);
+        (void) malloc_trim(0);
+}
+
+static void *clean_up(void *arg) {
         transactions *t = arg;
         (void) pthread_mutex_lock(&t->mutex);
-        for (entry *e; (e = t->leaving) != NULL;) {
-                t->leaving = e->next;
+        while (t->leaving != NULL || t->expired != NULL) {
+                entry *e = t->leaving;
+                open_transaction *expired = RQ_TAKE(t->expired, NULL);
+                t->leaving = e != NULL ? e->next : NULL;
                 (void) pthread_mutex_unlock(&t->mutex);
-                keep_connection(t, e->transaction);
+                if (e != NULL)
+                        keep_connection(t, e->transaction);
                 free(e);
+                if (expired != NULL)
+                        close_expired(t, expired);
                 (void) pthread_mutex_lock(&t->mutex);
         }
         t->thread_works = false;
@@ -213,13 +231,8 @@ static void *roll_back_leaving(void *arg) {
         return NULL;
 }
 
-/* The same for one that has changed much: to roll it back takes seconds, which the loop doesn't have. */
-static void end_beside(transactions *t, entry *e, const char *why) {
-        (void) pthread_mutex_lock(&t->mutex);
-        take_out(t, e);
-        remember(t, &e->id, why);
-        e->next = t->leaving;
-        t->leaving = e;
+/* Has a thread see to `leaving` and `expired`, and releases the mutex. */
+static void unlock_and_clean_up(transactions *t) {
         const bool works = t->thread_works;
         t->thread_works = true;
         (void) pthread_mutex_unlock(&t->mutex);
@@ -230,10 +243,29 @@ static void end_beside(transactions *t, entry *e, const char *why) {
         sigset_t all, before;
         (void) sigfillset(&all); /* the loop handles signals */
         (void) pthread_sigmask(SIG_SETMASK, &all, &before);
-        t->thread_runs = pthread_create(&t->thread, NULL, roll_back_leaving, t) == 0;
+        t->thread_runs = pthread_create(&t->thread, NULL, clean_up, t) == 0;
         (void) pthread_sigmask(SIG_SETMASK, &before, NULL);
         if (!t->thread_runs)
-                (void) roll_back_leaving(t);
+                (void) clean_up(t);
+}
+
+/* As end(), for one that has changed much: to roll it back takes seconds, which the loop doesn't have. */
+static void end_beside(transactions *t, entry *e, const char *why) {
+        (void) pthread_mutex_lock(&t->mutex);
+        take_out(t, e);
+        remember(t, &e->id, why);
+        e->next = t->leaving;
+        t->leaving = e;
+        unlock_and_clean_up(t);
+}
+
+/* Closing a connection with a large schema takes milliseconds, and there may be hundreds. */
+static void expire_spares(transactions *t) {
+        (void) pthread_mutex_lock(&t->mutex);
+        if (t->expired == NULL && (t->expired = spares_take_expired(&t->spares, rq_clock_mono_us())) != NULL)
+                unlock_and_clean_up(t);
+        else
+                (void) pthread_mutex_unlock(&t->mutex);
 }
 
 static uint64_t written_bytes(const transactions *t) {
@@ -244,14 +276,16 @@ static uint64_t written_bytes(const transactions *t) {
 
 /* Takes a place for a new transaction, before it gets a connection: the same BEGIN may come twice
  * at a time. */
-static step_outcome take_place(transactions *t, entry *e, step_result *result) {
+static step_outcome take_place(transactions *t, entry *e, rq_bytes asker, step_result *result) {
         static const char twice[] = "it is being begun already";
         const uint64_t now_us = rq_clock_mono_us(), written = written_bytes(t);
         *e = (entry) { .id = e->id, .begun_us = now_us, .used_us = now_us, .written_bytes = written, .busy = true };
+        owner_set(&e->owner, asker);
         (void) pthread_mutex_lock(&t->mutex);
         entry *old = find(t, &e->id);
         const bool unwanted = t->unbegun > 0 && why_ended(t, &e->id) == before_it_began,
-                   taken = unwanted || (old != NULL && (old->busy || old->continued));
+                   taken = unwanted ||
+                           (old != NULL && (old->busy || old->continued || !owner_admits(&old->owner, asker)));
         const char *full = taken || old != NULL ? NULL : count_in(t);
         const bool room = full == NULL;
         if (old != NULL && !taken)
@@ -271,13 +305,13 @@ static step_outcome take_place(transactions *t, entry *e, step_result *result) {
 }
 
 /* take_spare: the connection for it; NULL: it needs one. */
-static step_outcome begin(transactions *t, const rq_uuid *id, open_transaction *take_spare, entry **ret,
-                          step_result *result) {
+static step_outcome begin(transactions *t, const Rq__Request *query, const rq_uuid *id, open_transaction *take_spare,
+                          entry **ret, step_result *result) {
         entry *e = calloc(1, sizeof *e);
         result->problem = "the transaction can't begin now, try again";
         if (e != NULL)
                 e->id = *id;
-        if (e == NULL || take_place(t, e, result) != STEP_DONE) {
+        if (e == NULL || take_place(t, e, request_rights(query), result) != STEP_DONE) {
                 if (take_spare != NULL)
                         keep_connection(t, take_spare);
                 free(e);
@@ -303,7 +337,7 @@ static step_outcome find_open(transactions *t, const Rq__Request *query, const r
         step_outcome outcome = STEP_DONE;
         (void) pthread_mutex_lock(&t->mutex);
         entry *e = find(t, id);
-        if (e == NULL) {
+        if (e == NULL || !owner_admits(&e->owner, request_rights(query))) {
                 const char *why = why_ended(t, id);
                 result->problem = why != NULL && why != before_it_began ? why : unknown;
                 outcome = STEP_MISSING;
@@ -380,7 +414,7 @@ static step_outcome finish(transactions *t, entry *e, const Rq__Request *query, 
 /* Runs statements that stand for themselves. */
 static step_outcome run_once(transactions *t, const Rq__Request *query, const atomic_bool *stop, step_result *result) {
         open_transaction *one = NULL;
-        if (take_connection(t, take_spare(t), &one) < 0) {
+        if (take_connection(t, spare_for(t, query), &one) < 0) {
                 result->problem = "the statements can't begin now, try again";
                 return STEP_REFUSED;
         }
@@ -404,6 +438,23 @@ static step_outcome run_once(transactions *t, const Rq__Request *query, const at
         return STEP_STOPPED;
 }
 
+/* Continues on the current state if the earlier steps have the same results there. Otherwise the transaction keeps its
+ * snapshot, and its commit reports the conflict. */
+static void move_to_present(transactions *t, entry *e, const Rq__Request *query, const atomic_bool *stop) {
+        open_transaction *unused = e->transaction, *fresh;
+        if (open_transaction_is_current(e->transaction) ||
+            take_connection(t, spares_take(&t->spares, 0), &fresh) < 0)
+                return;
+        if (open_transaction_repeat(fresh, e->transaction, query, stop)) {
+                (void) pthread_mutex_lock(&t->mutex);
+                e->transaction = fresh;
+                (void) pthread_mutex_unlock(&t->mutex);
+        } else {
+                unused = fresh;
+        }
+        keep_connection(t, unused);
+}
+
 step_outcome transactions_step(transactions *t, const Rq__Request *query, const atomic_bool *stop,
                                transaction_send send,
                                void *arg, step_result *ret_result) {
@@ -417,7 +468,7 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
                 return STEP_MISSING;
         memcpy(id.bytes, step->id.data, RQ_UUID_BYTES);
         const bool begins = step->step == RQ__INTERACTIVE__STEP__BEGIN;
-        step_outcome found = begins ? begin(t, &id, take_spare(t), &e, ret_result)
+        step_outcome found = begins ? begin(t, query, &id, spare_for(t, query), &e, ret_result)
                                     : find_open(t, query, &id, stop, &e, ret_result);
         if (found == STEP_MISSING && step->step == RQ__INTERACTIVE__STEP__ROLLBACK)
                 never_begin(t, &id);
@@ -425,6 +476,14 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
                 return found;
         if (step->step == RQ__INTERACTIVE__STEP__COMMIT || step->step == RQ__INTERACTIVE__STEP__ROLLBACK)
                 return finish(t, e, query, ret_result);
+        if (step->write_lock == RQ__INTERACTIVE__WRITE_LOCK__OFFERED && !e->asked_for_lock &&
+            open_transaction_wants_lock(e->transaction, query)) {
+                e->asked_for_lock = true;
+                ret_result->in = e->transaction;
+                return STEP_NEEDS_LOCK;
+        }
+        if (step->write_lock == RQ__INTERACTIVE__WRITE_LOCK__TAKEN)
+                move_to_present(t, e, query, stop);
         return outcome_of(t, e, false, open_transaction_run(e->transaction, query, stop, send, arg), ret_result);
 }
 
@@ -438,7 +497,8 @@ void transactions_note_arrival(transactions *t, const Rq__Request *query) {
         memcpy(id.bytes, step->id.data, RQ_UUID_BYTES);
         (void) pthread_mutex_lock(&t->mutex);
         entry *e = find(t, &id);
-        if (e != NULL && (!e->busy || (e->stop != NULL && atomic_load(e->stop))))
+        if (e != NULL && owner_admits(&e->owner, request_rights(query)) &&
+            (!e->busy || (e->stop != NULL && atomic_load(e->stop))))
                 e->doomed = true;
         (void) pthread_mutex_unlock(&t->mutex);
 }
@@ -474,7 +534,7 @@ static void forget(transactions *t, entry *e) {
 
 static bool try_begin(transactions *t, const Rq__Request *query, const rq_uuid *id, step_outcome *ret_outcome,
                       step_result *ret_result) {
-        open_transaction *spare = take_spare(t);
+        open_transaction *spare = spares_take(&t->spares, 0);
         transaction_outcome outcome;
         entry *e;
         if (spare == NULL)
@@ -483,7 +543,7 @@ static bool try_begin(transactions *t, const Rq__Request *query, const rq_uuid *
                 keep_connection(t, spare);
                 return false;
         }
-        if (begin(t, id, spare, &e, ret_result) != STEP_DONE)
+        if (begin(t, query, id, spare, &e, ret_result) != STEP_DONE)
                 return false;
         if (!open_transaction_try(e->transaction, query, &outcome)) {
                 forget(t, e);
@@ -562,6 +622,7 @@ void transactions_tend(transactions *t) {
         const uint64_t written = written_bytes(t);
         if (applier_temporaries(t->applier) != NULL)
                 temporaries_tend(applier_temporaries(t->applier));
+        expire_spares(t);
         for (;;) {
                 const char *why = NULL;
                 (void) pthread_mutex_lock(&t->mutex);
@@ -585,5 +646,6 @@ void transactions_tend(transactions *t) {
 void transactions_stats_get(transactions *t, transactions_stats *ret_stats) {
         (void) pthread_mutex_lock(&t->mutex);
         *ret_stats = t->stats;
+        ret_stats->spares = spares_count(&t->spares);
         (void) pthread_mutex_unlock(&t->mutex);
 }

@@ -11,6 +11,7 @@ enum { TRANSACTION_DATABASES_MAX = 192 };
 /* What all databases of a node have open together. Begins as zeroes. */
 typedef struct transaction_budget {
         atomic_uint open, databases; /* databases: those with an open transaction */
+        atomic_uint surplus_spares, held_temporaries; /* spares.h, session_tables.h */
         atomic_bool is_shared;       /* there are named databases: each may use three quarters of count_max */
 } transaction_budget;
 
@@ -32,6 +33,7 @@ typedef enum step_outcome {
         STEP_MISSING,  /* there is no such transaction; step_result.problem says why, if that is known */
         STEP_REFUSED,  /* nothing was done for now; step_result.problem says why */
         STEP_BROKEN,   /* the transaction is over; step_result.problem says why */
+        STEP_NEEDS_LOCK, /* nothing was done; it is to come again under the write lock (Interactive.write_lock) */
         STEP_STOPPED,
 } step_outcome;
 
@@ -62,12 +64,12 @@ rq_err transactions_list(transactions *t, rq_buf *ids);
 /* Records why the listed transactions of an earlier object have ended. why: a static text for their clients. */
 void transactions_remember(transactions *t, rq_bytes ids, const char *why);
 
-/* Ends transactions that have been idle or open for too long. To be called about each second, by one
- * thread. It takes no time: a thread rolls back what is large. */
+/* Ends transactions that have been idle or open for too long, and closes expired spare connections. To be called about
+ * each second, by one thread. It takes no time: another thread does what is large. */
 void transactions_tend(transactions *t);
 
 typedef struct transactions_stats {
-        uint32_t open;
+        uint32_t open, spares;
         uint64_t begun, committed, rolled_back, timed_out; /* committed: sent on their way into the log */
 } transactions_stats;
 void transactions_stats_get(transactions *t, transactions_stats *ret_stats);

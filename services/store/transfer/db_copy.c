@@ -80,7 +80,7 @@ static rq_err open_copy(const char *path, sqlite3 **ret_db) {
         RQ_CLEANUP(close_database) sqlite3 *db = NULL;
         int code = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE,
                                    NULL);
-        if (code == SQLITE_OK && rq_sqlite_wipe_deleted != NULL)
+        if (code == SQLITE_OK)
                 rq_sqlite_wipe_deleted(db);
         if (code == SQLITE_OK)
                 code = sqlite3_exec(db, pragmas_of_copy, NULL, NULL, NULL);

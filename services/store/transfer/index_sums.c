@@ -11,12 +11,11 @@
 #include "base/rng.h"
 #include "database/integrity.h"
 
-extern int rq_sqlite_sums_begin(sqlite3 *db, sqlite3_uint64 key0, sqlite3_uint64 key1) __attribute__((weak));
-extern void rq_sqlite_sums_end(sqlite3 *db) __attribute__((weak));
-extern int rq_sqlite_sum_index(sqlite3 *db, const char *index, unsigned *ret_root, sqlite3_uint64 *ret_sum)
-        __attribute__((weak));
-extern int rq_sqlite_sum_matches(sqlite3 *db, unsigned root, sqlite3_uint64 sum) __attribute__((weak));
-extern int rq_sqlite_sums_match(sqlite3 *db) __attribute__((weak));
+extern int rq_sqlite_sums_begin(sqlite3 *db, sqlite3_uint64 key0, sqlite3_uint64 key1);
+extern void rq_sqlite_sums_end(sqlite3 *db);
+extern int rq_sqlite_sum_index(sqlite3 *db, const char *index, unsigned *ret_root, sqlite3_uint64 *ret_sum);
+extern int rq_sqlite_sum_matches(sqlite3 *db, unsigned root, sqlite3_uint64 sum);
+extern int rq_sqlite_sums_match(sqlite3 *db);
 
 enum {
         HELPERS_MAX   = 3,
@@ -131,7 +130,7 @@ bool index_sums_agree(sqlite3 *db, index_sums_open open, void *open_arg, const a
         RQ_CLEANUP(index_sums_done)
         index_sums s = { .open = open, .open_arg = open_arg, .stop = stop, .progress = progress };
         pthread_t helpers[HELPERS_MAX];
-        if (rq_sqlite_sums_begin == NULL || !list_indexes(&s, db) || s.count == 0)
+        if (!list_indexes(&s, db) || s.count == 0)
                 return false;
         rq_random_bytes(s.key, sizeof s.key);
         if (rq_sqlite_sums_begin(db, s.key[0], s.key[1]) != SQLITE_OK)

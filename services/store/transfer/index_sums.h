@@ -2,7 +2,7 @@
  * row up in each index, which takes minutes for some GiB. The SQLite that is built in
  * (packaging/sqlite/10-index-sums.patch) can compare sums instead: one over the entries that the rows want, and
  * one over those that the index has. Both are made in the order of the file, side by side on
- * threads. The system's SQLite can't do it. */
+ * threads. */
 #ifndef RQ_STORE_INDEX_SUMS_H
 #define RQ_STORE_INDEX_SUMS_H
 

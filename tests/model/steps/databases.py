@@ -75,19 +75,17 @@ def fork(trial, step):
     node, entry = trial.node(step), trial.entry(step["as_of"]) if "as_of" in step else trial.history[-1]
     if not entry:
         return "skipped"
-    origins = [entry]
+    is_incomplete = False
     if "as_of" in step:
-        # History may have only an earlier state, and the fork must get the one that a read gets.
-        past = trial.request(node, "GET", "/db/backup", as_of=entry.last)
-        origins = trial.entries_at(int(past.header("X-Rq-Index"))) if past.status == 200 else origins
-        if len(origins) != 1:
-            return "skipped"
+        # History may have only an earlier state. A read says so, and the fork must then be refused.
+        past = trial.request(node, "GET", "/db/query", q="SELECT 1", as_of=entry.last)
+        is_incomplete = past.status == 200 and "incomplete" in past.json()["as_of"]
     reply = trial.request(node, "POST", "/databases/%s/fork/%s" % (trial.name, step["name"]), as_of=entry.last if "as_of" in step else None)
-    if "as_of" in step and reply.status == 410 and (entry.last <= max(trial.killed_at, trial.kept_from.get(node, 0)) or trial.setup.get("short_memory")):
+    if "as_of" in step and reply.status == 410 and (is_incomplete or entry.last <= max(trial.killed_at, trial.kept_from.get(node, 0)) or trial.setup.get("short_memory")):
         return "refused: not kept"
     if is_taken(trial, step, step["name"], reply):
         return "refused: exists"
-    return register(trial, step, reply, Model(trial.model.foreign_keys, origins[0].image))
+    return register(trial, step, reply, Model(trial.model.foreign_keys, entry.image))
 
 
 @action("drop")

@@ -382,6 +382,48 @@ def a_closed_database_gives_up_its_history_for_space(c):
         subprocess.run(["umount", "-l", disk], check=True)
 
 
+def the_largest_histories_shrink_first(c):
+    """Each history fits -history-limit, but all together don't. Two of them belong to closed databases."""
+    limit = 16 << 20
+    node = c.started(1, ["-history-limit", str(limit), "-raft-snap-wal-size", "262144"])[0]
+
+    def used(number):
+        files = [path for kind in ("history", "changes") for path in glob.glob("%s/store/databases/%d/%s/*" % (node.data_dir, number, kind))]
+        with contextlib.suppress(FileNotFoundError):
+            return sum(os.path.getsize(path) for path in files)
+        return limit
+
+    def churned(client, name):
+        number = made(client, name)
+        for _ in range(20):
+            client.execute(number, "UPDATE t SET v = randomblob(150000)")
+        return number
+
+    with contextlib.closing(sockets.connected(node)) as client:
+        small, followed = made(client, "small"), made(client, "followed")
+        client.execute(small, "UPDATE t SET v = 'old'")
+        client.switch_changes(followed)
+        first = client.index
+        fill(client, followed)
+        client.execute(small, "UPDATE t SET v = 'new'")
+        closed = [churned(client, "closed1"), churned(client, "closed2")]
+    node.stop()
+    c.need(all(used(number) > limit / 3 for number in closed), "large histories: %s" % [used(number) for number in closed])
+    node.start()
+    node.wait_ready()
+    with contextlib.closing(sockets.connected(node)) as client:
+        large = [*closed, churned(client, "open1"), churned(client, "open2")]
+        wait_for("the histories to fit together", LONG, lambda: sum(map(used, [small, *large])) <= limit, 0.2)
+        c.check(all(used(number) > limit / 16 for number in large), "each keeps a part: %s" % [used(number) for number in large])
+        c.check(len(json.loads(client.begin_changes(followed, first + 1).wait())["events"]) == 1, "a change stream keeps its changes")
+        client.execute(large[-1], "UPDATE t SET v = 'before'")
+        before = client.index
+        client.execute(large[-1], "UPDATE t SET v = 'after'")
+    for name, index, wanted in (("small", first, "old"), ("open2", before, "before")):
+        body = ask(node, "GET", "/databases/%s/db/query?q=SELECT+v+FROM+t&as_of=%d" % (name, index)).body
+        c.check(json.loads(body)["results"][0].get("values") == [[wanted]], "the history of %s: %s" % (name, body))
+
+
 def all_databases_share_the_limit_of_branches(c):
     node = c.started(1)[0]
     with contextlib.closing(sockets.connected(node)) as client:
@@ -447,7 +489,7 @@ CASES = [every_point_in_time_has_every_database, a_set_is_not_restored_below_its
          full_backups_have_every_database, an_interrupted_automatic_restore_resumes,
          a_named_database_prevents_an_automatic_restore, forgetting_covers_every_database,
          the_history_of_a_closed_database_expires, a_closed_database_gives_up_its_history_for_space,
-         all_databases_share_the_limit_of_branches, a_mirror_belongs_to_one_database,
+         the_largest_histories_shrink_first, all_databases_share_the_limit_of_branches, a_mirror_belongs_to_one_database,
          rq_cdc_follows_a_named_database, changes_are_read_per_database]
 
 if __name__ == "__main__":

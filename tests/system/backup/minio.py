@@ -5,6 +5,7 @@ MinIO comes from conda-forge, by micromamba, into .venv/minio; RQ_TEST_MINIO nam
 tried. All runs in a network of its own, as object_stores.py.
 """
 
+import contextlib
 import json
 import os
 import shutil
@@ -17,7 +18,7 @@ import boto3
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import ask, execute, query, wait_for
+from cluster_nodes import ask, document, execute, query, wait_for
 from conda_programs import find_program
 from backup.object_stores import in_own_network
 from rqnode import free_port
@@ -117,7 +118,32 @@ def versions_and_retention(case):
     case.check(query(new, "SELECT count(*) FROM t") == [(3,)], "a new cluster has the newest backup")
 
 
-TESTS = [a_large_database, versions_and_retention]
+def a_continuous_backup_of_named_databases(case):
+    """MinIO rejects a key with an empty segment, which other object stores accept."""
+    config = case.config(continuous=True)
+    node = case.node("n1", "-auto-backup", config)
+    node.wait_ready()
+    execute(node, "CREATE TABLE t(v)")
+    wait_for("a base copy", 60, lambda: any("/base/" in name for name in case.names()), 0.1)
+    case.need(ask(node, "PUT", "/databases/shop").status == 201, "a named database")
+    document(ask(node, "POST", "/databases/shop/db/execute", ["CREATE TABLE t(v)", "INSERT INTO t VALUES('kept')"]))
+    copy = os.path.join(case.folder, "shop.db")
+
+    def restored():
+        if case.run("restore", "--from", config, "--database", "shop", "--to", copy).returncode != 0:
+            return False
+        with contextlib.closing(sqlite3.connect(copy)) as db:
+            rows = db.execute("SELECT v FROM t").fetchall() if db.execute("SELECT 1 FROM sqlite_schema WHERE name = 't'").fetchall() else []
+        os.unlink(copy)
+        return rows == [("kept",)]
+
+    wait_for("the row in the backup", 60, restored, 0.5)
+    case.need(case.run("backup-now", node.data_dir).returncode == 0, "a full backup")
+    done = case.run("verify-backup", config)
+    case.check(done.returncode == 0, "a backup that ends in a log segment is verified: %s" % done)
+
+
+TESTS = [a_large_database, versions_and_retention, a_continuous_backup_of_named_databases]
 
 
 def run():

@@ -265,7 +265,98 @@ def the_past_has_its_permission(c):
         c.check(found == {user: 200 if user in allowed else 401 for user in users}, "%s %s: %s" % (method, target, found))
 
 
-TESTS = [every_commit_is_there, times_with_an_offset, what_is_refused, dropped_tables_come_back, before_a_large_load, a_table_is_emptied_within_any_budget, the_past_has_its_permission]
+def write_in(node, database, *statements):
+    """The index of the request."""
+    document = json.loads(ask(node, "POST", "/databases/%s/db/execute?raft_index" % database, list(statements), timeout=60).body)
+    if any("error" in result for result in document["results"]):
+        raise ValueError(document)
+    return document["raft_index"]
+
+
+def read_in(node, database, sql, more=""):
+    return ask(node, "GET", "/databases/%s/db/query?q=%s%s" % (database, urllib.parse.quote(sql), more), timeout=60)
+
+
+def value_in(node, database, sql):
+    result = json.loads(read_in(node, database, sql).body)["results"][0]
+    return result["values"][0][0] if "values" in result else result["error"]
+
+
+def states_lost_in_a_crash_are_not_replaced(c):
+    """A kill loses the states since the last checkpoint. An earlier one is used silently only if it is the same."""
+    node, databases, marks = started(c), ("default", "shop"), {}
+    wait_for("a named database", 60, lambda: ask(node, "PUT", "/databases/shop").status == 201)
+    for name in databases:
+        write_in(node, name, *["CREATE TABLE %s(x)" % table for table in ("grown", "still", "altered")], "CREATE VIRTUAL TABLE words USING fts5(x)",
+                 *["INSERT INTO %s VALUES(0)" % table for table in ("grown", "still", "altered", "words")])
+    ask(node, "PUT", "/databases/versioned")
+    write_in(node, "versioned", "CREATE TABLE t(x)")
+    node.stop()
+    node.start()
+    node.wait_ready()
+    wait_for("a write", 60, lambda: ask(node, "POST", "/db/execute", ["DELETE FROM still WHERE 0"]).status == 200)
+    for name in databases:
+        at = marks[name] = {"same": write_in(node, name, "DELETE FROM still WHERE 0")}
+        for _ in range(5):
+            at["filled"] = write_in(node, name, "INSERT INTO grown VALUES(1)", "INSERT INTO words VALUES(1)")
+        at["time"] = json.loads(read_in(node, name, "SELECT 1", "&as_of=%d" % at["filled"]).body)["as_of"]["time"]
+        at["still"] = write_in(node, name, "DROP TABLE still")
+        for table, sql in (("grown", None), ("words", None), ("young", "CREATE TABLE young(x)"), ("altered", "CREATE INDEX i ON altered(x)")):
+            if sql:
+                write_in(node, name, sql)
+            at[table] = write_in(node, name, "DROP TABLE " + table)
+    versioned = write_in(node, "versioned", "PRAGMA user_version=7")
+    write_in(node, "versioned", "INSERT INTO t VALUES(1)")
+    signal_all(processes(node, "rq-store"), signal.SIGKILL)
+    wait_for("the store is back", 60, lambda: read_in(node, "shop", "SELECT 1", "&as_of=%d" % marks["shop"]["altered"]).status == 200)
+
+    for name, at in marks.items():
+        # A checkpoint may have saved some of these states after all. Then the result must be complete.
+        def has_state(index, name=name):
+            return json.loads(read_in(node, name, "SELECT 1", "&as_of=%d" % index).body)["as_of"]["index"] == index
+        ctl, filled = ("--database", name), str(at["filled"])
+        is_lost = not has_state(at["filled"])
+        state = json.loads(read_in(node, name, "SELECT 1", "&as_of=" + filled).body)["as_of"]
+        branch = json.loads(ask(node, "POST", "/databases/%s/db/branches?as_of=%s" % (name, filled)).body)["as_of"]
+        c.check(state.get("incomplete", False) == is_lost and branch == state, "%s: a query and a branch say so: %s %s" % (name, state, branch))
+        timed = json.loads(read_in(node, name, "SELECT 1", "&as_of=" + at["time"]).body)["as_of"]
+        c.check((timed["time"], timed.get("incomplete", False)) == (state["time"], is_lost), "%s: also by its time, %s: %s %s" % (name, at["time"], timed, state))
+        for run, words in ((rqctl, ("dump", "-")), (rqsql, ("--branch", "new", "SELECT 1"))):
+            code, out, err = run(c, node, *ctl, "--as-of", filled, *words)
+            c.check(code == 0 and ("are missing" in err) == is_lost, "%s: %s warns: %s" % (name, words[0], err))
+
+        code, out, err = rqctl(c, node, "database", "fork", name, name + "-a", "--as-of", filled)
+        c.check(code == 1 and "another node" in err and read_in(node, name + "-a", "SELECT 1").status == 404 if is_lost
+                else value_in(node, name + "-a", "SELECT count(*) FROM grown") == 6, "%s: a fork is exact or refused: %s %s" % (name, out, err))
+        code, out, err = rqctl(c, node, "database", "fork", name, name + "-b", "--as-of", str(at["same"]))
+        c.check(code == 0 and "Warning" not in err and value_in(node, name + "-b", "SELECT count(*) FROM grown") == 1, "%s: nothing changed in between: %s" % (name, err))
+
+        for table, rows in (("grown", 6), ("words", 6), ("young", 0), ("altered", 1), ("still", 1)):
+            code, out, err = rqctl(c, node, *ctl, "undo", str(at[table]), "--yes")
+            found = value_in(node, name, "SELECT count(*) FROM " + table)
+            is_restored = code == 0 and found == rows and "later state" not in out + err and (table != "altered" or value_in(node, name, "SELECT count(*) FROM sqlite_schema WHERE name = 'i'") == 1)
+            is_refused = code == 1 and "another node" in err and "is back" not in out + err and "no such table" in str(found)
+            c.check(is_restored or (is_refused and table != "still" and not has_state(at[table] - 1)), "%s: undo of dropping %s: %d %s %s %s" % (name, table, code, found, out, err))
+    forked = ask(node, "POST", "/databases/versioned/fork/v?as_of=%d" % versioned, timeout=60)
+    c.check(forked.status == 410 or value_in(node, "v", "PRAGMA user_version") == 7, "a change of the header counts: %s" % forked.body)
+
+
+def writes_to_other_databases_are_no_gap(c):
+    node = started(c)
+    wait_for("a named database", 60, lambda: ask(node, "PUT", "/databases/shop").status == 201)
+    write_in(node, "shop", "CREATE TABLE t(x)", "INSERT INTO t VALUES(1)")
+    between = write(node, "CREATE TABLE other(x)")
+    dropped = write_in(node, "shop", "DROP TABLE t")
+    state = json.loads(read_in(node, "shop", "SELECT 1", "&as_of=%d" % between).body)["as_of"]
+    c.check(state["index"] == between and "incomplete" not in state, "the state is the requested one: %s" % state)
+    code, out, err = rqctl(c, node, "database", "fork", "shop", "then", "--as-of", str(between))
+    c.check(code == 0 and "Warning" not in err and value_in(node, "then", "SELECT count(*) FROM t") == 1, "a fork: %s" % err)
+    code, out, err = rqctl(c, node, "--database", "shop", "undo", str(dropped), "--yes")
+    c.check(code == 0 and "later state" not in out + err and value_in(node, "shop", "SELECT count(*) FROM t") == 1, "an undo: %s %s" % (out, err))
+
+
+TESTS = [every_commit_is_there, states_lost_in_a_crash_are_not_replaced, writes_to_other_databases_are_no_gap,
+         times_with_an_offset, what_is_refused, dropped_tables_come_back, before_a_large_load, a_table_is_emptied_within_any_budget, the_past_has_its_permission]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -252,6 +252,23 @@ def make_certificate(folder, name, days, *more):
     return cert, key
 
 
+def check_peers(t, d, parent):
+    cert, key = make_certificate(parent, "node", 365)
+    tls = ["-node-cert", cert, "-node-key", key]
+    mutual = [*tls, "-node-ca-cert", cert, "-node-verify-client"]
+    for host, flags, text in (("localhost", [], "only from this machine"), ("0.0.0.0", [], "verifies no peer: it has no TLS"),
+                              ("0.0.0.0", ["-witness"], "it has no TLS"),
+                              ("0.0.0.0", tls, "-node-verify-client is off"), ("0.0.0.0", mutual, "requires a certificate"),
+                              ("0.0.0.0", [*tls, "-node-verify-client"], "any CA that the system trusts"),
+                              ("0.0.0.0", [*mutual, "-node-tls-transition"], "also admits peers without TLS")):
+        port = free_port()
+        result = d.run("--quick", "-node-id", "n1", "-http-addr", "127.0.0.1:%d" % free_port(), "-raft-addr", "%s:%d" % (host, port),
+                       "-raft-adv-addr", "127.0.0.1:%d" % port, "-join", "127.0.0.1:%d" % free_port(), *flags, os.path.join(parent, "data"))
+        d.expect(result, "peers", "OK", text)    # a warning only with access control: tests/system/access/commands.py
+        remedy = next(c["remedy"] for c in result["checks"] if c["check"] == "peers")
+        t.check(("-node-verify-client" in remedy) == (host != "localhost" and flags != mutual), "the remedy for %s: %r" % (flags, remedy))
+
+
 def make_old_certificate(folder, name, days):
     """One of a year that has so many days left; below 0: it has expired."""
     cert, key = make_certificate(folder, name, 1)
@@ -530,7 +547,7 @@ def main():
     t, skipped = Tally(), 0
     d = Doctor(t, args.rqd)
     for check in (check_new_host, check_running, check_taken_port, check_cluster, check_file_systems, check_users, check_what_a_start_refuses, check_what_the_data_refuses,
-                  check_closed_ports, check_without_authorities, check_lost_members, check_discovery, check_certificates, check_ways_to_it):
+                  check_closed_ports, check_without_authorities, check_lost_members, check_discovery, check_certificates, check_peers, check_ways_to_it):
         folder = tempfile.mkdtemp(prefix="rqtest-")
         if check(t, d, folder) is False:
             print("SKIPPED: %s: not possible here" % check.__name__, flush=True)

@@ -209,7 +209,7 @@ def disturb(c, day, cluster, proxy):
     return count
 
 
-def compare(c, name, day, url):
+def compare(c, name, day, url, headers=None):
     """Repeats the day on a file, and compares it with the database at this base URL."""
     with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
         with Day(os.path.join(c.args.work, name), "file:%s/local.db" % top) as local:
@@ -220,7 +220,8 @@ def compare(c, name, day, url):
         ours, theirs = day.results(), local.results()
         different = [(what, ours.get(what), theirs.get(what)) for what in sorted(ours | theirs) if ours.get(what, ...) != theirs.get(what, ...)]
         c.check(ours and not different, "%d results differ (step, rq, file): %s" % (len(different), different[:3]))
-        with urllib.request.urlopen(url.rstrip("/") + "/db/backup", timeout=PATIENCE_SECONDS) as backup, open(top + "/rq.db", "wb") as f:
+        request = urllib.request.Request(url.rstrip("/") + "/db/backup", headers=headers or {})
+        with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as backup, open(top + "/rq.db", "wb") as f:
             shutil.copyfileobj(backup, f)
         ours, theirs = (content("%s/%s.db" % (top, side), *APPLICATIONS[name]) for side in ("rq", "local"))
         c.check(ours == theirs, "the content differs\nonly on rq: %.3000s\nonly in the file: %.3000s" % (ours - theirs, theirs - ours))

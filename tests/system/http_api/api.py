@@ -251,6 +251,7 @@ def metrics_text(response):
     sometimes = {"rq_alarm_raised", "rq_clock_offset_seconds", "rq_last_backup_time_seconds", "rq_certificate_expiry_time_seconds", "rq_node_certificate_expiry_time_seconds", "rq_peer_lag_entries",
                  "rq_peer_silence_seconds"} | {name for name in listed if name.startswith(("rq_backup_", "rq_cdc_", "rq_changes_"))} # auto_backup.py, cdc.py and subscribers.py look for these
     sometimes |= {"rq_one_disk_since_seconds", "rq_witness_log_bytes", "rq_witness_log_limit_bytes"} # only in a cluster with a witness
+    sometimes |= {"rq_named_databases", "rq_named_databases_size_bytes"} # only once a named database has been created
     missing = listed - set(values) - sometimes
     if missing:
         return f"lacks {sorted(missing)}"
@@ -1052,7 +1053,7 @@ def documents():
         get("/readyzfoo", alone),
         get("/readyz?timeout=5s&retries=2", alone),
         get("/status", status_document, has={"Content-Type": JSON_TYPE}),
-        get("/status?pretty", R(r'\{\n    "alarms".*')),
+        get("/status?pretty", R(r'\{\n    "access": \{\n        "enabled": (true|false)\n    \},\n    "alarms".*')),
         get("/statusfoo", status_document),
         get("/status?key=store.raft.state", '"Leader"'),
         get("/status?key=store.raft.state.foo", '"Leader"'),

@@ -175,6 +175,7 @@ SERVED = {
     "session_end": (NEITHER, lambda b: b.ask("DELETE", "/session/" + b.json("POST", "/session")["session"])),
     "history": (NEITHER, switch("/db/history")),
     "forget": (NEITHER, plain("POST", "/db/history/forget")),
+    "access_me": (NEITHER, plain("GET", "/access/me")),
     "changes_switch": (NEITHER, switch("/db/changes")),
     "changes": (READS, lambda b: b.ask("GET", "/db/changes?once&from=%d" % touched(b))),
     "foreign_keys": (NEITHER, plain("GET", "/db/foreign-keys")),
@@ -430,7 +431,32 @@ def own_urls(c):
         c.check(url.startswith("http://node.example/databases/shop/session/"), "a session's URL: %s" % url)
 
 
-TESTS = [every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, forgetting, own_urls]
+def status_describes_the_database(c):
+    node = started(c)
+    default, shop = Base(node), create(node, "shop")
+    shop.json("PUT", "/db/changes")
+    shop.execute("INSERT INTO t(v) VALUES(zeroblob(1000000))")
+    default.json("DELETE", "/db/history")
+
+    def look(b):
+        store = b.json("GET", "/status")["store"]
+        c.check("named_database" not in store and "raft" in store, "the sections of %s: %s" % (b.name, list(store)))
+        return b.json("GET", "/status?key=store.changes")["on"], store["history"]["on"], store["sqlite3"]["mem_stats"]["page_count"] > 100
+
+    def is_described():
+        return look(shop) == look(Base(node, "shop", by_header=True)) == (True, True, True)
+
+    c.check(is_described(), "the status of shop")
+    c.check(look(default) == look(Base(node, "default")) == (False, False, False), "the status of the default database")
+    c.check(default.ask("POST", "/snapshot").status < 300, "a checkpoint, so that a restart does not open shop")
+    node.stop()
+    node.start()
+    node.wait_ready()
+    c.need(default.json("GET", "/status?key=store.databases")["open"] == 0, "shop is closed")
+    c.check(is_described(), "the status of a database that was closed")
+
+
+TESTS = [status_describes_the_database, every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, forgetting, own_urls]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -26,8 +26,8 @@ ASKS = {"redirect": ("POST", "/db/execute?redirect", '["SELECT 1"]', (200, 301))
 class Client:
     """One connection to one node; a write or a read after the other, or what level says (ASKS)."""
 
-    def __init__(self, node, level=None):
-        self.node, self.level = node, level
+    def __init__(self, node, level=None, connection=None):
+        self.node, self.level, self.connection = node, level, connection or node.client(30.0)
         self.quit = threading.Event()
         self.away = False           # its node stops, or is down
         self.done = []              # (begin, end) of what succeeded
@@ -36,7 +36,7 @@ class Client:
         self.thread.start()
 
     def run(self):
-        client, n = self.node.client(30.0), 0
+        client, n = self.connection, 0
         while not self.quit.is_set():
             n += 1
             begin, away = time.monotonic(), self.away

@@ -14,8 +14,10 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from replication import bad_writes
 import cases
+import rqproxy
 from cluster_nodes import Cluster, Refused, ask, execute, led, processes, query, signal_all, state_of, undisturbed, wait_for, wait_links
 from rqnode import HttpFailure
+from session.hrana_socket import Socket
 from replication.upgrade import RELEASED, build_released
 
 LONG = 60.0
@@ -54,8 +56,9 @@ class Case(cases.Case):
 class LongWrite:
     """Inserts one row. When it is constructed, it has begun to run on all nodes."""
 
-    def __init__(self, c, node, nodes, how="hold", load=False, before=None):
+    def __init__(self, c, node, nodes, how="hold", load=False, before=None, base=""):
         c.writes += 1
+        self.base = base
         self.number, self.nodes, self.acknowledged = c.writes, nodes, False
         self.path = os.path.join(c.directory, "write%d" % self.number)
         if before:
@@ -69,10 +72,10 @@ class LongWrite:
         try:
             if load:
                 client = node.client(5 * LONG)
-                self.acknowledged = client.request("POST", "/db/load", sql, {"Content-Type": "text/plain"}).status == 200
+                self.acknowledged = client.request("POST", self.base + "/db/load", sql, {"Content-Type": "text/plain"}).status == 200
                 client.close()
             else:
-                self.acknowledged = bool(execute(node, sql, params="timeout=5m", timeout=5 * LONG))
+                self.acknowledged = bool(execute(node, sql, params="timeout=5m", timeout=5 * LONG, base=self.base))
         except (Refused, HttpFailure):
             pass
 
@@ -82,7 +85,8 @@ class LongWrite:
     def rows(self, node, level, timeout="20s", params=""):
         """How many rows of this write a read sees; None if it timed out."""
         try:
-            return query(node, "SELECT count(*) FROM t WHERE write = %d" % self.number, level, "timeout=" + timeout + params, LONG)[0][0]
+            return query(node, "SELECT count(*) FROM t WHERE write = %d" % self.number, level, "timeout=" + timeout + params, LONG,
+                         base=self.base)[0][0]
         except Refused as e:
             if e.status not in (503, 504):
                 raise
@@ -98,6 +102,14 @@ class LongWrite:
     def finish(self):
         self.release()
         self.thread.join(LONG)
+
+
+def named_database(c, node, name):
+    """Creates it with the table t, and returns its path."""
+    base = "/databases/" + name
+    wait_for("the database " + name, LONG, lambda: ask(node, "PUT", base, timeout=LONG).status in (200, 201, 409))
+    wait_for("its table", LONG, lambda: execute(node, "CREATE TABLE IF NOT EXISTS t(write, v)", base=base))
+    return base
 
 
 def readiness(nodes, params=""):
@@ -148,17 +160,122 @@ def reads_pass_a_load_across_a_leader_change(c):
     c.check(write.seen(nodes) == {1}, "all see the load at its end")
 
 
+def each_database_has_its_own_horizon(c):
+    nodes = c.three()
+    first, *others = nodes
+    a, b, busy = (named_database(c, first, name) for name in ("a", "b", "busy"))
+    writes = {"a": LongWrite(c, first, nodes, base=a), "b": LongWrite(c, first, nodes, load=True, base=b),
+              "default": LongWrite(c, first, nodes)}
+    wait_for("a later write", LONG, lambda: execute(first, "INSERT INTO t VALUES(0, 0)", base=busy))
+    index = state_of(led(nodes))["commit_index"]
+    c.check(writes["a"].rows(first, "weak", "300ms", "&min_index=%s" % index) is None, "min_index waits for the write")
+    c.check(writes["a"].rows(first, "strong", "300ms") is None, "a strong read waits for it")
+    for finished in ("b", "default", "a"):
+        for name, write in writes.items():
+            expect_served(c, write, nodes, "in %s, before a node has finished %s" % (name, finished))
+        write = writes.pop(finished)
+        write.release([first])
+        write.thread.join(LONG)
+        c.need(write.acknowledged, "%s has acknowledged the write in %s" % (first.node_id, finished))
+        c.check(write.seen(others, "300ms") == {None}, "reads of %s on the slower nodes wait instead of missing it" % finished)
+        if finished == "default":
+            c.check(wait_for("reads of a", LONG, lambda: writes["a"].seen(nodes, "5s") == {0}), "reads of a are served meanwhile")
+        write.finish()
+        c.check(write.seen(nodes) == {1}, "all see it once they have finished")
+
+    for source, base in (("a", a), ("default", "")):
+        write = LongWrite(c, first, nodes, base=base)
+        fork = "of-" + source
+        c.need(ask(first, "POST", "/databases/%s/fork/%s" % (source, fork), timeout=LONG).status in (200, 201), "a fork of " + source)
+        c.check(write.seen(nodes[1:], "300ms") == {None}, "reads of %s don't miss a write that its fork will have" % source)
+        c.check(wait_for("/readyz", LONG, lambda: set(readiness(nodes)) == {200}), "all stay ready")
+        write.finish()
+        write.base = "/databases/" + fork
+        c.check(write.seen(nodes) == {1}, "the fork has it")
+
+
+def proxy_for(c, nodes):
+    proxy = rqproxy.started(c, nodes, "-probe-timeout", "10s")
+    wait_for("healthy nodes", LONG, lambda: list(proxy.states().values()) == ["healthy"] * len(nodes), 0.05)
+    return proxy
+
+
+def statuses_of_reads(proxy, base):
+    """Through each protocol, and with each way to name the database."""
+    client, name = proxy.client(LONG), base.rpartition("/")[2] or "default"
+    read = {"type": "execute", "stmt": {"sql": "SELECT count(*) FROM t"}}
+    try:
+        found = [client.request("GET", "%s/db/query?q=SELECT+1&timeout=10s&level=%s" % (base, level)).status for level in ("none", *LEVELS)]
+        found.append(client.request("GET", "/db/query?q=SELECT+1&timeout=10s", None, {"X-Namespace": name}).status)
+        response = ask(proxy, "POST", base + "/v2/pipeline?timeout=10s", {"requests": [read, {"type": "close"}]}, LONG)
+        found.append(response.status if b'"rows"' in response.body else response.body)
+    finally:
+        client.close()
+    socket = Socket(proxy, path=base + "/?timeout=10s")
+    socket.hello()
+    result = socket.ask({"type": "open_stream"}, read)[1]
+    socket.socket.close()
+    return {*found, 200 if "result" in result else str(result)}
+
+
+def a_proxy_keeps_a_position_for_each_database(c):
+    node = c.node("n1", *c.flags)
+    node.wait_ready(LONG)
+    execute(node, "CREATE TABLE t(write, v)")
+    proxy = proxy_for(c, [node])
+    a, b = named_database(c, proxy, "a"), named_database(c, proxy, "b")
+    for number, (base, others) in enumerate(((a, (b, "")), ("", (a, b)))):
+        write = LongWrite(c, node, [node], base=base)
+        for other in others:
+            execute(proxy, "INSERT INTO t VALUES(0, 0)", base=other)
+            c.check(statuses_of_reads(proxy, other) == {200}, "reads of %r" % other)
+        for method, target, body in (("POST", b + "/fork/fork%d" % number, None), ("DELETE", "/databases/fork%d" % number, None),
+                                     ("POST", "/v1/namespaces/new%d/create" % number, None), ("GET", "/databases", None),
+                                     ("GET", base or "/databases/default", None), ("PUT", "/access/roles/role%d" % number, {"grants": []})):
+            c.need(ask(proxy, method, target, body, LONG).status < 300, "%s %s" % (method, target))
+        found = statuses_of_reads(proxy, base)
+        c.check(found == {200}, "reads of %r during its long write: %s" % (base, found))
+        write.finish()
+
+
+def a_proxy_reads_its_writes_after_a_failover(c):
+    nodes = c.three()
+    proxy = proxy_for(c, nodes)
+    a, b = named_database(c, proxy, "a"), named_database(c, proxy, "b")
+    c.need(ask(proxy, "DELETE", a, timeout=LONG).status < 300, "a is dropped")
+    named_database(c, proxy, "a")
+    writes = [LongWrite(c, proxy, nodes, base=base) for base in (a, "")]
+    first = proxy.current(nodes)
+    for write in writes:
+        write.release([first])
+        write.thread.join(LONG)
+        c.need(write.acknowledged, "one node has finished the write in %r" % write.base)
+    first.kill_tree()
+    wait_for("reads of b", LONG, lambda: query(proxy, "SELECT count(*) FROM t", "none", "timeout=5s", base=b))
+    c.check(writes[0].rows(proxy, "none", "500ms") is None, "a read of a waits instead of missing the write")
+    c.check(writes[1].rows(proxy, "none", "500ms") is None, "so does a read of the default database")
+    client = proxy.client(LONG)
+    status = client.request("GET", "/db/query?q=SELECT+1&level=none&timeout=500ms", None, {"X-Namespace": "a"}).status
+    client.close()
+    c.check(status in (503, 504), "so does a read with X-Namespace: %d" % status)
+    for write in writes:
+        write.finish()
+        c.check(write.rows(proxy, "none") == 1, "the write in %r is visible at its end" % write.base)
+
+
 def a_member_that_was_down_before_does_not_matter(c):
     *nodes, down = c.three()
+    base = named_database(c, nodes[0], "a")
     down.kill_tree()
 
     def look(leader):
         wait_for("the loss to be noticed", LONG, lambda: b'"reachable":false' in ask(leader, "GET", "/nodes").body.replace(b" ", b""))
-        write = LongWrite(c, leader, nodes)
+        write, named = LongWrite(c, leader, nodes), LongWrite(c, leader, nodes, base=base)
         try:
-            return write.seen(nodes), readiness(nodes)
+            return write.seen(nodes) | named.seen(nodes), readiness(nodes)
         finally:
             write.finish()
+            named.finish()
     found = undisturbed(nodes, look)
     c.check(found == ({0}, [200, 200]), "reads are served, and both nodes are ready: %s" % (found,))
 
@@ -167,11 +284,14 @@ def a_member_that_falls_silent_may_have_finished(c):
     nodes = c.three()
     silent = next(node for node in nodes if node is not led(nodes))
     others = [node for node in nodes if node is not silent]
-    write = LongWrite(c, silent, nodes)
+    base = named_database(c, silent, "a")
+    write, named = LongWrite(c, silent, nodes), LongWrite(c, silent, nodes, base=base)
     expect_served(c, write, nodes, "while all respond")
     signal_all(processes(silent, "rq-consensus"), signal.SIGSTOP)
-    write.release([silent])
-    wait_for("the row on the silent node", LONG, lambda: write.rows(silent, "none") == 1)
+    for one in (write, named):
+        one.release([silent])
+        wait_for("the row on the silent node", LONG, lambda one=one: one.rows(silent, "none") == 1)
+    c.check(named.rows(others[0], "weak", "1s") is None, "reads of a named database wait instead of missing it")
     c.check(write.seen(others, "1s") == {None}, "reads on the others wait instead of missing it")
     silent.kill_tree()
     c.check(write.seen(others, "500ms") == {None}, "also once the node is dead")
@@ -185,7 +305,8 @@ def a_member_that_falls_silent_may_have_finished(c):
     wait_for("a timeout that names the write", LONG, names_the_write)
     c.check(wait_for("/readyz", LONG, lambda: readiness(others) == [200, 200]), "the others stay ready")
     write.finish()
-    c.check(write.seen(others) == {1}, "they see it once they have finished")
+    named.finish()
+    c.check(write.seen(others) | named.seen(others) == {1}, "they see it once they have finished")
 
 
 def a_witness_is_not_asked(c):
@@ -243,7 +364,8 @@ def why_not(test):
     return None
 
 
-TESTS = [reads_pass_a_write_until_a_node_has_finished_it, reads_pass_a_load_across_a_leader_change,
+TESTS = [reads_pass_a_write_until_a_node_has_finished_it, reads_pass_a_load_across_a_leader_change, each_database_has_its_own_horizon,
+         a_proxy_keeps_a_position_for_each_database, a_proxy_reads_its_writes_after_a_failover,
          a_member_that_was_down_before_does_not_matter, a_member_that_falls_silent_may_have_finished, a_witness_is_not_asked,
          a_stuck_store_turns_unready, a_check_with_options_fails_like_one_with_get, reads_wait_beside_a_member_of_version_0_3]
 

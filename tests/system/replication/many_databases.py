@@ -59,7 +59,7 @@ def every_node_has_every_database_after_kills(c):
 def a_slow_database_gets_only_its_share(c):
     directory = tempfile.mkdtemp(prefix="rqtest-", dir=c.args.dir)
     try:
-        node = c.started(1, bad_writes.fragile(directory))[0]
+        node = c.started(1, [*bad_writes.fragile(directory), "-slow-statement", "10ms"])[0]
         client = sockets.connected(node)
         slow, other = client.create("slow"), client.create("other")
         for number in (slow, other):
@@ -79,6 +79,8 @@ def a_slow_database_gets_only_its_share(c):
         open("%s.%s" % (release, node.mark), "w").close()
         behind[-2].wait(LONG)
         c.check(client.query(slow, "SELECT count(*) FROM t") == [[5000]], "the slow one has all that was accepted")
+        slow_writes = [line for line in node.log().splitlines() if "A write took" in line and "fragile" in line]
+        c.check(len(slow_writes) == 1 and "RQ_DATABASE_ID=%d " % slow in slow_writes[0], "the log names the database: %s" % slow_writes)
         client.close()
     finally:
         shutil.rmtree(directory)

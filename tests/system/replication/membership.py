@@ -19,7 +19,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import (Refused, ask, dump, execute, launcher_first, leader_of, led, query, raft_state, signal_all, state_of,
+from cluster_nodes import (Refused, ask, dump, execute, launcher_first, leader_of, led, processes, query, raft_state, signal_all, state_of,
                            wait_for, wait_links)
 from rqnode import HOST, HttpFailure, free_port, send_signal
 
@@ -252,6 +252,24 @@ def store_of_another_cluster(c):
     os.rename(own + ".kept", own)
     a.start()
     c.check(wait_for("its own is back", LONG, lambda: query(a, "SELECT v FROM t", "none")) == [("ours",)], "not its own data")
+
+
+def tokens_at_a_node_that_has_not_joined(c):
+    """It doesn't know the cluster's epoch yet, which is no sign of a forced recovery. The client's write must not be missed."""
+    n1 = c.first("n1", "-watchdog", "10m")
+    done = json.loads(ask(n1, "POST", "/db/execute?session&token", ["INSERT INTO t(v) VALUES('mine')"]).body)
+    stopped = processes(n1, "rq-consensus")
+    signal_all(stopped, signal.SIGSTOP)
+    n2 = c.node("n2", "-join", join_list([n1]), *FAST, "-join-attempts", "1000")
+    wait_for("its state", LONG, lambda: raft_state(n2))
+    reads = ["/db/query?level=none&timeout=1s&" + position for position in ("min_index=" + done["token"], "session=" + done["session"])]
+    for target in reads:
+        response = ask(n2, "POST", target, ["SELECT v FROM t"])
+        c.check(response.status in (503, 504), "%s: %d %s" % (target, response.status, response.body))
+    signal_all(stopped, signal.SIGCONT)
+    n2.wait_ready(LONG)
+    for target in reads:
+        c.check(b"mine" in ask(n2, "POST", target, ["SELECT v FROM t"]).body, "after the join: " + target)
 
 
 def read_replica(c):
@@ -1070,7 +1088,8 @@ def handbook(c):
             "after the recovery: %s" % members(n2))
 
 
-TESTS = [handbook, who_is_there, join_mistakes, bootstrap_with_an_http_port, joins_as_user, forms_as_user, joins_under_load, refuses_what_cannot_be, foreign_clusters, store_of_another_cluster, read_replica, seven, removing, leader_removes_itself, removed_amid_writes,
+TESTS = [handbook, who_is_there, join_mistakes, bootstrap_with_an_http_port, joins_as_user, forms_as_user, joins_under_load, refuses_what_cannot_be, foreign_clusters, store_of_another_cluster,
+         tokens_at_a_node_that_has_not_joined, read_replica, seven, removing, leader_removes_itself, removed_amid_writes,
          leaves_when_it_stops, reaping, wiped_disk, wiped_founder, restored_folder, start_not_written_down, killed_while_joining, addresses_change, lists_that_differ, two_clusters_with_one_list, an_old_member_calls]
 
 

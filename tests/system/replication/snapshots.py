@@ -10,6 +10,7 @@ import random
 import shutil
 import signal
 import sys
+import tempfile
 import threading
 import time
 
@@ -389,11 +390,11 @@ def stopped_amid_a_snapshot(c, victim, procs):
     return None
 
 
-def amid_a_snapshot(c, prepare, procs):
+def amid_a_snapshot(c, prepare, procs, flags=()):
     """All nodes, the one that receives a snapshot, and the processes that were stopped amid it. The receiver can't lead, and
     its launcher leaves a stopped service alone: either would end the snapshot, too."""
     others = list(c.cluster())
-    victim = c.node("r1", "-join", others[0].raft_address(), "-raft-non-voter", "-watchdog", "10m")
+    victim = c.node("r1", "-join", others[0].raft_address(), "-raft-non-voter", "-watchdog", "10m", *flags)
     victim.wait_ready(LONG)
     cluster = [*others, victim]
     for _ in range(5):
@@ -439,8 +440,16 @@ def a_silent_receiver_is_asked_again(c):
 
 
 def a_write_waits_while_the_log_is_reset(c):
-    """The snapshot replaces the log in which the receiver would have found its write. The client is not told that it failed."""
-    cluster, victim, stopped = amid_a_snapshot(c, lambda *nodes: fall_behind(c, *nodes), lambda victim, _: processes(victim, "rq-store"))
+    """The snapshot replaces the log in which the receiver would have found its write. The client is not told that it failed.
+    The receiver has a users file: without one, it would hold the write back until its store knows whether access control is on."""
+    with tempfile.NamedTemporaryFile("w", dir=c.args.dir, suffix=".json") as users:
+        users.write('[{"username": "*", "perms": ["all"]}]')
+        users.flush()
+        write_while_the_log_is_reset(c, ("-auth", users.name))
+
+
+def write_while_the_log_is_reset(c, flags):
+    cluster, victim, stopped = amid_a_snapshot(c, lambda *nodes: fall_behind(c, *nodes), lambda victim, _: processes(victim, "rq-store"), flags)
     count = "SELECT count(*) FROM t WHERE v = 'waits'"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(ask, victim, "POST", "/db/execute?timeout=120s", ["INSERT INTO t(v) VALUES('waits')"], timeout=3 * LONG)
@@ -453,6 +462,17 @@ def a_write_waits_while_the_log_is_reset(c):
     execute(victim, "INSERT INTO t(v) VALUES('later')")
     c.same_everywhere(cluster)
     c.check(query(victim, count) == [(1,)], "the write didn't happen exactly once")
+
+
+def a_write_at_a_restarted_node_waits_for_its_snapshot(c):
+    cluster, victim, stopped = amid_a_snapshot(c, lambda *nodes: fall_behind(c, *nodes), lambda victim, _: processes(victim, "rq-store"))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(ask, victim, "POST", "/db/execute?timeout=120s", ["INSERT INTO t(v) VALUES('waits')"], timeout=3 * LONG)
+        c.check(not concurrent.futures.wait([waiting], timeout=4.0).done, "the write was refused")    # longer than one read of the catalog
+        signal_all(stopped, signal.SIGCONT)
+        answer = waiting.result()
+    c.check(answer.status == 200 and b"error" not in answer.body, "%d %s" % (answer.status, answer.body))
+    c.check(query(cluster[0], "SELECT count(*) FROM t WHERE v = 'waits'") == [(1,)], "the write didn't happen exactly once")
 
 
 def joins_from_a_snapshot(c):
@@ -546,7 +566,8 @@ def a_rotten_log(c):
 TESTS = [away_while_the_log_is_dropped, needed_for_the_majority, a_lost_database, killed_at_every_step, joins_from_a_snapshot,
          joins_while_the_log_is_dropped_at_once, all_drop_what_all_have,
          keeps_what_fits_the_limit, a_log_that_cant_be_read_for_a_member, a_log_that_cant_be_read_and_is_needed, a_wiped_disk,
-         a_rotten_log, another_clusters_database, a_silent_sender_is_replaced, a_silent_receiver_is_asked_again, a_write_waits_while_the_log_is_reset]
+         a_rotten_log, another_clusters_database, a_silent_sender_is_replaced, a_silent_receiver_is_asked_again, a_write_waits_while_the_log_is_reset,
+         a_write_at_a_restarted_node_waits_for_its_snapshot]
 
 
 def main():

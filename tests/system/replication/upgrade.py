@@ -19,6 +19,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from access import harness
 from replication import bad_writes
 from change_history import cdc
 from backup import moments
@@ -26,7 +27,7 @@ from http_api import statement_codes
 from cluster_nodes import Cluster, Refused, ask, document, execute, led, query, raft_state, state_of, wait_for, wait_links
 from replication.graceful import Client
 from session.hrana import Stream, execute as step
-from rqnode import Node, Tally, exit_on_sigterm, send_signal
+from rqnode import Client as Connection, Node, Tally, exit_on_sigterm, send_signal
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72"}
@@ -461,6 +462,68 @@ def from_0_3(old, args, tally):
         cluster.remove()
 
 
+class LoggedIn(Connection):
+    """A connection whose requests carry this Authorization header."""
+
+    def __init__(self, node, authorization, timeout):
+        super().__init__(node.http_port, timeout, node.host)
+        self.authorization = authorization
+
+    def request(self, method, target, body=None, headers=None, timeout=None):
+        return super().request(method, target, body, {**(headers or {}), "Authorization": self.authorization}, timeout)
+
+
+def users_of_0_3(old, args, tally):
+    """The users of an -auth file lose no request and gain no right, during the upgrade and when access control is enabled."""
+    hashed = subprocess.run(["openssl", "passwd", "-6", "-stdin"], input="app's", capture_output=True, text=True, check=True).stdout.strip()
+    users = [*harness.FILE_USERS, {"username": "app", "password": hashed, "perms": ["execute", "query"]},
+             {"username": "report", "password": "report's", "perms": ["query"]}]
+    app, report = harness.basic("app", "app's"), harness.basic("report", "report's").replace("Basic", "Bearer")
+    cluster = Cluster(os.path.join(old, "rqd"), 3, args.dir, ["-auth", "users.json"])
+    admin = harness.Caller(cluster[0], harness.basic(harness.ADMIN, harness.ADMIN_PASSWORD))
+    clients = []
+
+    def check_refusals(when):
+        found = [admin.on(node).using(who).request("POST", "/db/execute", ["DELETE FROM t"]).status
+                 for node in cluster for who in (report, None, harness.basic("app", "wrong"))]
+        tally.check(found == [401] * 9, "%s, writes without the permission: %s" % (when, found))
+
+    try:
+        for node in cluster:
+            harness.write_users(node, users)
+        cluster.start()
+        cluster.wait_ready()
+        admin.sql("CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "CREATE TABLE secret(x)")
+        clients = [Client(n, level, LoggedIn(n, who, 30.0)) for n in cluster for level, who in ((None, app), ("weak", report))]
+        order = sorted(cluster, key=lambda n: n is led(cluster.nodes))
+        for done, node in enumerate(order, 1):
+            tally.check(upgrade(node, args.rqd, clients) == 0, "%s doesn't stop" % node.node_id)
+            check_refusals("after %s is new" % node.node_id)
+            for path in ("/access", "/access/roles/early") if order[done:] else ():
+                said = admin.on(node).request("PUT", path)
+                tally.check(said.get("X-Rq-Error") == "UPGRADE_PENDING" and any(b'node "%s"' % n.node_id.encode() in said.body for n in order[done:]),
+                            "PUT %s names a member of version 0.3: %d %r" % (path, said.status, said.body))
+        wait_for("feature level 5", 30.0, lambda: all(state_of(n)["feature_level"] >= 5 for n in cluster))
+        tally.check(admin.json("PUT", "/access")["unconfirmed"] == [], "a node has not confirmed that access control is enabled")
+        alice = admin.member("alice", harness.grant("select", table="t"))
+        for node in cluster:
+            tally.check(alice.on(node).rows("SELECT count(*) > 0 FROM t") == [(1,)] and alice.on(node).denied("SELECT * FROM secret"),
+                        "%s doesn't enforce a grant" % node.node_id)
+        check_refusals("with access control")
+        counts = [len(client.done) for client in clients]
+        wait_for("each client continues", 30.0, lambda: all(len(c.done) > count for c, count in zip(clients, counts, strict=True)))
+        check_clients(clients, tally)
+        written = sum(len(c.done) for c in clients if c.level is None)
+        tally.check(admin.rows("SELECT count(*) FROM t")[0][0] >= written, "acknowledged writes are missing")
+    except BaseException:
+        cluster.dump_logs()
+        raise
+    finally:
+        for client in clients:
+            client.quit.set()
+        cluster.remove()
+
+
 def without_codes(value):
     """A response without what version 0.4 adds to errors, and without session state."""
     if isinstance(value, dict):
@@ -600,7 +663,7 @@ def stopped_0_1(old, args, tally):
         shutil.rmtree(os.path.dirname(flags[1]), ignore_errors=True)
 
 
-TESTS = ((from_0_3, "0.3"), (services_of_0_3, "0.3"), (side_services_of_0_3, "0.3"), (from_0_2, "0.2"), (from_0_1, "0.1"), (stopped_0_1, "0.1"))
+TESTS = ((from_0_3, "0.3"), (users_of_0_3, "0.3"), (services_of_0_3, "0.3"), (side_services_of_0_3, "0.3"), (from_0_2, "0.2"), (from_0_1, "0.1"), (stopped_0_1, "0.1"))
 
 
 def main():

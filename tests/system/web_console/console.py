@@ -16,6 +16,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from cases import HERE, arguments, main
+from web_console.console_access import access_management, restricted_users
 from web_console.console_databases import named_databases
 from web_console.console_edits import exact_values, failed_commits, lost_answers, tables_made_for_a_load, the_right_cell
 from web_console.console_origins import origins_over_plain_http
@@ -358,8 +359,10 @@ def who_may_only_read(c):
     c.check("error" in browser.nth(".result .message").get_attribute("class"), "a write is refused")
     status = browser.driver.execute_async_script("fetch(location.origin + '/console/figures/0').then(r => arguments[0](r.status), arguments[0])")
     c.check(status == 403, "what the node did takes the permission status: %s" % status)
-    for page, permission in (("Cluster", "status"), ("Activity", "status"), ("Load & backup", "load")):
-        console.page(page)
+    c.check(browser.text("nav a") == "Data SQL Schema", "only pages that work are offered: %s" % browser.text("nav a"))
+    for page, permission in (("cluster", "status"), ("activity", "status"), ("transfer", "load"), ("access", "access")):
+        title = browser.js("[document.title, location.hash = arguments[0]][0]", page)
+        browser.wait(page, lambda title=title: browser.js("document.title") != title)
         c.check(permission in browser.one(".empty", "Permission denied").text, "%s: %s" % (page, browser.text("main")))
 
 
@@ -376,8 +379,9 @@ def ready(node, ca):
 def turned_off(c):
     node = c.node("n1", "-http-console=false")
     node.wait_ready()
-    answer = ask(node, "GET", "/console/")
-    c.check(answer.status == 404 and b"turned off" in answer.body, "%d %r" % (answer.status, answer.body))
+    for path in ("/console/", "/console/rights"):
+        answer = ask(node, "GET", path)
+        c.check(answer.status == 404 and b"turned off" in answer.body, "%s: %d %r" % (path, answer.status, answer.body))
 
 
 def pages_of_other_sites(c):
@@ -426,4 +430,5 @@ def lacks(test):
 if __name__ == "__main__":
     sys.exit(main([sql, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
-                   named_databases, unenforced_foreign_keys, data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
+                   named_databases, unenforced_foreign_keys, data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read,
+                   access_management, restricted_users, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))

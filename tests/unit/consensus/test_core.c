@@ -641,8 +641,29 @@ static void test_proposals_end_by_database(void **state) {
         assert_null(proposals_free(p));
 }
 
+static void test_small_proposals_do_not_starve_a_large_one(void **state) {
+        static const struct { uint32_t bytes; rq_err expected; } steps[] = {
+                { 10, RQ_OK }, { 239, RQ_OK }, { 5000, RQ_OK }, { 10, RQ_EFULL }, { 5000, RQ_EFULL },
+        };
+        proposals *p = proposals_new();
+        (void) state;
+        for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+                proposal *which;
+                const proposal what = { .from = { 1, i + 1 }, .deadline_us = UINT64_MAX };
+                assert_int_equal(proposals_add(p, &what, i + 1, &which), RQ_OK);
+                which->database = 7;
+                assert_int_equal(proposals_take_share(p, which, steps[i].bytes, 100, 1000), steps[i].expected);
+                if (steps[i].expected == RQ_OK)
+                        proposals_append(p, which, i + 1, 1);
+                else
+                        proposals_cancel(p, which);
+        }
+        assert_null(proposals_free(p));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_small_proposals_do_not_starve_a_large_one),
                 cmocka_unit_test(test_proposals_end_by_database),
                 cmocka_unit_test(test_entries_lie_behind_each_other),
                 cmocka_unit_test(test_entries_are_bounded_but_keep_what_is_not_durable),

@@ -441,14 +441,14 @@ static void test_headers(void **state) {
 
 static void test_horizon(void **state) {
         const peer_horizon sent = { .from = 1, .to = 2, .term = 3, .step = HORIZON_REPORT, .token = 5,
-                                    .bound = UINT64_MAX, .reached = 7 };
+                                    .bound = UINT64_MAX, .reached = 7, .database = 8 };
         uint8_t body[PEER_HORIZON_BYTES];
         peer_horizon got;
         (void) state;
         peer_horizon_encode(&sent, body);
         assert_int_equal(peer_horizon_decode(rq_bytes_of(body, sizeof body), &got), RQ_OK);
         assert_true(got.from == 1 && got.to == 2 && got.term == 3 && got.step == HORIZON_REPORT && got.token == 5 &&
-                    got.bound == UINT64_MAX && got.reached == 7);
+                    got.bound == UINT64_MAX && got.reached == 7 && got.database == 8);
         assert_int_equal(peer_horizon_decode(rq_bytes_of(body, sizeof body - 1), &got), RQ_EPROTO);
         rq_put_u64(body + 24, HORIZON_RESPONSE + 1);
         assert_int_equal(peer_horizon_decode(rq_bytes_of(body, sizeof body), &got), RQ_EPROTO);

@@ -45,8 +45,20 @@ static void texts_of_others_are_harmless(void **state) {
         assert_string_equal(f.list[FINDINGS_MAX - 1].text, "383");
 }
 
+static void advice_precedes_what_is_fine(void **state) {
+        (void) state;
+        f = (findings) {0};
+        (void) findings_add(&f, "fine", FINDING_OK, "x");
+        finding_remedy(findings_add(&f, "advice", FINDING_OK, "x"), "y");
+        (void) findings_add(&f, "warning", FINDING_WARNING, "x");
+        findings_sort(&f);
+        assert_string_equal(f.list[0].name, "warning");
+        assert_string_equal(f.list[1].name, "advice");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = { cmocka_unit_test(the_worst_counts),
+                                            cmocka_unit_test(advice_precedes_what_is_fine),
                                             cmocka_unit_test(texts_of_others_are_harmless) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

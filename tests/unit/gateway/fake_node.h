@@ -237,6 +237,14 @@ static inline rq_err fake_on_query(void *arg, ipc_link *link, const ipc_frame *f
         Rq__Request *query = rq__request__unpack(NULL, frame->payload.size, frame->payload.data);
         if (query == NULL)
                 abort();
+        if (query->catalog != NULL && query->catalog->access) { /* there is no access catalog; it isn't counted */
+                rq__request__free_unpacked(query, NULL);
+                if (f->no_leader && frame->type == IPC_READ)
+                        fake_failed(link, frame->request_id, 0, 1, "");
+                else
+                        fake_result(f, frame->request_id, true, false, "", 0);
+                return RQ_OK;
+        }
         if (frame->type == IPC_READ) {
                 Rq__Read *read = rq__read__unpack(NULL, frame->body.size, frame->body.data);
                 f->reads++;
@@ -422,7 +430,10 @@ static inline void fake_consensus_down(void *arg, ipc_link *link) {
                 f->consensus_link = NULL;
 }
 
-static inline void fake_store_up(void *arg, ipc_link *link) { ((fake_node *) arg)->store_link = link; }
+static inline void fake_store_up(void *arg, ipc_link *link) {
+        ((fake_node *) arg)->store_link = link;
+        (void) ipc_link_send(link, IPC_ACCESS_STATE, 0, (rq_bytes) {0}, (rq_bytes) {0});
+}
 
 static inline void fake_store_down(void *arg, ipc_link *link) {
         fake_node *f = arg;

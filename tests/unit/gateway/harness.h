@@ -23,6 +23,7 @@
 
 #include "base/clock.h"
 #include "base/rng.h"
+#include "cluster/access_refresh.h"
 #include "fake_node.h"
 #include "request/exchange.h"
 #include "service.h"
@@ -78,7 +79,9 @@ static inline void job_state_is_here(harness *h, const void *ret_there) {
 }
 
 static inline void job_is_linked(harness *h, const void *arg) {
-        *(bool *) (uintptr_t) arg = h->gw->node.known && ipc_connector_link(h->gw->store) != NULL;
+        *(bool *) (uintptr_t) arg = h->gw->node.known && ipc_connector_link(h->gw->store) != NULL &&
+                                    h->gw->access_copy.is_known &&
+                                    (h->fake.no_leader || !access_refresh_doubts_off(h->gw));
 }
 
 static inline void harness_wait_linked(harness *h) { harness_wait(h, job_is_linked); }
@@ -99,6 +102,7 @@ static inline harness *harness_new(void (*tune)(harness *h)) {
                 .http_adv_addr = "127.0.0.1:4001",
                 .http_allow_origin = "",
                 .auth_file = "",
+                .access_staleness_us = 10000000,
                 .join_as = "",
                 .api_addr = "127.0.0.1:4001",
                 .tls = { .flags = "http", .cert_file = "", .key_file = "" },

@@ -220,6 +220,9 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/", ROUTE_OPEN }, { "", ROUTE_OPEN }, { "/version", ROUTE_OPEN },
                 { "/info", RQ_MAY_QUERY }, { "/export/1", RQ_MAY_QUERY },
                 { "/databases", RQ_MAY_QUERY }, { "/databases/x", RQ_MAY_QUERY }, { "/v1/namespaces/x", RQ_MAY_ALL },
+                { "/access", RQ_MAY_ACCESS }, { "/access/check", RQ_MAY_ACCESS }, { "/access/import", RQ_MAY_ACCESS },
+                { "/access/users", RQ_MAY_ACCESS }, { "/access/me", ROUTE_ANY_USER },
+                { "/console/rights", RQ_MAY_UI },
         };
         const endpoint *e;
         (void) state;

@@ -244,8 +244,8 @@ static void steps_and_keys(void **state) {
         char long_key[201] = {0};
         memset(long_key, 'k', sizeof long_key - 1);
         const message_key of_group = { .key = rq_bytes_text(long_key), .keep_s = 61, .use = use };
-        assert_int_equal(message_put_group(&key, 0, true, &of_group), RQ_OK);
-        assert_int_equal(message_put_group(&key, 0, false, &(message_key) {0}), RQ_OK);
+        assert_int_equal(message_put_group(&key, 0, true, &of_group, (rq_bytes) {0}), RQ_OK);
+        assert_int_equal(message_put_group(&key, 0, false, &(message_key) {0}, (rq_bytes) {0}), RQ_OK);
         assert_int_equal(
                 message_send_propose(near_side.link, &(message_entry) { .request_id = 1, .more = rq_buf_bytes(&key) }),
                 RQ_OK);

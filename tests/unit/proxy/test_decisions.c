@@ -8,6 +8,7 @@
 
 #include "core/affinity.h"
 #include "core/lineage.h"
+#include "core/positions.h"
 #include "core/retry.h"
 #include "core/roster.h"
 #include "seed.h"
@@ -179,18 +180,39 @@ static void test_lineage(void **state) {
         assert_true(lineage_elect(&l, (const lineage_vote[]) { unready, unready, own }, 3));
         assert_int_equal(lineage_judge(&l, &foreign, false), LINEAGE_OTHER_CLUSTER);
 
-        lineage_note_token(&l, rq_bytes_text("000000000000000a.9"));
-        lineage_note_token(&l, rq_bytes_text("000000000000000a.8"));
-        lineage_note_token(&l, rq_bytes_text("000000000000000b.99"));
-        assert_true(lineage_min_index(&l, (rq_bytes) {0}, token) > 0);
+        lineage_note_token(&l, 1, rq_bytes_text("000000000000000a.9"));
+        lineage_note_token(&l, 1, rq_bytes_text("000000000000000a.8"));
+        lineage_note_token(&l, 1, rq_bytes_text("000000000000000b.99"));
+        assert_true(lineage_min_index(&l, 1, (rq_bytes) {0}, token) > 0);
         assert_string_equal(token, "000000000000000a.9");
+        lineage_note_token(&l, 0, rq_bytes_text("000000000000000a.20"));
+        assert_true(lineage_min_index(&l, 2, (rq_bytes) {0}, token) > 0);
+        assert_string_equal(token, "000000000000000a.0");
 
         assert_int_equal(lineage_judge(&l, &copy, true), LINEAGE_OTHER_EPOCH);
         assert_int_equal(lineage_judge(&l, &copy, false), LINEAGE_OTHER_EPOCH);
         assert_int_equal(lineage_judge(&l, &(lineage_vote) { recovered.identity, false }, false), LINEAGE_OTHER_EPOCH);
         assert_int_equal(lineage_judge(&l, &recovered, false), LINEAGE_NEW_EPOCH);
-        assert_int_equal(l.index, 0);
+        assert_int_equal(positions_get(&l.positions, 1), 0);
         assert_int_equal(lineage_judge(&l, &own, false), LINEAGE_OTHER_EPOCH);
+}
+
+static void test_positions_never_fall(void **state) {
+        enum { COUNT = 2 * POSITIONS_MAX };
+        const uint64_t scatter = UINT64_C(0x9e3779b97f4a7c15);
+        static positions p;
+        (void) state;
+        for (uint64_t i = 1; i <= COUNT; i++) {
+                positions_raise(&p, i * scatter, i);
+                assert_int_equal(positions_get(&p, 0), i > POSITIONS_MAX ? i - POSITIONS_MAX : 0);
+        }
+        for (uint64_t i = 1; i <= COUNT; i++) {
+                positions_raise(&p, i * scatter, 1);
+                assert_int_equal(positions_get(&p, i * scatter), i > POSITIONS_MAX ? i : POSITIONS_MAX);
+        }
+        assert_int_equal(p.highest, COUNT);
+        positions_clear(&p);
+        assert_int_equal(positions_get(&p, COUNT * scatter), 0);
 }
 
 static void test_a_lost_transaction_outlasts_other_entries(void **state) {
@@ -215,6 +237,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
                 cmocka_unit_test(test_verdicts), cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
+                cmocka_unit_test(test_positions_never_fall),
                 cmocka_unit_test(test_a_lost_transaction_outlasts_other_entries),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -79,6 +79,33 @@ static void test_paths_are_classified(void **state) {
                          traffic_state_key(STATE_TRANSACTION, T("aB")));
 }
 
+static uint64_t database_of(const char *method, const char *target, const char *namespace) {
+        return traffic_database_key(method, T(target), T(namespace));
+}
+
+static void test_whose_position(void **state) {
+        static const char *const of_a[] = {
+                "/databases/a/db/query?q=/fork/b", "/d%61tabases/%61%2fdb/execute", "/databases/a//v3/pipeline",
+                "/databases/a/session/1/db/query", "/databases/a/db/tx/1/commit", "/databases/a", "/databases/a/undrop",
+                "/databases/b/fork/a?as_of=1", "/v1/namespaces/a/create", "/v1/namespaces/a", "/v1/namespaces/b/fork/a",
+        };
+        static const char *const of_none[] = {
+                "/databases", "/access/users/u", "/databases/a/access/me", "/databases/a/purge",
+                "/databases/a/size-limit",
+        };
+        const uint64_t a = database_of("POST", "/db/execute", "a"), unnamed = database_of("POST", "/", "");
+        (void) state;
+        assert_true(a != 0 && unnamed != 0 && a != unnamed && a != database_of("POST", "/db/execute", "b"));
+        assert_int_equal(database_of("POST", "/db/query", "default"), unnamed);
+        assert_int_equal(database_of("GET", "/databases/default/db/query", ""), unnamed);
+        assert_int_equal(database_of("GET", "/databases/a?pretty", ""), 0);
+        assert_int_equal(database_of("POST", "/v1/namespaces/a/create", "b"), a);
+        for (size_t i = 0; i < sizeof of_a / sizeof of_a[0]; i++)
+                assert_int_equal(database_of("POST", of_a[i], ""), a);
+        for (size_t i = 0; i < sizeof of_none / sizeof of_none[0]; i++)
+                assert_int_equal(database_of("POST", of_none[i], "a"), 0);
+}
+
 static void assert_head(request_head head, const char *target, const char *expected) {
         RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
         bool has_own_epoch;
@@ -89,7 +116,7 @@ static void assert_head(request_head head, const char *target, const char *expec
 }
 
 static void test_heads(void **state) {
-        const lineage position = { .is_known = true, .own.epoch = 0xab, .index = 7 };
+        const lineage position = { .is_known = true, .own.epoch = 0xab, .positions.evicted = 7 };
         request_head head = { .method = "POST", .fields = T("A: b\r\n"), .host = "n:1", .position = &position,
                               .key = "k", .deadline_us = 5, .attempt = 2, .body_bytes = 3 };
         char key[REQUEST_KEY_BYTES];
@@ -188,7 +215,8 @@ static void test_change_events(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_paths_are_classified), cmocka_unit_test(test_heads),
+                cmocka_unit_test(test_paths_are_classified), cmocka_unit_test(test_whose_position),
+                cmocka_unit_test(test_heads),
                 cmocka_unit_test(test_header_lines_and_numbers), cmocka_unit_test(test_urls),
                 cmocka_unit_test(test_json), cmocka_unit_test(test_change_events),
         };

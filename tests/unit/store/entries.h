@@ -102,6 +102,8 @@ typedef struct request {
         struct { uint32_t statements; bool transaction; } groups[4]; /* up to the first of 0 */
         const char *key;  /* Idempotency-Key; NULL: none */
         const char *session; /* notes; NULL: it has none */
+        rq_bytes principal;  /* its rights; empty: no restrictions */
+        rq_bytes group_principals[4];
 } request;
 
 static inline void queue_kind(bench *b, uint8_t kind, uint8_t flags, rq_bytes body) {
@@ -143,6 +145,7 @@ static inline void entry_of(bench *b, const request *q) {
         e.render = q->qualify ? &render : NULL;
         e.statements = pointers;
         e.transaction = q->transaction;
+        e.principal = (ProtobufCBinaryData) { q->principal.size, (uint8_t *) (uintptr_t) q->principal.data };
         e.mode = q->request_mode ? RQ__SQL_MODE__SQL_REQUEST : RQ__SQL_MODE__SQL_EXECUTE;
         for (; q->sql[e.n_statements] != NULL; e.n_statements++) {
                 Rq__Statement *s = &statements[e.n_statements];
@@ -160,6 +163,9 @@ static inline void entry_of(bench *b, const request *q) {
                 rq__sql_group__init(&groups[e.n_groups]);
                 groups[e.n_groups].statements = q->groups[e.n_groups].statements;
                 groups[e.n_groups].transaction = q->groups[e.n_groups].transaction;
+                const rq_bytes principal = q->group_principals[e.n_groups];
+                groups[e.n_groups].principal =
+                        (ProtobufCBinaryData) { principal.size, (uint8_t *) (uintptr_t) principal.data };
                 group_pointers[e.n_groups] = &groups[e.n_groups];
         }
         e.groups = group_pointers;

@@ -75,6 +75,8 @@ typedef struct node {
         uint64_t next_id;
         uint64_t auto_credit;   /* given back as pieces come */
         rq_buf status;
+        Rq__AccessState access; /* as told last */
+        uint32_t access_count;
         uint32_t frames;
 } node;
 
@@ -317,6 +319,17 @@ static inline rq_err node_on_status(void *arg, ipc_link *link, const ipc_frame *
         return RQ_OK;
 }
 
+static inline rq_err node_on_access(void *arg, ipc_link *link, const ipc_frame *frame) {
+        node *n = arg;
+        (void) link;
+        Rq__AccessState *m = rq__access_state__unpack(NULL, frame->body.size, frame->body.data);
+        assert_non_null(m);
+        n->access = *m;
+        n->access_count++;
+        rq__access_state__free_unpacked(m, NULL);
+        return RQ_OK;
+}
+
 typedef struct node_read {
         const char *sql;
         uint64_t min_index, credit, timeout_us, db_timeout_us;
@@ -440,9 +453,10 @@ static inline void node_connect_gateway(node *n) {
                 { IPC_RESULT, IPC_STORE, 256, 1024 * 1024, node_on_result },
                 { IPC_REQUEST_FAILED, IPC_STORE, 1024, 0, node_on_failed },
                 { IPC_STATUS, IPC_STORE, 256, 1024 * 1024, node_on_status },
+                { IPC_ACCESS_STATE, IPC_STORE, 256, 0, node_on_access },
         };
         const ipc_handlers handlers = {
-                .rules = rules, .rule_count = 3, .on_up = node_nothing, .on_down = node_nothing, .arg = n
+                .rules = rules, .rule_count = 4, .on_up = node_nothing, .on_down = node_nothing, .arg = n
         };
         assert_int_equal(
                 ipc_connect(n->loop, n->run_dir_fd, IPC_SOCKET_STORE, &n->gateway_self, &handlers, &n->gateway), RQ_OK);

@@ -233,8 +233,6 @@ static void test_the_largest_rowid_needs_autoincrement_in_an_old_cluster(void **
 /* That they are the same whenever the log is applied is seen in test_batch_borders.c. */
 static void test_ids_behind_the_largest_rowid(void **state) {
         bench *b = *state;
-        if (!writer_functions_draw_rowids())
-                skip();
         entry(b, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t(id) VALUES(9223372036854775807)");
         assert_answers(b, "{\"results\":[{},{\"last_insert_id\":9223372036854775807,\"rows_affected\":1}]\n");
         entry(b, "INSERT INTO t(v) VALUES(1), (2)");
@@ -865,10 +863,7 @@ static void test_instr_and_replace_are_sqlites(void **state) {
         bench *b = *state;
         sqlite3 *db, *own;
         sqlite3_stmt *theirs, *ours;
-        /* What replace() makes of a number without a change is a text since some version: ours, always. */
-        const char *sql = sqlite3_libversion_number() < 3053000
-                                  ? "SELECT instr(?1, ?2), replace(?1, ?2, ?3) || '', 0"
-                                  : "SELECT instr(?1, ?2), replace(?1, ?2, ?3), typeof(replace(?1, ?2, ?3))";
+        const char *sql = "SELECT instr(?1, ?2), replace(?1, ?2, ?3), typeof(replace(?1, ?2, ?3))";
         static writer_functions functions;
         rq_rng rng = rq_rng_seeded(test_seed());
         (void) b;

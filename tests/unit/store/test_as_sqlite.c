@@ -84,8 +84,6 @@ static int take_value(void *arg, int count, char **values, char **names) {
 
 static void test_statements_end_as_in_sqlite(void **state) {
         (void) state;
-        if (sqlite3_libversion_number() < 3053000)
-                skip(); /* a build with the system's library */
         static const char *const ends[] = { schema, "SELECT group_concat(id) FROM p", "SELECT count(*) FROM uu" };
         char got[4096], wanted[4096];
         bench *b = bench_new();

@@ -42,8 +42,6 @@ static void test_sums(void **state) {
 }
 
 int main(void) {
-        if (!capture_is_possible())
-                return 0;
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_sums) };
         return cmocka_run_group_tests_name("change sums", tests, NULL, NULL);
 }

@@ -513,15 +513,16 @@ static ssize_t watched_pread(void *context, int fd, void *data, size_t size, off
         return files_io_kernel.pread(NULL, fd, data, size, offset);
 }
 
-/* The header of a frame that is a commit (https://sqlite.org/fileformat2.html, 4.1). */
+/* A frame that is a commit (https://sqlite.org/fileformat2.html, 4.1). Its header comes alone or with its page. */
 static ssize_t watched_pwrite(void *context, int fd, const void *data, size_t size, off_t offset) {
         static const uint8_t none[4];
         watch *w = context;
-        if (fd == w->wal_fd && size == 24 && memcmp((const uint8_t *) data + 4, none, sizeof none) != 0) {
+        const bool has_header = fd == w->wal_fd && size % 512 == 24;
+        if (has_header && memcmp((const uint8_t *) data + 4, none, sizeof none) != 0) {
                 assert_true(applier_hi(w->b->applier) == applier_lo(w->b->applier) + 1);
                 w->commits++;
         }
-        if (fd == w->wal_fd && size == 24 && applier_hi(w->b->applier) == applier_lo(w->b->applier))
+        if (has_header && applier_hi(w->b->applier) == applier_lo(w->b->applier))
                 w->unannounced++;
         return files_io_kernel.pwrite(NULL, fd, data, size, offset);
 }

@@ -689,6 +689,26 @@ static void test_an_idle_connection_keeps_little(void **state) {
         all = transactions_free(all);
 }
 
+static void test_ended_transactions_leave_their_connections(void **state) {
+        enum { OPEN = 16 };
+        transactions *all = transactions_of(*state);
+        transactions_stats stats;
+        client clients[OPEN];
+        for (int round = 0; round < 2; round++) {
+                for (int i = 0; i < OPEN; i++)
+                        clients[i] = begin(*state, all);
+                transactions_stats_get(all, &stats);
+                assert_int_equal(stats.spares, 0);
+                for (int i = 0; i < OPEN; i++) {
+                        run(&clients[i], "CREATE TABLE t(v)", "{\"results\":[{}]"); /* each was rolled back */
+                        assert_int_equal(step(&clients[i], RQ__INTERACTIVE__STEP__ROLLBACK, NULL), STEP_ENDED);
+                }
+                transactions_stats_get(all, &stats);
+                assert_int_equal(stats.spares, OPEN);
+        }
+        all = transactions_free(all);
+}
+
 /* Also when what it reads is in the WAL of others. A machine may be too slow for it once, but not always. */
 static void test_a_quick_one_begins_at_once(void **state) {
         enum { TRIES = 200 };
@@ -726,6 +746,7 @@ int main(void) {
                 APPLIED(test_what_is_rolled_back_does_not_begin),
                 APPLIED(test_no_step_overtakes_a_rollback),
                 APPLIED(test_a_quick_one_begins_at_once),
+                APPLIED(test_ended_transactions_leave_their_connections),
                 cmocka_unit_test(test_a_failure_ends_the_connection),
                 cmocka_unit_test(test_haste_may_end_the_connection),
                 cmocka_unit_test(test_a_large_one_that_is_overdue_ends_beside),

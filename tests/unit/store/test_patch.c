@@ -360,8 +360,6 @@ int main(void) {
                 cmocka_unit_test(test_damage),
                 cmocka_unit_test(test_golden_plan),
         };
-        if (!capture_is_possible())
-                return 0;
         for (size_t i = 0; i < COUNT; i++)
                 tests[i] = (struct CMUnitTest) { .name = scenarios[i].name, .test_func = test_scenario,
                                                  .initial_state = (void *) &scenarios[i] };

@@ -12,11 +12,14 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
+#include "access_changes.h"
 #include "base/checksum.h"
 #include "base/clock.h"
 #include "crash_tree.h"
 #include "disk/catalog_file.h"
 #include "disk/swap.h"
+#include "load/load_staging.h"
+#include "load_chunk.h"
 #include "log/log.h"
 #include "log_entry.pb-c.h"
 #include "registry/router.h"
@@ -27,7 +30,7 @@
 #define CHECK(condition) \
         ((condition) ? (void) 0 : ((void) fprintf(stderr, "line %d: %s\n", __LINE__, #condition), abort()))
 
-enum { ENTRIES_MAX = 4096, MODULUS = 1000003, GIVE_UP_S = 600 };
+enum { ENTRIES_MAX = 4096, MODULUS = 1000003, GIVE_UP_S = 600, LARGE_BYTES = 1024 * 1024 };
 
 /* --- the log, and what it should come to ------------------------------------------------------ */
 
@@ -42,8 +45,11 @@ static struct {
         rq_buf records;
         size_t ends[ENTRIES_MAX];
         error_code errors[ENTRIES_MAX];
-        uint64_t last;
+        uint64_t last, idle_us;
         expected databases[ENTRIES_MAX]; /* by number */
+        database_catalog access;  /* only gives the user's id */
+        uint64_t access_index, revoked_index;
+        uint64_t writer_index;    /* of the rights of the next write; 0: it has none */
 } model;
 
 static Rq__Origin origin_of_next(void) {
@@ -61,7 +67,8 @@ static void append(uint8_t kind, rq_bytes body, error_code error) {
         const uint64_t index = ++model.last;
         record_header header = {
                 .kind = kind, .flags = RECORD_CRITICAL, .feature_level = RECORD_FEATURE_LEVEL, .index = index,
-                .term = term_of(index), .clock_us = UINT64_C(1767225600000000) + index, .database_id = { { 1 } },
+                .term = term_of(index), .clock_us = UINT64_C(1767225600000000) + index + model.idle_us,
+                .database_id = { { 1 } },
         };
         CHECK(index < ENTRIES_MAX);
         record_header_encode(bytes, &header, body);
@@ -71,8 +78,25 @@ static void append(uint8_t kind, rq_bytes body, error_code error) {
         model.errors[index] = error;
 }
 
+static bool writer_is_stale(void) { return model.writer_index != 0 && model.writer_index < model.revoked_index; }
+
+static rq_buf writer_rights(void) {
+        char subject[ACCESS_SUBJECT_BYTES];
+        rq_buf encoded = {0};
+        if (model.writer_index == 0)
+                return encoded;
+        const rights_source source = {
+                .user = access_user_subject(access_catalog_content(model.access.access)->users[0], subject),
+                .catalog_index = model.writer_index, .database = PRIVILEGE_SCHEMA,
+        };
+        CHECK(rights_encode(&source, &encoded) == RQ_OK);
+        return encoded;
+}
+
 static void append_sql(uint64_t number, const char *sql) {
-        uint8_t packed[512];
+        static uint8_t packed[LARGE_BYTES + 512];
+        rq_buf principal = writer_rights();
+        const error_code error = writer_is_stale() ? ERROR_STALE_RIGHTS : ERROR_NONE;
         rq_buf wrapped = {0};
         Rq__Origin origin = origin_of_next();
         Rq__Statement statement = RQ__STATEMENT__INIT, *statements[] = { &statement };
@@ -81,14 +105,16 @@ static void append_sql(uint64_t number, const char *sql) {
         e.origin = &origin;
         e.statements = statements;
         e.n_statements = 1;
+        e.principal = (ProtobufCBinaryData) { principal.size, principal.data };
         const rq_bytes body = rq_bytes_of(packed, rq__sql_entry__pack(&e, packed));
+        rq_buf_done(&principal);
         if (number == DEFAULT_DATABASE) {
-                append(RECORD_SQL, body, ERROR_NONE);
+                append(RECORD_SQL, body, error);
                 return;
         }
         CHECK(database_record_encode(&(database_record) { number, RECORD_SQL, body }, &wrapped) == RQ_OK);
         append(RECORD_DATABASE, rq_buf_bytes(&wrapped),
-               model.databases[number].state == LIVE ? ERROR_NONE : ERROR_NO_DATABASE);
+               model.databases[number].state == LIVE ? error : ERROR_NO_DATABASE);
         rq_buf_done(&wrapped);
 }
 
@@ -119,8 +145,36 @@ static void write_to(uint64_t number) {
         const int step = (int) model.last;
         (void) snprintf(sql, sizeof sql, "UPDATE t SET v = (v * 31 + %d) %% %d", step, MODULUS);
         append_sql(number, sql);
-        if (e->state == LIVE)
+        if (e->state == LIVE && !writer_is_stale())
                 e->value = (e->value * 31 + step) % MODULUS;
+        model.writer_index = 0;
+}
+
+static void write_as_of(uint64_t number, uint64_t access_index) {
+        model.writer_index = access_index;
+        write_to(number);
+}
+
+/* The first one creates the user "u". Later ones change its password, or something that is nothing to it. */
+static uint64_t change_access(bool revokes) {
+        char text[32];
+        catalog_outcome outcome;
+        Rq__Origin origin = origin_of_next();
+        Rq__CatalogChange m = RQ__CATALOG_CHANGE__INIT;
+        m.origin = &origin;
+        (void) snprintf(text, sizeof text, "r%" PRIu64, model.last);
+        rq_buf body = model.access_index == 0 ? access_body(&m, NULL, STEPS(STEP(ENABLE, NULL), STEP(CREATE_USER, "u")))
+                      : revokes ? access_body(&m, NULL, STEPS(STEP(SET_PASSWORD, "u", .password = text)))
+                                : access_body(&m, NULL, STEPS(STEP(CREATE_ROLE, text)));
+        append(RECORD_CATALOG, rq_buf_bytes(&body), ERROR_NONE);
+        const record_header header = {
+                .index = model.last, .clock_us = record_peek_clock_us(model.records.data + model.ends[model.last - 1]),
+        };
+        CHECK(catalog_apply(&model.access, &header, rq_buf_bytes(&body), &outcome) == RQ_OK);
+        rq_buf_done(&body);
+        if (revokes || model.access_index == 0)
+                model.revoked_index = model.last;
+        return model.access_index = model.last;
 }
 
 /* source NULL: an empty one. Returns its number. */
@@ -165,6 +219,7 @@ static void purge(const char *name) {
 
 static void begin_log(void) {
         rq_buf_done(&model.records);
+        catalog_done(&model.access);
         memset(&model, 0, sizeof model);
         model.databases[DEFAULT_DATABASE] = (expected) { .name = DEFAULT_DATABASE_NAME, .state = LIVE };
         append_sql(DEFAULT_DATABASE, "CREATE TABLE t AS SELECT 0 AS v");
@@ -172,6 +227,7 @@ static void begin_log(void) {
 
 static void random_log(rq_rng *rng, uint64_t count) {
         static const char *const names[] = { "a", "b", "c", "d", "e", "f", "g", "h", DEFAULT_DATABASE_NAME };
+        uint64_t known_index = 0; /* to a gateway */
         begin_log();
         while (model.last < count) {
                 const char *name = names[rq_rng_below(rng, 8)], *other = names[rq_rng_below(rng, 9)];
@@ -183,7 +239,12 @@ static void random_log(rq_rng *rng, uint64_t count) {
                 case 6: undrop(name); break;
                 case 7: purge(name); break;
                 case 8: write_to(dropped != NULL ? (uint64_t) (dropped - model.databases) : model.last); break;
-                default: write_to(live != NULL ? (uint64_t) (live - model.databases) : DEFAULT_DATABASE); break;
+                case 9: case 10: (void) change_access(rq_rng_below(rng, 2) == 0); break;
+                case 11: case 12: case 13: known_index = model.access_index; break;
+                default:
+                        write_as_of(live != NULL ? (uint64_t) (live - model.databases) : DEFAULT_DATABASE,
+                                    rq_rng_below(rng, 2) * known_index);
+                        break;
                 }
         }
 }
@@ -207,7 +268,7 @@ typedef struct world {
         database main;
         router *router;
         uint64_t results;
-        bool may_be_damaged;
+        bool may_be_damaged, may_restart, restarts;
 } world;
 
 static void on_output(void *arg, apply_output *out) {
@@ -234,7 +295,11 @@ static void on_damaged(void *arg, uint64_t number, const char *why) {
         abort();
 }
 
-static void on_broken(void *arg) { CHECK(arg == NULL); }
+static void on_broken(void *arg) {
+        world *w = arg;
+        CHECK(w->may_restart);
+        w->restarts = true;
+}
 
 static void on_main(void *arg) {
         world *w = arg;
@@ -335,7 +400,8 @@ static bool has_directory(const world *w, uint64_t number, const char *suffix) {
 }
 
 static void check_all(world *w) {
-        told->hash = 0;
+        told->hash = access_catalog_hash(router_catalog(w->router)->access);
+        CHECK(told->hash == access_catalog_hash(model.access.access));
         check_database(w, DEFAULT_DATABASE);
         for (uint64_t number = 1; number <= model.last; number++) {
                 const expected *e = &model.databases[number];
@@ -437,18 +503,23 @@ static void test_random_entries_come_to_the_same_with_any_threads(void **state) 
         }
 }
 
-/* Every operation, with sources that are written and checkpointed while their forks are copied. */
+/* Every operation, with sources that are written and checkpointed while their forks are copied, and with writes on
+ * both sides of a revocation. */
 static size_t crash_log(uint64_t ret_stops[static 4]) {
         size_t count = 0;
         begin_log();
         const uint64_t a = create("a", NULL);
-        write_to(a);
+        const uint64_t granted = change_access(false);
+        write_as_of(a, granted);
         ret_stops[count++] = model.last;
         write_to(a);
         const uint64_t b = create("b", "a");
-        write_to(a);
-        write_to(b);
-        write_to(DEFAULT_DATABASE);
+        write_as_of(a, granted);
+        write_as_of(DEFAULT_DATABASE, granted);
+        const uint64_t revoked = change_access(true);
+        write_as_of(b, granted);
+        write_as_of(DEFAULT_DATABASE, granted);
+        write_as_of(b, revoked);
         (void) create("c", DEFAULT_DATABASE_NAME);
         write_to(DEFAULT_DATABASE);
         drop("a");
@@ -456,6 +527,8 @@ static size_t crash_log(uint64_t ret_stops[static 4]) {
         ret_stops[count++] = model.last;
         undrop("a");
         write_to(a);
+        (void) change_access(true);
+        write_as_of(a, revoked);
         drop("b");
         purge("b");
         write_to(b);
@@ -522,7 +595,7 @@ static void run_for_a_while(world *w) {
 static void finish_and_restart(world *w, const setup *s) {
         feed(w, model.last);
         make_durable(w);
-        assert_true(summary_of(w).damaged_count == 0 && !summary_of(w).fork_lacks_space);
+        assert_true(summary_of(w).damaged_count == 0 && summary_of(w).blocked_count == 0);
         check_all(w);
         world_close(w);
         world_open(w, s);
@@ -556,7 +629,7 @@ static void test_purge_releases_a_fork_that_lacks_space(void **state) {
                 world_open(&w, &s);
                 w.may_be_damaged = !keeps_child;
                 feed(&w, model.last);
-                UNTIL(&w, summary_of(&w).fork_lacks_space);
+                UNTIL(&w, summary_of(&w).blocked_count == 2);
                 drop("b");
                 purge("b");
                 feed(&w, model.last);
@@ -567,6 +640,57 @@ static void test_purge_releases_a_fork_that_lacks_space(void **state) {
                 } else {
                         drop("c");
                         purge("c");
+                }
+                finish_and_restart(&w, &s);
+        }
+}
+
+static void write_more_than_blocked_queues_hold(uint64_t number) {
+        static char sql[LARGE_BYTES];
+        (void) snprintf(sql, sizeof sql, "UPDATE t SET v = v + 1 -- %*s", LARGE_BYTES - 64, "");
+        for (int i = 0; i <= REGISTRY_BLOCKED_BYTES_MAX / LARGE_BYTES; i++) {
+                append_sql(number, sql);
+                model.databases[number].value++;
+        }
+}
+
+static void test_a_blocked_fork_leaves_its_writes_in_the_log(void **state) {
+        files_io io = *quick_io();
+        const setup s = { path, &io, NULL, 0, 0 };
+        (void) state;
+        io.open = open_unless_full;
+        for (int is_purged = 0; is_purged <= 1; is_purged++) {
+                world w;
+                begin_world();
+                begin_log();
+                atomic_store(&copies_lack_space, true);
+                const uint64_t a = create("a", NULL), b = create("b", is_purged ? DEFAULT_DATABASE_NAME : "a");
+                write_more_than_blocked_queues_hold(b);
+                world_open(&w, &s);
+                feed(&w, model.last);
+                UNTIL(&w, summary_of(&w).blocked_count == 1);
+                assert_true(summary_of(&w).queued_bytes < LARGE_BYTES);
+                write_to(b);
+                write_to(create("c", "b"));
+                write_to(b);
+                write_to(a);
+                feed(&w, model.last);
+                UNTIL(&w, summary_of(&w).blocked_count == 2 &&
+                                  registry_reached_index(router_registry(w.router), a) == model.last);
+                check_database(&w, a);
+                if (is_purged) {
+                        w.may_be_damaged = true;
+                        drop("b");
+                        purge("b");
+                        drop("c");
+                        purge("c");
+                } else {
+                        w.may_restart = true;
+                        atomic_store(&copies_lack_space, false);
+                        UNTIL(&w, w.restarts);
+                        assert_true(router_floor_index(w.router) < b && router_applied_index(w.router) < b);
+                        world_close(&w);
+                        world_open(&w, &s);
                 }
                 finish_and_restart(&w, &s);
         }
@@ -605,18 +729,54 @@ static void test_purge_releases_a_damaged_database(void **state) {
         finish_and_restart(&w, &s);
 }
 
-static atomic_uint sync_count;
-static atomic_bool counts_files = true;
+static void begin_load(uint64_t number) {
+        const load_chunk chunk = { .group = 1, .text = true, .incarnation = { { 9 } }, .request_id = model.last + 1 };
+        uint8_t body[LOAD_CHUNK_HEADER_BYTES + 1] = { [LOAD_CHUNK_HEADER_BYTES] = ';' };
+        rq_buf wrapped = {0};
+        load_chunk_encode(body, &chunk);
+        const database_record record = { number, RECORD_LOAD_CHUNK, rq_bytes_of(body, sizeof body) };
+        CHECK(database_record_encode(&record, &wrapped) == RQ_OK);
+        append(RECORD_DATABASE, rq_buf_bytes(&wrapped), ERROR_NONE);
+        rq_buf_done(&wrapped);
+}
 
+static void test_the_end_of_an_abandoned_load_lowers_no_position(void **state) {
+        const setup s = { path, quick_io(), NULL, 0, 0 };
+        world w;
+        (void) state;
+        begin_world();
+        begin_log();
+        begin_load(create("a", NULL));
+        model.idle_us = 2 * LOAD_IDLE_US;
+        write_to(DEFAULT_DATABASE);
+        world_open(&w, &s);
+        rq_timer_cancel(&w.tick);
+        feed(&w, model.last);
+        UNTIL(&w, router_applied_index(w.router) == model.last);
+        on_tick(&w);
+        assert_int_equal(summary_of(&w).range_count, 1); /* the marker is pending */
+        assert_int_equal(router_applied_index(w.router), model.last);
+        UNTIL(&w, summary_of(&w).range_count == 0);
+        finish_and_restart(&w, &s);
+}
+
+static atomic_uint sync_count;
+static _Atomic uint64_t counted_database;
+
+/* Leaves out the other named databases, which are closed or compressed at the same time. */
 static int count_sync(void *context, int fd) {
-        (void) context, (void) fd;
-        (void) atomic_fetch_add(&sync_count, 1);
+        static const char parent[] = "/databases/";
+        char link[32], target[256] = {0};
+        (void) context;
+        (void) snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+        const char *below = readlink(link, target, sizeof target - 1) > 0 ? strstr(target, parent) : NULL;
+        if (below == NULL || strtoull(below + strlen(parent), NULL, 10) == atomic_load(&counted_database))
+                (void) atomic_fetch_add(&sync_count, 1);
         return 0;
 }
 
-static int count_file_sync(void *context, int fd) { return atomic_load(&counts_files) ? count_sync(context, fd) : 0; }
-
 static unsigned syncs_to_read(world *w, uint64_t number) {
+        atomic_store(&counted_database, number);
         atomic_store(&sync_count, 0);
         check_database(w, number);
         return atomic_load(&sync_count);
@@ -627,7 +787,7 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
         const setup s = { path, &io, NULL, 0, 1 };
         world w;
         (void) state;
-        io.sync = count_file_sync;
+        io.sync = count_sync;
         io.sync_folder = count_sync;
         begin_world();
         begin_log();
@@ -644,7 +804,6 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
         world_open(&w, &s);
         assert_int_equal(syncs_to_read(&w, b), 0);
         assert_true(syncs_to_read(&w, a) > 0);
-        atomic_store(&counts_files, false); /* closing a, to free its slot, syncs a file */
         assert_int_equal(syncs_to_read(&w, b), 0);
         world_close(&w);
 }
@@ -704,7 +863,9 @@ int main(int argc, char **argv) {
                 cmocka_unit_test(test_random_entries_come_to_the_same_with_any_threads),
                 cmocka_unit_test(test_every_crash_point_of_create_fork_drop_and_purge),
                 cmocka_unit_test(test_purge_releases_a_fork_that_lacks_space),
+                cmocka_unit_test(test_a_blocked_fork_leaves_its_writes_in_the_log),
                 cmocka_unit_test(test_purge_releases_a_damaged_database),
+                cmocka_unit_test(test_the_end_of_an_abandoned_load_lowers_no_position),
                 cmocka_unit_test(test_only_a_clean_close_saves_the_syncs_of_opening),
                 cmocka_unit_test(test_a_thousand_databases),
         };

@@ -80,8 +80,6 @@ static void test_a_commit_that_fails(void **state) {
 }
 
 int main(void) {
-        if (!capture_is_possible())
-                return 0;
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_switching),
                 cmocka_unit_test(test_a_commit_that_fails),

@@ -4,10 +4,13 @@
 
 #include <inttypes.h>
 
+#include "disk/files_io.h"
 #include "execute/temporaries.h"
 #include "base/clock.h"
 #include "base/rng.h"
 #include "session_notes.h"
+#include "transactions/session_tables.h"
+#include "transactions/spares.h"
 #include "transactions/transactions.h"
 #include "seed.h"
 
@@ -17,7 +20,8 @@ typedef struct client {
         char notes[SESSION_NOTES_BYTES];
         rq_buf answer;
         rq_buf log;        /* all records so far */
-        size_t in_log;     /* entries of the session among them */
+        size_t in_log;     /* entries of the session among them, */
+        size_t with_image; /* and those that had its temporary tables */
 } client;
 
 static client *client_new(void) {
@@ -84,6 +88,7 @@ static void propose(client *c, Rq__Request *query, rq_bytes temporary) {
         set_answer(c, rq_bytes_text(answer));
         free(answer);
         c->in_log++;
+        c->with_image += temporary.size > 0;
 }
 
 static step_outcome run(client *c, const char *sql) {
@@ -256,12 +261,173 @@ static void test_a_table_too_large_fails_as_it_grows(void **state) {
         client_free(c);
 }
 
+/* --- connections that hold a session's tables --------------------------------------------- */
+
+/* Another session of the same store. */
+static client beside(const client *c) { return (client) { .b = c->b, .all = c->all }; }
+
+static void leave(client *c) {
+        rq_buf_done(&c->answer);
+        rq_buf_done(&c->log);
+}
+
+/* Counts the pages of the schema that are read. It is larger than a view's cache, so each pass reads them again. */
+static _Thread_local size_t schema_reads;
+
+static ssize_t counted_pread(void *context, int fd, void *data, size_t size, off_t offset) {
+        const ssize_t done = files_io_kernel.pread(context, fd, data, size, offset);
+        schema_reads += done > 0 && memmem(data, (size_t) done, "CREATE TABLE wide", 17) != NULL;
+        return done;
+}
+
+static void test_the_schema_is_not_read_for_each_statement(void **state) {
+        enum { TABLES = 700, PADDING = 3500 };
+        const transaction_limits limits = { .count_max = 16 };
+        static files_io io; /* the store's threads outlive a failed test */
+        rq_buf schema = {0};
+        client *c = client_new();
+        (void) state;
+        io = files_io_kernel;
+        io.pread = counted_pread;
+        c->all = transactions_free(c->all);
+        bench_close(c->b);
+        c->b->io = &io;
+        bench_open(c->b);
+        assert_int_equal(transactions_new(c->b->files, c->b->applier, &limits, &c->all), RQ_OK);
+        for (int i = 0; i < TABLES; i++)
+                assert_int_equal(rq_buf_printf(&schema, "CREATE TABLE wide%d(v %*s);", i, PADDING, ""), RQ_OK);
+        assert_int_equal(rq_buf_append(&schema, "", 1), RQ_OK);
+        transaction(c->b, (const char *) schema.data);
+        apply(c);
+        apply_output_done(&c->b->out);
+        /* A later checkpoint would read those pages, too. */
+        assert_int_equal(files_checkpoint(c->b->files, applier_state(c->b->applier), true), RQ_OK);
+        schema_reads = 0;
+        client other = beside(c);
+        for (int round = 0; round < 4; round++) {
+                if (round == 2) {
+                        assert_true(schema_reads > TABLES);
+                        schema_reads = 0;
+                }
+                for (client *s = c; s != NULL; s = s == c ? &other : NULL) {
+                        assert_run(s, round == 0 ? "CREATE TEMP TABLE t(v)" : "INSERT INTO t VALUES(1)", "results");
+                        assert_run(s, "INSERT INTO wide7 VALUES(1)", "\"rows_affected\":1");
+                        assert_run(s, "SELECT count(*) > 0 FROM t, wide7", round == 0 ? "[[0]]" : "[[1]]");
+                }
+        }
+        assert_int_equal(schema_reads, 0);
+        leave(&other);
+        rq_buf_done(&schema);
+        client_free(c);
+}
+
+/* More sessions than connections may hold tables, each with a model of what it should see. */
+static void test_sessions_see_only_their_own(void **state) {
+        enum { SESSIONS = SESSION_TABLES_HELD_MAX + 8, STEPS = 900 };
+        client *c = client_new(), *sessions = calloc(SESSIONS, sizeof *sessions);
+        int rows[SESSIONS] = {0};
+        rq_rng rng = rq_rng_seeded(test_seed());
+        char sql[120], wanted[60];
+        (void) state;
+        entry(c->b, "CREATE TABLE t(v)", "INSERT INTO t VALUES(-1)", "CREATE TABLE m(v)");
+        apply(c);
+        apply_output_done(&c->b->out);
+        for (int i = 0; i < SESSIONS; i++) {
+                sessions[i] = beside(c);
+                assert_run(&sessions[i], "CREATE TEMP TABLE t(v NOT NULL)", "{\"results\":[{}]");
+        }
+        for (int step = 0; step < STEPS; step++) {
+                const int i = (int) rq_rng_below(&rng, step % 3 == 0 ? SESSIONS : 3);
+                client *s = &sessions[i], stranger = beside(c);
+                const uint64_t kind = rq_rng_below(&rng, 7);
+                (void) snprintf(sql, sizeof sql, kind == 0   ? "INSERT INTO t VALUES(%d); INSERT INTO m VALUES(1)"
+                                                 : kind == 1 ? "INSERT OR ROLLBACK INTO t VALUES(%d), (NULL)"
+                                                 : kind == 2 ? "PRAGMA recursive_triggers=ON; SELECT %d"
+                                                 : kind == 3 ? "CREATE TABLE IF NOT EXISTS m%d(v)"
+                                                             : "INSERT INTO t VALUES(%d)", i);
+                assert_run(s, sql, kind == 1 ? "NOT NULL" : "results");
+                rows[i] += kind == 0 || kind > 3;
+                (void) snprintf(wanted, sizeof wanted, "[[%d,%d,%d]]", rows[i], rows[i] * i, rows[i]);
+                assert_run(s, "SELECT count(*), ifnull(sum(v), 0), ifnull(max(rowid), 0) FROM t", wanted);
+                assert_run(&stranger, "SELECT v, last_insert_rowid(), total_changes(), "
+                                      "(SELECT count(*) FROM temp.sqlite_schema) FROM t", "[[-1,0,0,0]]");
+                assert_run(&stranger, "PRAGMA recursive_triggers", "[[0]]");
+                leave(&stranger);
+        }
+        for (int i = 0; i < SESSIONS; i++)
+                leave(&sessions[i]);
+        free(sessions);
+        client_free(c);
+}
+
+static void test_a_write_takes_the_tables_along_if_it_may_see_them(void **state) {
+        static const struct { const char *sql; bool with_image; } writes[] = {
+                { "INSERT INTO m VALUES(1);", false },
+                { "UPDATE m SET v = (SELECT count(*) FROM m AS tt)", false },
+                { "INSERT INTO m SELECT count(*) FROM \"T\"", true },
+                { "INSERT INTO m SELECT count(*) FROM 't'", true },
+                { "INSERT INTO m SELECT count(*) FROM temp.sqlite_master", true },
+                { "INSERT INTO m SELECT n FROM columns_of_t", true },
+                { "INSERT INTO m VALUES(2); CREATE TEMP TABLE u(v)", true },
+                { "CREATE TABLE other(v)", true },
+        };
+        client *c = client_new();
+        rq_rng rng = rq_rng_seeded(1);
+        (void) state;
+        entry(c->b, "CREATE TABLE m(v)", "CREATE VIEW columns_of_t AS SELECT count(*) n FROM pragma_table_info('t')");
+        apply(c);
+        apply_output_done(&c->b->out);
+        assert_run(c, "CREATE TEMP TABLE t(a, b, c)", "{\"results\":[{}]");
+        for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++) {
+                c->with_image = 0;
+                assert_int_equal(run(c, writes[i].sql), STEP_ENDED);
+                assert_null(strstr((const char *) c->answer.data, "error"));
+                assert_int_equal(c->with_image, writes[i].with_image);
+        }
+        assert_run(c, "SELECT group_concat(v) FROM m", "[[\"1,0,0,1,3,2\"]]");
+        assert_run(c, "CREATE TEMP TRIGGER g AFTER DELETE ON m BEGIN INSERT INTO u VALUES(old.v); END", "[{}]");
+        assert_run(c, "DELETE FROM m WHERE v = 3", "\"rows_affected\":1");
+        assert_run(c, "SELECT v FROM u", "[[3]]");
+        assert_same_elsewhere(c, &rng);
+        client_free(c);
+}
+
+static void test_spares_are_bounded_and_expire(void **state) {
+        enum { SURPLUS = 3 };
+        const uint64_t idle_us = SPARES_IDLE_S * UINT64_C(1000000);
+        atomic_uint surplus = 0, held = 0;
+        client *c = client_new();
+        open_transaction *one;
+        spares pool;
+        (void) state;
+        spares_init(&pool, &surplus);
+        for (uint64_t i = 0; i < SPARES_AT_REST + SURPLUS + 2; i++) {
+                assert_int_equal(open_transaction_new(c->b->files, c->b->applier, &held, &one), RQ_OK);
+                spares_put(&pool, one, SURPLUS, i);
+        }
+        assert_true(spares_count(&pool) == SPARES_AT_REST + SURPLUS && surplus == SURPLUS);
+        entry(c->b, "CREATE TABLE t(v)"); /* no spare pins the state before this */
+        apply(c);
+        assert_int_equal(files_checkpoint(c->b->files, applier_state(c->b->applier), true), RQ_OK);
+        assert_false(files_have_old_pages(c->b->files));
+        assert_null(spares_take_expired(&pool, idle_us - 1));
+        for (uint64_t i = 0; i < SURPLUS; i++) {
+                assert_non_null(one = spares_take_expired(&pool, idle_us + i));
+                (void) open_transaction_free(one);
+                assert_null(spares_take_expired(&pool, idle_us + i));
+        }
+        assert_null(spares_take_expired(&pool, 10 * idle_us));
+        assert_true(spares_count(&pool) == SPARES_AT_REST && surplus == 0);
+        spares_done(&pool);
+        client_free(c);
+}
+
 static void test_versions(void **state) {
         (void) state;
         temporaries *t = temporaries_new();
         uint64_t version = 0, now = 0;
         rq_buf image = {0};
-        const uint64_t id = temporaries_add(t, &version);
+        const uint64_t id = temporaries_add(t, (rq_bytes) {0}, &version);
         assert_int_equal(temporaries_set(t, id, version, 7, rq_bytes_text("one")), RQ_OK);
         assert_int_equal(temporaries_set(t, id, version, 7, rq_bytes_text("two")), RQ_OK); /* the entry came again */
         assert_int_equal(temporaries_get(t, id, &image, &now), RQ_OK);
@@ -269,7 +435,7 @@ static void test_versions(void **state) {
         assert_int_equal(temporaries_set(t, id, version, 8, rq_bytes_text("late")), RQ_OK);
         assert_false(temporaries_has(t, id)); /* nobody knows what its client expects */
         for (int i = 0; i <= TEMPORARIES_MAX; i++)
-                assert_true(temporaries_add(t, &version) != 0);
+                assert_true(temporaries_add(t, (rq_bytes) {0}, &version) != 0);
         rq_buf_done(&image);
         (void) temporaries_free(t);
 }
@@ -281,6 +447,10 @@ int main(void) {
                 cmocka_unit_test(test_golden_entry),
                 cmocka_unit_test(test_what_is_lost_is_said),
                 cmocka_unit_test(test_a_table_too_large_fails_as_it_grows),
+                cmocka_unit_test(test_the_schema_is_not_read_for_each_statement),
+                cmocka_unit_test(test_sessions_see_only_their_own),
+                cmocka_unit_test(test_a_write_takes_the_tables_along_if_it_may_see_them),
+                cmocka_unit_test(test_spares_are_bounded_and_expire),
                 cmocka_unit_test(test_versions),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -181,7 +181,7 @@ static void test_or_nothing(void **state) {
                 "VACUUM INTO is not available: a client has no files, use /db/backup?vacuum");
         refuses(&b, "CREATE TABLE t(x UNIQUE); INSERT INTO t VALUES(1); INSERT OR ROLLBACK INTO t VALUES(1)",
                 "UNIQUE constraint failed: t.x");
-        b.context.functions.rowid_max_refused = true; /* as with the system's SQLite */
+        b.context.functions.rowid_max_refused = true; /* as in entries of version 0.1 */
         refuses(&b, "CREATE TABLE t(x); INSERT INTO t(rowid) VALUES(9223372036854775807)",
                 "rowid 9223372036854775807 needs a table with AUTOINCREMENT: ids after it would be random");
         static const char with_nul[] = "CREATE TABLE t(x);\0CREATE TABLE u(x);";

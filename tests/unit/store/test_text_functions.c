@@ -63,8 +63,7 @@ static void test_they_are_sqlites(void **state) {
                 char *v[4];
                 for (size_t k = 0; k < 4; k++)
                         v[k] = value(&rng);
-                char *type = sqlite3_mprintf(
-                        sqlite3_libversion_number() < 3053000 ? "%.0s0" : "typeof(replace(%s, x, '-'))", v[3]);
+                char *type = sqlite3_mprintf("typeof(replace(%s, x, '-'))", v[3]);
                 char *sql = sqlite3_mprintf("WITH r(x) AS (VALUES(%s),(%s),(%s)) SELECT group_concat(quote(instr(%s, "
                                             "x)) || quote(instr(x, %s)) || quote(replace(x, %s, %s) || '')"
                                             " || %s || typeof(x)) FROM r",

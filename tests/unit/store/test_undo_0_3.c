@@ -191,8 +191,6 @@ static void test_damage(void **state) {
 }
 
 int main(void) {
-        if (!capture_is_possible())
-                return 0;
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_rows_come_back),
                 cmocka_unit_test(test_what_others_have_changed_stays),

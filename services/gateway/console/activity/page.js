@@ -2,7 +2,7 @@
 import { h } from "../base/dom.js";
 import { figure, seconds } from "../base/format.js";
 import { poll } from "../base/poll.js";
-import { may, session } from "../base/session.js";
+import { grantedDatabases, may, mayOn, session } from "../base/session.js";
 import { isTagged } from "../sql/run.js";
 import { Chart } from "./chart.js";
 import { Past } from "./past.js";
@@ -28,10 +28,11 @@ class ActivityPage {
     const isListed = (/** @type {string} */ sql) => this.withOwn.checked || !isTagged(sql);
     this.running = new Running(isListed);
     this.statistics = new Statistics(isListed);
-    this.element = h("div.activity", {}, h("div.toolbar", {}, h("span.gap"), h("label.check", {}, this.withOwn, "List the console's own queries"), h("label", {}, "Last ", this.span)),
+    this.hasStatistics = grantedDatabases() === null || mayOn(null, "select");
+    this.element = h("div.activity", {}, h("div.toolbar", {}, h("span.gap"), h("label.check", { hidden: !this.hasStatistics }, this.withOwn, "List the console's own queries"), h("label", {}, "Last ", this.span)),
       h("div.charts", {}, this.charts.map((c) => c.element)),
-      h("h2", {}, `Running on ${session.node}`), may("all") ? this.running.element : h("p.quiet", {}, "Viewing running requests requires the all permission."),
-      this.statistics.element);
+      may("all") ? [h("h2", {}, `Running on ${session.node}`), this.running.element] : null,
+      this.hasStatistics ? this.statistics.element : null);
   }
 
   draw() {
@@ -42,7 +43,7 @@ class ActivityPage {
   shown(signal) {
     this.running.quiet();
     poll(() => this.past.look().then(() => this.draw(), () => {}), LOOK_MS, signal);
-    poll(() => this.statistics.look().catch(() => {}), STATISTICS_MS, signal);
+    if (this.hasStatistics) poll(() => this.statistics.look().catch(() => {}), STATISTICS_MS, signal);
     if (may("all")) poll(() => this.running.look().catch(() => {}), RUNNING_MS, signal);
   }
 }

@@ -63,3 +63,8 @@ export async function request(path, options = {}) {
 export async function json(path, options) {
   return (await request(path, options)).json();
 }
+
+/** A new idempotency key. crypto.randomUUID() needs HTTPS. */
+export function newKey() {
+  return `console-${Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(36)).join("-")}`;
+}

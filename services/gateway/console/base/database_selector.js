@@ -2,27 +2,35 @@
 import { h, fill } from "./dom.js";
 import { json } from "./api.js";
 import { databaseName, searchFor } from "./database.js";
-import { may } from "./session.js";
+import { grantedDatabases, may } from "./session.js";
 
 const BEFORE_LOGIN = "rq.login.database";
 
-/** It stays hidden in a cluster without named databases. */
+/** It offers only databases that the user has a grant on, and stays hidden if that leaves just the default one. */
 export function databaseSelector() {
-  const current = databaseName || "default";
+  const current = databaseName || "default", granted = grantedDatabases();
   const select = h("select.database", { "aria-label": "Database", onchange: () => {
     const chosen = select.value, [page] = window.location.hash.split("/"); // the rest names a table of this database
     select.value = current; // the user may decline to leave staged edits
     window.location.assign(`${window.location.pathname}${searchFor(chosen)}${page}`);
   } });
   const offer = (/** @type {string[]} */ listed) => {
-    const names = new Set(["default", ...[...listed, current].sort()]);
+    const names = new Set([...(granted && !granted.includes("default") ? [] : ["default"]), ...[...listed, current].sort()]);
     fill(select, [...names].map((name) => h("option", { value: name }, name)));
     select.value = current;
-    select.hidden = names.size === 1;
+    select.hidden = names.size === 1 && current === "default";
   };
-  offer([]);
-  if (may("query")) json("/databases?level=none").then(({ databases }) => offer(databases.map((/** @type {any} */ d) => d.name)), () => {});
+  offer(granted ?? []);
+  if (granted === null && may("query")) json("/databases?level=none").then(({ databases }) => offer(databases.map((/** @type {any} */ d) => d.name)), () => {});
   return select;
+}
+
+/** Sends a user without grants on the default database to another one. Returns whether the page is being replaced. */
+export function openGrantedDatabase() {
+  const granted = grantedDatabases();
+  if (databaseName !== "" || !granted?.length || granted.includes("default")) return false;
+  window.location.replace(`${window.location.pathname}${searchFor(granted[0])}${window.location.hash}`);
+  return true;
 }
 
 /** A login returns to the console's plain URL, so the database is remembered across it. */

@@ -92,8 +92,8 @@ class ClusterPage {
   member(n, more, size) {
     const role = roleOf(n, more), url = n.id !== session.node && n.reachable && !n.witness ? consoleOf(n.api_addr) : null;
     const lead = n.leader || n.witness || role === "read replica" || !n.reachable ? null
-      : h("button", { disabled: !may("leader-ops"), title: may("leader-ops") ? null : "Requires the leader-ops permission", onclick: () => this.lead(n.id) }, "Make leader");
-    const remove = h("button", { disabled: !may("remove") || size < 2, title: may("remove") ? null : "Requires the remove permission", onclick: () => this.remove(n, size) }, "Remove …");
+      : h("button", { hidden: !may("leader-ops"), onclick: () => this.lead(n.id) }, "Make leader");
+    const remove = h("button", { hidden: !may("remove"), disabled: size < 2, onclick: () => this.remove(n, size) }, "Remove …");
     return h("tr", { "data-key": `${n.id} ${size}` }, h("th", { scope: "row" }, url ? h("a", { href: url }, n.id) : n.id, n.id === session.node ? h("small", {}, " this node") : null),
       h("td", {}, h(`span.role${n.leader ? ".leads" : ""}`, {}, role)), h("td", {}, h("code", {}, n.addr)),
       n.reachable ? h("td.numeric", { "data-title": n.id === session.node ? null : "Round trip" }, n.id === session.node ? "" : seconds(n.time)) : h("td.error", { title: n.error }, "unreachable"),

@@ -1,6 +1,6 @@
 // Changes of rows that are gathered, of all tables, until they are written together or dropped.
-import { ApiError } from "../base/api.js";
-import { may } from "../base/session.js";
+import { ApiError, newKey } from "../base/api.js";
+import { lacking, mayOn } from "../base/session.js";
 import { remember } from "../sql/history.js";
 import { run, tagged } from "../sql/run.js";
 import { quoted } from "../sql/scan.js";
@@ -26,9 +26,9 @@ const GUARD = tagged("SELECT iif(changes() = 1, 1, json_extract('{}', 'changed')
 /** @param {Cell} a @param {Cell} b */
 const same = (a, b) => a.type === b.type && a.value === b.value && a.base64?.replace(/=+$/, "") === b.base64?.replace(/=+$/, "");
 
-/** Why nobody can change a value here; "": he can. @param {Table} table @param {TableColumn} [column] */
-export function refusalOf(table, column) {
-  if (!may("execute")) return "Editing requires the execute permission.";
+/** Why a table can't be changed in this way; "": it can. @param {Table} table @param {Change["kind"]} kind @param {TableColumn} [column] */
+export function refusalOf(table, kind, column) {
+  if (!mayOn(table, kind)) return `Editing requires ${lacking("execute", kind)}.`;
   if (table.kind === "view") return "Views are read-only. Edit the underlying tables.";
   if (table.key.length === 0) return "This table is read-only: its columns hide rowid, _rowid_ and oid.";
   return column && column.hidden > 1 ? `${column.name} is a generated column.` : "";
@@ -37,11 +37,6 @@ export function refusalOf(table, column) {
 /** What a column of a new row gets if nothing is typed. @param {Table} table @param {TableColumn} column @returns {Cell} */
 function unset(table, column) {
   return { type: "default", value: column.hidden > 1 ? "generated" : column.name === table.numbered ? "auto" : column.initial ?? (column.notNull ? "Required" : "NULL") };
-}
-
-/** A name for this attempt. crypto.randomUUID() needs HTTPS. */
-export function newKey() {
-  return `console-${Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(36)).join("-")}`;
 }
 
 export class Changes {
@@ -64,8 +59,14 @@ export class Changes {
    * @param {TableColumn} [column]
    */
   refusal(table, row, column) {
+    const kind = row && this.all.get(row.id)?.kind;
     if (this.sent) return "Editing is blocked until the outcome of the commit is known.";
-    return row && this.all.get(row.id)?.kind === "delete" ? "This row is marked for deletion." : refusalOf(table, column);
+    return kind === "delete" ? "This row is marked for deletion." : refusalOf(table, kind ?? "update", column);
+  }
+
+  /** Whether a change of this kind can be staged now. @param {Table} table @param {Change["kind"]} kind */
+  accepts(table, kind) {
+    return this.sent === null && refusalOf(table, kind) === "";
   }
 
   /** New rows of a table. @param {Table} table */
@@ -100,7 +101,7 @@ export class Changes {
 
   /** Deletes rows; once more, and they stay. @param {Table} table @param {Row[]} rows */
   remove(table, rows) {
-    for (const row of this.refusal(table) === "" ? rows : []) {
+    for (const row of this.accepts(table, "delete") ? rows : []) {
       const kind = this.all.get(row.id)?.kind;
       this.all.delete(row.id);
       if (kind !== "insert" && kind !== "delete") this.all.set(row.id, { table, row, kind: "delete", values: new Map() });
@@ -110,7 +111,7 @@ export class Changes {
 
   /** @param {Table} table @param {Map<string, Cell>[]} rows the values of each */
   add(table, rows) {
-    for (const values of this.refusal(table) === "" ? rows : []) {
+    for (const values of this.accepts(table, "insert") ? rows : []) {
       const row = { id: `new ${++this.added}`, key: [], cells: [], sizes: [] };
       this.all.set(row.id, { table, row, kind: "insert", values });
     }

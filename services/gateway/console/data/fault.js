@@ -1,5 +1,6 @@
 // Which cells of a staged change caused a commit to fail, judging by the error's code and the names in its message.
-import { catalog, sameName } from "../schema/catalog.js";
+import { catalog } from "../schema/catalog.js";
+import { sameName } from "../sql/scan.js";
 import { fieldsOf } from "./query.js";
 
 /** @typedef {import("./changes.js").Change} Change */

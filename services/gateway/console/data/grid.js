@@ -106,7 +106,7 @@ export class DataGrid extends Grid {
 
   /** @param {KeyboardEvent} event */
   key(event) {
-    const ctrl = event.ctrlKey || event.metaKey, may = this.sheet.changes.refusal(this.sheet.table) === "";
+    const { table, changes, added } = this.sheet, ctrl = event.ctrlKey || event.metaKey, may = changes.accepts(table, this.at.row < added ? "insert" : "update");
     if (event.target !== this.element) return;
     if (event.key === " " && !ctrl) this.does.look(false);
     else if (event.code === "KeyS" && event.altKey) this.sort(this.at.column);

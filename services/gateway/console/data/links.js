@@ -1,6 +1,8 @@
 // Where a row leads: to the rows that its foreign keys name, and to those whose foreign keys name it.
 import { visible } from "../base/format.js";
-import { catalog, sameName, tableNamed } from "../schema/catalog.js";
+import { mayOn } from "../base/session.js";
+import { catalog, tableNamed } from "../schema/catalog.js";
+import { sameName } from "../sql/scan.js";
 import { textToFind } from "../table/value.js";
 import { addressOf } from "./view.js";
 import { fieldsOf, isPartial } from "./query.js";
@@ -10,7 +12,7 @@ import { fieldsOf, isPartial } from "./query.js";
 /** @typedef {{text: string, href: string}} Link */
 
 /**
- * A link to the rows of a table whose columns have the values that a row has in others; null: one of them is NULL.
+ * A link to the rows of a table whose columns have the values that a row has in others; null: one of them is NULL, or the user can't read the table.
  * @param {string} text
  * @param {Table} table
  * @param {string[]} columns
@@ -25,7 +27,7 @@ function link(text, table, columns, from, row, others) {
     const column = table.columns.find((c) => sameName(c.name, name));
     return !cell || !column || /^(null|default)$/.test(cell.type) || cell.size ? null : { column: column.name, is: "=", value: textToFind(cell, column.type) };
   });
-  return filters.every((f) => f !== null) ? { text, href: addressOf(table.name, { filters }) } : null;
+  return mayOn(table, "select") && filters.every((f) => f !== null) ? { text, href: addressOf(table.name, { filters }) } : null;
 }
 
 /** The columns that a foreign key means. @param {import("../schema/catalog.js").Reference} reference @param {Table} target */

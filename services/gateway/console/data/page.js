@@ -2,11 +2,11 @@
 import { h, fill } from "../base/dom.js";
 import { confirmed } from "../base/dialog.js";
 import { counted, visible } from "../base/format.js";
-import { may } from "../base/session.js";
+import { may, mayOn } from "../base/session.js";
 import { urlOf } from "../base/api.js";
-import { catalog, readCatalog } from "../schema/catalog.js";
+import { readCatalog } from "../schema/catalog.js";
 import { addIndex } from "../schema/forms.js";
-import { Names, noTables } from "../schema/names.js";
+import { Names, noTables, tablesOf } from "../schema/names.js";
 import { openSql } from "../sql/page.js";
 import { adviceOn, inOrderOfIndex } from "./advice.js";
 import { Changes, refusalOf } from "./changes.js";
@@ -78,7 +78,7 @@ class DataPage {
     }
     if (signal.aborted) return;
     historyOfNode().then((kept) => (this.noHistory.hidden = kept?.on !== false));
-    const table = catalog.find((t) => t.name === (name || before?.name)) ?? (name === "" ? catalog[0] : undefined);
+    const tables = tablesOf("data"), table = tables.find((t) => t.name === (name || before?.name)) ?? (name === "" ? tables[0] : undefined);
     const isSame = table?.name === before?.name && table?.sql === before?.sql, hadFocus = this.place.contains(document.activeElement) || this.panel.element.contains(document.activeElement);
     const column = isSame ? this.grid?.at.column ?? 0 : 0;
     if (this.panel.isOpen) this.panel.close();
@@ -93,7 +93,7 @@ class DataPage {
     this.names.show(table?.name ?? "");
     this.sheet.hidden = !table;
     this.empty.hidden = Boolean(table);
-    fill(this.empty, table ? null : catalog.length === 0 ? noTables("data") : h("div.empty", {}, h("h2", {}, `No such table: ${visible(name)}`)));
+    fill(this.empty, table ? null : tables.length === 0 ? noTables("data") : h("div.empty", {}, h("h2", {}, `${mayOn({ name }, "select") ? "No such table" : "You can't read this table"}: ${visible(name)}`)));
     if (!table) return;
     const columns = new Set(table.columns.map((c) => c.name));
     this.asked = { filters: view.filters.filter((f) => columns.has(f.column) && Object.hasOwn(COMPARISONS, f.is)), sort: columns.has(view.sort) ? view.sort : "", down: view.down };
@@ -126,12 +126,13 @@ class DataPage {
   }
 
   showTools() {
-    const table = this.shownTable, refusal = refusalOf(table), sql = () => wholeSql(table, this.view);
-    const row = (/** @type {string} */ text, /** @type {() => void} */ onclick) => h("button", { onclick, disabled: refusal !== "", title: refusal }, text);
-    const changing = may("execute") ? [row("Add row", () => this.add([new Map()])), row("Duplicate row", () => this.copy()), row("Delete row", () => this.changes.remove(table, this.grid?.selectedRows ?? []))] : [];
+    const table = this.shownTable, sql = () => wholeSql(table, this.view);
+    const row = (/** @type {"insert" | "delete"} */ kind, /** @type {string} */ text, /** @type {() => void} */ onclick) =>
+      (mayOn(table, kind) ? h("button", { onclick, disabled: refusalOf(table, kind) !== "", title: refusalOf(table, kind) }, text) : null);
+    const changing = [row("insert", "Add row", () => this.add([new Map()])), row("insert", "Duplicate row", () => this.copy()), row("delete", "Delete row", () => this.changes.remove(table, this.grid?.selectedRows ?? []))];
     fill(this.tools, changing, h("button.filtering", { onclick: () => this.filters.add(this.grid ? fieldsOf(table)[this.grid.place].name : fieldsOf(table)[0]?.name) }, "Filter"),
       h("button", { onclick: () => chooseColumns(table).then((isOther) => isOther && this.grid && this.draw()) }, "Columns"), h("button", { onclick: () => this.look(false), title: "Space" }, "Value"),
-      h("button.past", { onclick: () => this.showPast(!this.timeline.isOpen), disabled: !may("past"), title: may("past") ? "Compare with an earlier state, and undo changes" : "Requires the past permission" }, "History"),
+      h("button.past", { onclick: () => this.showPast(!this.timeline.isOpen), hidden: !may("past"), title: "Compare with an earlier state, and undo changes" }, "History"),
       h("button", { onclick: () => this.reload() }, "Reload"), h("button.plain", { onclick: () => openSql(`${sql()} LIMIT 1000;`) }, "SQL"),
       h("a.file", { download: "", href: "#", onclick: (/** @type {Event} */ e) => (/** @type {HTMLAnchorElement} */ (e.currentTarget).href = urlOf(`/db/query?fmt=csv&for=spreadsheet&timeout=1h&q=${encodeURIComponent(sql())}`)), title: "Download all matching rows" }, "CSV"));
   }
@@ -201,7 +202,7 @@ class DataPage {
   /** @param {import("./advice.js").Advice} advice */
   advise({ text, index }) {
     this.advice.hidden = text === "";
-    fill(this.advice, text, " ", index.length > 0 && may("execute") ? h("button.link", { onclick: () => addIndex(this.shownTable, index).then((isDone) => (isDone ? this.reload() : undefined)) }, "Add an index …") : null);
+    fill(this.advice, text, " ", index.length > 0 && mayOn(this.shownTable, "schema") ? h("button.link", { onclick: () => addIndex(this.shownTable, index).then((isDone) => (isDone ? this.reload() : undefined)) }, "Add an index …") : null);
   }
 
   /** @param {{row: number, column: number}} [at] where the cursor is to be @param {boolean} [takesFocus] */

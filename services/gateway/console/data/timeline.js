@@ -3,7 +3,7 @@ import { json } from "../base/api.js";
 import { databaseName, withDatabase } from "../base/database.js";
 import { h, fill } from "../base/dom.js";
 import { count, counted, visible } from "../base/format.js";
-import { may } from "../base/session.js";
+import { may, mayOn } from "../base/session.js";
 import { tagged } from "../sql/run.js";
 import { shortOf } from "../table/cell.js";
 import { refusalOf } from "./changes.js";
@@ -199,9 +199,11 @@ export class Timeline {
   /** @param {Table} table @param {Pair} pair */
   button(table, pair) {
     const { before, after } = pair, isLong = before?.cells.some((cell, place) => isPartial(cell) && (!after || differs(before, after, place)));
-    const refusal = refusalOf(table) || (!this.points[1].isNow ? "Set To to now first." : isLong ? "A value is too long to revert here. Undo the request instead." : "");
+    const kind = before && after ? "update" : before ? "insert" : "delete";
+    if (!mayOn(table, kind)) return null;
+    const refusal = refusalOf(table, kind) || (!this.points[1].isNow ? "Set To to now first." : isLong ? "A value is too long to revert here. Undo the request instead." : "");
     return h("button", { disabled: refusal !== "", title: refusal, onclick: (/** @type {Event} */ event) => {
-      if (this.changes.refusal(table) !== "") return;
+      if (!this.changes.accepts(table, kind)) return;
       const button = /** @type {HTMLButtonElement} */ (event.currentTarget);
       button.disabled = true;
       this.revert(table, pair).then(() => (button.textContent = "Staged"), (error) => {

@@ -1,11 +1,10 @@
 // The requests that changed a table in a period, and the dialogs that undo one of them (docs/undo.md).
-import { ApiError, FILE_TYPE, json } from "../base/api.js";
+import { ApiError, FILE_TYPE, json, newKey } from "../base/api.js";
 import { withDatabase } from "../base/database.js";
 import { show } from "../base/dialog.js";
 import { h, fill } from "../base/dom.js";
 import { count, counted, visible } from "../base/format.js";
 import { may } from "../base/session.js";
-import { newKey } from "./changes.js";
 import { localText } from "./time_field.js";
 
 /**
@@ -99,7 +98,7 @@ export class Requests {
 
   /** @param {WriteRequest} request */
   row({ index, commit_timestamp: time, tables }) {
-    const button = h("button", { disabled: !may("load"), title: may("load") ? null : "Requires the load permission", onclick: () => this.undo(index, button) }, "Undo …");
+    const button = h("button", { hidden: !may("load"), onclick: () => this.undo(index, button) }, "Undo …");
     return h("tr", { "data-request": index }, h("td", {}, `Request ${index}`), h("td", {}, localText(new Date(time))), h("td", {}, tables.map(describe).join("; ")), h("td.actions", {}, button));
   }
 

@@ -1,6 +1,7 @@
-// Tables, views and their columns, as the node has them: for the pages of data and schema, and for completion.
-import { may } from "../base/session.js";
+// The tables and views that the user has a privilege on, and their columns: for the pages of data and schema, and for completion.
+import { may, mayUse } from "../base/session.js";
 import { rowsOfAll } from "../sql/run.js";
+import { sameName } from "../sql/scan.js";
 import { literalOf } from "../table/cell.js";
 
 /**
@@ -29,12 +30,6 @@ const INDEXES = `SELECT m.name, i.name, i."unique", i.origin, c.name
 export let catalog = [];
 let definitions = ""; // of what it was read from
 
-/** Whether SQLite takes two names for the same: it knows no capitals but A to Z. @param {string} a @param {string} b */
-export function sameName(a, b) {
-  const small = (/** @type {string} */ name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
-  return a.length === b.length && small(a) === small(b);
-}
-
 /** @param {string} name of a table or view, in any case */
 export function tableNamed(name) {
   return catalog.find((t) => sameName(t.name, name));
@@ -56,7 +51,8 @@ function keyOf(table, withoutRowid) {
  */
 export async function readCatalog(level = "none") {
   if (!may("query")) return catalog;
-  const [found, objects, references, indexes] = await rowsOfAll([TABLES, OBJECTS, REFERENCES, INDEXES], { level });
+  const [listed, objects, references, indexes] = await rowsOfAll([TABLES, OBJECTS, REFERENCES, INDEXES], { level });
+  const found = listed.filter(([name]) => mayUse(name));
   const now = JSON.stringify([found, objects]);
   if (now === definitions) return catalog;
   // Views and virtual tables each have a statement of their own: one that is broken has no columns, and the others have theirs.

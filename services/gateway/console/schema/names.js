@@ -1,13 +1,18 @@
 // The list of tables beside a page: links, and a field that finds some of them.
 import { h, renew } from "../base/dom.js";
 import { counted, visible } from "../base/format.js";
-import { may } from "../base/session.js";
+import { may, mayOn } from "../base/session.js";
 import { catalog } from "./catalog.js";
 import { newTable } from "./new_table.js";
 
 /** The address of a table on a page. @param {string} page @param {string} table */
 export function placeOf(page, table) {
   return `#${page}/${encodeURIComponent(table)}`;
+}
+
+/** The tables that a page lists: rows can be shown only with the select privilege. @param {string} page */
+export function tablesOf(page) {
+  return page === "data" ? catalog.filter((table) => mayOn(table, "select")) : catalog;
 }
 
 /** A button that creates a table and opens it on a page. @param {string} page @param {string} tag */
@@ -18,12 +23,12 @@ function newTableButton(page, tag) {
     if (window.location.hash === placeOf(page, name)) window.dispatchEvent(new Event("hashchange"));
     else window.location.hash = placeOf(page, name);
   };
-  return may("execute") ? h(tag, { onclick }, "New table …") : null;
+  return mayOn(null, "schema") ? h(tag, { onclick }, "New table …") : null;
 }
 
 /** What a page shows while the database is empty. @param {string} page */
 export function noTables(page) {
-  return h("div.empty", {}, h("h2", {}, "This database has no tables"),
+  return h("div.empty", {}, h("h2", {}, mayOn(null, "select") ? "This database has no tables" : "This database has no tables that you can read"),
     h("p.choices", {}, newTableButton(page, "button.primary"), may("load") ? h("a", { href: "#transfer" }, "Load a file") : null, h("a", { href: "#sql" }, "Run SQL")));
 }
 
@@ -39,9 +44,9 @@ export class Names {
 
   /** Links that were there stay, and keep the focus. @param {string} [chosen] the name of a table */
   show(chosen = this.chosen) {
-    const wanted = this.filter.value.toLowerCase();
-    const fits = catalog.filter((t) => t.name.toLowerCase().includes(wanted) || t.columns.some((c) => c.name.toLowerCase().includes(wanted)));
-    const none = catalog.length === 0 ? "No tables yet." : "No matching table or column.";
+    const wanted = this.filter.value.toLowerCase(), tables = tablesOf(this.page);
+    const fits = tables.filter((t) => t.name.toLowerCase().includes(wanted) || t.columns.some((c) => c.name.toLowerCase().includes(wanted)));
+    const none = tables.length === 0 ? "No tables yet." : "No matching table or column.";
     this.chosen = chosen;
     this.list.querySelector("[aria-current]")?.removeAttribute("aria-current");
     renew(this.list, fits.length === 0 ? [h("li.quiet", { "data-key": none }, none)] : fits.map((t) => h("li", { "data-key": t.name },

@@ -1,7 +1,7 @@
 // What statements came to: a tab for each, rows, changes or the error, and the buttons that make files of rows.
 import { h, fill } from "../base/dom.js";
 import { count, counted, seconds } from "../base/format.js";
-import { may } from "../base/session.js";
+import { lacking, may } from "../base/session.js";
 import { Grid } from "../table/grid.js";
 import { fileOf, save } from "../table/export.js";
 import { isPlan, planTree } from "./plan.js";
@@ -118,7 +118,7 @@ export class Results {
    */
   message(result, sql, hasRows) {
     const told = result?.error || this.error || (result ? "" : "No statement to run");
-    const error = result?.code === "WRITE_IN_QUERY" && !may("execute") ? "Writing requires the execute permission." : told;
+    const error = result?.code === "WRITE_IN_QUERY" && !may("execute") ? `Writing requires ${lacking("execute", "insert, update, delete or schema")}.` : told;
     if (error) return h("div.message.error", { role: "alert" }, h("strong", {}, error, result?.line ? ` (line ${result.line})` : ""), result?.error ? h("code", {}, sql.slice(0, 2000)) : null);
     if (hasRows) return "";
     const changes = result?.changes ?? 0;

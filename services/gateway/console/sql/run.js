@@ -13,7 +13,7 @@ import { may } from "../base/session.js";
 export const ROWS_MAX = 500_000; // more are too high for a page
 const TEXT_MAX = 512 * 1024 * 1024;
 
-const TAG = " /* rq console */ "; // the node keeps this comment in its statistics (services/store/core/sql_shape.h)
+const TAG = " /* rq console */ "; // the node keeps this comment in its statistics (services/store/base/sql_shape.h)
 
 /** Tags a statement as the console's own, not the user's. The node would drop a comment before the first word. @param {string} sql */
 export const tagged = (sql) => sql.replace(" ", TAG);

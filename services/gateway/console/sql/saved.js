@@ -2,7 +2,7 @@
 import { h } from "../base/dom.js";
 import { confirmed, show } from "../base/dialog.js";
 import { keep, kept } from "../base/keep.js";
-import { may } from "../base/session.js";
+import { mayOn } from "../base/session.js";
 import { readCatalog, tableNamed } from "../schema/catalog.js";
 import { literalOf } from "../table/cell.js";
 import { rowsOf, run } from "./run.js";
@@ -15,9 +15,12 @@ const text = (value) => literalOf({ type: "text", value });
 /** @returns {Promise<{name: string, sql: string, where: string}[]>} */
 async function all() {
   const own = (await kept("saved")).map(({ key, sql }) => ({ name: key, sql, where: BROWSER }));
-  const shared = may("query") && await readCatalog().then(() => tableNamed(TABLE), () => null) ? await rowsOf(`SELECT name, sql FROM ${TABLE} ORDER BY name`).catch(() => []) : [];
+  const shared = mayOn({ name: TABLE }, "select") && await readCatalog().then(() => tableNamed(TABLE), () => null) ? await rowsOf(`SELECT name, sql FROM ${TABLE} ORDER BY name`).catch(() => []) : [];
   return [...own, ...shared.map(([name, sql]) => ({ name, sql, where: DATABASE }))];
 }
+
+/** REPLACE needs both privileges. */
+const mayShare = () => (tableNamed(TABLE) ? ["insert", "delete"].every((privilege) => mayOn({ name: TABLE }, privilege)) : mayOn(null, "schema"));
 
 /** @param {string[]} statements */
 async function write(...statements) {
@@ -29,7 +32,7 @@ async function write(...statements) {
 /** @param {string} name @param {string} sql @param {string} where */
 async function save(name, sql, where) {
   if (where === BROWSER) await keep("saved", (store) => store.put({ key: name, sql, at: Date.now() }));
-  else await write(`CREATE TABLE IF NOT EXISTS ${TABLE}(name TEXT PRIMARY KEY, sql TEXT NOT NULL)`, `INSERT OR REPLACE INTO ${TABLE}(name, sql) VALUES(${text(name)}, ${text(sql)})`);
+  else await write(...(tableNamed(TABLE) ? [] : [`CREATE TABLE IF NOT EXISTS ${TABLE}(name TEXT PRIMARY KEY, sql TEXT NOT NULL)`]), `INSERT OR REPLACE INTO ${TABLE}(name, sql) VALUES(${text(name)}, ${text(sql)})`);
 }
 
 /** @param {string} name @param {string} where */
@@ -44,7 +47,7 @@ async function drop(name, where) {
  */
 export async function savedQueries(sql) {
   const found = await all(), problem = h("p.error", { role: "alert" }), name = h("input", { placeholder: "Name", "aria-label": "Name", autocomplete: "off" });
-  const where = h("select", { "aria-label": "Save in" }, [BROWSER, ...(may("execute") ? [DATABASE] : [])].map((value) => h("option", { value }, value === DATABASE && !tableNamed(TABLE) ? `${value}: creates the table ${TABLE}` : value)));
+  const where = h("select", { "aria-label": "Save in" }, [BROWSER, ...(mayShare() ? [DATABASE] : [])].map((value) => h("option", { value }, value === DATABASE && !tableNamed(TABLE) ? `${value}: creates the table ${TABLE}` : value)));
   const act = (/** @type {() => Promise<void>} */ work) => async (/** @type {Event} */ event) => {
     event.preventDefault();
     const dialog = /** @type {Element} */ (event.target).closest("dialog");
@@ -56,7 +59,7 @@ export async function savedQueries(sql) {
     }
   };
   const entries = found.map((entry, i) => h("div.saved", {}, h("button.entry", { value: String(i) }, h("b", {}, entry.name), h("code", {}, entry.sql), h("small", {}, entry.where)),
-    entry.where === BROWSER || may("execute") ? h("button.plain", { type: "button", "aria-label": `Delete ${entry.name}`, onclick: act(() => drop(entry.name, entry.where)) }, "×") : null));
+    entry.where === BROWSER || mayOn({ name: TABLE }, "delete") ? h("button.plain", { type: "button", "aria-label": `Delete ${entry.name}`, onclick: act(() => drop(entry.name, entry.where)) }, "×") : null));
   const saving = h("div.toolbar", { hidden: sql.trim() === "" }, name, where, h("button", { onclick: act(async () => {
     if (name.value.trim() === "") throw new Error("Enter a name.");
     const there = (await all()).find((entry) => entry.name === name.value.trim() && entry.where === where.value);

@@ -192,3 +192,9 @@ export const KEYWORDS = new Set((
   "PARTITION PLAN PRAGMA PRECEDING PRIMARY QUERY RAISE RANGE RECURSIVE REFERENCES REGEXP REINDEX RELEASE RENAME REPLACE RESTRICT " +
   "RETURNING RIGHT ROLLBACK ROW ROWS SAVEPOINT SELECT SET TABLE TEMP TEMPORARY THEN TIES TO TRANSACTION TRIGGER UNBOUNDED UNION UNIQUE " +
   "UPDATE USING VACUUM VALUES VIEW VIRTUAL WHEN WHERE WINDOW WITH WITHOUT").split(" "));
+
+/** Whether SQLite takes two names for the same: it knows no capitals but A to Z. @param {string} a @param {string} b */
+export function sameName(a, b) {
+  const small = (/** @type {string} */ name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  return a.length === b.length && small(a) === small(b);
+}

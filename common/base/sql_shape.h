@@ -1,0 +1,21 @@
+/* The shape of a statement for the journal: its text without literals, comments and superfluous
+ * blanks. What a client's program put into the text (a password, a customer's name) must not end up
+ * there. */
+#ifndef RQ_BASE_SQL_SHAPE_H
+#define RQ_BASE_SQL_SHAPE_H
+
+#include "base/bytes.h"
+
+enum { SQL_SHAPE_BYTES_MAX = 1001 }; /* with the NUL */
+
+/* Strings, blobs and numbers become "?". So does a word in double quotes behind VALUES, SET, WHERE,
+ * ON, HAVING, THEN, ELSE or LIMIT, unless a dot joins it to another: SQLite takes it for a string
+ * if no column has that name. A text that doesn't fit ends in "...". One comment is kept:
+ * "rq console", with which the web console tags its own queries. */
+void sql_shape(rq_bytes sql, char ret_shape[static SQL_SHAPE_BYTES_MAX]);
+
+/* Shortens lists in a shape, so that statements with long and short ones have the same: "(?, ?, ?)" becomes
+ * "(?, ...)", and "(?, ...), (?, ...)" as well. Returns its size. */
+size_t sql_shape_fold(char *shape);
+
+#endif

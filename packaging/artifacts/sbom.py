@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+"""Prints a CycloneDX 1.5 SBOM of a release: its files, and the third-party code in its programs and its image.
+
+Shared libraries that the packages take from the user's system are not part of the release, and are not listed.
+"""
+
+import argparse
+import datetime
+import hashlib
+import json
+import pathlib
+import re
+import sys
+import urllib.parse
+import uuid
+
+Json = dict[str, object]
+
+PINNED_LICENSES = {"sqlite": "blessing", "musl": "MIT", "llhttp": "MIT"}
+# The Debian package of each archive that packaging/Portable.cmake links in.
+ARCHIVE_PACKAGES = {
+    "libevent_core.a": "libevent-dev", "libprotobuf-c.a": "libprotobuf-c-dev", "libjansson.a": "libjansson-dev", "libzstd.a": "libzstd-dev",
+    "libsodium.a": "libsodium-dev", "libtinfo.a": "libncurses-dev", "libbsd.a": "libbsd-dev", "libmd.a": "libmd-dev", "libedit.a": "libedit-dev",
+    "libstdc++.a": "libstdc++-12-dev", "libzmq.a": "libzmq3-dev",
+}
+
+
+def component(name: str, version: str, purl: str, use: str) -> Json:
+    return {"type": "library", "bom-ref": f"{purl}#{use}", "name": name, "version": version, "purl": purl, "properties": [{"name": "rq:use", "value": use}]}
+
+
+def debian_component(name: str, version: str, architecture: str, use: str) -> Json:
+    return component(name, version, f"pkg:deb/debian/{urllib.parse.quote(name)}@{urllib.parse.quote(version)}?arch={architecture}", use)
+
+
+def read_packages(path: pathlib.Path) -> dict[str, str]:
+    """Each line has a name and a version."""
+    return {name: version for name, version in map(str.split, path.read_text().splitlines())}
+
+
+def pinned(source: pathlib.Path) -> list[Json]:
+    pins = re.findall(r"^set\((\w+)_version (\S+)\)", (source / "packaging/SourcePins.cmake").read_text(), re.M)
+    found = {name: component(name, version, f"pkg:generic/{name}@{version}", "compiled-in") | {"licenses": [{"license": {"id": PINNED_LICENSES[name]}}]}
+             for name, version in pins}
+    patches = sorted(patch.name for patch in (source / "packaging/sqlite").glob("*.patch"))
+    found["sqlite"]["pedigree"] = {"notes": "Modified by the patches in packaging/sqlite: " + ", ".join(patches)}
+    return list(found.values())
+
+
+def linked(architecture: str, inputs: pathlib.Path) -> list[Json]:
+    installed = read_packages(inputs / "build-packages")
+    found = []
+    for archive in sorted(re.findall(r"^RQ_ARCHIVE_\w+:FILEPATH=.*/(.+)$", (inputs / "CMakeCache.txt").read_text(), re.M)):
+        name = ARCHIVE_PACKAGES.get(archive, "")
+        if name not in installed:
+            sys.exit(f"sbom.py: cannot find the {architecture} package of {archive}. Update ARCHIVE_PACKAGES.")
+        found.append(debian_component(name, installed[name], architecture, "linked-statically"))
+    return found
+
+
+def artifact(path: pathlib.Path) -> Json:
+    with open(path, "rb") as f:
+        return {"type": "file", "bom-ref": path.name, "name": path.name, "hashes": [{"alg": "SHA-256", "content": hashlib.file_digest(f, "sha256").hexdigest()}]}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--version", required=True)
+    parser.add_argument("--source", type=pathlib.Path, required=True, help="the unpacked source archive")
+    parser.add_argument("--inputs", type=pathlib.Path, required=True, help="has a directory for each architecture, with CMakeCache.txt, build-packages and image-packages")
+    parser.add_argument("files", type=pathlib.Path, nargs="+")
+    args = parser.parse_args()
+    commit, epoch = (args.source / "COMMIT").read_text().split()
+    components = pinned(args.source)
+    for inputs in sorted(args.inputs.iterdir()):
+        components += linked(inputs.name, inputs)
+        components += [debian_component(name, version, inputs.name, "in-the-image") for name, version in sorted(read_packages(inputs / "image-packages").items())]
+    components += map(artifact, sorted(args.files))
+    print(json.dumps({
+        "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
+        "serialNumber": uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(components)).urn,
+        "metadata": {
+            "timestamp": datetime.datetime.fromtimestamp(int(epoch), datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+            "component": {"type": "application", "bom-ref": "rq", "name": "rq", "version": args.version, "properties": [{"name": "rq:commit", "value": commit}]},
+        },
+        "components": components,
+    }, indent=1))
+
+
+if __name__ == "__main__":
+    main()

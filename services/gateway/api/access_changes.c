@@ -1,0 +1,391 @@
+/* The requests below /access that change the catalog. Each is one log entry:
+ *
+ *   read the body ─► check the members or the catalog, or hash the password ─► propose ─► roll call ─► respond
+ */
+#include <stdio.h>
+
+#include "api/access_documents.h"
+#include "api/access_import.h"
+#include "api/access_members.h"
+#include "api/access_request.h"
+#include "api/access_revoke.h"
+#include "auth/password_thread.h"
+#include "base/cleanup.h"
+#include "base/keyed_hash.h"
+#include "cluster/idempotency.h"
+#include "request/endpoint.h"
+
+enum { REMOVAL_WAIT_US = 5000000, ADDITION_WAIT_US = 1000000, MEMBERS_WAIT_US = 3000000 };
+
+typedef struct action action;
+
+typedef struct job {
+        access_request_then *then; /* for access_request_load() */
+        const action *action;
+        access_order *order;
+        json_t *body, *response;
+        Rq__AccessOperation *user; /* waits for the hash of its password */
+        uint64_t index;
+} job;
+
+_Static_assert(sizeof(job) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
+
+struct action {
+        unsigned method;
+        const char *collection;
+        const char *what;       /* the kind of name that follows; NULL: none does */
+        const char *verb;       /* follows the name */
+        Rq__AccessOperation__Kind kind;
+        enum { CREATES, ADDS, REMOVES } effect;
+        void (*start)(exchange *ex, const char *name);
+};
+
+static job *job_of(exchange *ex) { return exchange_own(ex); }
+
+static void on_free(exchange *ex) {
+        job *j = job_of(ex);
+        const json_t *password = json_object_get(j->body, "password");
+        if (json_is_string(password))
+                explicit_bzero((char *) json_string_value(password), json_string_length(password));
+        json_decref(j->body);
+        json_decref(j->response);
+        (void) access_order_free(j->order);
+}
+
+/* --- proposing ------------------------------------------------------------------------- */
+
+static void on_confirmed(exchange *ex, const roll *result) {
+        job *j = job_of(ex);
+        json_t *response = document_set(RQ_TAKE(j->response, NULL), "index", json_integer((json_int_t) j->index));
+        if (j->action->effect == REMOVES && result->count == 0) {
+                json_decref(response);
+                api_refuse(ex, 503, ERROR_RESULT_LOST, "the change was applied, but this node could not ask the other "
+                           "members whether they enforce it: GET /access/check shows that");
+                return;
+        }
+        if (j->action->effect == REMOVES)
+                response = document_set(response, "unconfirmed", access_members_unconfirmed(result));
+        access_request_respond(ex, j->action->effect == CREATES ? 201 : 200, j->index, response);
+}
+
+/* An addition waits, too, so that the client's next request finds it on any node that is up. */
+static void confirm(exchange *ex, uint64_t index) {
+        const bool removes = job_of(ex)->action->effect == REMOVES;
+        job_of(ex)->index = index;
+        roll_call_start(ex, (roll_question) { .index = index, .wait_us = removes ? REMOVAL_WAIT_US : ADDITION_WAIT_US,
+                                              .skips_unreachable = !removes }, on_confirmed);
+}
+
+static void on_applied(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        if (refusal != NULL)
+                api_refuse_failed(ex, refusal);
+        else if (result->repeated && job_of(ex)->order->token[0] != '\0')
+                access_order_refuse_repeated(ex, result->token);
+        else
+                confirm(ex, result->access_index);
+}
+
+/* True: the order has a problem, and the request was refused. */
+static bool refuses(exchange *ex) {
+        const access_order *o = job_of(ex)->order;
+        if (!access_order_failed(o) && job_of(ex)->response != NULL)
+                return false;
+        access_order_refuse(o, ex);
+        return true;
+}
+
+static void propose_then(exchange *ex, catalog_change_done *done) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__ACCESS;
+        change.access = &job_of(ex)->order->change;
+        if (!refuses(ex))
+                catalog_change(ex, &change, done);
+}
+
+static void propose(exchange *ex) { propose_then(ex, on_applied); }
+
+static void load(exchange *ex, access_request_then *then) {
+        if (!refuses(ex))
+                access_request_load(ex, &job_of(ex)->then, then);
+}
+
+static Rq__AccessOperation *add(exchange *ex, const char *name, const char *const *members) {
+        const job *j = job_of(ex);
+        body_check_members(j->order, j->body, members);
+        return access_order_add(j->order, j->action->kind, name);
+}
+
+static const char *const no_members[] = { NULL };
+
+static void propose_plain(exchange *ex, const char *name) {
+        (void) add(ex, name, no_members);
+        propose(ex);
+}
+
+/* --- enabling and disabling ------------------------------------------------------------ */
+
+static void on_members_known(exchange *ex, const roll *result) {
+        failure_answer refusal;
+        if (access_members_refuse(result, job_of(ex)->action->kind == ACCESS_KIND(ENABLE), &refusal))
+                api_refuse_failed(ex, &refusal);
+        else
+                propose_plain(ex, "");
+}
+
+static void on_state_known(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        (void) databases;
+        if ((access->enabled != 0) == (job_of(ex)->action->kind == ACCESS_KIND(ENABLE)))
+                confirm(ex, access->index);
+        else
+                roll_call_start(ex, (roll_question) { .wait_us = MEMBERS_WAIT_US }, on_members_known);
+}
+
+static void on_level_tried(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        (void) result;
+        if (refusal != NULL && refusal->error == ERROR_UPGRADE_PENDING)
+                api_refuse_failed(ex, refusal);
+        else
+                load(ex, on_state_known);
+}
+
+static void switch_over(exchange *ex, const char *name) {
+        job *j = job_of(ex);
+        (void) name;
+        body_check_members(j->order, j->body, no_members);
+        /* Consensus knows which member is older, and names it when it refuses a change without operations. */
+        if (ex->gw->node.feature_level < DATABASES_LEVEL) {
+                j->order->change.key = 0;
+                propose_then(ex, on_level_tried);
+        } else {
+                load(ex, on_state_known);
+        }
+}
+
+/* --- roles ----------------------------------------------------------------------------- */
+
+static void on_revocation_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        job *j = job_of(ex);
+        j->response = document_set(j->response, "warnings", access_revoke_warnings(&j->order->change, access,
+                                                                                    databases));
+        propose(ex);
+}
+
+static void change_role(exchange *ex, const char *name) {
+        static const char *const members[] = { "permissions", "audit", "grants", NULL };
+        const job *j = job_of(ex);
+        const Rq__AccessOperation__Kind kind = j->action->kind;
+        if (kind != ACCESS_KIND(CREATE_ROLE) && json_object_get(j->body, "privileges") != NULL) {
+                body_read_grant(j->order, j->body, kind, name);
+        } else {
+                body_check_members(j->order, j->body, members);
+                body_read_role(j->order, j->body, kind, name);
+        }
+        if (j->order->change.n_operations == 0)
+                access_order_complain(j->order, "the body must have \"privileges\" with \"database\", or \"grants\", "
+                                      "\"permissions\" or \"audit\"");
+        if (kind == ACCESS_KIND(REVOKE))
+                load(ex, on_revocation_loaded);
+        else
+                propose(ex);
+}
+
+/* --- users ----------------------------------------------------------------------------- */
+
+static const exchange_wait for_hash = { .on_deadline = api_refuse_busy };
+
+static void on_hashed(void *arg, uint64_t id, const char *hash) {
+        exchange *ex = exchange_find(&((gateway *) arg)->exchanges, id);
+        if (ex == NULL || !exchange_waits_for(ex, &for_hash))
+                return;
+        exchange_end_wait(ex);
+        if (hash == NULL) {
+                api_refuse(ex, 501, ERROR_UNSUPPORTED, "this node cannot hash passwords: install libcrypt with "
+                           "yescrypt, or use tokens");
+                return;
+        }
+        job_of(ex)->user->password_hash = access_order_text(job_of(ex)->order, hash);
+        propose(ex);
+}
+
+static void hash_password(exchange *ex, rq_bytes password) {
+        gateway *gw = ex->gw;
+        if (token_text_is_valid(password))
+                access_order_complain(job_of(ex)->order, "a password must not have the form of a token");
+        if (refuses(ex))
+                return;
+        if ((gw->hashing == NULL && password_thread_new(gw->loop, NULL, gw, &gw->hashing) < 0) ||
+            password_thread_hash(gw->hashing, ex->id, password, on_hashed) < 0)
+                api_refuse_busy(ex);
+        else
+                exchange_hold(ex, &for_hash, exchange_time_left_us(ex));
+}
+
+static void change_user(exchange *ex, const char *name) {
+        static const char *const members[] = { "password", "roles", NULL };
+        job *j = job_of(ex);
+        access_order *o = j->order;
+        const json_t *password = json_object_get(j->body, "password");
+        body_check_members(o, j->body, members);
+        if (j->action->effect == CREATES) {
+                j->user = access_order_add(o, ACCESS_KIND(CREATE_USER), name);
+                body_read_roles(o, j->body, j->user);
+                if (access_file_has_user(ex->gw->access, name))
+                        j->response = document_set(j->response, "warnings",
+                                                   json_pack("[s+]", name, " " ACCESS_SHADOWED));
+        } else {
+                if (json_object_get(j->body, "roles") != NULL)
+                        body_read_roles(o, j->body, access_order_add(o, ACCESS_KIND(SET_ROLES), name));
+                if (password != NULL)
+                        j->user = access_order_add(o, ACCESS_KIND(SET_PASSWORD), name);
+        }
+        if (o->change.n_operations == 0)
+                access_order_complain(o, "the body must have \"password\" or \"roles\"");
+        if (password == NULL || json_is_null(password))
+                propose(ex);
+        else
+                hash_password(ex, rq_bytes_text(body_text(o, j->body, "password", true)));
+}
+
+/* --- tokens and keys ------------------------------------------------------------------- */
+
+static void create_token(exchange *ex, const char *name) {
+        static const char *const members[] = { "user", "expires", "comment", NULL };
+        job *j = job_of(ex);
+        const json_t *comment = json_object_get(j->body, "comment");
+        body_check_members(j->order, j->body, members);
+        name = body_text(j->order, j->body, "user", true);
+        body_check_name(j->order, "user", name);
+        Rq__AccessOperation *op = access_order_add_token(j->order, name, body_expiry(j->order, j->body));
+        if (!json_is_string(comment) || json_string_length(comment) > 0)
+                op->comment = access_order_text(j->order, body_text(j->order, j->body, "comment", false));
+        json_decref(j->response);
+        j->response = document_of_new_token(op, j->order->token);
+        propose(ex);
+}
+
+/* The catalog's refusal and the journal would quote a whole token. */
+static void revoke_token(exchange *ex, const char *id) {
+        if (strlen(id) != TOKEN_ID_DIGITS || strspn(id, "0123456789abcdef") != TOKEN_ID_DIGITS)
+                access_order_complain(job_of(ex)->order, "a token's id is the %d hex digits after rq_",
+                                      TOKEN_ID_DIGITS);
+        propose_plain(ex, id);
+}
+
+static void on_keys_known(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        access_order *o = job_of(ex)->order;
+        (void) databases;
+        for (size_t i = 0; i < access->n_keys; i++)
+                body_check_key_differs(o, o->change.operations[0], access->keys[i]->name,
+                                       access->keys[i]->public_key.data);
+        propose(ex);
+}
+
+static void create_key(exchange *ex, const char *name) {
+        static const char *const members[] = { "public_key", "role", "claims", NULL };
+        body_read_key(job_of(ex)->order, job_of(ex)->body, add(ex, name, members));
+        load(ex, on_keys_known);
+}
+
+static void revoke_jwt(exchange *ex, const char *name) {
+        static const char *const members[] = { "jti", NULL };
+        const job *j = job_of(ex);
+        Rq__AccessOperation *op = add(ex, name, members);
+        op->jtis = access_order_alloc(j->order, sizeof(char *));
+        if (op->jtis != NULL)
+                op->jtis[op->n_jtis++] = access_order_text(j->order, body_text(j->order, j->body, "jti", true));
+        propose(ex);
+}
+
+/* --- imports --------------------------------------------------------------------------- */
+
+static void on_import_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        access_order *o = job_of(ex)->order;
+        access_import_plan(o, job_of(ex)->body, access, databases);
+        if (o->change.n_operations == 0 && !access_order_failed(o))
+                confirm(ex, access->index);
+        else
+                propose(ex);
+}
+
+static void import(exchange *ex, const char *name) {
+        (void) name;
+        load(ex, on_import_loaded);
+}
+
+/* --- the request ----------------------------------------------------------------------- */
+
+static const action actions[] = {
+        { METHOD_PUT,    "",         NULL,    "",       ACCESS_KIND(ENABLE),       REMOVES, switch_over },
+        { METHOD_DELETE, "",         NULL,    "",       ACCESS_KIND(DISABLE),      REMOVES, switch_over },
+        { METHOD_PUT,    "roles",    "role",  "",       ACCESS_KIND(CREATE_ROLE),  CREATES, change_role },
+        { METHOD_POST,   "roles",    "role",  "grant",  ACCESS_KIND(GRANT),        ADDS,    change_role },
+        { METHOD_POST,   "roles",    "role",  "revoke", ACCESS_KIND(REVOKE),       REMOVES, change_role },
+        { METHOD_DELETE, "roles",    "role",  "",       ACCESS_KIND(DROP_ROLE),    REMOVES, propose_plain },
+        { METHOD_PUT,    "users",    "user",  "",       ACCESS_KIND(CREATE_USER),  CREATES, change_user },
+        { METHOD_POST,   "users",    "user",  "",       ACCESS_KIND(SET_ROLES),    REMOVES, change_user },
+        { METHOD_DELETE, "users",    "user",  "",       ACCESS_KIND(DROP_USER),    REMOVES, propose_plain },
+        { METHOD_POST,   "tokens",   NULL,    "",       ACCESS_KIND(CREATE_TOKEN), CREATES, create_token },
+        { METHOD_DELETE, "tokens",   "token", "",       ACCESS_KIND(REVOKE_TOKEN), REMOVES, revoke_token },
+        { METHOD_PUT,    "jwt-keys", "key",   "",       ACCESS_KIND(CREATE_KEY),   CREATES, create_key },
+        { METHOD_POST,   "jwt-keys", "key",   "revoke", ACCESS_KIND(REVOKE_JWT),   REMOVES, revoke_jwt },
+        { METHOD_DELETE, "jwt-keys", "key",   "",       ACCESS_KIND(DROP_KEY),     REMOVES, propose_plain },
+        { METHOD_POST,   "import",   NULL,    "",       ACCESS_KIND(NONE),         REMOVES, import },
+};
+
+static const action *find_action(unsigned method, const access_path *path) {
+        for (const action *a = actions; a < actions + sizeof actions / sizeof actions[0]; a++)
+                if (a->method == method && strcmp(a->collection, path->collection) == 0 &&
+                    (a->what != NULL) == (path->name[0] != '\0') && strcmp(a->verb, path->action) == 0)
+                        return a;
+        return NULL;
+}
+
+/* The same on every node, and never 0. The catalog keeps it, so this fast hash must not cover the password. */
+static uint64_t key_of(exchange *ex, const access_path *path, rq_bytes key) {
+        const job *j = job_of(ex);
+        json_auto_t *body = json_copy(j->body);
+        (void) json_object_del(body, "password");
+        RQ_CLEANUP(rq_freep) char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
+        const rq_bytes parts[] = { key, rq_bytes_of(path, sizeof *path), rq_bytes_text(text != NULL ? text : "") };
+        rq_hash128 hash = { .low = ex->op->key_use.user, .high = j->action->method };
+        j->order->lacks_memory |= text == NULL;
+        for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+                hash = rq_keyed_hash(&(rq_hash_key) { hash.low, hash.high }, parts[i]);
+        return hash.low | 1;
+}
+
+static void start(exchange *ex, const access_path *path, rq_bytes key) {
+        job *j = job_of(ex);
+        j->response = json_object();
+        j->body = body_parse(j->order, rq_buf_bytes(&ex->body));
+        if (ex->body.size > 0) /* the buffer is reused */
+                explicit_bzero(ex->body.data, ex->body.size);
+        if (j->action->what != NULL && j->action->start != revoke_token)
+                body_check_name(j->order, j->action->what, path->name);
+        if (key.size > HTTP_KEY_BYTES_MAX)
+                access_order_complain(j->order, API_KEY_TOO_LONG);
+        if (refuses(ex))
+                return;
+        j->order->change.key = key.size > 0 ? key_of(ex, path, key) : 0;
+        j->action->start(ex, path->name);
+}
+
+static void complete(exchange *ex) {
+        const http_request *request = http_conn_request(ex->conn);
+        job *j = job_of(ex);
+        access_path path;
+        if (!access_request_read(ex, &path))
+                return;
+        ex->on_free = on_free;
+        http_conn_keep_on_eof(ex->conn);
+        if ((j->action = find_action(request->method, &path)) == NULL)
+                access_request_refuse_path(ex);
+        else if (request->idempotency_key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)
+                api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
+        else if ((j->order = access_order_new(ex)) == NULL)
+                api_refuse_busy(ex);
+        else
+                start(ex, &path, request->idempotency_key);
+}
+
+const endpoint_functions access_change_endpoint = { .complete = complete };

@@ -1,0 +1,69 @@
+/* The gateway's copy of the access catalog, and how far it can be trusted. cluster/access_refresh.h fills it. No I/O;
+ * times are monotonic, and passed in. */
+#ifndef RQ_GATEWAY_ACCESS_COPY_H
+#define RQ_GATEWAY_ACCESS_COPY_H
+
+#include <access.h> /* of proto/, not of this directory */
+
+#include "catalog.pb-c.h"
+
+typedef enum copy_state {
+        COPY_UNKNOWN, /* the store has not yet said whether access control is enabled */
+        COPY_OFF,
+        COPY_CURRENT,
+        COPY_LOADING, /* the store has announced a catalog that is not here yet */
+        COPY_STALE,   /* no leader has confirmed it within -access-staleness */
+        COPY_DAMAGED, /* the store serves nothing: its data is being replaced, or is not this cluster's */
+} copy_state;
+
+typedef struct access_copy {
+        /* NULL: none was read. Replaced at any return to the loop. While access control is off, it is read only on
+         * demand. */
+        const Rq__AccessCatalog *catalog;
+        uint64_t generation;     /* counts the catalogs that it has had */
+        uint64_t staleness_us;
+        uint64_t trusted_until_us;
+        /* Since the gateway's start. Until then "off" may only mean that the node has not caught up with the log. */
+        bool was_confirmed;
+
+        /* The store's last word. */
+        bool is_known, is_enabled, is_damaged;
+        uint64_t announced_index;
+        char damage[256];        /* with is_damaged: the text of a refusal */
+
+        Rq__Catalog *message;    /* owns catalog */
+} access_copy;
+
+void access_copy_done(access_copy *copy);
+
+static inline uint64_t access_copy_index(const access_copy *copy) {
+        return copy->catalog != NULL ? copy->catalog->index : 0;
+}
+
+static inline bool access_copy_is_off(const access_copy *copy) {
+        return copy->is_known && !copy->is_enabled && !copy->is_damaged;
+}
+
+/* The store has not said that access control is enabled, nor can it say that it is off. */
+static inline bool access_copy_is_undecided(const access_copy *copy) {
+        return !copy->is_known || (copy->is_damaged && !copy->is_enabled);
+}
+
+/* The index up to which every change is enforced here, on open streams too. */
+static inline uint64_t access_copy_enforced_index(const access_copy *copy) {
+        return access_copy_is_off(copy) ? copy->announced_index : access_copy_index(copy);
+}
+
+copy_state access_copy_state(const access_copy *copy, uint64_t now_us);
+
+/* IPC_ACCESS_STATE has come. */
+void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bool is_damaged);
+
+/* Takes the result of a CatalogQuery. is_latest: nothing was announced since the query was sent, so the result counts
+ * even if its index is lower than the copy's, as after a forced recovery. True: the copy has changed. */
+bool access_copy_take(access_copy *copy, Rq__Catalog *take_message, bool is_latest);
+
+/* A linearizable read that began at this time has found the copy current. */
+void access_copy_confirm(access_copy *copy, uint64_t started_us);
+
+#endif

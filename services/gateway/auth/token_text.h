@@ -1,0 +1,25 @@
+/* The text of a token: "rq_", its id in 16 hex digits, "_", and its secret in 64. The catalog keeps the id and the
+ * SHA-256 of the secret's digits. */
+#ifndef RQ_GATEWAY_TOKEN_TEXT_H
+#define RQ_GATEWAY_TOKEN_TEXT_H
+
+#include <access.h> /* of proto/, not of this directory */
+
+enum { TOKEN_ID_DIGITS = 16, TOKEN_SECRET_DIGITS = 64, TOKEN_TEXT_SIZE = 4 + TOKEN_ID_DIGITS + TOKEN_SECRET_DIGITS };
+
+typedef struct token_digest {
+        char id[TOKEN_ID_DIGITS + 1];
+        uint8_t sha256[ACCESS_SHA256_BYTES];
+} token_digest;
+
+/* Makes a random token. The caller wipes ret_text. Errors: RQ_ENOMEM. */
+rq_err token_text_new(char ret_text[static TOKEN_TEXT_SIZE + 1], token_digest *ret_digest);
+
+bool token_text_is_valid(rq_bytes text);
+/* Errors: RQ_EINVAL (the text is not valid), RQ_ENOMEM. */
+rq_err token_text_read(rq_bytes text, token_digest *ret_digest);
+
+/* Compares in constant time. Accepts NULL for the token. */
+bool token_digest_matches(const token_digest *digest, const Rq__AccessToken *token);
+
+#endif

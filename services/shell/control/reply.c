@@ -1,0 +1,157 @@
+#include "control/reply.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "base/json_text.h"
+#include "show/text.h"
+
+enum { NAME_BYTES_MAX = 64, FILE_BYTES_MAX = 32 * 1024 * 1024 };
+
+void reply_done(reply *r) {
+        http_answer_done(&r->answer);
+        rq_buf_done(&r->json);
+        answer_tree_done(&r->tree);
+}
+
+bool reply_fetch(control *c, const char *method, const char *path, const char *body, reply *r) {
+        const http_request request = { .method = method, .path = rq_bytes_text(path), .body = rq_bytes_text(body),
+                                       .type = body[0] != '\0' ? "application/json" : NULL };
+        http_send(&c->s.http, &request, &r->answer);
+        if (r->answer.status == 404 && r->answer.error == ERROR_NONE)
+                session_error(&c->s, "the node has no /%.*s: upgrade all nodes to rq 0.4 or later",
+                              (int) strcspn(path, "/"), path);
+        else if (r->answer.status != 200 && r->answer.status != 201)
+                session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
+        else if (rq_buf_append_bytes(&r->json, rq_buf_bytes(&r->answer.body)) < 0 ||
+                 answer_tree_read(&r->tree, &r->answer.body, JSON_NO_BLOBS, &r->root) < 0)
+                session_error(&c->s, "the server is not an rq node: its response is not the expected JSON");
+        return r->root != NULL;
+}
+
+bool reply_ask(control *c, const char *method, const char *path, const char *body, reply *r) {
+        if (!reply_fetch(c, method, path, body, r))
+                return false;
+        if (c->s.style.form != ROWS_JSON)
+                return true;
+        (void) fprintf(c->s.out, "%.*s\n", (int) r->json.size - (r->json.data[r->json.size - 1] == '\n'),
+                       (const char *) r->json.data);
+        return false;
+}
+
+/* The node has the same rule. Here it keeps a name such as ".." from leading to another path. */
+static bool is_name(const char *name) {
+        size_t size = 0;
+        while ((unsigned char) name[size] < 0x80 &&
+               (isalnum((unsigned char) name[size]) || (size > 0 && name[size] != '\0' && strchr("_.@-", name[size]))))
+                size++;
+        return size > 0 && size <= NAME_BYTES_MAX && name[size] == '\0';
+}
+
+bool reply_ask_named(control *c, const char *method, const char *collection, const char *name, const char *action,
+                     const char *body, reply *r) {
+        char path[NAME_BYTES_MAX + 64];
+        if (body == NULL)
+                return false;
+        if (!is_name(name)) {
+                session_error(&c->s, "invalid name: a name has 1 to %d of A-Z, a-z, 0-9, '_', '.', '@' and '-', and "
+                              "begins with a letter or digit", NAME_BYTES_MAX);
+                return false;
+        }
+        (void) snprintf(path, sizeof path, "access/%s/%s%s", collection, name, action);
+        return reply_ask(c, method, path, body, r);
+}
+
+void reply_report(control *c, const reply *r, const char *format, ...) {
+        RQ_CLEANUP(rq_freep) char *text = NULL;
+        RQ_CLEANUP(rq_buf_done) rq_buf silent = {0};
+        va_list args;
+        if (r->root == NULL)
+                return;
+        va_start(args, format);
+        if (vasprintf(&text, format, args) < 0)
+                text = NULL;
+        va_end(args);
+        if (c->s.style.form != ROWS_JSON) {
+                control_done(c, "%s", text != NULL ? text : "Done.");
+                (void) fflush(c->s.out);
+                for (const json_value *w = document_first(r->root, "warnings"); w != NULL; w = w->next) {
+                        (void) fputs("Warning: ", stderr);
+                        text_put_shown(stderr, w->text, false);
+                        (void) fputc('\n', stderr);
+                }
+        }
+        const json_value *first = document_first(r->root, "unconfirmed");
+        for (const json_value *node = first; node != NULL; node = node->next)
+                (void) rq_buf_printf(&silent, "%s%.*s", node != first ? ", " : "", TEXT_OF(node->text));
+        if (first != NULL)
+                session_error(&c->s, "the change is committed, but these nodes have not confirmed it: %.*s. Until they "
+                              "catch up, they may serve reads at level none with the old rights for -access-staleness. "
+                              "rqctl access check shows their state", TEXT_OF(silent));
+}
+
+bool reply_may_have_lost_token(control *c, const reply *r) {
+        const http_answer *a = &r->answer;
+        if (r->root != NULL)
+                return fflush(c->s.out) != 0 || ferror(c->s.out);
+        if (a->status == 0)
+                return a->sent || a->cancelled;
+        if (a->error == ERROR_NONE) /* a proxy's failure, or an unreadable success */
+                return a->status < 300 || a->status >= 500;
+        return error_code_effect(a->error) == EFFECT_UNKNOWN || error_code_effect(a->error) == EFFECT_APPLIED;
+}
+
+static rq_err put_name(rq_buf *body, const char *name) {
+        const char *before = body->size == 0 ? "{" : body->data[body->size - 1] == '{' ? "" : ",";
+        return rq_buf_printf(body, "%s\"%s\":", before, name);
+}
+
+rq_err body_put_text(rq_buf *body, const char *name, const char *text) {
+        if (text == NULL)
+                return RQ_OK;
+        const rq_err r = put_name(body, name);
+        return r < 0 ? r : json_text_append(body, rq_bytes_text(text));
+}
+
+rq_err body_put_list(rq_buf *body, const char *name, const char *list) {
+        if (list == NULL)
+                return RQ_OK;
+        rq_err r = put_name(body, name);
+        if (r >= 0)
+                r = rq_buf_append_text(body, "[");
+        for (bool has_more = list[0] != '\0'; r >= 0 && has_more;) {
+                const size_t size = strcspn(list, ",");
+                has_more = list[size] == ',';
+                r = json_text_append(body, rq_bytes_of(list, size));
+                if (r >= 0 && has_more)
+                        r = rq_buf_append_text(body, ",");
+                list += size + has_more;
+        }
+        return r < 0 ? r : rq_buf_append_text(body, "]");
+}
+
+const char *body_end(control *c, rq_buf *body, rq_err built) {
+        if (built >= 0 && rq_buf_printf(body, "%s}", body->size == 0 ? "{" : "") >= 0)
+                return (const char *) body->data;
+        session_error(&c->s, "out of memory");
+        return NULL;
+}
+
+bool body_read_file(control *c, const char *name, rq_buf *text) {
+        FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
+        const char *problem = file == NULL ? strerror(errno) : NULL;
+        char piece[16 * 1024];
+        for (size_t size; problem == NULL && (size = fread(piece, 1, sizeof piece, file)) > 0;)
+                problem = memchr(piece, '\0', size) != NULL    ? "it is not a text file"
+                          : text->size + size > FILE_BYTES_MAX ? "it is larger than 32 MiB"
+                          : rq_buf_printf(text, "%.*s", (int) size, piece) < 0 ? "out of memory" : NULL;
+        if (problem == NULL)
+                problem = ferror(file) ? strerror(errno) : text->size == 0 ? "it is empty" : NULL;
+        if (file != NULL && file != stdin)
+                (void) fclose(file);
+        if (problem != NULL)
+                session_error(&c->s, "%s: %s", name, problem);
+        return problem == NULL;
+}

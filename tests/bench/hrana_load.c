@@ -1,0 +1,362 @@
+/* A load generator for bench_hrana.py: runs a pgbench script over Hrana, with one thread and one connection for each
+ * client. It waits for each statement's result, but sends BEGIN with the first statement, as libSQL's clients do. A
+ * transaction that conflicts is retried with the same values, and its latency includes that.
+ *
+ *   hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST PORT...
+ *
+ * The script has lines "\set NAME random(LOW, HIGH)", then BEGIN, one statement per line with :NAME, and COMMIT.
+ * Prints a line of JSON. Any error but a conflict ends it with exit code 1. */
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <err.h>
+#include <inttypes.h>
+#include <netinet/tcp.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { LINES_MAX = 32, NAME_BYTES = 32, TEXT_BYTES = 8192, CLIENTS_MAX = 1024, PATIENCE_S = 60 };
+
+typedef struct variable { char name[NAME_BYTES]; int64_t low, high; } variable;
+
+typedef struct load {
+        bool websocket;
+        const char *host;
+        variable variables[LINES_MAX];
+        char *statements[LINES_MAX];
+        size_t variable_count, statement_count;
+        uint64_t until_us;
+} load;
+
+typedef struct text { char data[TEXT_BYTES]; size_t size; } text;
+
+typedef struct client {
+        const load *load;
+        pthread_t thread;
+        FILE *in;
+        int fd;
+        unsigned short seed[3];
+        unsigned request_id;
+        int64_t values[LINES_MAX];
+        text baton; /* as JSON; empty: there is no stream */
+        uint64_t *latencies_us;
+        size_t committed, capacity, conflicts;
+} client;
+
+static uint64_t now_us(void) {
+        struct timespec t;
+        (void) clock_gettime(CLOCK_MONOTONIC, &t);
+        return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
+}
+
+static void clear(text *t) { t->data[t->size = 0] = '\0'; }
+
+__attribute__((format(printf, 2, 3)))
+static void add(text *t, const char *format, ...) {
+        va_list args;
+        va_start(args, format);
+        const int size = vsnprintf(t->data + t->size, TEXT_BYTES - t->size, format, args);
+        va_end(args);
+        if (size < 0 || (size_t) size >= TEXT_BYTES - t->size)
+                errx(1, "a message is too long");
+        t->size += (size_t) size;
+}
+
+static void transmit(const client *c, const text *t) {
+        if (send(c->fd, t->data, t->size, MSG_NOSIGNAL) != (ssize_t) t->size)
+                err(1, "cannot send");
+}
+
+static void receive(client *c, text *t, size_t size) {
+        if (size >= TEXT_BYTES - t->size || fread(t->data + t->size, 1, size, c->in) != size)
+                errx(1, "a response is too long, incomplete or late");
+        t->data[t->size += size] = '\0';
+}
+
+static const char *receive_line(client *c, char line[static TEXT_BYTES]) {
+        if (fgets(line, TEXT_BYTES, c->in) == NULL)
+                errx(1, "the server has closed the connection, or is silent");
+        return line;
+}
+
+static void receive_http(client *c, long status, text *body) {
+        char line[TEXT_BYTES];
+        const long got = strtol(receive_line(c, line) + strlen("HTTP/1.1"), NULL, 10);
+        size_t length = 0;
+        bool chunked = false;
+        while (strcmp(receive_line(c, line), "\r\n") != 0) {
+                if (strncasecmp(line, "content-length:", 15) == 0)
+                        length = strtoul(line + 15, NULL, 10);
+                chunked |= strncasecmp(line, "transfer-encoding:", 18) == 0;
+        }
+        clear(body);
+        receive(c, body, length);
+        while (chunked) {
+                length = strtoul(receive_line(c, line), NULL, 16);
+                receive(c, body, length);
+                (void) receive_line(c, line);
+                chunked = length > 0;
+        }
+        if (got != status)
+                errx(1, "HTTP status %ld: %s", got, body->data);
+}
+
+/* The mask is zero, which leaves the payload as it is. */
+static void add_frame(text *out, int opcode, const text *payload) {
+        const int size = (int) payload->size;
+        if (size < 126)
+                add(out, "%c%c", 0x80 | opcode, 0x80 | size);
+        else
+                add(out, "%c%c%c%c", 0x80 | opcode, 0x80 | 126, size >> 8, size & 0xff);
+        add(out, "%c%c%c%c%s", 0, 0, 0, 0, payload->data);
+}
+
+/* Appends the next message. */
+static void receive_message(client *c, text *messages) {
+        enum { CLOSE = 8, PING = 9, PONG = 10 };
+        for (bool last = false; !last;) {
+                text part;
+                clear(&part);
+                receive(c, &part, 2);
+                const uint8_t first = (uint8_t) part.data[0];
+                size_t size = (uint8_t) part.data[1];
+                if (size > 126 || (first & 15) == CLOSE)
+                        errx(1, "the server has closed the WebSocket, or sent too much");
+                if (size == 126) {
+                        receive(c, &part, 2);
+                        size = (size_t) (uint8_t) part.data[2] << 8 | (uint8_t) part.data[3];
+                }
+                if ((first & 15) != PING) {
+                        receive(c, messages, size);
+                        last = (first & 0x80) != 0;
+                        continue;
+                }
+                text pong;
+                clear(&part);
+                clear(&pong);
+                receive(c, &part, size);
+                add_frame(&pong, PONG, &part);
+                transmit(c, &pong);
+        }
+}
+
+static bool uses(const char *sql, const char *name) {
+        for (const char *at = sql; (at = strchr(at, ':')) != NULL; at++)
+                if (strncmp(at + 1, name, strlen(name)) == 0 && !isalnum((unsigned char) at[1 + strlen(name)]))
+                        return true;
+        return false;
+}
+
+/* The fields of an execute request. */
+static void add_execute(const client *c, text *t, size_t number) {
+        const load *l = c->load;
+        const char *comma = "";
+        add(t, "\"type\":\"execute\",\"stmt\":{\"sql\":\"%s\",\"named_args\":[", l->statements[number]);
+        for (size_t i = 0; i < l->variable_count; i++) {
+                if (!uses(l->statements[number], l->variables[i].name))
+                        continue;
+                add(t, "%s{\"name\":\":%s\",\"value\":{\"type\":\"integer\",\"value\":\"%" PRId64 "\"}}", comma,
+                    l->variables[i].name, c->values[i]);
+                comma = ",";
+        }
+        add(t, "]}");
+}
+
+static void exchange_http(client *c, size_t first, size_t end, text *response) {
+        static const char key[] = "\"baton\":\"";
+        text body, out;
+        clear(&body);
+        clear(&out);
+        add(&body, "{\"baton\":%s,\"requests\":[", c->baton.size > 0 ? c->baton.data : "null");
+        for (size_t i = first; i < end; i++) {
+                add(&body, "%s{", i > first ? "," : "");
+                add_execute(c, &body, i);
+                add(&body, "}");
+        }
+        add(&body, "%s]}", end == c->load->statement_count ? ",{\"type\":\"close\"}" : "");
+        add(&out, "POST /v3/pipeline HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
+                  "\r\n%s", c->load->host, body.size, body.data);
+        transmit(c, &out);
+        receive_http(c, 200, response);
+        const char *baton = strstr(response->data, key);
+        clear(&c->baton);
+        if (baton != NULL)
+                add(&c->baton, "\"%.*s\"", (int) strcspn(baton + strlen(key), "\""), baton + strlen(key));
+}
+
+static void exchange_websocket(client *c, size_t first, size_t end, text *response) {
+        text message, out;
+        clear(&out);
+        for (size_t i = first; i < end; i++) {
+                clear(&message);
+                add(&message, "{\"type\":\"request\",\"request_id\":%u,\"request\":{\"stream_id\":1,", ++c->request_id);
+                add_execute(c, &message, i);
+                add(&message, "}}");
+                add_frame(&out, 1, &message);
+        }
+        transmit(c, &out);
+        clear(response);
+        for (size_t i = first; i < end; i++)
+                receive_message(c, response);
+}
+
+static void open_websocket(client *c) {
+        static const char *const messages[] = {
+                "{\"type\":\"hello\",\"jwt\":null}",
+                "{\"type\":\"request\",\"request_id\":0,\"request\":{\"type\":\"open_stream\",\"stream_id\":1}}",
+        };
+        text out, message;
+        clear(&out);
+        add(&out, "GET / HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                  "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
+                  "Sec-WebSocket-Protocol: hrana3\r\n\r\n", c->load->host);
+        transmit(c, &out);
+        receive_http(c, 101, &message);
+        for (size_t i = 0; i < sizeof messages / sizeof messages[0]; i++) {
+                clear(&out);
+                clear(&message);
+                add(&message, "%s", messages[i]);
+                add_frame(&out, 1, &message);
+                transmit(c, &out);
+                clear(&message);
+                receive_message(c, &message);
+                if (strstr(message.data, "_ok\"") == NULL)
+                        errx(1, "%s", message.data);
+        }
+}
+
+/* False: the commit has conflicted. */
+static bool attempt(client *c) {
+        const size_t count = c->load->statement_count;
+        text response;
+        for (size_t first = 0, end = 2; first < count; first = end++) {
+                (c->load->websocket ? exchange_websocket : exchange_http)(c, first, end, &response);
+                if (strstr(response.data, "\"error\"") == NULL)
+                        continue;
+                if (end < count || strstr(response.data, "SQLITE_BUSY") == NULL)
+                        errx(1, "%s: %s", c->load->statements[end - 1], response.data);
+                return false;
+        }
+        return true;
+}
+
+static void note_commit(client *c, uint64_t latency_us) {
+        if (c->committed == c->capacity) {
+                c->capacity = 2 * c->capacity + 1024;
+                c->latencies_us = realloc(c->latencies_us, c->capacity * sizeof *c->latencies_us);
+                if (c->latencies_us == NULL)
+                        errx(1, "out of memory");
+        }
+        c->latencies_us[c->committed++] = latency_us;
+}
+
+static void *run_client(void *arg) {
+        client *c = arg;
+        const load *l = c->load;
+        for (uint64_t begun_us; (begun_us = now_us()) < l->until_us;) {
+                for (size_t i = 0; i < l->variable_count; i++) {
+                        const variable *v = &l->variables[i];
+                        const uint64_t high_bits = (uint64_t) nrand48(c->seed) << 31;
+                        const uint64_t drawn = high_bits | (uint64_t) nrand48(c->seed);
+                        c->values[i] = v->low + (int64_t) (drawn % (uint64_t) (v->high - v->low + 1));
+                }
+                bool done;
+                while (!(done = attempt(c)) && (c->conflicts++, now_us() < l->until_us))
+                        continue;
+                if (done)
+                        note_commit(c, now_us() - begun_us);
+        }
+        return NULL;
+}
+
+static void connect_client(client *c, const char *port) {
+        const struct timeval patience = { .tv_sec = PATIENCE_S };
+        struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons((uint16_t) strtoul(port, NULL, 10)) };
+        const int on = 1;
+        c->fd = socket(AF_INET, SOCK_STREAM, 0);
+        if (inet_pton(AF_INET, c->load->host, &address.sin_addr) != 1 ||
+            connect(c->fd, (const struct sockaddr *) &address, sizeof address) < 0 ||
+            setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) < 0 ||
+            setsockopt(c->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) < 0 ||
+            (c->in = fdopen(c->fd, "r")) == NULL || getrandom(c->seed, sizeof c->seed, 0) < 0)
+                err(1, "cannot connect to port %s", port);
+        if (c->load->websocket)
+                open_websocket(c);
+}
+
+static bool read_variable(const char *line, variable *v) {
+        char low[NAME_BYTES], high[NAME_BYTES];
+        if (sscanf(line, "\\set %31s random(%31[-0-9], %31[-0-9])", v->name, low, high) != 3)
+                return false;
+        v->low = strtoll(low, NULL, 10);
+        v->high = strtoll(high, NULL, 10);
+        return v->low <= v->high;
+}
+
+static void read_script(load *l, const char *path) {
+        char line[TEXT_BYTES];
+        FILE *f = fopen(path, "r");
+        if (f == NULL)
+                err(1, "%s", path);
+        while (fgets(line, sizeof line, f) != NULL) {
+                variable *v = &l->variables[l->variable_count];
+                line[strcspn(line, ";\n")] = '\0';
+                if (l->variable_count == LINES_MAX || l->statement_count == LINES_MAX)
+                        errx(1, "%s has too many lines", path);
+                if (read_variable(line, v))
+                        l->variable_count++;
+                else if ((l->statements[l->statement_count++] = strdup(line)) == NULL)
+                        errx(1, "out of memory");
+        }
+        (void) fclose(f);
+        if (l->statement_count < 3)
+                errx(1, "%s has no transaction", path);
+}
+
+static int by_value(const void *a, const void *b) {
+        const uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
+        return (x > y) - (x < y);
+}
+
+int main(int argc, char **argv) {
+        enum { FIRST_PORT = 6 };
+        static load l;
+        static client clients[CLIENTS_MAX], all;
+        const size_t count = argc > FIRST_PORT ? strtoul(argv[3], NULL, 10) : 0;
+        if (count == 0 || count > CLIENTS_MAX)
+                errx(2, "usage: hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST PORT...");
+        l.websocket = strcmp(argv[1], "websocket") == 0;
+        l.host = argv[5];
+        read_script(&l, argv[2]);
+        for (size_t i = 0; i < count; i++) {
+                clients[i].load = &l;
+                connect_client(&clients[i], argv[FIRST_PORT + i % (size_t) (argc - FIRST_PORT)]);
+        }
+        const uint64_t begun_us = now_us();
+        l.until_us = begun_us + strtoul(argv[4], NULL, 10) * 1000000;
+        for (size_t i = 0; i < count; i++)
+                if (pthread_create(&clients[i].thread, NULL, run_client, &clients[i]) != 0)
+                        errx(1, "cannot start a thread");
+        for (size_t i = 0; i < count; i++)
+                (void) pthread_join(clients[i].thread, NULL);
+        const uint64_t took_us = now_us() - begun_us;
+        for (const client *c = clients; c < clients + count; c++) {
+                all.conflicts += c->conflicts;
+                for (size_t i = 0; i < c->committed; i++)
+                        note_commit(&all, c->latencies_us[i]);
+        }
+        if (all.committed == 0)
+                errx(1, "no transaction has committed");
+        qsort(all.latencies_us, all.committed, sizeof *all.latencies_us, by_value);
+        (void) printf("{\"committed\":%zu,\"conflicts\":%zu,\"took_us\":%" PRIu64 ",\"median_us\":%" PRIu64
+                      ",\"p99_us\":%" PRIu64 "}\n", all.committed, all.conflicts, took_us,
+                      all.latencies_us[all.committed / 2], all.latencies_us[all.committed * 99 / 100]);
+        return 0;
+}

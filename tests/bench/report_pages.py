@@ -1,0 +1,168 @@
+"""Renders the results of report.py. In a page, the text between <!--NAME--> and <!--end--> is replaced by the block of that name."""
+
+import re
+import statistics
+
+import report_plot
+import schemas
+from report_parts import CLIENTS, EMPTY, POSTGRES, RATES, ROUTES, RQ, RQLITE
+
+PAGES = (
+    "README.md",
+    "docs/performance.md",
+    "docs/internals/speed.md",
+)
+PLOT = "docs/latency.svg"
+SERVERS = (RQ, RQLITE, POSTGRES)
+DIRECT = "http, direct"
+RATE, P50, P99, PAUSED = "req/s", "p50 ms", "p99 ms", "paused %"
+WORKLOADS = {"insert_c1": "INSERT, 1 connection", "insert_c64": "INSERT, 64 connections", "point_weak_c1": "SELECT by key, 1 connection",
+             "point_weak_c64": "SELECT by key, 64 connections", "aggregate_c4": "aggregate of 200,000 rows, 4 connections"}
+CLUSTER_WORKLOADS = {"cluster_insert_c1": "INSERT, 1 connection", "cluster_insert_c64": "INSERT, 64 connections",
+                     "cluster_linearizable_follower_c64": "`linearizable` read at a follower, 64 connections"}
+TRANSACTIONS = {"transfer": "transfer", "tpcb": "TPC-B", "transfer_keyed": "transfer with client keys"}
+
+
+def number(value):
+    """Three significant digits from 100 on, and otherwise two."""
+    return f"{float('%.*g' % (3 if value >= 100 else 2, value)):,g}"
+
+
+def median(rounds, metric=RATE):
+    return statistics.median(one[metric] for one in rounds)
+
+
+def spread(rounds, metric=RATE):
+    """The median, with the lowest and the highest round."""
+    if not rounds:
+        return "–"
+    values = [one[metric] for one in rounds]
+    return "%s (%s–%s)" % (number(statistics.median(values)), number(min(values)), number(max(values)))
+
+
+def summary(runs):
+    return "; ".join("%s %s" % (label, spread(rounds, next(iter(rounds[0])))) for label, rounds in runs.items())
+
+
+def table(head, rows):
+    return "\n".join(["| %s |" % " | ".join(head), "|---" * len(head) + "|", *("| %s |" % " | ".join(row) for row in rows)])
+
+
+def ratio(runs, ours, theirs, metric=RATE):
+    return median(runs[ours], metric) / median(runs[theirs], metric)
+
+
+def machine(results):
+    m = results["machine"]
+    return ("The run compared rq %s (packaged build), rqlite %s and PostgreSQL %s. The machine had %s and %d cores (%s), shared with the load generator. `fdatasync` took %s ms."
+            % (m[RQ], m[RQLITE], m[POSTGRES], m["system"], m["cores"], m["cpu"], number(m["fdatasync ms"])))
+
+
+def run(results):
+    m = results["machine"]
+    return "The run measured commit %s, in rounds of %d s, and took %.1f minutes." % (m["commit"], m["round seconds"], sum(results["seconds"].values()) / 60)
+
+
+def throughput(results, workloads):
+    return table(["requests per second", *SERVERS], [[title, *(spread(results[case].get(server)) for server in SERVERS)] for case, title in workloads.items()])
+
+
+def memory(results):
+    sizes = [number(median(results[case][server], "PSS MiB")) for case in ("idle", "idle_after") for server in (RQ, RQLITE)]
+    return "An idle node uses %s MiB of memory (rqlite: %s MiB). After these workloads, it uses %s MiB (rqlite: %s MiB)." % tuple(sizes)
+
+
+def latency(results):
+    rows = [["%s at 4,000/s" % title, *(spread(results["rate_4000"][server], metric) for server in SERVERS)] for title, metric in (("median", P50), ("p99", P99))]
+    rows.append(["p99 at full load (wrk)", *(spread(results["insert_c64"][server], P99) for server in (RQ, RQLITE)), "–"])
+    return table(["INSERT latency, ms", *SERVERS], rows)
+
+
+def all_latencies(results):
+    return table(["offered per second", "server", "achieved", "median, ms", "p99, ms", "machine paused, % of the time"],
+                 [[f"{rate:,}", server, number(median(rounds)), spread(rounds, P50), spread(rounds, P99), spread(rounds, PAUSED)]
+                  for rate in RATES for server, rounds in results["rate_%d" % rate].items()])
+
+
+def full_load(results):
+    return table(["server", "median, ms", "p99, ms", "maximum, ms", "machine paused, % of the time"],
+                 [[server, *(spread(results["insert_c64"][server], metric) for metric in (P50, P99, "max ms", PAUSED))] for server in (RQ, RQLITE)])
+
+
+def transaction_cases(results):
+    cases = [("%s_n%d_c%d" % (case, nodes, clients), title, nodes, clients) for case, title in TRANSACTIONS.items() for nodes in (1, 3) for clients in CLIENTS]
+    return [(results[case], *rest) for case, *rest in cases if case in results]
+
+
+def transactions(results):
+    return table(["transactions per second", "nodes, clients", "HTTP", "WebSocket", "HTTP through `rq-proxy`", POSTGRES],
+                 [[title, "%d, %d" % (nodes, clients), *(spread(runs[server]) for server in (DIRECT, "websocket, direct", "http, proxy", POSTGRES))]
+                  for runs, title, nodes, clients in transaction_cases(results) if "http, proxy" in runs])
+
+
+def all_transactions(results):
+    rows = []
+    for runs, title, nodes, clients in transaction_cases(results):
+        for way in (way for way in map(", ".join, ROUTES) if way in runs):
+            rows.append([title, str(nodes), str(clients), way, spread(runs[way]), "%.2f" % ratio(runs, way, POSTGRES),
+                         "%.1f" % median(runs[way], "conflict_percent"), *(number(median(runs[way], metric)) for metric in ("median_ms", "p99_ms"))])
+    return table(["transaction", "nodes", "clients", "route", "per second", "of PostgreSQL's", "conflicts, %", "median, ms", "p99, ms"], rows)
+
+
+def failover(results):
+    return table(["time to the next write, ms", RQ, RQLITE],
+                 [[title, *(spread(results[case][server], "write after ms") for server in (RQ, RQLITE))]
+                  for case, title in (("kill_leader_3", "the leader's processes are killed"), ("freeze_leader_3", "the leader stops responding"))])
+
+
+def floor(results):
+    cases = [("SELECT by key", results["point_weak_c1"], RQ), ("INSERT", results["insert_c1"], RQ), ("transfer", results["transfer_n1_c1"], DIRECT)]
+    return table(["one connection", "rq, µs", "empty server, µs", "PostgreSQL, µs", "empty server's rate, of PostgreSQL's"],
+                 [[title, *(number(1e6 / median(runs[server])) for server in (ours, EMPTY, POSTGRES)), "%.2f" % ratio(runs, EMPTY, POSTGRES)] for title, runs, ours in cases])
+
+
+def targets(results):
+    def at_least(title, case, ours, theirs, target):
+        value = ratio(results[case], ours, theirs)
+        return ["%s: throughput, of %s's" % (title, theirs), "%.2f" % value, "≥ %g" % target, "met" if value >= target else "**missed**"]
+
+    def at_most(title, value, target):
+        return [title, "%.2f" % value, "≤ %.2g" % target, "met" if value <= target else "**missed**"]
+
+    rows = [at_least(WORKLOADS[case], case, RQ, theirs, target) for case, theirs, target in (
+        ("insert_c1", POSTGRES, 0.65), ("insert_c1", RQLITE, 1.7), ("point_weak_c1", POSTGRES, 0.8), ("point_weak_c64", POSTGRES, 2.5), ("aggregate_c4", RQLITE, 1.2))]
+    rows += [at_least("%s, %s" % (TRANSACTIONS[case], title), "%s_n1_c%d" % (case, clients), DIRECT, POSTGRES, target)
+             for case in ("transfer", "transfer_keyed") for clients, title, target in ((1, "1 client", 0.7), (32, "32 clients", 1.0))]
+    rows += [at_most("INSERT at 4,000/s: p99, of PostgreSQL's", ratio(results["rate_4000"], RQ, POSTGRES, P99), 1),
+             at_most("INSERT at full load: p99, of rqlite's", ratio(results["insert_c64"], RQ, RQLITE, P99), 1 / 3)]
+    large, small = str(schemas.LARGE), str(schemas.SMALL)
+    rows += [at_most("`%s` with the temporary table `scratch`: CPU with 2,000 tables, of that with 200" % sql, ratio(results["schemas"], large, small, sql), 1.5)
+             for sql in schemas.STATEMENTS]
+    rows.append(at_most("opening a further transaction with 2,000 tables: CPU in ms, once warm", median(results["schemas"][large], "warm"), 1))
+    return table(["case", "measured", "target", "result"], rows)
+
+
+def headline(results):
+    rows = [[WORKLOADS[case], *(number(median(results[case][server])) for server in SERVERS)] for case in ("insert_c64", "insert_c1", "point_weak_c64")]
+    runs = results["tpcb_n1_c32"]
+    rows.append(["TPC-B-like transaction, 32 clients", number(median(runs[DIRECT])), "–", number(median(runs[POSTGRES]))])
+    m = results["machine"]
+    pauses = [number(median(results[case][RQ], "write after ms") / 1000) for case in ("kill_leader_3", "freeze_leader_3")]
+    return (table(["per second", RQ, "rqlite " + m[RQLITE], "PostgreSQL " + m[POSTGRES]], rows) +
+            "\n\nThe values are medians. One node shared %d cores with its clients. With three nodes, failover took %s s after the leader was killed, and %s s after it stopped responding."
+            % (m["cores"], *pauses))
+
+
+BLOCKS = {"one_node": lambda results: throughput(results, WORKLOADS) + "\n\n" + memory(results), "three_nodes": lambda results: throughput(results, CLUSTER_WORKLOADS),
+          **{block.__name__: block for block in (machine, run, latency, all_latencies, full_load, transactions, all_transactions, failover, floor, targets, headline)}}
+
+
+def write(root, results):
+    def render(found):
+        return "<!--%s-->\n\n%s\n\n<!--end-->" % (found[1], BLOCKS[found[1]](results))
+
+    pages = {name: re.sub(r"<!--(\w+)-->.*?<!--end-->", render, (root / name).read_text(encoding="utf-8"), flags=re.S) for name in PAGES}
+    pages[PLOT] = report_plot.draw({rate: results["rate_%d" % rate] for rate in RATES})
+    for name, text in pages.items():
+        (root / name).write_text(text, encoding="utf-8")
+        print("wrote " + name)

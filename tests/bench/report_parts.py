@@ -1,0 +1,161 @@
+"""The measurements of report.py. A part yields (case, runs), where runs has a list of rounds for each server, and a round maps metrics to values."""
+
+import functools
+import os
+import pathlib
+import platform
+import re
+import subprocess
+import time
+
+import bench
+import bench_cluster
+import bench_hrana
+import bench_latency
+import pauses
+import schemas
+from postgres import Postgres, programs
+
+HERE = pathlib.Path(__file__).resolve().parent
+RQ, RQLITE, POSTGRES, EMPTY = "rq", "rqlite", "PostgreSQL", "empty"
+RATES = (1000, 2000, 4000, 8000)
+CONNECTIONS = 64
+CLIENTS = (1, 32)
+ROUTES = [(transport, route) for route in ("direct", "proxy") for transport in ("http", "websocket")]
+FEW_ROUNDS = 3
+NOISY = {"insert_c1", "insert_c64", "point_weak_c1", "rate_4000"}   # only these get more rounds, so that the run takes under 15 minutes
+
+# The threads on rq's path: gateway, consensus, its log writer, store, its writer, a reader. A star is a sync.
+PATHS = {"point_weak_c1": "gsg", "insert_c1": "gcl*cswsg", "transfer": "gsg,gsrsg,gsrsg,gsrsg,gsgcl*cswsg"}
+
+
+def output_of(*command):
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr
+
+
+def describe_machine(args):
+    def version(*command):
+        return re.search(r"\d+(\.\d+)+", output_of(*command))[0]
+
+    return {"cores": os.cpu_count(), "cpu": re.search(r"model name\s*: (.*)|$", pathlib.Path("/proc/cpuinfo").read_text(encoding="utf-8"))[1] or platform.machine(),
+            "system": platform.freedesktop_os_release()["PRETTY_NAME"], "fdatasync ms": bench.fsync_ms(args.dir or "/tmp"),
+            "commit": output_of("git", "-C", HERE, "rev-parse", "--short=8", "HEAD").strip(), "round seconds": args.seconds,
+            RQ: version(args.rqd, "-version"), RQLITE: version(args.rqlited, "-version"), POSTGRES: version(programs() + "/postgres", "--version")}
+
+
+def rounds_of(args, case):
+    return args.rounds if case in NOISY else min(args.rounds, FEW_ROUNDS)
+
+
+def in_turn(rounds, calls):
+    """Servers take turns in each round, so that a slow period of the machine affects all of them."""
+    runs = {label: [] for label in calls}
+    for _ in range(rounds):
+        for label, call in calls.items():
+            runs[label].append(call())
+    return runs
+
+
+def with_control(call):
+    """Adds the share of the time for which the machine was paused."""
+    def controlled():
+        with pauses.watched() as paused:
+            begin, result, end = time.monotonic(), call(), time.monotonic()
+        return result | {"paused %": 100 * pauses.share(paused, begin, end)}
+    return controlled
+
+
+def empty_server(case, args, folder, stack):
+    """Starts a server that only forwards requests along rq's path and syncs. Returns the call that measures it."""
+    program, path = os.path.join(folder, "empty_relay"), PATHS[case]
+    if not os.path.exists(program):
+        subprocess.run(["cc", "-O2", "-o", program, HERE / "empty_relay.c"], check=True)
+    process = stack.enter_context(subprocess.Popen([program, path, os.path.join(folder, case + ".log")], stdout=subprocess.PIPE))
+    stack.callback(process.kill)
+    address = "127.0.0.1:%d" % int(process.stdout.readline())
+
+    def run():
+        result = bench.call_wrk(address, case, bench.WRK_CASES.get(case, bench.WRK_CASES["insert_c1"]), args.seconds, folder)
+        return {"req/s": result["requests"] * 1e6 / result["us"] / (path.count(",") + 1)}
+    return run
+
+
+def one_node(args, folder, stack):
+    servers = {}
+    for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited)):
+        servers[label] = bench.Server(label, binary, folder)
+        stack.callback(servers[label].stop, False)
+        servers[label].load()
+    memory = {label: functools.partial(bench.run_idle, server, 1) for label, server in servers.items()}
+    yield "idle", in_turn(1, memory)
+    servers[POSTGRES] = bench.PostgresServer(folder)
+    stack.callback(servers[POSTGRES].stop, False)
+    for case in ("insert_c1", "point_weak_c1", "point_weak_c64", "aggregate_c4", "insert_c64"):
+        calls = {label: functools.partial(server.run, case, args, folder) for label, server in servers.items()}
+        if case in PATHS:
+            calls[EMPTY] = empty_server(case, args, folder, stack)
+        if case == "insert_c64":
+            calls = {label: with_control(call) for label, call in calls.items()}
+        yield case, in_turn(rounds_of(args, case), calls)
+    yield "idle_after", in_turn(1, memory)
+
+
+def latency(args, folder, stack):
+    def run(server, rate):
+        (p50, _, p99), achieved = server.measure(rate, CONNECTIONS, args.seconds)
+        return {"p99 ms": p99, "p50 ms": p50, "req/s": achieved}
+
+    servers = {}
+    for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited)):
+        server = bench_latency.Http(label, binary, folder, None, 1)
+        stack.callback(server.stop)
+        servers[label] = bench_latency.Vegeta(args.vegeta, server)
+    servers[POSTGRES] = bench_latency.Pgbench(folder, 1)
+    stack.callback(servers[POSTGRES].stop)
+    os.sync()
+    for rate in RATES:
+        case = "rate_%d" % rate
+        yield case, in_turn(rounds_of(args, case), {label: with_control(functools.partial(run, server, rate)) for label, server in servers.items()})
+
+
+def three_nodes(args, folder, stack):
+    def run_postgres(connections):
+        return {"req/s": postgres.rate(bench.POSTGRES_SCRIPTS["insert"], connections, args.seconds)}
+
+    def calls_of(case):
+        return {servers.label: functools.partial(bench_cluster.run_case, servers, case.removeprefix("cluster_"), args, folder) for servers in clusters}
+
+    clusters = [bench_cluster.Servers(RQ, args.rqd, folder, []), bench_cluster.Servers(RQLITE, args.rqlited, folder, [])]
+    for servers in clusters:
+        stack.callback(servers.kill)
+    for case in ("kill_leader_3", "freeze_leader_3"):
+        yield case, in_turn(rounds_of(args, case), calls_of(case))
+    postgres = Postgres(folder, bench.POSTGRES_SCHEMA, standbys=2)
+    stack.callback(postgres.stop)
+    os.sync()
+    for connections in (1, CONNECTIONS):
+        case = "cluster_insert_c%d" % connections
+        yield case, in_turn(rounds_of(args, case), calls_of(case) | {POSTGRES: functools.partial(run_postgres, connections)})
+    case = "cluster_linearizable_follower_c64"
+    yield case, in_turn(rounds_of(args, case), calls_of(case))
+
+
+def transactions(size, args, folder, stack):
+    ours, theirs = bench_hrana.Ours(args, size, folder, stack), bench_hrana.Theirs(args, size, folder, stack)
+    os.sync()
+    for case in ("transfer", "tpcb", "transfer_keyed") if size == 1 else ("transfer", "tpcb"):
+        for clients in CLIENTS:
+            calls = {"%s, %s" % way: functools.partial(ours.run, case, clients, *way) for way in (ROUTES[:1] if case == "transfer_keyed" else ROUTES)}
+            calls[POSTGRES] = functools.partial(theirs.run, case, clients)
+            if (case, size, clients) == ("transfer", 1, 1):
+                calls[EMPTY] = empty_server(case, args, folder, stack)
+            yield "%s_n%d_c%d" % (case, size, clients), in_turn(rounds_of(args, case), calls)
+
+
+def large_schemas(args, _folder, _stack):
+    yield "schemas", {str(tables): [schemas.measure(args, tables)] for tables in (schemas.SMALL, schemas.LARGE)}
+
+
+PARTS = {"one_node": one_node, "latency": latency, "three_nodes": three_nodes, "transactions_1": functools.partial(transactions, 1),
+         "transactions_3": functools.partial(transactions, 3), "schemas": large_schemas}

@@ -1,0 +1,71 @@
+"""Membership changes: a node is removed, or loses its disk, and joins again with an empty data directory."""
+
+import os
+import shutil
+import uuid
+
+from cluster_nodes import ask, document, wait_for
+from power import sync_folder
+from rqnode import NodeError
+
+PATIENCE = 60.0
+
+
+def voters(node):
+    """{node id: whether it votes}, as this node knows the members."""
+    return {entry["id"]: entry["voter"] for entry in document(ask(node, "GET", "/nodes?ver=2&nonvoters&timeout=200ms"))["nodes"]}
+
+
+class Members:
+    """One node at a time is replaced. Other faults continue while it catches up."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.joining = None     # the node that may not be a voter yet
+        self.problems = []
+
+    def settle(self):
+        """Without other faults, the last replaced node must become a voter."""
+        if self.joining is None:
+            return
+        everyone = {node.node_id: True for node in self.cluster}
+        try:
+            self.joining.wait_ready(PATIENCE)
+            wait_for("all nodes list all as voters", PATIENCE, lambda: all(voters(node) == everyone for node in self.cluster), 0.05)
+        except NodeError as e:
+            self.problems.append("no voter: %s after it was replaced: %s" % (self.joining.node_id, e))
+            raise
+        self.joining = None
+
+    def remove(self, node, rng):
+        """The node keeps running, and its clients keep sending requests."""
+        def removed():
+            response = ask(rng.choice(others), "DELETE", "/remove", {"id": node.node_id})
+            if response.status != 200:
+                raise ValueError("%d %s" % (response.status, response.body[:200]))
+            return True
+        others = [other for other in self.cluster if other is not node]
+        self.joining = node
+        wait_for("the removal of " + node.node_id, PATIENCE, removed, 0.1)
+        try:
+            wait_for("the others drop it", 20, lambda: all(node.node_id not in voters(other) for other in others), 0.05)
+        except NodeError as e:
+            self.problems.append("still a member: %s after its removal was acknowledged: %s" % (node.node_id, e))
+            raise
+
+    def wipe(self, node):
+        """Prepares the start of a new machine under the same id, as docs/members.md describes it."""
+        self.joining = node
+        node.kill_tree()
+        for entry in os.scandir(node.data_dir):
+            if entry.is_dir(follow_symlinks=False):
+                shutil.rmtree(entry.path)
+            else:
+                os.unlink(entry.path)
+        sync_folder(node.data_dir)      # No power cut may bring the files back.
+        node.mark = uuid.uuid4().hex    # Writes in the log that were to fail on the old machine don't fail on this one.
+        command = node.command
+        if "-bootstrap-expect" in command:
+            at = command.index("-bootstrap-expect")
+            del command[at:at + 2]
+        command[command.index("-join") + 1] = ",".join(other.raft_address() for other in self.cluster if other is not node)

@@ -1,0 +1,232 @@
+#!/usr/bin/env python3
+"""Passwords, tokens and JWTs of the access catalog: how they are sent, what they allow, and when they end."""
+
+import base64
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+import rqproxy
+from access import streams
+from access.harness import ADMIN, FILE_USERS, Caller, add_node, basic, bearer, grant, started, write_users
+from cluster_nodes import processes, signal_all, wait_for
+
+READ = ["SELECT * FROM t"]
+
+
+def status(who):
+    return who.request("POST", "/db/query", READ).status
+
+
+def passwords_and_tokens(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    alice = admin.member("alice", grant("select"))
+    admin.user("bob", "alice", password="bob's password")
+    admin.user(ADMIN, "alice", password="of the catalog")
+    token, wrong = alice.token, alice.token[:-1] + "01"[alice.token[-1] == "0"]
+    for header, expected in ((bearer(token), 200), ("bearer  " + token, 200), (basic("alice", token), 200), (basic("bob", "bob's password"), 200),
+                             (basic("bob", "bob's password").replace("Basic", "Bearer"), 200), (basic("bob", token), 401), (basic("alice", ""), 401),
+                             (bearer(wrong), 401), (bearer(token + "0"), 401), (bearer(token.upper()), 401), (basic("bob", "wrong"), 401),
+                             (basic("nobody", "bob's password"), 401), ("Basic " + token, 401), (bearer("a.b.c"), 401), (None, 401),
+                             (basic(ADMIN, "of the catalog"), 401)):
+        found = [status(admin.using(header)) for _ in range(2)]     # the second time from the cache
+        c.check(found == [expected] * 2, f"{header}: {found}")
+    for header, expected in ((bearer(token), "hello_ok"), (basic("bob", "bob's password").replace("Basic", "Bearer"), "hello_ok"), (bearer(wrong), "hello_error")):
+        c.check(streams.hello(admin.using(header))[1]["type"] == expected, f"a WebSocket with {header}")
+
+    bob = admin.using(basic("bob", "bob's password").replace("Basic", "Bearer"))
+    socket = streams.opened(bob)
+    admin.json("POST", "/access/users/bob", {"password": "wrong"})
+    c.check([status(bob), status(admin.using(basic("bob", "wrong")))] == [401, 200], "after a change of the password")
+    c.check(streams.close_of(socket) == (1000, "these credentials were revoked"), "a WebSocket after a change of the password")
+    write_users(admin.node, [*FILE_USERS, {"username": "bob", "password": "of the file", "perms": ["query"]}])
+    wait_for("the new file", 30, lambda: status(admin.using(basic("bob", "wrong"))) == 401)
+    c.check(status(admin.using(basic("bob", "of the file"))) == 200, "the file decides for its names")
+
+    admin.json("DELETE", "/access")
+    c.check([status(alice), status(admin)] == [401, 200], "while access control is disabled")
+    admin.json("PUT", "/access")
+    c.check(status(alice) == 200, "after it is enabled again")
+    admin.json("DELETE", "/access/users/alice")
+    admin.user("alice", "alice")
+    c.check(status(alice) == 401, "a token of an earlier user with this name")
+    found = {status(admin.using(basic("alice", str(i)))) for i in range(40)}
+    c.check(found == {401, 429}, f"guessed passwords: {found}")
+
+
+def expiry(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    admin.json("PUT", "/db/changes")
+    admin.member("alice", grant("select"))
+    brief = admin.using(bearer(admin.new_token("alice", "4s")["token"]))
+    socket, stream = streams.opened(brief), streams.Download(brief, "/db/changes")
+    c.check(stream.status == 200, f"before the expiry: {stream.status}")
+    c.check(streams.close_of(socket) == (1000, "the token has expired"), "an idle WebSocket")
+    c.check(stream.rest() == [{"error": "the token has expired", "code": "UNAUTHORIZED"}], "an idle stream")
+    response = brief.request("POST", "/db/query", READ)
+    c.check((response.status, response.body) == (401, b"the token has expired\n"), f"a request: {response.status} {response.body}")
+    revoked = admin.member("bob")
+    admin.json("DELETE", "/access/tokens/" + revoked.token_id)
+    status(revoked)
+    log = admin.node.log()
+    c.check('the token has expired: "token ' in log and f'revoked, expired or unknown: "token {revoked.token_id}"' in log and "Wrong user" not in log, "the log")
+
+
+def without_a_file(c):
+    """A node that joins without a file finds access control off, until it has the log."""
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    alice = admin.member("alice", grant("select"))
+    leader = processes(admin.node, "rq-consensus")
+    signal_all(leader, signal.SIGSTOP)
+    node = add_node(c, "n2", "-join", admin.node.raft_address(), "-raft-non-voter", users=None)
+    anonymous = Caller(node)
+
+    def greeted():
+        socket = streams.Socket(node)
+        return socket if socket.hello() == {"type": "hello_ok"} else None
+    wait_for("the gateway", 60, lambda: anonymous.request("GET", "/readyz?noleader").status == 200)
+    socket = wait_for("an anonymous WebSocket", 60, greeted)
+    anonymous.json("POST", "/db/execute?queue&noleader", ["INSERT INTO t VALUES('queued')"])
+
+    def keep_trying(target, sql):
+        found = set()
+        wait_for("a refusal", 90, lambda: found.add(anonymous.request("POST", target, [sql]).status) or 401 in found, 0.001)
+        c.check(200 not in found, f"{target} at a node that catches up: {found}")
+
+    def with_a_token():
+        found = set()
+        wait_for("a result", 90, lambda: found.add(status(alice.on(node))) or 200 in found, 0.001)
+        c.check(found <= {200, 503, 504}, f"a valid token at a node that catches up: {found}")
+    c.at_once([(with_a_token,), (keep_trying, "/db/execute", "INSERT INTO t VALUES('anonymous')"), (keep_trying, "/db/query?level=linearizable", READ[0]),
+               (signal_all, leader, signal.SIGCONT)])
+    c.check(streams.close_of(socket)[0] == 1013, "an anonymous WebSocket")
+    node.log_says("is refused: its credentials")
+    c.check([status(who.on(node)) for who in (anonymous, admin, alice)] == [401, 401, 200], "only users of the catalog")
+    allowed = anonymous.request("OPTIONS", "/db/query").get("Access-Control-Allow-Headers")
+    c.check("Authorization" in allowed, f"CORS: {allowed}")
+
+    store, gateway = processes(node, "rq-store"), processes(node, "rq-gateway")
+    signal_all(store, signal.SIGSTOP)
+    signal_all(gateway, signal.SIGKILL)
+    wait_for("the new gateway", 60, lambda: anonymous.request("GET", "/readyz?noleader").status == 200)
+    c.check([status(anonymous), status(alice.on(node))] == [503, 503], "before the store has said whether there are users")
+    signal_all(store, signal.SIGCONT)
+    c.check([status(anonymous), status(alice.on(node))] == [401, 200], "after a restart of the gateway")
+    c.check(admin.rows(READ[0]) == [], f"anonymous writes: {admin.rows(READ[0])}")
+
+
+def with_a_file(c):
+    """Clients take a 401 as final, so a node that is yet to get the log must not send one for a valid token."""
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    alice = admin.member("alice", grant("select"))
+    leader = processes(admin.node, "rq-consensus")
+    signal_all(leader, signal.SIGSTOP)
+    alice = alice.on(add_node(c, "n2", "-join", admin.node.raft_address(), "-raft-non-voter"))
+    found = {wait_for("the gateway", 60, lambda: status(alice)) for _ in range(2)}
+    signal_all(leader, signal.SIGCONT)
+    wait_for("a result", 90, lambda: found.add(status(alice)) or 200 in found, 0.001)
+    c.check(found <= {200, 503, 504}, f"a valid token: {found}")
+
+
+def encode(data):
+    return base64.urlsafe_b64encode(data if isinstance(data, bytes) else json.dumps(data).encode()).rstrip(b"=").decode()
+
+
+class Signer:
+    def __init__(self, directory, name):
+        self.key, self.message = os.path.join(directory, name + ".pem"), os.path.join(directory, "message")
+        self.openssl("genpkey", "-algorithm", "ed25519", "-out", self.key)
+        self.public = self.openssl("pkey", "-pubout", "-in", self.key).decode()
+
+    @staticmethod
+    def openssl(*words):
+        return subprocess.run(["openssl", *words], check=True, capture_output=True).stdout
+
+    def sign(self, claims, header=None):
+        text = encode(header or {"alg": "EdDSA", "typ": "JWT"}) + "." + encode(claims)
+        with open(self.message, "w") as f:
+            f.write(text)
+        return bearer(text + "." + encode(self.openssl("pkeyutl", "-sign", "-rawin", "-inkey", self.key, "-in", self.message)))
+
+
+def reach(who):
+    """For each database: "w" if it can write, "r" if it can only read, "-" if neither."""
+    found = ""
+    for name in ("default", "shop", "other"):
+        there = who.within(name)
+        found += "-" if status(there) != 200 else "r" if there.denied("INSERT INTO t VALUES(1)") else "w"
+    return found
+
+
+def jwts(c):
+    admin = started(c)
+    for name in ("shop", "other"):
+        admin.json("PUT", "/databases/" + name)
+    for name in ("default", "shop", "other"):
+        admin.within(name).sql("CREATE TABLE t(x)")
+    admin.role("app", grant("schema"), grant("select,insert", "shop", "t"), permissions=["snapshot"])
+    web, unknown = Signer(admin.node.work_dir, "web"), Signer(admin.node.work_dir, "unknown")
+    admin.json("PUT", "/access/jwt-keys/web", {"public_key": web.public, "role": "app", "claims": ["email"]})
+    now, every = int(time.time()), {"ns": ["default", "shop", "other"]}
+
+    for claims, expected in (({}, "ww-"), ({"a": "rw", "exp": now + 3600, "nbf": now - 60, "iat": now, "iss": "i", "sub": "s", "email": [1]}, "ww-"),
+                             ({"a": "ro"}, "rr-"), ({"id": "shop"}, "-w-"), ({"id": "shop", "a": "ro"}, "-r-"), ({"id": "other"}, "---"),
+                             ({"id": ""}, "---"), ({"p": {}}, "---"), ({"p": {"rw": {"tags": ["shop"]}}}, "---"), ({"p": {"rw": every}}, "ww-"),
+                             ({"p": {"roa": every, "rwa": {"ns": ["shop"]}}}, "rw-"), ({"p": {"ddl": {"ns": ["default"]}}}, "w--"),
+                             ({"a": "rw", "id": "default", "p": {"ro": {"ns": ["shop"]}}}, "-r-"),
+                             ({"p": {"ro": {"ns": [f"tenant-{i}" for i in range(190)] + ["shop"]}}}, "-r-")):
+        found = reach(admin.using(web.sign(claims)))
+        c.check(found == expected, f"{str(claims)[:100]}: {found}")
+    found = [admin.using(web.sign(claims)).request("POST", "/reap").status for claims in ({}, {"a": "ro"}, {"id": "default"})]
+    c.check(found == [200, 403, 403], f"a narrowed token and the role's cluster permissions: {found}")
+    c.check(admin.using(web.sign({"a": "ro"})).denied("CREATE TABLE u(x)") and not admin.using(web.sign({"a": "rw"})).denied("CREATE TABLE u(x)"), "DDL")
+
+    for claims, named in (({"A": "ro"}, '"A"'), ({"a": "r0"}, '"a"'), ({"a": None}, '"a"'), ({"ID": "shop"}, '"ID"'), ({"id": ["shop"]}, '"id"'),
+                          ({"p": None}, '"p"'), ({"p": {"readonly": every}}, '"p.readonly"'), ({"p": {"ro": ["shop"]}}, '"p.ro"'),
+                          ({"p": {"ro": {"namespaces": []}}}, '"p.ro.namespaces"'), ({"p": {"ro": {"ns": "shop"}}}, '"p.ro.ns"'),
+                          ({"p": {"ro": {"ns": [1]}}}, '"p.ro.ns"'), ({"expires": now}, '"expires"'), ({"exp": str(now)}, '"exp"'),
+                          ({"exp": now * 1000}, '"exp"'), ({"exp": -1}, '"exp"'), ({"aud": "another service"}, '"aud"'), ({"jti": 1}, '"jti"'),
+                          ({"exp": 0}, "expired"), ({"exp": now - 1}, "expired"), ({"nbf": now + 3600}, "not valid yet"),
+                          (b'{"a":"ro","a":"rw"}', "payload"), (b'{"id":"shop\\u0000"}', "payload"), (b"[]", "payload")):
+        response = admin.using(web.sign(claims)).request("POST", "/db/query", READ)
+        c.check(response.status == 401 and named in response.body.decode(), f"{claims}: {response.status} {response.body}")
+    head, _, signature = web.sign({"a": "ro"}).split(".")
+    for what, header in (("another key", unknown.sign({})), ("other claims", f"{head}.{encode({})}.{signature}"), ("no signature", f"{head}.{encode({})}."),
+                         ("alg none", web.sign({}, {"alg": "none"})), ("HS256", web.sign({}, {"alg": "HS256"})),
+                         ("crit", web.sign({}, {"alg": "EdDSA", "crit": ["b64"]})), ("too long", web.sign({"sub": "x" * 2894}))):
+        c.check(status(admin.using(header)) == 401, what)
+    longest = web.sign({"sub": "x" * 2893})
+    c.check(len(longest) == len("Bearer ") + 4000 and status(admin.using(longest)) == 200, f"the longest JWT: {len(longest)}")
+
+    first, second = (admin.using(web.sign({"sub": name, "jti": name, "p": {"ro": {"ns": ["default"] + ["x" * 60] * 20}}})) for name in ("first", "second"))
+    c.check(second.request("POST", first.json("POST", "/session")["path"] + "db/query", READ).status == 404, "a session of another sub")
+    admin.role("boss", grant("select"), permissions=["access"], audit=True)
+    admin.json("PUT", "/access/jwt-keys/office", {"public_key": unknown.public, "role": "boss"})
+    ann = admin.using(unknown.sign({"sub": "ann"}))
+    ann.denied("DELETE FROM t")
+    ann.role("made")
+    admin.using(unknown.sign({"sub": "x" + "é" * 200})).role("long")
+    for text in ("Statement of office/ann (JWT)", "Denied to office/ann (JWT)", "office/ann asked for PUT", 'by "office/ann"', 'by "office/x' + "é" * 63 + '"'):
+        c.check(admin.node.log_says(text, 10), f"no record with {text}")
+    proxy = rqproxy.started(c, [admin.node])
+    c.check("result" in streams.run(streams.opened(first.on(proxy)), READ[0]), "a long JWT in a WebSocket through rq-proxy")
+    socket = streams.opened(first)
+    admin.json("POST", "/access/jwt-keys/web/revoke", {"jti": "first"})
+    c.check([status(first), status(second), streams.close_of(socket)[0]] == [401, 200, 1000], "a revoked jti")
+    admin.json("DELETE", "/access/jwt-keys/web")
+    c.check(status(second) == 401, "a key that was removed")
+
+
+TESTS = [passwords_and_tokens, expiry, without_a_file, with_a_file, jwts]
+
+if __name__ == "__main__":
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -1,0 +1,225 @@
+#!/usr/bin/env python3
+"""The access catalog survives restarts, snapshots, restores and recoveries, and no download contains its hashes."""
+
+import argparse
+import base64
+import glob
+import gzip
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+import database_sockets as sockets
+from access import harness
+from access.harness import grant
+from backup import moments
+from backup.databases import backup_now
+from cluster_nodes import PATIENT, Cluster, wait_for
+from replication import snapshots
+from replication.database_snapshots import SEEDED
+from replication.upgrade import RELEASED, build_released
+
+LONG = 120.0
+SMALL_LOG = ("-raft-log-keep-size", "65536", "-raft-snap", "5", "-raft-snap-int", "100ms")
+READ = "/db/query?level=linearizable&q=SELECT+count(*)+FROM+t"
+
+
+def status_of(caller):
+    """Of a read, once the node can decide."""
+    return wait_for("a decision", LONG, lambda: [s for s in [caller.request("GET", READ).status] if s != 503], 0.1)[0]
+
+
+def populated(admin):
+    """A valid token, and one that will be revoked. Both have written a row."""
+    admin.sql("CREATE TABLE t(x)")
+    kept, revoked = (admin.member(name, grant("select,insert", table="t")) for name in ("kept", "revoked"))
+    for member in (kept, revoked):
+        member.sql("INSERT INTO t VALUES(1)")
+    return kept, revoked
+
+
+def revoke(admin, member):
+    return admin.json("DELETE", "/access/tokens/" + member.token_id)["index"]
+
+
+def check_refuses(c, node, *callers):
+    found = [status_of(caller.on(node)) for caller in callers]
+    c.check(set(found) == {401}, f"{node.node_id} responds to revoked tokens and anonymous reads with {found}")
+
+
+def check_node(c, node, kept, revoked, rows=2):
+    """The first requests may arrive while the node still replays its log."""
+    c.at_once([(check_refuses, c, node, revoked), (check_refuses, c, node, kept.using(None)),
+               (lambda: c.check(status_of(kept.on(node)) == 200, f"{node.node_id} never refuses the valid token"),)])
+    c.check(kept.on(node).rows("SELECT count(*) FROM t") == [(rows,)], f"{node.node_id} has {rows} rows")
+    c.check(kept.on(node).denied("DELETE FROM t"), f"{node.node_id} enforces the grants")
+
+
+def the_catalog_survives_kills_snapshots_damage_and_recovery(c):
+    admin = harness.started(c, flags=SMALL_LOG)
+    first = admin.node
+    kept, revoked = populated(admin)
+    index = revoke(admin, revoked)
+    first.kill_tree()
+    first.start()
+    first.wait_ready(LONG)
+    check_node(c, first, kept, revoked)
+
+    admin.sql("CREATE TABLE filler(x)")
+    wait_for("the log to be dropped", LONG, lambda: admin.sql(["INSERT INTO filler VALUES(?)", "x" * 50000]) and
+             snapshots.first_index(first) > index + 1, 0.1)
+    second = harness.add_node(c, "n2", "-join", first.raft_address(), "-raft-non-voter", users=None)
+    wait_for("the snapshot", LONG, lambda: SEEDED in second.log(), 0.1)
+    check_node(c, second, kept, revoked)
+    line = 'Access change at index %d by "admin": create user "late"' % admin.user("late")["index"]
+    wait_for("both nodes to journal the change", LONG, lambda: line in first.log() and line in second.log())
+
+    second.stop()
+    path = pathlib.Path(second.data_dir, "store", "catalog")
+    path.write_bytes(path.read_bytes().replace(b"revoked", b"revokee"))
+    second.start()
+    wait_for("the damage to be reported", LONG, lambda: "catalog: it cannot be read" in second.log(), 0.1)
+    try:
+        status = kept.using(None).on(second).request("GET", READ, timeout=2.0).status
+    except (OSError, cases.HttpFailure):
+        status = None
+    c.check(status != 200, "a node with a damaged catalog and no users file doesn't open")
+    second.kill_tree()
+    shutil.rmtree(path.parent)
+    second.start()
+    wait_for("another snapshot", LONG, lambda: second.log().count(SEEDED) == 2, 0.1)
+    check_node(c, second, kept, revoked)
+
+    first.kill_tree()
+    second.stop()
+    done = subprocess.run([c.args.rqd, "recover", "--yes", second.data_dir], capture_output=True, text=True, timeout=LONG, check=False)
+    c.need(done.returncode == 0 and "revocations of tokens" in done.stdout, f"rqd recover: {done}")
+    second.start()
+    check_node(c, second, kept, revoked)
+
+
+def backed_up(c, **more):
+    c.write_config(**more)
+    admin = harness.started(c, flags=("-auto-backup", c.config), enable=False)
+    wait_for("a base copy", LONG, lambda: c.stored_index() > 0)
+    return admin
+
+
+def restored(c, name, *target, flags=()):
+    """A running node, by default without -auth, and what the restore printed."""
+    node = c.node(name, *flags, start=False)
+    harness.write_users(node, harness.FILE_USERS)
+    code, said = c.command(*target, node.data_dir)
+    c.need(code == 0, f"restore {target}: {said}")
+    node.start()
+    return node, said
+
+
+def a_restore_takes_the_newest_catalog(c):
+    admin = backed_up(c, encryption_key_file=c.new_key("key"))
+    node = admin.node
+    before = admin.sql("CREATE TABLE early(x)", params="raft_index")["raft_index"]
+    admin.json("PUT", "/access")
+    kept, revoked = populated(admin)
+    point = kept.sql("INSERT INTO t VALUES(3)", params="raft_index")["raft_index"]
+    kept.sql("INSERT INTO t VALUES(4)")
+    last = revoke(admin, revoked)
+    wait_for("the log", LONG, lambda: c.stored_index() >= last)
+    copy, said = restored(c, "point", "--to-index", str(point))
+    c.check("(users: 2, tokens: 1)" in said and "Warning" not in said, said)
+    check_node(c, copy, kept, revoked, rows=3)
+    copy.stop()
+
+    node.stop()     # a restored cluster begins another chain, whose base copy has the catalog
+    node, _ = restored(c, "successor", flags=("-auth", "users.json", "-auto-backup", c.config))
+    admin = admin.on(node)
+    check_node(c, node, kept, revoked, rows=4)
+    wait_for("a second base copy", LONG, lambda: len(c.copies()) == 2)
+    late = admin.member("late", grant("select"))
+    last = revoke(admin, kept)
+    wait_for("the log", LONG, lambda: c.stored_index() >= last)
+    node.stop()
+    copy, said = restored(c, "before", "--to-index", str(before))
+    check_refuses(c, copy, kept.using(None), kept, revoked)
+    c.check("Access control is enabled" in said and "Warning" not in said, f"a point before access control is protected: {said}")
+    c.check(late.on(copy).rows("SELECT name FROM sqlite_schema") == [("early",)], "it has the data of that point")
+    copy.stop()
+
+    newest = pathlib.Path(c.objects, "db.sqlite.gz.continuous", "base", c.copies()[-1])
+    newest.write_bytes(newest.read_bytes()[:200])
+    copy, said = restored(c, "damaged", "--to-index", str(point))
+    c.check("Warning: the backup cannot be read after entry" in said, said)
+    check_node(c, copy, kept, revoked, rows=3)
+
+
+def secrets_of(node):
+    """Each hash in the node's access catalog, in the encodings that a leak would have."""
+    client = sockets.connected(node, "gateway")
+    access = sockets.unpack(sockets.first(sockets.unpack(client.request(sockets.pack(_21=5, _30=sockets.pack(_2=True)), sockets.LINEARIZABLE, None)), 4))
+    client.close()
+    hashes = [h for item in access[4] + access[5] for h in sockets.unpack(item).get(3, [])]
+    return [form for h in hashes for form in (h, h.hex().encode(), base64.b64encode(h)[:40])]
+
+
+def no_download_has_a_hash(c):
+    admin = backed_up(c)
+    admin.json("PUT", "/access")
+    kept, _ = populated(admin)
+    admin.user("carol", password="carol's password")
+    admin.json("PUT", "/databases/shop")
+    secrets = [*secrets_of(admin.node), kept.token.encode(), b"carol's password"]
+    c.need(len(secrets) == 3 * 3 + 2, "there are two tokens and a password")
+    found = {path: admin.request("GET", path) for path in (
+        "/db/backup", "/db/backup?fmt=sql", "/databases/shop/db/backup", "/databases", "/status", "/metrics", "/access/users",
+        "/access/tokens", "/access/export")}
+    c.need(all(response.status == 200 for response in found.values()), str({p: r.status for p, r in found.items()}))
+    found = {path: response.body for path, response in found.items()}
+    for name, words in (("mirror.db", ("mirror", "--once")), ("bundle.txt", ("debug", "bundle"))):
+        done = harness.tool(c, admin.node, "rqctl", *words, name)
+        c.need(done.returncode == 0, str(done))
+        found[name] = pathlib.Path(admin.node.work_dir, name).read_bytes()
+    backup_now(c, admin.node)
+    full, = glob.glob(os.path.join(c.objects, "db.sqlite.gz"))
+    found["the full backup"] = gzip.decompress(pathlib.Path(full).read_bytes())
+    found["the journal"] = admin.node.log().encode()
+    for name, content in found.items():
+        c.check(not any(secret in content for secret in secrets), name + " has no secret")
+    catalog = pathlib.Path(admin.node.data_dir, "store", "catalog")
+    wait_for("the search to find a hash where there is one", LONG, lambda: secrets[0] in catalog.read_bytes())
+
+    code, said = c.command("--object", "db.sqlite.gz", c.node("full", start=False).data_dir)
+    c.check(code == 0 and "If the cluster used access control, that is now disabled" in said, said)
+
+
+def an_older_member_prevents_enabling(c):
+    cluster = Cluster(c.args.rqd, 2, c.args.dir, ["-auth", "users.json", *PATIENT])
+    c.nodes.extend(cluster)
+    old = cluster[1]
+    old.command[0] = os.path.join(build_released(RELEASED["0.3"]), "rqd")
+    for node in cluster:
+        harness.write_users(node, harness.FILE_USERS)
+    cluster.start()
+    cluster.wait_ready(LONG)
+    admin = harness.Caller(cluster[0], harness.basic(harness.ADMIN, harness.ADMIN_PASSWORD))
+    for path in ("/access", "/access/roles/app"):
+        response = admin.request("PUT", path)
+        c.check(response.status == 503 and b"n2" in response.body, f"PUT {path}: {response.status} {response.body}")
+    admin.sql("CREATE TABLE t(x)")
+    c.check(admin.on(old).rows("SELECT count(*) FROM t") == [(0,)], "the older member still applies the log")
+
+
+def why_not(test):
+    if test is an_older_member_prevents_enabling and build_released(RELEASED["0.3"]) is None:
+        return "this clone lacks the commit of version 0.3"
+    return None
+
+
+TESTS = [the_catalog_survives_kills_snapshots_damage_and_recovery, a_restore_takes_the_newest_catalog,
+         no_download_has_a_hash, an_older_member_prevents_enabling]
+
+if __name__ == "__main__":
+    sys.exit(cases.main(TESTS, moments.Case, cases.arguments(__doc__).parse_args(namespace=argparse.Namespace(seed=0)), why_not))
