@@ -144,5 +144,6 @@ def main(tests, make, args, skip=lambda test: None):
             skipped += 1
             continue
         run(test, make, args, tally)
-    tally.check(wanted, "no such test")
+    unknown = [o for o in args.only if not any(o.replace(" ", "_") in t.__name__ for t in tests)]
+    tally.check(wanted and not unknown, "no such test: %s" % ", ".join(unknown))
     return tally.finish(skipped)

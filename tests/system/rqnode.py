@@ -26,6 +26,8 @@ TICKS = os.sysconf("SC_CLK_TCK")
 PAGE = os.sysconf("SC_PAGE_SIZE")
 # Descendants inherit this variable: an orphan (its launcher was killed) is found by it.
 MARK = "RQ_TEST_NODE"
+# Upper bounds on elapsed time hold only on a machine that isn't busy. ./check --full and --long assert them.
+TIMED = "RQ_TEST_TIMED" in os.environ
 
 
 # ---------------------------------------------------------------------------- HTTP
