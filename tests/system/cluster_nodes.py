@@ -9,10 +9,11 @@ import os
 import signal
 import time
 
-from rqnode import HOST, HttpFailure, Node, NodeError, free_port, send_signal
+from rqnode import HANG, HOST, HttpFailure, Node, NodeError, back_off, free_port, patience, send_signal
 
 SERVICES = ("rq-gateway", "rq-consensus", "rq-store")
 LAUNCHER = "rqd"
+POLL = 0.01
 
 # For tests that are not about elections: a leader stays, though a busy machine stops it for a second or two.
 PATIENT = ["-raft-heartbeat-timeout", "3s", "-raft-election-timeout", "3s"]
@@ -27,7 +28,7 @@ class Refused(Exception):
         self.text = text
 
 
-def ask(node, method, target, body=None, timeout=10.0, client=None):
+def ask(node, method, target, body=None, timeout=HANG, client=None):
     """One request; body: JSON. Raises HttpFailure. Returns the Response."""
     own = client or node.client(timeout)
     try:
@@ -52,21 +53,22 @@ def document(response):
     return answer
 
 
-def execute(node, *statements, params="", timeout=30.0, client=None, base=""):
+def execute(node, *statements, params="", timeout=HANG, client=None, base=""):
     target = base + "/db/execute" + ("?" + params if params else "")
     return document(ask(node, "POST", target, list(statements), timeout, client))
 
 
-def query(node, statement, level="strong", params="", timeout=30.0, client=None, base=""):
+def query(node, statement, level="strong", params="", timeout=HANG, client=None, base=""):
     """Rows of one statement, as tuples. base: the path of a named database."""
     target = "%s/db/query?level=%s%s" % (base, level, "&" + params if params else "")
     answer = document(ask(node, "POST", target, [statement], timeout, client))
     return [tuple(row) for row in answer["results"][0].get("values", [])]
 
 
-def wait_for(what, seconds, probe, pause=0.01):
-    """Until probe() gives something true, which is returned; it may raise what requests raise."""
-    deadline = time.monotonic() + seconds
+def wait_for(what, seconds, probe, pause=POLL):
+    """Until probe() gives something true, which is returned; it may raise what requests raise. seconds: see patience().
+    A pause below the default is for catching a brief state, and doesn't grow."""
+    begin, seconds = time.monotonic(), patience(seconds)
     last = None
     while True:
         try:
@@ -75,10 +77,13 @@ def wait_for(what, seconds, probe, pause=0.01):
                 return found
         except (HttpFailure, Refused, ValueError, KeyError, NodeError) as e:
             last = e
-        if time.monotonic() > deadline:
+        if time.monotonic() - begin > seconds:
             raise NodeError("%s: not within %.1f s%s"
                             % (what, seconds, ", last: %s" % last if last else ""))
-        time.sleep(pause)
+        if pause < POLL:
+            time.sleep(pause)
+        else:
+            back_off(begin, pause)
 
 
 class Cluster:
@@ -176,7 +181,7 @@ def raft_state(node, timeout=2.0):
     return state if isinstance(state, dict) else None
 
 
-def state_of(node, timeout=10.0):
+def state_of(node, timeout=HANG):
     """The same of a node that must answer: raises HttpFailure, or Refused."""
     return document(ask(node, "GET", "/status?key=store.raft", timeout=timeout))
 

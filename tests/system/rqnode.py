@@ -28,6 +28,17 @@ PAGE = os.sysconf("SC_PAGE_SIZE")
 MARK = "RQ_TEST_NODE"
 # Upper bounds on elapsed time hold only on a machine that isn't busy. ./check --full and --long assert them.
 TIMED = "RQ_TEST_TIMED" in os.environ
+HANG = 60.0     # seconds after which a wait or a request counts as hung
+
+
+def patience(seconds):
+    """The deadline for what takes at most `seconds` on an idle machine. Unless TIMED, it only guards against a hang."""
+    return seconds if TIMED else max(seconds, HANG)
+
+
+def back_off(begin, least):
+    """Sleeps between polls: the longer a wait has lasted since `begin`, the less often it polls."""
+    time.sleep(max(least, min(0.1, (time.monotonic() - begin) / 8)))
 
 
 # ---------------------------------------------------------------------------- HTTP
@@ -67,7 +78,7 @@ class Client:
     left, and it refuses the malformed requests that the contract tests need.
     """
 
-    def __init__(self, port, timeout=10.0, host=HOST, source=None):
+    def __init__(self, port, timeout=HANG, host=HOST, source=None):
         self.source = source and (source, 0)
         self.port = port
         self.host = host
@@ -226,10 +237,11 @@ def kernel_threads():
         return set()
 
 
-def proc_table():
-    """All processes but the kernel's threads, which are most of them."""
-    pids = {name for name in os.listdir("/proc") if name.isdigit()} - kernel_threads()
-    return [p for p in map(read_proc, sorted(map(int, pids))) if p]
+def proc_entries():
+    """(pid, inode in /proc) of all processes but the kernel's threads. A recycled pid has another inode."""
+    kernel = kernel_threads()
+    with os.scandir("/proc") as entries:
+        return {(int(e.name), e.inode()) for e in entries if e.name.isdigit() and e.name not in kernel}
 
 
 def send_signal(proc, sig):
@@ -323,6 +335,7 @@ class Node:
         self.mark = uuid.uuid4().hex
         self.root = None        # subprocess.Popen
         self._known = {}        # (pid, start) of everything ever seen in the tree
+        self._foreign = set()   # those of proc_entries() that are not in the tree, and needn't be read again
 
     # -- life
 
@@ -335,7 +348,7 @@ class Node:
 
     def wait_ready(self, timeout=30.0):
         """Waits until /readyz says 200. Returns the seconds it took."""
-        begin = time.monotonic()
+        begin, timeout = time.monotonic(), patience(timeout)
         client = self.client(2.0)
         last = "nothing tried"
         try:
@@ -349,7 +362,7 @@ class Node:
                     last = "%d %r" % (response.status, response.body[:200])
                 except HttpFailure as e:
                     last = str(e)
-                time.sleep(0.005)
+                back_off(begin, 0.005)
         finally:
             client.close()
         raise NodeError("not ready after %.0f s, last: %s" % (timeout, last))
@@ -367,10 +380,12 @@ class Node:
         except subprocess.TimeoutExpired:
             self.kill_tree()
             return None
-        time.sleep(0.05)
-        if self.members():
-            self.kill_tree()
-            return None
+        begin = time.monotonic()
+        while self.members():
+            if time.monotonic() - begin > patience(0.05):
+                self.kill_tree()
+                return None
+            back_off(begin, 0.01)
         _live.discard(self)
         return code
 
@@ -378,7 +393,7 @@ class Node:
         """kill -9 of everything, the launcher first so that it restarts nothing."""
         if self.root is None:
             return
-        deadline = time.monotonic() + 60
+        begin = time.monotonic()
         while True:
             members = self.members()
             members.sort(key=lambda p: p.pid != self.root.pid)
@@ -387,9 +402,9 @@ class Node:
             self.root.poll()
             if not members:
                 break
-            if time.monotonic() > deadline:
+            if time.monotonic() - begin > HANG:
                 raise NodeError("processes survive SIGKILL: %s" % members)
-            time.sleep(0.002)
+            back_off(begin, 0.002)
         self.root.wait()
         _live.discard(self)
 
@@ -402,7 +417,8 @@ class Node:
 
     def members(self):
         """All living processes of the node, orphans included; zombies are not counted."""
-        table = proc_table()
+        entries = {e for e in proc_entries() if e not in self._foreign or self.root is not None and e[0] == self.root.pid}
+        table = {proc: entry for entry in sorted(entries) if (proc := read_proc(entry[0]))}
         by_parent = {}
         for proc in table:
             by_parent.setdefault(proc.ppid, []).append(proc)
@@ -424,6 +440,7 @@ class Node:
                 found[proc.pid] = proc
                 self._known[(proc.pid, proc.start)] = True
                 todo += by_parent.get(proc.pid, [])
+        self._foreign.update(entry for p, entry in table.items() if self._known.get((p.pid, p.start)) is False)
         return [p for p in found.values() if p.state not in "ZX"]
 
     def _is_marked(self, pid):
@@ -497,7 +514,7 @@ class Node:
     def raft_address(self):
         return "%s:%d" % (self.host, self.raft_port)
 
-    def client(self, timeout=10.0):
+    def client(self, timeout=HANG):
         return Client(self.http_port, timeout, self.host)
 
     def log(self):
@@ -505,7 +522,7 @@ class Node:
         with open(self.log_path, encoding="utf-8", errors="replace") as f:
             return f.read()
 
-    def log_says(self, text, seconds=30.0):
+    def log_says(self, text, seconds=HANG):
         """Whether it does in that time."""
         deadline = time.monotonic() + seconds
         while text not in self.log():
