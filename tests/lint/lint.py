@@ -11,11 +11,11 @@ import functools
 import hashlib
 import pathlib
 import re
-import subprocess
 import sys
 import itertools
 
 import gateway_rules
+import project_files
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCES = sorted(p for top in ("common", "proto", "services") for p in (ROOT / top).rglob("*.[ch]"))
@@ -355,10 +355,9 @@ def formats_are_announced():
 def texts():
     """Name and text of every file in the tree, but for this one, which has the patterns."""
     found = []
-    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=False).stdout.split("\n")
-    for name in filter(None, listed):
+    for name in project_files.names(ROOT):
         path = ROOT / name
-        if path.suffix in {".bin", ".png"} or not path.is_file() or name == "tests/lint/lint.py":
+        if path.suffix in {".bin", ".png"} or name == "tests/lint/lint.py":
             continue
         with contextlib.suppress(UnicodeDecodeError):
             found.append((name, path.read_text()))

@@ -7,14 +7,15 @@ import shutil
 import subprocess
 import sys
 
+import project_files
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def shell_scripts():
-    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split("\n")
-    for name in filter(None, listed):
+def shell_scripts(names):
+    for name in names:
         path = ROOT / name
-        if path.is_file() and not path.is_symlink():
+        if not path.is_symlink():
             with open(path, "rb") as f:
                 if re.match(rb"#!.*\b(ba)?sh\b", f.readline()):
                     yield name
@@ -22,9 +23,10 @@ def shell_scripts():
 
 def main():
     ruff = shutil.which("ruff", path=ROOT / ".venv/bin") or shutil.which("ruff")
-    scripts = list(shell_scripts())
+    names = project_files.names(ROOT)
+    scripts, python = list(shell_scripts(names)), [name for name in names if name.endswith(".py")]
     failed = 0
-    for command in ([ruff, "check", "--output-format", "concise", "."], ["shellcheck", "--format", "gcc", *scripts]):
+    for command in ([ruff, "check", "--no-cache", "--output-format", "concise", *python], ["shellcheck", "--format", "gcc", *scripts]):
         if command[0] is None or not shutil.which(command[0]):
             print("%s isn't here: ./check linters installs it" % (command[0] or "ruff"))
             failed += 1

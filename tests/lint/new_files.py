@@ -15,6 +15,8 @@ class UnknownHistory(Exception):
 
 
 def git(root: pathlib.Path, *arguments: str, env: dict[str, str] | None = None) -> str:
+    if not shutil.which("git"):
+        raise UnknownHistory("git is not installed")
     done = subprocess.run(["git", *arguments], cwd=root, env=env, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise UnknownHistory("git %s: %s" % (" ".join(arguments), done.stderr.strip() or "exit code %d" % done.returncode))
@@ -39,6 +41,8 @@ def follow(old: set[str], changes: str) -> None:
 
 def created_after(root: pathlib.Path, base: str) -> list[str]:
     """Paths relative to root, including files that are not committed yet. Raises UnknownHistory."""
+    if not (root / ".git").exists():
+        raise UnknownHistory("this is not a Git checkout")
     git(root, "merge-base", "--is-ancestor", base, "HEAD")
     old = set(fields(git(root, "ls-tree", "-r", "-z", "--name-only", base)))
     # Commit by commit: a file that was moved and later rewritten no longer resembles its first version.
@@ -51,3 +55,8 @@ def created_after(root: pathlib.Path, base: str) -> list[str]:
         follow(old, git(root, "diff", *CHANGES, "HEAD", env=env))
         present = fields(git(root, "ls-files", "-z", env=env))
     return sorted(name for name in set(present) - old if (root / name).is_file() and not (root / name).is_symlink())
+
+
+def unchanged_since(root: pathlib.Path, commit: str) -> set[str]:
+    """The files that still have the path and content that they had in this commit. Raises UnknownHistory."""
+    return set(fields(git(root, "ls-tree", "-r", "-z", "--name-only", commit))) - set(fields(git(root, "diff", "--name-only", "--no-renames", "-z", commit)))

@@ -11,6 +11,7 @@ import tempfile
 
 import new_code
 import new_files
+import project_files
 
 BAD_C = "#include <stdlib.h>\nint first(void) {\n        int *p = calloc(1, sizeof *p);\n        free(p);\n        return *p;\n}\n"
 GOOD_C = """#include "base/cleanup.h"
@@ -67,12 +68,12 @@ def repository(root):
     return commit(root)
 
 
-def lint(root, base):
+def lint(root, base, release=None):
     build = root.parent / "build"
     commands = [{"directory": str(root), "file": str(path), "arguments": ["cc", "-I", str(new_code.ROOT / "common"), "-c", str(path)]} for path in root.rglob("*.c")]
     write(build, {"compile_commands.json": json.dumps(commands)})
     with contextlib.redirect_stdout(io.StringIO()) as output:
-        code = new_code.check(new_code.Tree(root, build), base, [])
+        code = new_code.check(new_code.Tree(root, build), base, [], release)
     return code, output.getvalue()
 
 
@@ -121,13 +122,33 @@ def age_follows_a_file(root):
     write(root.parent / "archive", OLD)
     for name in ("shallow", "archive"):
         code, output = lint(root.parent / name, base)
-        expect("no history (%s) fails" % name, code == 1 and "cannot tell which files are new" in output, output)
+        expect("no history (%s) is skipped" % name, code == 0 and "SKIP cannot tell which files are new" in output and "\n0 passed, 0 failed" in output, output)
+
+
+def clang_tidy_can_omit_released_files(root):
+    base = repository(root)
+    bad = OLD["c/old.c"]
+    write(root, {"c/released.c": bad, "c/edited.c": bad})
+    release = commit(root)
+    write(root, {"c/edited.c": bad + "\n", "c/added.c": bad})
+    code, output = lint(root, base, release)
+    expect("only changed files are checked", code == 1 and "edited.c" in output and "added.c" in output and "released.c" not in output, output)
+
+
+def an_archive_has_the_files_of_its_checkout(root):
+    write(root, {".gitignore": (new_code.ROOT / ".gitignore").read_text(), "build-notes": "", "c/build/kept.c": "", "build-check/made.c": "", "c/__pycache__/x": ""})
+    repository(root)
+    found = sorted(project_files.not_ignored(root))
+    write(root, {"leftover.txt": ""})
+    expect("both lists agree, without ignored and untracked files", found == project_files.names(root) and "c/build/kept.c" in found, found)
 
 
 def main():
     with tempfile.TemporaryDirectory() as name:
         directory = pathlib.Path(name).resolve()
         age_follows_a_file(directory / "ages")
+        clang_tidy_can_omit_released_files(directory / "release")
+        an_archive_has_the_files_of_its_checkout(directory / "files")
         skipped = tools_judge_new_files_only(directory / "tools")
     print("%d passed, %d failed, %d skipped" % (sum(results), len(results) - sum(results), skipped))
     return int(not all(results))
