@@ -245,7 +245,7 @@ def check_notes(t, chart):
 
 
 def main():
-    helm, missing = find_program("helm", "kubernetes-helm", "RQ_TEST_HELM") if shutil.which("go") else (None, "no Go here")
+    helm, missing = find_program("helm", "kubernetes-helm=4.2.0", "RQ_TEST_HELM") if shutil.which("go") else (None, "no Go here")
     if missing:
         print("SKIP the chart: %s\n0 passed, 0 failed, 1 skipped" % missing)
         return 0

@@ -107,7 +107,7 @@ def checksums(r, work, tally):
 
 
 def chart(r, work, tally):
-    helm, why_not = find_program("helm", "kubernetes-helm", "RQ_TEST_HELM")
+    helm, why_not = find_program("helm", "kubernetes-helm=4.2.0", "RQ_TEST_HELM")
     if helm is None:
         raise Skip(why_not)
     archive = str(r.directory / ("rq-%s.tgz" % r.version))

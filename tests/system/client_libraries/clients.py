@@ -73,7 +73,7 @@ def javascript(folder):
     at_least(["node", "--version"], (14, 0))
     tool("npm")
     if not os.path.isdir(os.path.join(folder, "node_modules/rqlite-js")):
-        run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--no-package-lock"], folder)
+        run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], folder)
     return ["node", os.path.join(folder, "scenario.js")]
 
 

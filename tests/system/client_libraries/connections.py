@@ -161,7 +161,7 @@ def drizzle_kit(c):
     folder = os.path.join(c.args.work, "drizzle_kit")
     os.makedirs(folder, exist_ok=True)
     try:
-        languages.npm(folder, "drizzle-kit@0.31", "drizzle-orm@0.45", "@libsql/client@0.18", "--legacy-peer-deps")
+        languages.npm(folder, "drizzle-kit@0.31.11", "drizzle-orm@0.45.4", "@libsql/client@0.18.0", "--legacy-peer-deps")
     except (NodeError, subprocess.SubprocessError) as e:
         c.check(False, "not ready: %s" % e)
         return

@@ -22,6 +22,7 @@ from http_api.http_tls import make_certificates
 from rqnode import NodeError
 
 PAGE = os.path.join(cases.ROOT, "docs/languages.md")
+CONSTRAINTS = os.path.join(cases.ROOT, "tests/clients/python/constraints.txt")
 MIGRATIONS = ("CREATE TABLE items(id INTEGER PRIMARY KEY, name TEXT UNIQUE, stock INTEGER)", "INSERT INTO items(name, stock) VALUES('pen', 1)")
 JDBC_PROJECT = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>example</groupId><artifactId>example</artifactId><version>1</version>
@@ -53,11 +54,11 @@ def npm(folder, *packages):
 
 
 def javascript(folder):
-    return npm(folder, "@libsql/client@0.18")
+    return npm(folder, "@libsql/client@0.18.0")
 
 
 def drizzle(folder):
-    return npm(folder, "@libsql/client@0.18", "drizzle-orm@0.45")
+    return npm(folder, "@libsql/client@0.18.0", "drizzle-orm@0.45.4")
 
 
 def prisma_packages(folder):
@@ -72,11 +73,11 @@ def prisma(folder):
 
 
 def kysely(folder):
-    return npm(folder, "@libsql/client@0.18", "kysely@0.28.21", "@libsql/kysely-libsql@0.4.1")
+    return npm(folder, "@libsql/client@0.18.0", "kysely@0.28.21", "@libsql/kysely-libsql@0.4.1")
 
 
 def knex(folder):
-    return npm(folder, "@libsql/client@0.18", "knex@3.3.0", "@libsql/knex-libsql@0.1.0")
+    return npm(folder, "@libsql/client@0.18.0", "knex@3.3.0", "@libsql/knex-libsql@0.1.0")
 
 
 def typeorm(folder):
@@ -87,20 +88,20 @@ def pip(folder, *packages):
     interpreter = os.path.join(folder, "venv/bin/python")
     if not os.path.exists(interpreter):
         run([sys.executable, "-m", "venv", "venv"], folder)
-    run([interpreter, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary=libsql", *packages], folder)
+    run([interpreter, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary=libsql", "-c", CONSTRAINTS, *packages], folder)
     return "example.py", [interpreter, "example.py"]
 
 
 def python(folder):
-    return pip(folder, "libsql==0.1.*")
+    return pip(folder, "libsql")
 
 
 def sqlalchemy(folder):
-    return pip(folder, "sqlalchemy-libsql==0.2.*", "SQLAlchemy==2.*")
+    return pip(folder, "sqlalchemy-libsql", "SQLAlchemy")
 
 
 def pandas(folder):
-    return pip(folder, "sqlalchemy-libsql==0.2.*", "SQLAlchemy==2.*", "pandas")
+    return pip(folder, "sqlalchemy-libsql", "SQLAlchemy", "pandas")
 
 
 def django(folder):
@@ -339,7 +340,7 @@ def drizzle_kit(c):
     """push, and again with another definition of a column."""
     folder = os.path.join(c.args.work, "drizzle_kit")
     os.makedirs(folder, exist_ok=True)
-    npm(folder, "@libsql/client@0.18", "drizzle-orm@0.45", "drizzle-kit@0.31")
+    npm(folder, "@libsql/client@0.18.0", "drizzle-orm@0.45.4", "drizzle-kit@0.31.11")
     node = c.node("a")
     node.wait_ready()
     write(folder, "drizzle.config.js", example("Drizzle", 1).replace("localhost:4001", node.address()))

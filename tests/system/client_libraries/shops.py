@@ -32,7 +32,7 @@ def prisma(folder):
 
 
 def sqlalchemy(folder):
-    return [languages.pip(folder, "sqlalchemy-libsql==0.2.*", "SQLAlchemy==2.*", "alembic==1.*")[1][0], "alembic_shop.py"]
+    return [languages.pip(folder, "sqlalchemy-libsql", "SQLAlchemy", "alembic")[1][0], "alembic_shop.py"]
 
 
 def django(folder):
