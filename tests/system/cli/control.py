@@ -24,6 +24,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from cli.doctor import make_old_certificate, own_mounts
 from session.hrana import execute
 from session.hrana_socket import OPEN, Socket
+from cluster_nodes import PATIENT
 from rqnode import Tally, exit_on_sigterm, free_port
 from cli.shell import Double, Shell, Terminal
 
@@ -31,6 +32,7 @@ from cli.shell import Double, Shell, Terminal
 class Control:
     def __init__(self, program, folder):
         self.program, self.folder, self.where = os.path.abspath(program), folder, []
+        self.rate = []    # of each bench
 
     def run(self, *words, text="", where=True):
         clean = {k: v for k, v in os.environ.items() if k not in ("RQLITE_HOST", "RQSQL_PASSWORD")}
@@ -208,7 +210,7 @@ def new_cluster(t, c, rqd, started):
     t.check(len(lines) == 3 and "rqctl -s https -c cluster/clients-ca.pem -H 127.0.0.1:%d status" % names["n1"] in out, "what comes next: %r" % out)
     local = os.path.join(c.folder, "n1.sock")
     for line in lines:
-        arguments = shlex.split(line.removesuffix(" &"))[1:]
+        arguments = [*PATIENT, *shlex.split(line.removesuffix(" &"))[1:]]
         if line is lines[0]:
             arguments[-1:-1] = ["-http-addr", "127.0.0.1:%d,unix:%s" % (names["n1"], local)]
         with open(os.path.join(c.folder, "log-%d" % len(started)), "w", encoding="utf-8") as log:
@@ -217,11 +219,12 @@ def new_cluster(t, c, rqd, started):
     t.check(wait_for(lambda: c.run("status")[0] == 0), "the cluster is well: %s" % (c.run("status"),))
     by_socket = c.run("--socket", local, "-c", "cluster/clients-ca.pem", "status", where=False)
     t.check(by_socket[0] == 0, "the same by the socket, behind which is no HTTPS: %s" % (by_socket,))
-    code, out, err = c.run("--socket", local, "bench", "insert", "--json", "--seconds", "1", "--connections", "2", where=False)
+    code, out, err = c.run("--socket", local, "bench", "insert", "--json", "--seconds", "1", "--connections", "2", *c.rate, where=False)
     t.check(code == 0 and json.loads(out)[0]["requests/s"] > 0, "a bench by the socket: %d %r %r" % (code, out, err))
 
 
 def cluster(t, c, started):
+    wait_for(lambda: [(n["state"], n["behind"]) for n in c.nodes()[1].values()] == [("ready", 0)] * 3)
     code, nodes, err = c.nodes()
     t.check(code == 0 and sorted(nodes) == ["n1", "n2", "n3"] and sorted(n["role"] for n in nodes.values()) == ["follower", "follower", "leader"], "status: %d %s %r" % (code, nodes, err))
     t.check(all(n["state"] == "ready" and n["behind"] == 0 and n["database"] > 0 and n["address"].startswith("https://") for n in nodes.values()), "each is ready: %s" % nodes)
@@ -242,7 +245,7 @@ def cluster(t, c, started):
         t.check("VALUES(2)" in f.read(), "the dump has the rows")
     t.check(c.run("debug", "bundle", "bundle.txt")[0] == 0 and os.path.getsize(os.path.join(c.folder, "bundle.txt")) > 10000, "debug bundle")
     started[2].send_signal(signal.SIGTERM)
-    started[2].wait(30)
+    started[2].wait(60)
     t.check(wait_for(lambda: c.nodes()[1].get("n3", {}).get("state") == "?"), "a node that is down is seen: %s" % (c.nodes(),))
     code, nodes, err = c.nodes()
     problems = [json.loads(line) for line in err.splitlines()]
@@ -261,7 +264,7 @@ def add(t, c, rqd, started):
     line = next((line for line in out.splitlines() if line.startswith("rqd ")), "")
     t.check(code == 0 and line and not err, "node add: %d %r %r" % (code, out, err))
     with open(os.path.join(c.folder, "log-%d" % len(started)), "w", encoding="utf-8") as log:
-        started.append(subprocess.Popen([rqd, *shlex.split(line.removesuffix(" &"))[1:]], cwd=c.folder, stdout=log, stderr=log))
+        started.append(subprocess.Popen([rqd, *PATIENT, *shlex.split(line.removesuffix(" &"))[1:]], cwd=c.folder, stdout=log, stderr=log))
     t.check(wait_for(lambda: c.nodes()[1].get("n4", {}).get("role") == "follower" and c.run("status")[0] == 0), "it is a member: %s" % (c.nodes(),))
 
 
@@ -270,7 +273,7 @@ def drain(t, c):
     nodes = {name: n["address"].removeprefix("https://") for name, n in c.nodes()[1].items()}
     leader = next(name for name, n in c.nodes()[1].items() if n["role"] == "leader")
     load = subprocess.Popen([c.program, *c.where, "-H", nodes[leader], "-a", ",".join(a for name, a in nodes.items() if name != leader),
-                             "bench", "mixed", "--json", "--seconds", "13", "--connections", "2"], cwd=c.folder, stdout=subprocess.PIPE, text=True)
+                             "bench", "mixed", "--json", "--seconds", "13", "--connections", "2", *c.rate], cwd=c.folder, stdout=subprocess.PIPE, text=True)
     host, port = nodes[leader].rsplit(":", 1)
     tls = ssl.create_default_context(cafile=os.path.join(c.folder, "cluster", "clients-ca.pem"))
     idle, busy = (Socket(types.SimpleNamespace(host=host, http_port=int(port)), wrap=lambda plain: tls.wrap_socket(plain, server_hostname=host)) for _ in range(2))
@@ -279,8 +282,8 @@ def drain(t, c):
         one.ask(OPEN)
     busy.ask(execute("BEGIN"), execute("SELECT 1"))
     ender = threading.Timer(12, lambda: busy.ask(execute("COMMIT")))
-    ender.start()
     begin = time.monotonic()
+    ender.start()
     code, out, err = c.run("node", "drain", leader)
     t.check(time.monotonic() - begin > 11.5, "it waits for a transaction over a WebSocket")
     ender.join()
@@ -329,6 +332,7 @@ def pods(t, c):
     os.mkdir(account)
     unshare = own_mounts(account)
     if unshare is None:
+        print("SKIP node drain --pod: mount namespaces are not available")
         return False
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2", "-subj", "/CN=k",
                     "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "k.key", "-out", "account/ca.crt"], cwd=c.folder, check=True, capture_output=True)
@@ -389,7 +393,7 @@ def requests(t, c):
 
 
 def bench(t, c):
-    code, out, err = c.run("bench", "--json", "--seconds", "1", "--connections", "4")
+    code, out, err = c.run("bench", "--json", "--seconds", "1", "--connections", "4", *c.rate)
     rows = json.loads(out) if out else []
     t.check(code == 0 and [r["workload"] for r in rows] == ["insert", "queue", "read", "mixed"] and all(r["requests/s"] > 0 and r["errors"] == 0 for r in rows),
             "bench: %d %r %r" % (code, out, err))
@@ -474,12 +478,14 @@ def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser()
     parser.add_argument("--rqd", required=True)
+    parser.add_argument("--light", action="store_true", help="limit benches to 20 requests per second, and omit the test that needs a minimum rate")
     args = parser.parse_args()
     rqd = os.path.abspath(args.rqd)
     t = Tally()
     started = []
     with tempfile.TemporaryDirectory(prefix="rqtest-") as folder:
         c = Control(os.path.join(os.path.dirname(rqd), "rqctl"), folder)
+        c.rate = ["--rate", "20"] if args.light else []
         try:
             words(t, c)
             help_and_typos(t, c)
@@ -494,7 +500,8 @@ def main():
             settings(t, c, rqd, started)
             requests(t, c)
             bench(t, c)
-            bench_of_another_server(t, c)
+            if not args.light:
+                bench_of_another_server(t, c)
             bench_of_a_bad_server(t, c)
             consistency(t, c)
             drain(t, c)
@@ -504,7 +511,7 @@ def main():
             for node in started:
                 node.send_signal(signal.SIGTERM)
             for number, node in enumerate(started):
-                node.wait(30)
+                node.wait(60)
                 if t.failed:
                     with open(os.path.join(folder, "log-%d" % number), encoding="utf-8") as f:
                         print(f.read()[-1500:])

@@ -542,12 +542,15 @@ def check_ways_to_it(t, d, parent):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--rqd", required=True)
+    parser.add_argument("--only", action="append", default=[], help="a check's name, without check_")
     args = parser.parse_args()
     exit_on_sigterm()
     t, skipped = Tally(), 0
     d = Doctor(t, args.rqd)
-    for check in (check_new_host, check_running, check_taken_port, check_cluster, check_file_systems, check_users, check_what_a_start_refuses, check_what_the_data_refuses,
-                  check_closed_ports, check_without_authorities, check_lost_members, check_discovery, check_certificates, check_peers, check_ways_to_it):
+    checks = (check_new_host, check_running, check_taken_port, check_cluster, check_file_systems, check_users, check_what_a_start_refuses, check_what_the_data_refuses,
+              check_closed_ports, check_without_authorities, check_lost_members, check_discovery, check_certificates, check_peers, check_ways_to_it)
+    by_name = {check.__name__.removeprefix("check_"): check for check in checks}
+    for check in [by_name[name] for name in args.only] or checks:
         folder = tempfile.mkdtemp(prefix="rqtest-")
         if check(t, d, folder) is False:
             print("SKIPPED: %s: not possible here" % check.__name__, flush=True)

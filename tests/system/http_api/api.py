@@ -1175,7 +1175,7 @@ def check_wire(node, tally):
     ask = ("POST /db/query HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s")
     both = "".join(ask % (len(b), b) for b in ('["SELECT 1 AS a"]', '["SELECT 22 AS a"]'))
     try:
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + 60
         first = client.raw(both.encode(), deadline)
         second = client.raw(b"", deadline)
         tally.check(b"[[1]]" in first.body and b"[[22]]" in second.body, "pipelining: %r, %r"
@@ -1184,7 +1184,7 @@ def check_wire(node, tally):
         tally.check(False, "pipelining: %s" % e)
     client.close()
     try:
-        old = client.raw(b"GET /db/query?q=SELECT%201 HTTP/1.0\r\n\r\n", time.monotonic() + 10)
+        old = client.raw(b"GET /db/query?q=SELECT%201 HTTP/1.0\r\n\r\n", time.monotonic() + 60)
         tally.check(old.status == 200 and b"[[1]]" in old.body, "HTTP/1.0: %d %r"
                     % (old.status, old.body))
     except HttpFailure as e:

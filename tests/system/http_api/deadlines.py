@@ -17,7 +17,7 @@ import urllib.parse
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, ".."))
 import cases
-from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
+from cluster_nodes import PATIENT, ask, execute, led, processes, query, signal_all, wait_for
 from replication.clocks import another_clock
 from http_api.idempotency import ready, with_users
 from rqnode import HOST
@@ -104,7 +104,7 @@ def resume(node, service="rq-gateway"):
     signal_all(processes(node, service), signal.SIGCONT)
 
 
-def three(c, flags=()):
+def three(c, flags=PATIENT):
     """A follower, and the leader."""
     cluster = c.started(3, flags)
     leader = led(cluster.nodes)

@@ -61,7 +61,7 @@ def transactions_of_others(c):
     over = threading.Event()
 
     def meddle(body):
-        client = node.client(20)
+        client = node.client()
         while not over.is_set():
             client.request("POST", "/db/execute", json.dumps(body))
             client.request("POST", "/db/query", json.dumps(body))
@@ -72,7 +72,7 @@ def transactions_of_others(c):
         ["BEGIN; DELETE FROM t; SELECT nope"], ["INSERT OR ROLLBACK INTO nope VALUES(1)"])]
     for thread in meddlers:
         thread.start()
-    client = node.client(20)
+    client = node.client()
     for i in range(100):
         execute(node, "INSERT INTO t VALUES('mine %d')" % i, client=client)
         seen = query(node, "SELECT count(*) FROM t", "weak", client=client)[0][0]

@@ -5,6 +5,7 @@ handshakes hurt nobody else.
 """
 
 import argparse
+import fcntl
 import http.client
 import json
 import os
@@ -14,9 +15,11 @@ import socket
 import ssl
 import subprocess
 import sys
+import termios
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from cluster_nodes import wait_for
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm, send_signal
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -229,7 +232,8 @@ def key_updates(b):
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as client:
         def update():
             client.stdin.write(b"k\n")
-            time.sleep(0.02)         # a line at a time is a command
+            # A line is a command only if openssl reads it alone.
+            wait_for("openssl to read", LONG, lambda: client.poll() is not None or fcntl.ioctl(client.stdin, termios.FIONREAD, bytes(4)) == bytes(4))
         try:
             os.set_blocking(client.stdout.fileno(), False)
             got, deadline = b"", time.monotonic() + LONG

@@ -32,7 +32,7 @@ class Writers:
             thread.start()
 
     def _run(self, i):
-        client = self.nodes[i].client(20)
+        client = self.nodes[i].client()
         n = 0
         while not self.over.is_set():
             n += 1
@@ -43,7 +43,7 @@ class Writers:
                 if e.sent:
                     self.uncertain[i].add(n)
                 client.close()
-                client = self.nodes[i].client(20)
+                client = self.nodes[i].client()
                 time.sleep(0.02)
                 continue
             if response.status == 200:
@@ -60,7 +60,7 @@ class Writers:
     def stop(self):
         self.over.set()
         for thread in self.threads:
-            thread.join(40)
+            thread.join()
 
     def check(self, c, node, what):
         """All that was accepted is there, once, each client's in its order, and nothing else is."""
@@ -136,7 +136,7 @@ def room(c):
     stopped = processes(node, "rq-store")
     signal_all(stopped, signal.SIGSTOP)
     statement = ["INSERT INTO q(client, n) VALUES(99, 1)"]
-    answers = [ask(node, "POST", "/db/execute?queue&timeout=300ms", statement) for _ in range(9)]
+    answers = [ask(node, "POST", "/db/execute?queue&timeout=" + timeout, statement) for timeout in ["30s"] * 8 + ["300ms"]]
     c.check([a.status for a in answers] == [200] * 8 + [503], "a full queue: %s" % [a.status for a in answers])
     c.check(answers[-1].get("Retry-After") == "1" and b"-write-queue-capacity" in answers[-1].body, "a full queue doesn't say so")
     late = ask(node, "POST", "/db/execute?queue&wait&timeout=200ms", statement)

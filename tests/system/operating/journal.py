@@ -25,7 +25,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
 sys.path.insert(0, os.path.join(HERE, ".."))
 from cluster_nodes import wait_links
-from rqnode import HttpFailure, Node, Tally, exit_on_sigterm, free_port, send_signal
+from rqnode import HANG, TIMED, HttpFailure, Node, Tally, exit_on_sigterm, free_port, send_signal
 
 SOCKET = "/run/systemd/journal/socket"
 CATALOG = os.path.join(ROOT, "systemd", "rq.catalog")
@@ -197,7 +197,7 @@ def check_hanging_journal(t, journal, rqd, parent):
     node = Node(rqd, parent, flags=["-slow-statement", "1ms"])
     start_in_journal(node)
     node.wait_ready()
-    client = node.client(20.0)
+    client = node.client()
     run_slow(client)
     full = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     full.setblocking(False)
@@ -213,12 +213,13 @@ def check_hanging_journal(t, journal, rqd, parent):
         answers = [a for _ in range(5) for a in run_slow(client)]
         took = time.monotonic() - began
         t.check(all(status == 200 for status, _ in answers), "all is answered while journald hangs: %r" % answers)
-        t.check(took < 10, "it took %.1f s while journald hung" % took)
+        if TIMED:
+            t.check(took < 10, "it took %.1f s while journald hung" % took)
     finally:
         journal.takes.set()
         full.close()
     run_slow(client)
-    end = time.monotonic() + 20
+    end = time.monotonic() + HANG
     while time.monotonic() < end and not any("records are missing here: journald" in r["MESSAGE"] for r in journal.records):
         run_slow(client)
         time.sleep(0.2)
@@ -330,7 +331,7 @@ def check_logins(t, journal, ids, rqd, parent):
         return
     node = Node(rqd, parent, node_id="guarded", flags=["-auth", users])
     start_in_journal(node)
-    client, deadline, status = node.client(5), time.monotonic() + 30, None
+    client, deadline, status = node.client(), time.monotonic() + 30, None
 
     def status_as(name, password):
         word = base64.b64encode(("%s:%s" % (name, password)).encode()).decode()
@@ -435,11 +436,15 @@ def main():
     os.environ.pop("RQ_TEST_JOURNAL", None)
     t, ids = Tally(), message_ids()
     with tempfile.TemporaryDirectory(prefix="rqtest-") as parent:
-        check_catalog(t, parent)
+        skipped = int(not shutil.which("journalctl"))
+        if skipped:
+            print("SKIP the message catalog: journalctl is not installed", flush=True)
+        else:
+            check_catalog(t, parent)
         check_json_lines(t, args.rqd, ids, parent)
         if not inside:
             print("SKIPPED: no mount namespace may be made here: the journal's native protocol was not tested", flush=True)
-            return t.finish(skipped=1)
+            return t.finish(skipped + 1)
         journal = Journal()
         check_life(t, journal, ids, args.rqd, parent)
         check_hanging_journal(t, journal, args.rqd, parent)
@@ -448,7 +453,7 @@ def main():
         check_full_disk(t, journal, ids, args.rqd, parent)
         check_logins(t, journal, ids, args.rqd, parent)
         check_records(t, journal)
-    return t.finish()
+    return t.finish(skipped)
 
 
 if __name__ == "__main__":

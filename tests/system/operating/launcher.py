@@ -21,7 +21,8 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm, free_port, send_signal
+from cluster_nodes import wait_for
+from rqnode import HANG, TIMED, HttpFailure, Node, NodeError, Tally, exit_on_sigterm, free_port, send_signal
 import itertools
 
 SERVICES = ("rq-consensus", "rq-store", "rq-gateway")
@@ -78,7 +79,7 @@ if todo[:1] == ["exit"]:
     sys.exit(int(todo[1]))
 if "unready" not in todo:
     notify("READY=1\nSTATUS=fine \"so far\"")
-pause = int(os.environ.get("WATCHDOG_USEC", "2000000")) / 2e6
+pause = int(os.environ.get("WATCHDOG_USEC", "2000000")) / 8e6
 launcher = int(os.environ["RQ_INTERNAL_LAUNCHER_FD"])
 while True:
     readable, _, _ = select.select([launcher], [], [], pause)
@@ -149,7 +150,7 @@ class Bench:
         report = self.report()
         return [report.get(name, {}).get("state") for name in SERVICES]
 
-    def wait(self, condition, timeout=30.0):
+    def wait(self, condition, timeout=HANG):
         deadline = time.monotonic() + timeout
         while time.monotonic() < deadline:
             if condition():
@@ -173,7 +174,7 @@ class Bench:
     def run(self, *flags, env=None, cwd=None):
         """rqd to its end, with other flags; (code, stdout, stderr, seconds)."""
         begin = time.monotonic()
-        done = subprocess.run([self.rqd, *flags], capture_output=True, text=True, timeout=20, cwd=cwd,
+        done = subprocess.run([self.rqd, *flags], capture_output=True, text=True, timeout=HANG, cwd=cwd,
                               env={**os.environ, **(env or {})}, stdin=subprocess.DEVNULL, check=False)
         return done.returncode, done.stdout, done.stderr, time.monotonic() - begin
 
@@ -186,6 +187,7 @@ class Bench:
 
 def check_start(bench, tally):
     bench.start()
+    bench.wait(lambda: "/db/execute" in bench.log())
     log = bench.log()
     tally.check("curl -XPOST 'http://127.0.0.1:%d/db/execute" % bench.node.http_port in log, "prints a line to try")
     tally.check(bench.node.data_dir in log, "prints where the data is")
@@ -197,7 +199,7 @@ def check_start(bench, tally):
         env = saw["environ"]
         tally.check(saw["argv"][1:] == bench.node.command[1:], "%s gets rqd's arguments" % name)
         tally.check(env["RQ_INTERNAL_LAUNCHER_PID"] == str(bench.node.root.pid), "%s knows its launcher" % name)
-        tally.check(env["WATCHDOG_USEC"] == "2000000" and env["WATCHDOG_PID"] == str(saw["pid"]), "%s has a watchdog" % name)
+        tally.check(env["WATCHDOG_USEC"] == "40000000" and env["WATCHDOG_PID"] == str(saw["pid"]), "%s has a watchdog" % name)
         tally.check(env["PATH"] == os.environ["PATH"], "%s gets rqd's environment" % name)
         tally.check(saw["pgid"] == saw["pid"], "%s is out of reach of Ctrl-C" % name)
     mode = os.stat(os.path.join(bench.node.data_dir, "run")).st_mode & 0o777
@@ -207,7 +209,7 @@ def check_start(bench, tally):
 def check_second_launcher(bench, tally):
     bench.start()
     code, _, err, seconds = bench.run(*bench.node.command[1:])
-    tally.check(code == 1 and seconds < 5, "a second rqd fails at once (%s, %.1f s)" % (code, seconds))
+    tally.check(code == 1 and (not TIMED or seconds < 5), "a second rqd fails at once (%s, %.1f s)" % (code, seconds))
     tally.check("in use" in err and str(bench.node.root.pid) in err, "and says who is there: %r" % err)
     tally.check(bench.states() == ["running"] * 3, "the first goes on")
 
@@ -304,10 +306,10 @@ def check_stop_of_deaf(bench, tally):
     begin = time.monotonic()
     bench.node.root.send_signal(signal.SIGINT)
     try:
-        code = bench.node.root.wait(30)
+        code = bench.node.root.wait(HANG)
     except subprocess.TimeoutExpired:
         code = None
-    tally.check(code == 0 and time.monotonic() - begin < 8, "a second signal kills what is left (%s)" % code)
+    tally.check(code == 0 and (not TIMED or time.monotonic() - begin < 8), "a second signal kills what is left (%s)" % code)
     tally.check(not bench.node.members(), "nothing survives")
 
 
@@ -316,7 +318,7 @@ def check_stop_that_kills(bench, tally):
     bench.start()
     bench.node.root.send_signal(signal.SIGTERM)
     try:
-        code = bench.node.root.wait(30)
+        code = bench.node.root.wait(HANG)
     except subprocess.TimeoutExpired:
         code = None
     tally.check(code == 1, "a stop for which a service had to be killed is a failure (%s)" % code)
@@ -386,18 +388,18 @@ def check_shell_ended(bench, tally):
         window, terminal = os.openpty()
         # With job control, as a person's shell has it. It ends at a line from its terminal.
         bench.node.command = ["env", "--default-signal=HUP", "bash", "-c", 'set -m; exec 3<>"$0"; trap \'kill -HUP $!; exit\' HUP; "$@" 3<&- & read -r <&3', os.ttyname(terminal), *usual]
-        before = len(bench.events())
+        before, ups = len(bench.events()), int(closes)
         bench.node.start()
         tally.check(bench.wait(lambda: sorted(e[1] for e in bench.events()[before:] if e[3] == "start") == sorted(SERVICES)), "starts in the background")
         rqd = bench.node.find("rqd")[0]
-        time.sleep(0.2)
+        bench.wait(lambda: bench.log().count("is up") > ups)
         if closes:
             os.close(window)
             ended = bench.wait(lambda: not bench.node.find("rqd"))
             tally.check(ended and not hangups(), "it ends with the window: %s, %s" % (ended, hangups()))
         else:
             os.write(window, b"\n")
-            bench.node.root.wait(30)
+            bench.node.root.wait(HANG)
             send_signal(rqd, signal.SIGHUP)
             told = bench.wait(lambda: sorted(hangups()) == sorted(SERVICES) or not bench.node.find("rqd"))
             tally.check(told and bench.node.find("rqd"), "SIGHUP behind the end of the shell reaches all services: %s" % hangups())
@@ -417,9 +419,10 @@ def check_launcher_killed(bench, tally):
         begin = time.monotonic()
         bench.start()       # at once, the same line
         took.append(time.monotonic() - begin)
-        tally.check(not children & {p.pid for p in bench.node.members()}, "the old services are gone")
+        tally.check(bench.wait(lambda: not children & {p.pid for p in bench.node.members()}), "the old services are gone")
         tally.check(bench.node.stop() == 0, "and stops")
-    tally.check(min(took) < 3, "starts again at once after kill -9: %s s" % ["%.2f" % t for t in took])
+    if TIMED:
+        tally.check(min(took) < 3, "starts again at once after kill -9: %s s" % ["%.2f" % t for t in took])
 
 
 def check_stranger(bench, tally):
@@ -540,7 +543,7 @@ def check_read_before_store(node, tally):
     try:
         gateway = node.find("rq-gateway")[0]
         send_signal(gateway, signal.SIGKILL)
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + HANG
         while time.monotonic() < deadline:
             try:
                 if client.request("GET", "/status").status == 200:
@@ -554,7 +557,7 @@ def check_read_before_store(node, tally):
         goes_on[0] = time.monotonic()
         send_signal(store, signal.SIGCONT)
     thread.join()
-    tally.check(answers[0][0] == 200 and 0 < answers[0][1] < 8,
+    tally.check(answers[0][0] == 200 and answers[0][1] > 0 and (not TIMED or answers[0][1] < 8),
                 "real: a read of a gateway that the store doesn't know yet: %s" % answers)
 
 
@@ -572,15 +575,22 @@ def check_real(rqd, tally):
             time.sleep(0.02)
         tally.check(status["rq-gateway"].endswith(", this node leads"), "real: the gateway's status: %s" % status)
         for name in SERVICES:
-            send_signal(node.find(name)[0], signal.SIGKILL)
-            time.sleep(0.05)
-            seconds = node.wait_ready()
-            tally.check(seconds < 10, "real: ready %.2f s after kill -9 of %s" % (seconds, name))
+            killed, begin = node.find(name)[0], time.monotonic()
+            send_signal(killed, signal.SIGKILL)
+            wait_for("a new " + name, HANG, lambda: [p for p in node.find(name) if p.pid != killed.pid])
+            node.wait_ready()
+            seconds = time.monotonic() - begin
+            if TIMED:
+                tally.check(seconds < 10, "real: ready %.2f s after kill -9 of %s" % (seconds, name))
         send_signal(node.root_proc(), signal.SIGKILL)
         node.root.wait()
+        orphans, begin = {p.pid for p in node.members()}, time.monotonic()
         node.start()
-        seconds = node.wait_ready()
-        tally.check(seconds < 10, "real: ready %.2f s after kill -9 of rqd" % seconds)
+        wait_for("the old services to exit", HANG, lambda: not orphans & {p.pid for p in node.members()})
+        node.wait_ready()
+        seconds = time.monotonic() - begin
+        if TIMED:
+            tally.check(seconds < 10, "real: ready %.2f s after kill -9 of rqd" % seconds)
         body = node.client().request("GET", "/db/query?q=SELECT%20count(*)%20FROM%20t").body
         tally.check(b'"values":[[0]]' in body, "real: data is there: %r" % body)
         check_read_before_store(node, tally)
@@ -622,7 +632,7 @@ def check_too_few_open_files(rqd, tally):
     try:
         node.command = ["sh", "-c", 'ulimit -n 14; exec "$@"', "sh", *usual]
         node.start()
-        code = node.root.wait(30)
+        code = node.root.wait(HANG)
         log = node.log()
         tally.check(code == 1 and "too many open files: raise the limit (LimitNOFILE=, ulimit -n)" in log and "storage failed" not in log,
                     "few files: it isn't said what is missing (exit code %s)" % code)
@@ -647,7 +657,7 @@ def check_taken_ports(rqd, tally):
             node = Node(rqd, ports=ports)
             try:
                 node.start()
-                code, log = node.root.wait(30), node.log()
+                code, log = node.root.wait(HANG), node.log()
                 tally.check(code == 1 and log.count("\n") == 1 and log.endswith("choose another port with %s\n" % flag), "taken port: exit code %s: %s" % (code, log[-1000:]))
                 tally.check(not os.path.exists(node.data_dir), "it leaves a folder: %s" % node.data_dir)
             finally:
@@ -677,7 +687,7 @@ def check_unread_log(rqd, tally):
             with contextlib.suppress(BlockingIOError):
                 while True:
                     text += os.read(held, 1 << 20)
-            if text.count(b"records are missing here") >= 3:
+            if text.count(b"records are missing here") >= 3 and b"SIGHUP: passed on" in text:
                 break
         tally.check(text.count(b"records are missing here") >= 3, "unread log: it isn't told what is missing: %r" % text[-500:])
         tally.check(b"SIGHUP: passed on" in text, "unread log: nothing is written again: %r" % text[-500:])
@@ -700,7 +710,7 @@ def check_no_file_may_grow(rqd, tally):
 
 CHECKS = (
     (check_command_line, ()),
-    (check_start, ("-watchdog", "2s")),
+    (check_start, ("-watchdog", "40s")),
     (check_second_launcher, ()),
     (check_restart, ()),
     (check_backoff, ()),

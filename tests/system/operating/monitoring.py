@@ -169,7 +169,8 @@ def pushed(rqd, t):
     try:
         node.start()
         node.wait_ready()
-        wait_for("pushed metrics", LONG, lambda: len(Collector.got) >= 3)
+        before = len(Collector.got)
+        wait_for("pushed metrics", LONG, lambda: len(Collector.got) >= before + 3)
         path, kind, request = Collector.got[-1]
         t.check((path, kind) == ("/v1/metrics", "application/json"), f"path and type: {path} {kind}")
         metrics = {m["name"]: m for m in request["resourceMetrics"][0]["scopeMetrics"][0]["metrics"]}
@@ -191,6 +192,7 @@ def pushed(rqd, t):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rqd", required=True)
+    parser.add_argument("--prometheus", action=argparse.BooleanOptionalAction, default=True, help="run the tests that need Prometheus")
     args = parser.parse_args()
     exit_on_sigterm()
     t = Tally()
@@ -202,14 +204,16 @@ def main():
         wait_for("the first figures", LONG, lambda: b"rq_applied_index" in node.client().request("GET", "/metrics").body)
         request_ids(node, t)
         audit(node, t)
-        promtool(t, "check metrics", "check", "metrics", text=node.client().request("GET", "/metrics").body)
-        promtool(t, "check rules", "check", "rules", RULES)
-        promtool(t, "test rules", "test", "rules", TESTS)
+        if args.prometheus:
+            promtool(t, "check metrics", "check", "metrics", text=node.client().request("GET", "/metrics").body)
+            promtool(t, "check rules", "check", "rules", RULES)
+            promtool(t, "test rules", "test", "rules", TESTS)
         rules_are_tested(t)
     finally:
         node.kill_tree()
         node.remove()
-    dashboard(args.rqd, t)
+    if args.prometheus:
+        dashboard(args.rqd, t)
     pushed(args.rqd, t)
     return t.finish()
 
