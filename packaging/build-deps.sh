@@ -32,23 +32,21 @@ for need in "${BUILD_NEEDS[@]}"; do
   read -r _ need _ <<<"$need"
   BUILD_PACKAGES+=("$need")
 done
-TEST_PACKAGES=(openssl strace valgrind php-cli libcmocka-dev python3 python3-venv sqlite3 zstd procps mandoc shellcheck zsh fish wrk clang libclang-rt-14-dev)
+# For ./check.
+TEST_PACKAGES=(curl openssl libcmocka-dev mold sqlite3 zstd procps iproute2 strace python3-venv)
+LINT_PACKAGES=(shellcheck clang-tidy-14)
+# For ./check --full.
+FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang libclang-rt-14-dev dnsmasq-base)
 # For machines of their own under a real systemd, and the packages that are tried there.
-TEST_PACKAGES+=(mmdebstrap systemd-container iproute2 dpkg-dev lintian rpm rpmlint)
-# Directories that nodes find each other in.
-TEST_PACKAGES+=(etcd-server dnsmasq-base)
-# Reads our metrics, and checks the rules and queries that come with them.
-TEST_PACKAGES+=(prometheus)
+FULL_TEST_PACKAGES+=(mmdebstrap systemd-container dpkg-dev lintian rpm rpmlint)
 # For version 0.1, from which upgrades are tried.
-TEST_PACKAGES+=(libsqlite3-dev libhttp-parser-dev libyajl-dev)
+FULL_TEST_PACKAGES+=(libsqlite3-dev libhttp-parser-dev libyajl-dev)
 # For disks that lose power.
-TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
+FULL_TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 # For the web console.
-TEST_PACKAGES+=(chromium chromium-driver)
-# For the shipped configurations of load balancers.
-TEST_PACKAGES+=(haproxy nginx-light)
-# For the linters of new code.
-TEST_PACKAGES+=(clang-tidy-14)
+FULL_TEST_PACKAGES+=(chromium chromium-driver)
+# Installing these would start them, so unpack_servers only extracts their programs.
+SERVER_PACKAGES=(etcd-server prometheus haproxy nginx)
 RELEASE_PACKAGES=(git python3 g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static)
 # Only for ./check --long: SQLite's own tests, and the tests of a release.
 LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" dnf skopeo umoci runc)
@@ -76,12 +74,36 @@ install_packages() {
     return 1
   fi
   echo "Installing: ${missing[*]}"
-  if [ -z "${lists_are_new:-}" ]; then
-    as_root apt-get update -qq || return 1
-    export lists_are_new=yes
-  fi
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+  update_package_lists && apt_without_services install "${missing[@]}"
 }
+
+update_package_lists() {
+  [ -n "${lists_are_new:-}" ] || as_root apt-get update -qq || return 1
+  export lists_are_new=yes
+}
+
+# Some tools depend on packages with timers or services. A temporary preset keeps those disabled, so Debian doesn't start them.
+apt_without_services() (
+  preset=/run/systemd/system-preset/00-rq-build-$BASHPID.preset
+  trap 'as_root rm -f "$preset"' EXIT
+  as_root mkdir -p "${preset%/*}" && echo 'disable *' | as_root tee "$preset" >/dev/null &&
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get -y -qq --no-install-recommends -o DPkg::Lock::Timeout=600 "$@" >/dev/null
+)
+
+# Extracts the programs of SERVER_PACKAGES into build-check/tools, which ./check puts on the PATH, and installs their shared libraries.
+unpack_servers() (
+  tools=$rq_packaging/../build-check/tools
+  [ "$(cat "$tools/.servers" 2>/dev/null)" = "${SERVER_PACKAGES[*]}" ] && return 0
+  work=$(mktemp -d) && cd "$work" && mkdir -p "$tools" || return 1
+  trap 'rm -rf "$work"' EXIT
+  download=(apt-get -qq -o APT::Sandbox::User= download "${SERVER_PACKAGES[@]}")
+  "${download[@]}" || { update_package_lists && "${download[@]}"; } || return 1
+  for deb in *.deb; do
+    mapfile -t libraries < <(dpkg-deb -f "$deb" Depends | tr , '\n' | awk '$1 ~ /^z?lib/ && $1 !~ /^libjs-/ { print $1 }')
+    install_packages "${libraries[@]}" && dpkg-deb -x "$deb" tree || return 1
+  done
+  find tree/usr/{bin,sbin} -type f -exec mv -t "$tools" {} \; && echo "${SERVER_PACKAGES[*]}" >"$tools/.servers"
+)
 
 # Prints the rows of BUILD_NEEDS that this machine lacks.
 missing_build_needs() {
@@ -170,7 +192,8 @@ build_in() {
   while [ $# -gt 0 ] && [ "$1" != -- ]; do options+=("$1"); shift; done
   shift || true
   log=$(mktemp)
-  cmake -G Ninja -S . -B "$folder" -DRQ_SQLITE_HASTY=ON ${CFLAGS+"-DCMAKE_C_FLAGS=$CFLAGS"} "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
+  # -U: a directory from before a version change would keep the old version.
+  cmake -G Ninja -S . -B "$folder" -URQ_VERSION -URQ_READERS_SINCE -DRQ_SQLITE_HASTY=ON ${CFLAGS+"-DCMAKE_C_FLAGS=$CFLAGS"} "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
   rm -f "$log"
   cmake --build "$folder" ${1:+--target "$@"}
 }
@@ -181,9 +204,9 @@ build_release() (
   build_in build -DCMAKE_BUILD_TYPE=Release -DRQ_SQLITE_TRAINED=OFF -DRQ_LIBSYSTEMD=ON
 )
 
-# With tests, assertions of the sanitizers, and debug information.
+# With tests, assertions of the sanitizers, and line numbers. Full debug information takes a fifth longer to compile.
 build_checked() {
-  build_in build-check -DCMAKE_BUILD_TYPE=Debug -DRQ_TESTS=ON -DRQ_WERROR=ON -DRQ_SANITIZE=address,undefined
+  build_in build-check -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG="${RQ_DEBUG_FLAGS:--g1}" -DRQ_TESTS=ON -DRQ_WERROR=ON -DRQ_SANITIZE=address,undefined
 }
 
 # The simulator alone, optimised: it is to try as many seeds as it can.
@@ -191,11 +214,8 @@ build_simulator() {
   build_in build-sim -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRQ_TESTS=ON -DRQ_WERROR=ON -- rq-sim
 }
 
-# Published libraries that tests talk to us with, a server of S3 that checks signatures, and what drives a browser.
+# Installs a requirements file into .venv. It pins every dependency, and pip needs no network if all of them are there.
 prepare_venv() {
-  [ -x .venv/bin/python ] && .venv/bin/python -c 'import pyrqlite, zmq, google.protobuf, moto, flask_cors, selenium, ruff, mypy, django_stubs_ext' 2>/dev/null && return 0
-  python3 -m venv .venv && .venv/bin/pip install -q pyrqlite==2.2.3 pyzmq==27.3.0 protobuf==7.37.1 \
-    'moto[s3]==5.2.1' flask==3.1.3 flask-cors==6.0.5 selenium==4.51.0 ruff==0.17.8 \
-    mypy==2.5.0 mypy_extensions==1.2.0 ast_serialize==0.13.1 librt==0.17.0 pathspec==1.1.1 \
-    Django==5.2.20 django-stubs==5.2.9 django-stubs-ext==5.2.9
+  [ -x .venv/bin/pip ] || python3 -m venv .venv || return 1
+  .venv/bin/python -m pip install -q --disable-pip-version-check --no-compile --no-deps -r "$1"
 }

@@ -1,65 +1,134 @@
 #!/usr/bin/env python3
-"""What ./check makes of suites that fail: by chance, twice, without a summary, or behind a build that failed."""
+"""What ./check selects in each tier, what it runs at the same time, and how it judges suites that fail or skip."""
 
-import argparse
 import contextlib
 import io
 import pathlib
 import sys
 import tempfile
-from unittest import mock
 
+import job
+import machine
+import plan
 import run
 import times
+from schedule import Run
 
 GOOD = "echo 1 passed, 0 failed"
 BAD = "echo FAIL the jar is empty; echo 0 passed, 1 failed; exit 1"
+TABLE = {"build": [{"name": name, "run": "true"} for name in ("checked", "quickstart", "release", "old lids")],
+         "suite": [{"name": "jars", "tier": "quick", "run": "jars {rqd}", "sample": "few", "long": "jars forever", "needs": ["programs"], "whole_needs": ["old lids"]},
+                   {"name": "cups", "run": "cups", "needs": []},
+                   {"name": "pots", "tier": "full", "run": "pots", "needs": []},
+                   {"name": "vats", "tier": "long", "run": "vats", "needs": []}]}
+results = []
 
 
-def check_run(folder: pathlib.Path, script: str, build: str = "true", **row: object) -> tuple[int, str]:
-    """One build and one suite. Returns the exit code and the output. In the script, $1 is a file that no try has made yet."""
-    mark = folder / "mark"
-    mark.unlink(missing_ok=True)
-    jobs = [run.Job({"name": "lids"}, ["sh", "-c", build], [], times.UNKNOWN, False),
-            run.Job({"name": "jars", "outside": True, **row}, ["sh", "-c", script, "sh", str(mark)], ["lids"], times.UNKNOWN, True)]
-    with contextlib.redirect_stdout(io.StringIO()) as output:
-        whole = run.Run(jobs, False)
-        whole.all()
-        code = run.report(whole, run.judge_unsteady(whole), False)
-    return code, output.getvalue()
+def expect(what, ok, found):
+    results.append(bool(ok))
+    if not ok:
+        print("FAIL %s: %r" % (what, found))
 
 
-def planned(long: bool) -> tuple[int, str]:
-    """How many jobs a suite with only a `long` command gives, and their time limits."""
-    with mock.patch.object(run, "read_suites", return_value={"build": [], "suite": [{"name": "jars", "long": "true", "needs": []}]}):
-        jobs = run.read_plan(argparse.Namespace(names=[], quick=False, long=long, seed=1))
-    return len(jobs), " ".join("%d h" % (job.limit // 3600) for job in jobs)
+def planned(words, table=TABLE):
+    return plan.jobs_for(table, run.parse(words.split())[0])
 
 
-def main() -> int:
-    once = 'if [ -e "$1" ]; then %s; else touch "$1"; %s; fi' % (GOOD, BAD)
-    results = []
+def tiers():
+    for words, wanted in (("--quick", "jars build-check/bin/rqd few, checked"),
+                          ("", "jars build/bin/rqd few, cups, quickstart"),
+                          ("--full", "jars build-package/bin/rqd, cups, pots, release, old lids"),
+                          ("--long", "jars forever, cups, pots, vats, release, old lids"),
+                          ("JAR pots vats", "jars build/bin/rqd, pots, quickstart, old lids"),
+                          ("--long vats", "vats")):
+        found = ", ".join(" ".join(j.command) if j.is_suite else j.name for j in planned(words))
+        expect("./check " + words, found == wanted, found)
+    limit = planned("--long vats")[0].limit
+    expect("a long suite has four hours", limit == 4 * 3600, limit)
+    for words, is_fixed in (("", True), ("--quick", True), ("jars", True), ("--full --seed 7", True), ("--full", False), ("--long", False)):
+        seeds = {run.parse(words.split())[0].seed for _ in range(5)}
+        expect("the seed of ./check " + words, (len(seeds) == 1) == is_fixed, seeds)
 
-    def expect(what: str, got: tuple[int, str], code: int, *texts: str) -> None:
-        results.append(got[0] == code and all(text in got[1] for text in texts))
-        if not results[-1]:
-            print("FAIL %s: exit code %d, and %r" % (what, *got))
 
-    expect("a long suite in an ordinary run", planned(False), 0)
-    expect("a long suite with --long", planned(True), 1, "4 h")
-    run.LOGS.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=run.LOGS) as name:
-        folder = run.LOGS = pathlib.Path(name)
-        run.UNSTEADY = folder / "unsteady"
-        expect("a good suite", check_run(folder, GOOD), 0, "\n1 passed, 0 failed, 0 skipped")
-        expect("a slow one", check_run(folder, GOOD, budget=0), 0, "jars: took", "its budget is 0 s")
-        expect("no summary", check_run(folder, "true"), 1, "FAILED jars")
-        expect("an error that it doesn't name", check_run(folder, GOOD + "; exit 3"), 1, "FAILED jars")
-        expect("a build that fails", check_run(folder, GOOD, "false"), 1, "left out: jars, since lids failed")
-        expect("no second try", check_run(folder, once), 1, "  FAIL the jar is empty")
-        expect("two tries that fail", check_run(folder, BAD, again=True), 1, "once more, alone", "  FAIL the jar is empty")
-        expect("unsteady", check_run(folder, once, again=True), 0, "jars: unsteady. ", "jars.log and ", "jars.again.log")
-        expect("unsteady again", check_run(folder, once, again=True), 1, "jars: unsteady again", "jars.log\n  FAIL the jar is empty")
+def real_table():
+    table = plan.read_suites()
+    rows = table["build"] + table["suite"]
+    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "long", "needs", "whole_needs", "parallel", "alone", "fills", "apart", "outside"}
+    expect("suites.toml has only known keys", not unknown, unknown)
+    expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
+    expect("--long runs every suite", sum(j.is_suite for j in planned("--long", table)) == len(table["suite"]), None)
+    jobs = planned("", table)
+    unmeasured = [j.name for j in jobs if j.expected is times.UNKNOWN]
+    expect("the default tier has recorded times (./check --write-times)", not unmeasured, unmeasured)
+    cpu = sum(j.expected.cpu for j in jobs)
+    expect("the recorded CPU-seconds of the default tier are within %d (move tests to --full)" % times.DEFAULT_CPU_BUDGET, cpu <= times.DEFAULT_CPU_BUDGET, cpu)
+    builds = {j.name for j in jobs if not j.is_suite}
+    expect("the default tier installs nothing of --full", not builds & {"more packages", "released versions", "release"}, builds)
+
+
+def scheduling():
+    """Plays the real plans with their recorded times."""
+    for words in ("", "--full"):
+        for cores in (1, 2, 16):
+            whole, now, faults = Run(planned(words, plan.read_suites()), cores, False), 0.0, set()
+            while whole.waiting:
+                while started := whole.next_job():
+                    whole.waiting.remove(started)
+                    whole.running.append(started)
+                    started.begun = now
+                busy = whole.running
+                if any(j.alone for j in busy):
+                    is_fine = len(busy) <= 2 and sum(not j.fills for j in busy) == 1
+                else:
+                    is_fine = len(busy) == 1 or sum(j.parallel for j in busy) <= 1 and sum(j.expected.cores for j in busy if j.is_suite and not j.parallel) <= cores
+                if not is_fine or any(other.name in j.needs for j in busy for other in busy + whole.waiting):
+                    faults.add(tuple(j.name for j in busy))
+                first = min(busy, key=lambda j: j.begun + j.expected.seconds)
+                now = first.begun + first.expected.seconds
+                busy.remove(first)
+            expect("./check %s on %d cores" % (words, cores), not faults, faults)
+
+
+def quotas(directory):
+    for name, text in (("proc/self/cgroup", "0::/a/b\n"), ("sys/fs/cgroup/a/b/cpu.max", "max 100000\n"), ("sys/fs/cgroup/a/cpu.max", "50000 100000\n"),
+                       ("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n"), ("sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n")):
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
+    expect("an ancestor's CPU quota applies", machine.cpu_quotas(directory) == [0.5] and machine.cores(directory) == 1, machine.cpu_quotas(directory))
+
+
+def verdicts(directory):
+    def check(what, script, code, *texts, build="true", limit=600, **row):
+        jobs = [job.Job({"name": "lids"}, ["sh", "-c", build], [], times.UNKNOWN, False),
+                job.Job({"name": "labels"}, ["true"], ["lids"], times.UNKNOWN, False),
+                job.Job({"name": "jars", **row}, ["sh", "-c", script, "sh", str(directory / "mark")], ["lids", "labels"], times.UNKNOWN, True)]
+        jobs[-1].limit = limit
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            whole = Run(jobs, 2, False)
+            whole.all()
+            found = run.report(whole)
+        expect(what, found == code and all(text in output.getvalue() for text in texts), (found, output.getvalue()))
+
+    check("a good suite", GOOD, 0, "\n1 passed, 0 failed, 0 skipped")
+    check("one that hangs", "exec sleep 60", 1, "FAIL still running after 1 s", limit=1)
+    check("no summary", "true", 1, "FAILED jars")
+    check("nothing counted", "echo 0 passed, 0 failed", 1, "FAILED jars")
+    check("an error that it doesn't name", GOOD + "; exit 3", 1, "FAILED jars")
+    check("a build that fails", GOOD, 1, "left out: labels, since lids failed", "left out: jars", build="false")
+    check("no second try", 'if [ -e "$1" ]; then %s; else touch "$1"; %s; fi' % (GOOD, BAD), 1, "  FAIL the jar is empty", "Command: sh -c")
+    check("a suite without its subject", "echo SKIP no jam; echo 0 passed, 0 failed", 0, "skipped jars", "jars: SKIP no jam", "\n0 passed, 0 failed, 1 skipped")
+    check("a linter's skips count", "echo 5 passed, 0 failed, 2 skipped", 0, "jars: SKIP 2", "\n0 passed, 0 failed, 2 skipped", apart=True)
+
+
+def main():
+    tiers()
+    real_table()
+    scheduling()
+    job.LOGS.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=job.LOGS) as name:
+        job.LOGS = pathlib.Path(name)
+        quotas(job.LOGS)
+        verdicts(job.LOGS)
     print("%d passed, %d failed" % (sum(results), len(results) - sum(results)))
     return int(not all(results))
 

@@ -1,12 +1,11 @@
-"""The table of tests/README.md: how long each suite takes, and how much of a processor. ./check plans by it and writes it."""
+"""times.tsv: what each build and suite costs. ./check schedules by it, and --write-times updates it."""
 
 import pathlib
-import re
 from typing import NamedTuple
 
-README = pathlib.Path(__file__).resolve().parents[1] / "README.md"
-HEAD = "| suite or build | seconds | of processor | budget |\n|---|---:|---:|---:|\n"
-ROW = re.compile(r"^\| (.+?) \| (\d+) \| (\d+) \| \d* \|$")
+TABLE = pathlib.Path(__file__).resolve().with_name("times.tsv")
+HEAD = "tier\tseconds\tcpu\tname\n"
+DEFAULT_CPU_BUDGET = 1100    # seconds for ./check on a new machine, builds included: ten minutes on two cores
 
 
 class Time(NamedTuple):
@@ -15,23 +14,17 @@ class Time(NamedTuple):
 
     @property
     def cores(self) -> float:
-        return max(0.05, self.cpu / max(self.seconds, 1.0))
+        return self.cpu / max(self.seconds, 1.0)
 
 
-UNKNOWN = Time(60, 25)
+UNKNOWN = Time(60, 60)
 
 
-def read() -> dict[str, Time]:
-    rows = (ROW.match(line) for line in README.read_text(encoding="utf-8").splitlines())
-    return {row[1]: Time(int(row[2]), int(row[3])) for row in rows if row}
+def read() -> dict[tuple[str, str], Time]:
+    """By tier and name."""
+    rows = (line.split("\t") for line in TABLE.read_text(encoding="utf-8").splitlines()[1:])
+    return {(tier, name): Time(float(seconds), float(cpu)) for tier, seconds, cpu, name in rows}
 
 
-def write(times: dict[str, Time], budgets: dict[str, int]) -> None:
-    """Builds have no budget."""
-    text = README.read_text(encoding="utf-8")
-    begin = text.index(HEAD) + len(HEAD)
-    end = begin
-    while text.startswith("| ", end):
-        end = text.index("\n", end) + 1
-    rows = ["| %s | %.0f | %.0f | %s |\n" % (name, *times[name], budgets.get(name, "")) for name in sorted(times, key=lambda n: -times[n].seconds)]
-    README.write_text(text[:begin] + "".join(rows) + text[end:], encoding="utf-8")
+def write(times: dict[tuple[str, str], Time]) -> None:
+    TABLE.write_text(HEAD + "".join("%s\t%.0f\t%.1f\t%s\n" % (tier, *time, name) for (tier, name), time in sorted(times.items())), encoding="utf-8")

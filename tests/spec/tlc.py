@@ -123,6 +123,7 @@ def main():
         tally.check(RAFT.count(mutant["old"]) == 1, "mutant \"%s\": Raft.tla doesn't have its text once" % mutant["name"])
     if not os.environ.get("RQ_TEST_TLC"):
         print("SKIP TLC (%s): optional; name tla2tools.jar with RQ_TEST_TLC" % ", ".join(args.parts))
+        tally.passed = 0    # the mutants still apply, but nothing was verified
         return tally.finish(len(args.parts))
     if not tally.check(JAR.is_file() and shutil.which("java"), "RQ_TEST_TLC needs java and the file %s" % JAR):
         return tally.finish(0)

@@ -145,5 +145,6 @@ def main(tests, make, args, skip=lambda test: None):
             continue
         run(test, make, args, tally)
     unknown = [o for o in args.only if not any(o.replace(" ", "_") in t.__name__ for t in tests)]
-    tally.check(wanted and not unknown, "no such test: %s" % ", ".join(unknown))
+    if unknown or not wanted:
+        tally.check(False, "no such test: %s" % ", ".join(unknown))
     return tally.finish(skipped)

@@ -1,0 +1,77 @@
+"""Turns tests/suites.toml into the jobs of one run."""
+
+import shlex
+import tomllib
+from typing import Any, NamedTuple
+
+import times
+from job import ROOT, Job
+
+TIERS = ("quick", "default", "full", "long")    # each includes the suites of those before it
+# The build under test, which suites call "programs", and its directory.
+PROGRAMS = {"quick": ("checked", "build-check"), "default": ("quickstart", "build"), "full": ("release", "build-package"), "long": ("release", "build-package")}
+LONG_LIMIT_SECONDS = 4 * 3600
+
+
+class Selection(NamedTuple):
+    tier: str
+    names: list[str]
+    seed: int
+
+    @property
+    def is_thorough(self) -> bool:
+        """New seeds, and bounds on elapsed time."""
+        return self.tier in ("full", "long")
+
+    @property
+    def reach(self) -> str:
+        """Names without a tier select among the suites of --full, and run them whole."""
+        return "full" if self.names and self.tier == "default" else self.tier
+
+    @property
+    def is_sampled(self) -> bool:
+        return self.reach in ("quick", "default")
+
+    @property
+    def times_tier(self) -> str:
+        return "default" if self.is_sampled else "full"
+
+    def reaches(self, row: dict[str, Any]) -> bool:
+        return TIERS.index(row.get("tier", "default")) <= TIERS.index(self.reach)
+
+
+def read_suites() -> dict[str, Any]:
+    with open(ROOT / "tests/suites.toml", "rb") as f:
+        return tomllib.load(f)
+
+
+def command_of(row: dict[str, Any], wanted: Selection) -> str:
+    if wanted.tier == "long":
+        return str(row.get("long", row["run"]))
+    return "%s %s" % (row["run"], row.get("sample", "") if wanted.is_sampled else "")
+
+
+def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
+    """The selected suites, and the builds that they need."""
+    known = times.read()
+    programs, directory = PROGRAMS[wanted.tier]
+    jobs = []
+
+    def add(row: dict[str, Any], command: list[str], needs: list[str], is_suite: bool) -> None:
+        job = Job(row, command, needs, known.get((wanted.times_tier, row["name"]), times.UNKNOWN), is_suite)
+        job.alone &= not wanted.is_sampled
+        if wanted.tier == "long":
+            job.fills, job.limit = False, LONG_LIMIT_SECONDS
+        jobs.append(job)
+
+    for row in table["suite"]:
+        if wanted.reaches(row) and (not wanted.names or any(name.lower() in row["name"].lower() for name in wanted.names)):
+            words = shlex.split(command_of(row, wanted).format(rqd=directory + "/bin/rqd", seed=wanted.seed))
+            needs = row.get("needs", ["programs", "packages"]) + ([] if wanted.is_sampled else row.get("whole_needs", []))
+            add(row, ["python3", *words] if words[0].endswith(".py") else words, [programs if name == "programs" else name for name in needs], True)
+    builds = {row["name"]: row for row in table["build"]}
+    for job in jobs:    # grows meanwhile
+        for name in job.needs:
+            if not any(name == other.name for other in jobs):
+                add(builds[name], ["bash", "-c", ". packaging/build-deps.sh; " + command_of(builds[name], wanted)], builds[name].get("needs", []), False)
+    return jobs

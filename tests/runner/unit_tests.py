@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+"""Runs the unit tests of build-check with ctest, and names the cases that skipped themselves, which ctest would count as passed."""
+
+import argparse
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from xml.etree import ElementTree
+
+import machine
+from job import ROOT
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--length", choices=("short", "usual", "long"), default="usual", help="how many random cases to try")
+    args = parser.parse_args()
+    os.environ["RQ_TEST_SEED"] = str(args.seed)
+    if args.length != "usual":
+        os.environ["RQ_TEST_" + args.length.upper()] = "1"
+    (ROOT / "build-check/Testing/Temporary/CTestCostData.txt").unlink(missing_ok=True)    # the previous run would decide the order
+    with tempfile.TemporaryDirectory() as directory:
+        # One test more than cores, because many of them wait for timers or the disk.
+        code = subprocess.run(["ctest", "--test-dir", ROOT / "build-check", "--output-on-failure", "-j", str(machine.cores() + 1),
+                               "--test-output-size-passed", "4096", "--test-output-truncation", "head", "--output-junit", directory + "/results"], check=False).returncode
+        programs = ElementTree.parse(directory + "/results").findall("testcase")
+    skipped = sorted({(program.get("name"), case) for program in programs
+                      for case in re.findall(r"^\[  SKIPPED \] (\w+)$", program.findtext("system-out", ""), re.M)})
+    for pair in skipped:
+        print("SKIP %s: %s" % pair)
+    passed = sum(program.get("status") == "run" for program in programs)
+    print("%d passed, %d failed, %d skipped" % (passed, len(programs) - passed, len(skipped)))
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
