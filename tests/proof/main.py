@@ -65,7 +65,7 @@ def arguments():
     parser.add_argument("--elle", metavar="JAR", default=published.default_elle(),
                         help="Elle judges the transactions, too (default: $RQ_TEST_ELLE)")
     parser.add_argument("--porcupine", action="store_true", help="porcupine judges the registers, too; Go fetches and builds it")
-    parser.add_argument("--try-porcupine", action="store_true", help="like --porcupine, but skip it if Go is not installed")
+    parser.add_argument("--try-porcupine", action=argparse.BooleanOptionalAction, default=False, help="like --porcupine, but skip it if Go is not installed")
     parser.add_argument("--out", help="folder for report and histories (default: a new one in build/proof)")
     parser.add_argument("--verbose", action="store_true", help="tell each fault")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")

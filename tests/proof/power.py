@@ -15,6 +15,7 @@ import tempfile
 import time
 import uuid
 
+from cluster_net import mounts_missing
 from cluster_nodes import processes, signal_all, wait_for
 from durability.disks import Disks
 from rqnode import NodeError
@@ -42,13 +43,22 @@ def sync_folder(path):
         os.close(folder)
 
 
+def _can_open(device):
+    """A container may show a device that it doesn't permit."""
+    try:
+        os.close(os.open(device, os.O_RDWR))
+    except OSError:
+        return False
+    return True
+
+
 def missing():
     """Why there can be no such disks here; None if there can."""
-    lacking = [name for name in ("/dev/fuse", "/dev/loop-control") if not os.access(name, os.W_OK)]
+    lacking = [name for name in ("/dev/fuse", "/dev/loop-control") if not _can_open(name)]
     lacking += [name for name in ("cc", "pkg-config", "mkfs.ext4") if not shutil.which(name)]
     if not lacking and subprocess.run(["pkg-config", "--exists", "fuse3"], check=False).returncode:
         lacking.append("libfuse3-dev")
-    return "needs " + ", ".join(lacking) if lacking else None
+    return "needs " + ", ".join(lacking) if lacking else mounts_missing()
 
 
 class ForgetfulDisks(Disks):

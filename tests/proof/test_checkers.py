@@ -169,11 +169,11 @@ class RegisterTest(CheckerTest):
                 ops.append(write(begin, end, n, ACKED if rng.random() < 0.9 else UNKNOWN))
             else:
                 ops.append(read(begin, end, value))
-        before = time.monotonic()
+        before = time.process_time()
         self.good(ops, value)
         ops.append(read(2000.0, 2000.1, None))
         self.bad("registers", "not linearizable", ops, value)
-        self.assertLess(time.monotonic() - before, 20)
+        self.assertLess(time.process_time() - before, 20)
 
 
 def brute_force(ops):

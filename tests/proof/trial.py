@@ -19,7 +19,7 @@ from members import Members
 from nemesis import STOP_SECONDS_MAX, Nemesis
 from power import ForgetfulDisks
 from proxied import ProxiedWorker
-from rqnode import NodeError, Tally
+from rqnode import TIMED, NodeError, Tally, patience
 from uneven_writes import LongWrites, Reader
 
 RECOVERY_DEADLINE = 40.0    # after the last fault has ended: a write through every node
@@ -173,8 +173,8 @@ class Trial:
             return
         healthy = [n for n in self.full if n not in hit]
         begin, n, op = time.monotonic(), 0, None
-        while time.monotonic() - begin < 5.0 and not (op and op.outcome == ACKED):
-            op = self.probe(healthy[n % len(healthy)], "500ms")
+        while time.monotonic() - begin < patience(5.0) and not (op and op.outcome == ACKED):
+            op = self.probe(healthy[n % len(healthy)], "500ms" if TIMED else SERVER_TIMEOUT)
             n += 1
         self.expect(op.outcome == ACKED, "during %s: no write acknowledged after %.1f s, last answer "
                    "of %s: %s" % (fault.text, seconds, op.node, op.text))
@@ -230,6 +230,13 @@ class Trial:
                        % (when, node.node_id, answer[:5]))
         return next(iter(found.values()))
 
+    def untried(self):
+        """The kinds of operations of which none was acknowledged."""
+        return self.prober.shared.kinds.keys() - {(op.workload, op.kind) for op in self.history() if op.outcome == ACKED}
+
+    def has_enough(self):
+        return sum(op.outcome == ACKED for op in self.history()) > min(20, self.args.rate / 20) * (self.args.faults or self.args.seconds)
+
     def check_history(self):
         begin = time.monotonic()
         history = self.history()
@@ -238,7 +245,7 @@ class Trial:
                 self.findings.setdefault(name, []).extend("%s, in %s" % (problem, tenant.name) if self.lifecycle else problem for problem in problems)
         for name, problems in self.findings.items():
             self.tally.check(not problems, "%s: %d problems, first: %s" % (name, len(problems), "\n    ".join(problems[:5])))
-        untried = self.prober.shared.kinds.keys() - {(op.workload, op.kind) for op in history if op.outcome == ACKED}
+        untried = self.untried()
         self.check(not untried, "of these nothing was acknowledged, so nothing is checked: %s" % sorted(untried))
         away = self.nemesis.stopped + [(n.node_id, *t) for t in self.load.stalls for n in self.cluster]
         hung = [op for op in history if op.hung and not any(
@@ -304,6 +311,8 @@ class Trial:
                 self.recover()
                 self.progress(strikes)
         self.recover()
+        if self.args.faults and not TIMED:
+            wait_for("enough acknowledged operations, of every kind", 120, lambda: self.has_enough() and not self.untried(), 0.2)
         if self.long_writes:
             self.long_writes.stop()
         if self.upgrade:
@@ -327,8 +336,7 @@ class Trial:
             self.check_proxy()
         for one in self.nemesis.differing:
             self.check(not one.problems, "%d wrong values, first: %s" % (len(one.problems), one.problems[:1]))
-        acked = sum(op.outcome == ACKED for op in self.history())
-        self.check(acked > min(20, self.args.rate / 20) * (self.args.faults or self.args.seconds), "only %d acknowledged" % acked)
+        self.check(self.has_enough(), "too few operations were acknowledged")
         codes = self.cluster.stop()
         self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.cluster.start()

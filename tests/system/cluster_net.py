@@ -48,6 +48,26 @@ def missing():
     return done.stderr.strip() or "ip or unshare failed" if done.returncode else None
 
 
+def mounts_missing():
+    """Why no tmpfs can be mounted here; None if it can. Root in a container may lack the capability."""
+    with tempfile.TemporaryDirectory(prefix="rqtest-") as directory:
+        try:
+            _run("mount", "-t", "tmpfs", "none", directory)
+        except OSError:
+            return "small disks need permission to mount a tmpfs"
+        _run("umount", "-l", directory)
+    return None
+
+
+def enter_for(tests, only):
+    """Calls enter() if `only`, the values of --only, selects any of these tests. Returns None inside, or else why not."""
+    if inside():
+        return None
+    if not any(word.replace(" ", "_") in test.__name__ for test in tests for word in only or [""]):
+        return "no selected test needs namespaces"
+    return missing() or enter()
+
+
 def inside():
     return INSIDE in os.environ
 

@@ -29,6 +29,7 @@ MARK = "RQ_TEST_NODE"
 # Upper bounds on elapsed time hold only on a machine that isn't busy. ./check --full and --long assert them.
 TIMED = "RQ_TEST_TIMED" in os.environ
 HANG = 60.0     # seconds after which a wait or a request counts as hung
+PACE = 0 if TIMED else 0.02     # seconds between the requests of a background writer, which would otherwise occupy a core
 
 
 def patience(seconds):

@@ -18,9 +18,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from cluster_net import mounts_missing
 from cluster_nodes import Cluster, ask, execute, leader_of, query, wait_for
 from durability.disks import Disks
-from rqnode import send_signal
+from rqnode import TIMED, send_signal
 
 STAMPED = re.compile(r"\d{14}_b\.sqlite$")
 MEMORY_KIB = 32 << 10
@@ -70,11 +71,12 @@ class Case(cases.Case):
 
 
 def status(node):
-    return json.loads(ask(node, "GET", "/status").body)["auto_backups"]
+    """/status omits the part of a service that is slow to respond."""
+    return wait_for("the status of rq-backup", 60, lambda: json.loads(ask(node, "GET", "/status").body)["auto_backups"])
 
 
 def figures(node):
-    return json.loads(ask(node, "GET", "/debug/vars").body)["uploader"]
+    return wait_for("the counters of rq-backup", 60, lambda: json.loads(ask(node, "GET", "/debug/vars").body)["uploader"])
 
 
 def first_answer(node, path):
@@ -85,7 +87,8 @@ def first_answer(node, path):
 def uploads_come_when_something_has_changed(case):
     node = case.node("n1", *case.flags())
     told, vars_told = first_answer(node, "/status"), first_answer(node, "/debug/vars")
-    case.check("auto_backups" in told and told["uploader"]["num_uploads_ok"] == 0 == vars_told["uploader"]["num_uploads_ok"], "its first answers tell of backups")
+    if TIMED:   # the gateway waits only briefly for rq-backup to start
+        case.check("auto_backups" in told and told["uploader"]["num_uploads_ok"] == 0 == vars_told["uploader"]["num_uploads_ok"], "its first answers tell of backups")
     node.wait_ready()
     case.stays("an empty database isn't worth a backup", 1.2, lambda: not case.names())
     execute(node, "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
@@ -107,8 +110,7 @@ def uploads_come_when_something_has_changed(case):
     execute(node, "INSERT INTO t VALUES(2)")
     wait_for("the next backup", 10, lambda: case.rows() == 2)
     wait_for("the service to know of it", 10, lambda: figures(node)["num_uploads_ok"] == 1)
-    shown = ask(node, "GET", "/metrics").body.decode()
-    case.check("\nrq_backup_uploads_total 1\n" in shown and "\nrq_backup_lag_seconds " in shown, "metrics")
+    wait_for("its metrics", 10, lambda: b"\nrq_backup_uploads_total 1\n" in (shown := ask(node, "GET", "/metrics").body) and b"\nrq_backup_lag_seconds " in shown)
 
 
 def backups_beside_each_other(case):
@@ -174,6 +176,7 @@ def leaders_change(case):
         execute(cluster[turn], "INSERT INTO t VALUES(1)")
         rows += 1
         wait_for("its backup", 15, lambda: case.rows() == rows)
+        wait_for("the end of the upload", 15, lambda: sum(figures(n)["num_uploads_ok"] for n in cluster) >= rows)
     case.check(status(next(n for n in cluster if n is not leader_of(cluster)))["state"] == "another node's task", "a follower says so")
     case.check([status(n)["standby"] for n in cluster].count(False) == 1, "all nodes but one are on standby")
     old = leader_of(cluster)
@@ -431,4 +434,4 @@ TESTS = [uploads_come_when_something_has_changed, backups_beside_each_other, non
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(),
-                        lambda test: "small disks need root" if test is a_full_disk and os.geteuid() != 0 else None))
+                        lambda test: mounts_missing() if test is a_full_disk else None))

@@ -8,6 +8,7 @@ import contextlib
 import gzip
 import json
 import os
+import random
 import shutil
 import signal
 import socket
@@ -71,7 +72,7 @@ def rows_of(node, level="none"):
 
 
 def is_ready(node):
-    with contextlib.closing(node.client(5.0)) as client:
+    with contextlib.closing(node.client()) as client:
         return client.request("GET", "/readyz").status == 200
 
 
@@ -94,14 +95,13 @@ def a_new_node(c):
                 answers.append(execute(node, "CREATE TABLE IF NOT EXISTS t(other)", "INSERT INTO t VALUES(-1, 'mine')"))
             except (HttpFailure, Refused, OSError):
                 time.sleep(0.01)
-    thread = threading.Thread(target=application)
+    thread = threading.Thread(target=application, daemon=True)
     thread.start()
     node.wait_ready(60)
     thread.join()
     c.check(rows_of(node) == ROWS + 1, "it has %d rows" % rows_of(node))
     c.check(history_of(node)["on"], "it keeps a history, as any new cluster")
-    c.check(os.listdir(os.path.join(node.data_dir, "backup")) == ["lock"], "nothing stays in the folder: %s"
-            % os.listdir(os.path.join(node.data_dir, "backup")))
+    wait_for("the download is deleted", 10, lambda: os.listdir(os.path.join(node.data_dir, "backup")) == ["lock"])
 
     store.put(database(5))
     c.check(node.stop() == 0, "it stops")
@@ -421,7 +421,7 @@ def each_backup_is_proven(c):
     execute(node, "CREATE TABLE t(x)", "INSERT INTO t VALUES(1), (2)")
 
     def backups():
-        with contextlib.closing(node.client(5.0)) as client:
+        with contextlib.closing(node.client()) as client:
             return json.loads(client.request("GET", "/status?key=auto_backups").body)
     wait_for("it is proven", 60.0, lambda: backups().get("last_proof_object") == "db.sqlite" or None)
     c.check(backups()["last_proof_error"] == "", "/status says %s" % backups())
@@ -443,9 +443,9 @@ def encrypted_ones(c):
     """Made with a key, proven with it, and good for nothing without it; and who has a key takes no others."""
     store = Store()
     keys = [os.path.join(store.folder, "key%d" % i) for i in range(2)]
-    for key in keys:
+    for number, key in enumerate(keys):
         with open(key, "wb") as f:
-            f.write(os.urandom(32))
+            f.write(random.Random(number).randbytes(32))
 
     def use(key=None):
         more = {} if key is None else {"encryption_key_file": key}

@@ -245,7 +245,8 @@ def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--seed", type=int, default=int(time.time()))
     args = parser.parse_args()
-    in_own_network()
+    if why := in_own_network():
+        return cases.main(TESTS, Case, args, lambda test: why)
     folder = tempfile.mkdtemp(prefix="rqtest-")
     args.stores = Stores(Tally(), args.rqd, folder)
     try:

@@ -22,6 +22,7 @@ import cases
 import database_sockets as sockets
 from backup import moments
 from change_history import forgetting
+from cluster_net import mounts_missing
 from cluster_nodes import PATIENT, ask, execute, led, query, wait_for
 
 LONG = 120.0
@@ -496,4 +497,4 @@ if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--databases", type=int, default=10)
     sys.exit(cases.main(CASES, moments.Case, parser.parse_args(namespace=argparse.Namespace(seed=0)),
-                        lambda test: "small disks need root" if "for_space" in test.__name__ and os.geteuid() != 0 else None))
+                        lambda test: mounts_missing() if "for_space" in test.__name__ else None))

@@ -143,15 +143,16 @@ def a_continuous_backup_of_named_databases(case):
     case.check(done.returncode == 0, "a backup that ends in a log segment is verified: %s" % done)
 
 
+PACKAGE = "minio-server=2025.01.20.14.49.07"
 TESTS = [a_large_database, versions_and_retention, a_continuous_backup_of_named_databases]
 
 
 def run():
     args = cases.arguments(__doc__).parse_args()
-    args.minio, missing = (os.environ["RQ_TEST_MINIO"], None) if os.environ.get("RQ_TEST_NETWORK") == "own" else find_program("minio", "minio-server", "RQ_TEST_MINIO")
+    args.minio, missing = (os.environ["RQ_TEST_MINIO"], None) if os.environ.get("RQ_TEST_NETWORK") == "own" else find_program("minio", PACKAGE, "RQ_TEST_MINIO")
     if args.minio:
         os.environ["RQ_TEST_MINIO"] = args.minio
-        in_own_network()
+        missing = in_own_network()
     return cases.main(TESTS, Case, args, lambda test: missing)
 
 

@@ -189,7 +189,7 @@ def other_readers(c):
     c.follow(node, file)
     commands = {"sqlite3": ["sh", "-c", SHELL_READER, "sqlite3"], "php": ["php", "-r", PHP_READER, "--"],
                 "node": ["node", "--no-warnings", "--input-type=module", "-e", NODE_READER, "--"]}
-    old, why = find_program("sqlite3", "sqlite=3.34", "RQ_TEST_OLD_SQLITE", "sqlite-3.34")
+    old, why = find_program("sqlite3", "sqlite=3.34.0", "RQ_TEST_OLD_SQLITE", "sqlite-3.34")
     if old:
         commands["SQLite 3.34"] = ["sh", "-c", SHELL_READER, old]
     elif shutil.which("micromamba"):
@@ -316,7 +316,7 @@ def a_load_under_an_open_connection(c):
     c.check(db.execute("SELECT salary FROM person").fetchall() == [(7,)], "before")
     c.rqctl("load", "--yes", files[1], node=node)
     index = execute(node, "UPDATE person SET salary = 8", params="raft_index")["raft_index"]
-    c.rqctl("mirror", "wait", file, str(index))
+    c.rqctl("mirror", "wait", file, str(index), "-t", "%ds" % LONG)
     c.check(db.execute("SELECT salary FROM person").fetchall() == [(8,)], "after")
     db.close()
 
@@ -528,10 +528,10 @@ def who_may(c):
     """The whole database is what backup allows."""
     users = os.path.join(c.args.dir or "/tmp", "rq-mirror-users-%d.json" % os.getpid())
     with open(users, "w") as f:
-        json.dump([{"username": "reader", "password": "r", "perms": ["query"]}, {"username": "copier", "password": "c", "perms": ["backup", "ready"]}], f)
+        json.dump([{"username": "reader", "password": "r", "perms": ["query"]}, {"username": "copier", "password": "c", "perms": ["backup"]}, {"username": "*", "perms": ["ready"]}], f)
     try:
         node = c.node("n1", "-auth", users)
-        wait_for("the node", LONG, lambda: ask(node, "GET", "/readyz").status in (200, 401))
+        node.wait_ready()
         c.running = []
         file = os.path.join(node.work_dir, "app.db")
         c.check("backup permission" in c.rqctl("-u", "reader:r", "mirror", "--once", file, node=node, code=1), "who may only read")

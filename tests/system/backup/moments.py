@@ -2,7 +2,7 @@
 """The continuous backup: three nodes are written to at random while leadership moves and rq-backup is killed; then
 nodes are restored to random moments, by index and by time. Each must have what the cluster had then.
 
-Objects are files of a folder. --seconds: how long is written; --moments: how many are restored.
+Objects are files of a folder. --seconds or --writes: how long is written; --moments: how many are restored.
 """
 
 import base64
@@ -148,11 +148,23 @@ def disturb(c, cluster):
 
 
 def execute_transfer(leader):
-    client = leader.client(20.0)
+    client = leader.client()
     try:
         client.request("POST", "/leader?wait", "{}", {"Content-Type": "application/json"})
     finally:
         client.close()
+
+
+def schedule(c):
+    """Yields for each write whether a fault follows it."""
+    if c.args.writes:
+        yield from (number % 30 == 15 for number in range(c.args.writes))
+        return
+    end, due = time.monotonic() + c.args.seconds, time.monotonic() + 1.5
+    while (now := time.monotonic()) < end:
+        yield now > due
+        if now > due:
+            due = time.monotonic() + c.random.uniform(0.5, 3)
 
 
 def any_moment_comes_back(c):
@@ -160,15 +172,14 @@ def any_moment_comes_back(c):
     for statement in SCHEMA:
         execute(cluster[0], statement)
     moments, disturbed = [], []
-    end, next_disturbance = time.monotonic() + c.args.seconds, time.monotonic() + 1.5
-    while time.monotonic() < end:
+    wait_for("a base copy, before which nothing can be restored", STORED, c.stored_index)
+    for with_fault in schedule(c):
         try:
             c.write(cluster, moments)
         except (Refused, HttpFailure):    # its outcome isn't known: what is there is looked at by the next one
             led(cluster)
-        if time.monotonic() > next_disturbance:
+        if with_fault:
             disturbed.append(disturb(c, cluster))
-            next_disturbance = time.monotonic() + c.random.uniform(0.5, 3)
     last = execute(led(cluster), "INSERT INTO t(v) VALUES('the last one')", params="raft_index")["raft_index"]
     final = dump(led(cluster), TABLES, "strong")
     wait_for("entry %d in the backup, which ends at %d" % (last, c.stored_index()), STORED, lambda: c.stored_index() >= last, 0.05)
@@ -360,18 +371,19 @@ def a_point_in_time_to_a_file(c):
         c.check(rows_of(path, "SELECT * FROM a") == wanted and rows_of(path, "SELECT * FROM b") == [(2,)], "%s has other rows" % name)
         c.check(rows_of(path, "SELECT sum(length(v)) FROM large") == [(20000000,)] and rows_of(path, "PRAGMA integrity_check") == [("ok",)], "%s is damaged" % name)
     programs = os.path.dirname(os.path.abspath(c.args.rqd))
+    hours = 6 if time.gmtime(when).tm_hour == 20 else 3     # the local date must not change during the test
 
     def rqctl(*words):
         return subprocess.run([os.path.join(programs, "rqctl"), "-H", "127.0.0.1", "-p", str(node.http_port), *words], cwd=node.work_dir, capture_output=True, text=True,
-                              check=False, timeout=120, env={**os.environ, "PATH": programs + os.pathsep + os.environ["PATH"], "TZ": "EAST-3"})
+                              check=False, timeout=120, env={**os.environ, "PATH": programs + os.pathsep + os.environ["PATH"], "TZ": "EAST-%d" % hours})
 
-    clock = time.strftime("%H:%M:%S", time.gmtime(when + 3 * 3600)) + ".%06d" % (when % 1 * 1e6)
+    clock = time.strftime("%H:%M:%S", time.gmtime(when + hours * 3600)) + ".%06d" % (when % 1 * 1e6)
     done = rqctl("restore", "--from", c.config, "--to-time", clock, "--to", "local.db")
     c.check(done.returncode == 0 and rows_of(os.path.join(node.work_dir, "local.db"), "SELECT * FROM a") == wanted, "rqctl restore, to a local time: %s" % done)
     restorable = re.compile(r"ontinuous backup: restorable up to entry (\d+) \(20[\d-]+T[\d:]+Z\)")
     wait_for("rqctl status shows the restorable time", STORED, lambda: any(int(n) >= last for n in restorable.findall(rqctl("status").stdout)), 0.2)
-    done = subprocess.run([c.args.rqd, "doctor", *node.command[1:]], capture_output=True, text=True, check=False, timeout=120)
-    c.check(restorable.search(" ".join(done.stdout.split())), "doctor shows the restorable time: %s" % done)
+    wait_for("doctor shows the restorable time", STORED, lambda: restorable.search(" ".join(
+        subprocess.run([c.args.rqd, "doctor", *node.command[1:]], capture_output=True, text=True, check=False, timeout=120).stdout.split())), 0.2)
     code, said = c.command("--to", os.path.join(out, "time.db"))
     c.check(code == 1 and "already exists" in said and rows_of(os.path.join(out, "time.db"), "SELECT * FROM a") == wanted, "an existing file: %d %s" % (code, said))
     code, said = c.command("--to-index", str(last + 1000), "--to", os.path.join(out, "never.db"))
@@ -386,6 +398,7 @@ def a_point_in_time_to_a_file(c):
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--seconds", type=float, default=15.0)
+    parser.add_argument("--writes", type=int, help="so many writes, however long they take")
     parser.add_argument("--moments", type=int, default=6)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     args = parser.parse_args()

@@ -3,7 +3,7 @@
 credentials from each of their places; encryption.
 
 All runs in a network of its own that has nothing but the loopback interface, and every address is given: no cloud is
-ever asked. Needs moto (packaging/build-deps.sh: prepare_venv).
+ever asked. Where there can be no such network, only the checks of SELF_CONTAINED run. Needs moto (packaging/build-deps.sh: prepare_venv).
 """
 
 import argparse
@@ -52,7 +52,7 @@ class Stores:
         with open(os.path.join(self.folder, "server.log"), "a", encoding="utf-8") as log:
             self.servers.append(subprocess.Popen([sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(port)], stdout=log, stderr=log,
                                                  env={**self.env, **settings}))
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + 120
         while True:
             try:
                 http.client.HTTPConnection("127.0.0.1", port, timeout=1).connect()
@@ -405,32 +405,45 @@ def check_memory(s):
 
 
 def in_own_network():
-    """Begins this program anew where nothing can be reached but the loopback interface."""
+    """Begins this program anew where nothing can be reached but the loopback interface. Returns None there, or why it can't."""
     if os.environ.get("RQ_TEST_NETWORK") == "own":
-        return
-    os.environ["RQ_TEST_NETWORK"] = "own"
+        return None
     as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
-    os.execvp("unshare", ["unshare", "--net", *as_root, "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv])
+    prefix = ["unshare", "--net", *as_root, "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    if not shutil.which("unshare") or subprocess.run([*prefix, "true"], capture_output=True, check=False).returncode:
+        return "needs unshare, ip and permission to create a network namespace"
+    return os.execvpe("unshare", [*prefix, sys.executable, *sys.argv], {**os.environ, "RQ_TEST_NETWORK": "own"})
+
+
+CHECKS = {check.__name__.removeprefix("check_"): check for check in (
+    check_s3, check_parts, check_odd_names, check_tls, check_refusals, check_faults, check_credentials, check_google, check_folder, check_encryption, check_memory, check_versions)}
+# These configure both endpoint and keys, so the program has no default address to fall back on.
+SELF_CONTAINED = ("s3", "tls", "folder", "encryption")
 
 
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--objects", required=True, help="the program that tests/system/backup/objects.c makes")
+    parser.add_argument("--only", action="append", choices=CHECKS, help="only these checks")
     args = parser.parse_args()
-    in_own_network()
+    why = in_own_network()
+    wanted = [name for name in CHECKS if name in (args.only or CHECKS)]
+    skipped = [name for name in wanted if why and name not in SELF_CONTAINED]
+    for name in skipped:
+        print("SKIP %s: %s" % (name, why), flush=True)
     exit_on_sigterm()
     t = Tally()
     folder = tempfile.mkdtemp(prefix="rqtest-")
     stores = Stores(t, args.objects, folder)
     try:
-        for check in (check_s3, check_parts, check_odd_names, check_tls, check_refusals, check_faults, check_credentials, check_google, check_folder, check_encryption, check_memory, check_versions):
+        for check in (CHECKS[name] for name in wanted if name not in skipped):
             began = time.monotonic()
             check(stores)
             print("%s: %.1f s" % (check.__name__, time.monotonic() - began), flush=True)
     finally:
         stores.close()
         shutil.rmtree(folder, ignore_errors=True)
-    return t.finish()
+    return t.finish(len(skipped))
 
 
 if __name__ == "__main__":

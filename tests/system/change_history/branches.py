@@ -66,8 +66,12 @@ def a_copy_of_its_own(c):
     c.check(db.execute("SELECT y, (SELECT * FROM pragma_integrity_check) FROM u").fetchall() == [(7, "ok")], "a backup of it")
     db.close()
 
-    c.check(ask(node, "POST", "/db/execute?db_timeout=100ms&branch=" + new, ["INSERT INTO t VALUES(5)", ENDLESS], timeout=60).status == 400 and
-            rows(node, new, "SELECT max(x) FROM t") == [(5,)] and len(changes(node, new)) == 2, "a statement that is broken off leaves nothing, and the branch goes on")
+    def interrupt():
+        """On a busy machine, the time may be up before the first statement."""
+        c.need(ask(node, "POST", "/db/execute?db_timeout=100ms&branch=" + new, ["INSERT INTO t VALUES(5)", ENDLESS]).status == 400, "db_timeout ends the request")
+        return rows(node, new, "SELECT x FROM t WHERE x = 5")
+    wait_for("the statement before the interrupted one is kept", 10, interrupt)
+    c.check(rows(node, new, "SELECT max(x) FROM t") == [(5,)] and len(changes(node, new)) == 2, "a statement that is broken off leaves nothing, and the branch goes on")
     for sql in ("VACUUM", "ATTACH 'x' AS y", "SELECT load_extension('x')"):
         c.check("error" in run(node, new, sql)[0], "%s is refused" % sql)
     for target in ("/db/load?branch=" + new, "/db/tx?branch=" + new, "/db/execute?queue&branch=" + new, "/db/execute?session=x&branch=" + new, "/session/x/db/execute?branch=" + new, "/db/execute?branch=", "/boot?branch=" + new,

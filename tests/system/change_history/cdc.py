@@ -24,7 +24,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import ask, execute, led, query, state_of, wait_for
-from rqnode import HOST, HttpFailure, NodeError, send_signal
+from rqnode import HOST, PACE, HttpFailure, NodeError, send_signal
 from sql.sql_property import empty_database
 
 KEY = b"a key of the test"
@@ -131,7 +131,7 @@ class Case(cases.Case):
         return f.name
 
     def flags(self, **more):
-        config = {"endpoint": self.webhook.url, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "500ms",
+        config = {"endpoint": self.webhook.url, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "1m",
                   "transmit_min_backoff": "20ms", "transmit_max_backoff": "100ms", **more}
         return ["-cdc-config", self.write("cdc.json", json.dumps(config).encode())]
 
@@ -167,7 +167,8 @@ class Case(cases.Case):
 
 
 def status(node):
-    return json.loads(ask(node, "GET", "/status").body)["cdc"]
+    """/status omits the part of a service that is slow to respond."""
+    return wait_for("the status of rq-cdc", 60, lambda: json.loads(ask(node, "GET", "/status").body)["cdc"])
 
 
 def figures(node):
@@ -352,7 +353,7 @@ def all_events_to_standard_output(case):
 # ---------------------------------------------------------------------------- a webhook in trouble
 
 def whatever_it_answers(case):
-    node = case.sending(*case.flags(max_batch_size=3))
+    node = case.sending(*case.flags(max_batch_size=3, transmit_timeout="500ms"))
     execute(node, "CREATE TABLE t(x)")
     case.webhook.answers = [200, 204, 301, 500, HANG, RESET, 202, 500, 301, RESET, 204]
     insert(node, range(40))
@@ -482,10 +483,10 @@ def services_are_killed(case):
     at = 0
     for name in ("rq-cdc", "rq-store", "rq-cdc", "rq-consensus"):
         insert(node, range(at, at + 30))
-        found = node.find(name)
-        case.check(found and send_signal(found[0], signal.SIGKILL), "%s is killed" % name)
+        found = wait_for(name, 20, lambda: node.find(name))
+        case.check(send_signal(found[0], signal.SIGKILL), "%s is killed" % name)
         at += 30
-        wait_for("the node works", 20, lambda a=at: execute(node, "INSERT INTO t(x) VALUES(%d)" % a), 0.05)
+        wait_for("the node works", 20, lambda a=at: execute(node, "INSERT INTO t(x) SELECT %d EXCEPT SELECT x FROM t" % a), 0.05)
         at += 1
     insert(node, range(at, at + 10))
     case.all_came(node)
@@ -501,13 +502,13 @@ def the_leader_is_killed(case):
 
         def write(nodes=tuple(n for n in cluster if n is not leader), begin=at, over=over):
             x = begin
-            while not over.is_set():
+            while not over.wait(PACE):
                 try:
-                    execute(nodes[x % 2], "INSERT INTO t(x) VALUES(%d)" % x, timeout=5)
+                    execute(nodes[x % 2], "INSERT INTO t(x) VALUES(%d)" % x)
                 except (HttpFailure, cases.Refused, OSError):
                     pass        # it may have been done: the table says so
                 x += 1
-        writer = threading.Thread(target=write)
+        writer = threading.Thread(target=write, daemon=True)
         writer.start()
         wait_for("changes of this leader", 10, lambda n=leader: any(b["node_id"] == n.node_id for b in case.webhook.bodies()))
         if wait:

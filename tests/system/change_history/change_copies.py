@@ -23,7 +23,7 @@ from sql.sql_random import quoted
 class Stream:
     """What GET /db/changes tells, line by line."""
 
-    def __init__(self, node, target, headers="", timeout=15.0):
+    def __init__(self, node, target, headers="", timeout=60.0):
         self.socket = socket.create_connection((node.host, node.http_port), timeout)
         self.socket.sendall(("GET %s HTTP/1.0\r\n%s\r\n" % (target, headers)).encode())
         self.file = self.socket.makefile("rb")

@@ -164,7 +164,7 @@ class Seeds:
             json.dump({"endpoint": self.hook.url, "all_events": True, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "300ms",
                        "transmit_min_backoff": "20ms"}, f)
         self.nodes = c.started(3, ["-cdc-config", config, "-fk", "-raft-heartbeat-timeout", "250ms", "-raft-snap", "200", "-raft-snap-int", "500ms"]).nodes
-        self.first = switch_on(self.nodes[0]) + 1
+        self.first = patiently(60, lambda: switch_on(self.nodes[0])) + 1
         self.seeds = self.lines = self.connections = self.again = 0
         self.done = Counter()
 

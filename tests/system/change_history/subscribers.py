@@ -34,12 +34,12 @@ class Subscriber:
     def __init__(self, node, *topics, **options):
         before = wait_for("/status", 20, lambda: figures(node))["subscribers"]
         self.socket = zmq.Context.instance().socket(zmq.SUB)
-        self.socket.linger, self.socket.rcvtimeo, self.socket.reconnect_ivl = 0, 20000, 20
+        self.socket.linger, self.socket.rcvtimeo, self.socket.reconnect_ivl = 0, 60000, 20
         for name, value in options.items():
             setattr(self.socket, name, value)
-        self.socket.connect("ipc://" + os.path.join(node.data_dir, "run", "store.sock"))
-        for topic in topics:
+        for topic in topics:    # before it connects, so that they are sent together
             self.socket.subscribe(topic)
+        self.socket.connect("ipc://" + os.path.join(node.data_dir, "run", "store.sock"))
         wait_for("it to be there", 20, lambda: figures(node).get("subscribers", 0) > before)
 
     def __enter__(self):
@@ -114,14 +114,19 @@ def what_a_subscriber_gets(c):
                 "what begins like the topic, and nothing else: %s %s" % (topic, change))
         two.socket.unsubscribe("users")
         users.socket.subscribe("orders")
+        wait_for("the subscription takes effect", 20, lambda: execute(node, "INSERT INTO orders VALUES(0)") and not users.is_silent())
+        last = execute(node, "INSERT INTO orders VALUES(0)", params="raft_index")["raft_index"]
+        for subscriber in (users, two):
+            while subscriber.next()[1]["index"] < last:
+                pass
         execute(node, "INSERT INTO users VALUES('x')", "INSERT INTO orders VALUES(2)")
         c.check(two.events(1)[0][0] == "orders", "a topic less")
         c.check([t for t, _ in users.events(2)] == ["users", "orders"], "a topic more")
         node.client(60).request("POST", "/db/load", empty_database())
         c.check([s.events(1)[0] for s in (users, two)] == [("users", {"op": "RELOAD"}), ("orders", {"op": "RELOAD"})], "all hear that another database was loaded")
     wait_for("them to be forgotten", 20, lambda: figures(node)["subscribers"] == 0)
-    metrics = node.client().request("GET", "/metrics").body.decode()
-    c.check(all("\nrq_changes_%s " % name in metrics for name in ("oldest_index", "size_bytes", "size_limit_bytes")), "the metrics tell of what is kept")
+    for name in ("oldest_index", "size_bytes", "size_limit_bytes"):
+        wait_for("the metric " + name, 20, lambda: "\nrq_changes_%s " % name in ask(node, "GET", "/metrics").body.decode())
 
 
 def switched_off_and_on(c):
@@ -130,7 +135,7 @@ def switched_off_and_on(c):
         ask(node, "DELETE", "/db/changes")
         error = users.events(1)[0][1]["error"]
         c.check("PUT /db/changes" in error, "it is told: %s" % error)
-        c.check(figures(node) == {"on": False, "subscribers": 1}, "/status says so: %s" % figures(node))
+        wait_for("/status says so", 20, lambda: figures(node) == {"on": False, "subscribers": 1})
         execute(node, "INSERT INTO users VALUES(1)")
         switch_on(node)
         execute(node, "INSERT INTO users VALUES(2)")

@@ -11,6 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from cluster_net import mounts_missing
 from cluster_nodes import ask, execute, led, query, wait_for
 
 LONG = 120.0
@@ -125,4 +126,4 @@ def a_fork_without_space_stops_no_other_database(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([a_fork_without_space_stops_no_other_database], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([a_fork_without_space_stops_no_other_database], cases.Case, cases.arguments(__doc__).parse_args(), lambda test: mounts_missing()))

@@ -19,6 +19,7 @@ import time
 from collections import Counter
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from cluster_nodes import wait_for
 from durability import crash_checker as cc
 from durability.crash_checker import ACKED, COUNT, FAILED, GROUP, SINGLE, UNKNOWN, Op
 from rqnode import (Client, HttpFailure, HttpTimeout, Node, NodeError, Tally, exit_on_sigterm,
@@ -339,6 +340,7 @@ class Test:
         for n, step in enumerate(self.plan(), 1):
             self.load.resume()
             time.sleep(step["delay"])
+            wait_for("acknowledged writes", 60, lambda: sum(op.outcome == ACKED for op in self.history()) > 10 * n)
             what = step["victim"] if self.split else ALL
             if step["hang"] and self.split:
                 what = step["hang_victim"] + " (stopped)"
@@ -358,8 +360,6 @@ class Test:
         self.check_hangs()
         self.tally.check(not self.surprises, "answers that no crash explains: %s"
                          % self.surprises.most_common(5))
-        acked = sum(op.outcome == ACKED for op in self.history())
-        self.tally.check(acked > 10 * self.args.rounds, "only %d acknowledged" % acked)
         # A clean stop and start must keep everything too.
         self.tally.check(self.node.stop() == 0, "SIGTERM: exit code isn't 0, or processes remain")
         self.node.start()

@@ -20,6 +20,7 @@ from collections import Counter
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from cluster_net import mounts_missing
 from cluster_nodes import Cluster, Refused, ask, disk_free_bytes, dump, execute, led, query, state_of, wait_for
 from rqnode import HttpFailure, NodeError
 
@@ -325,7 +326,7 @@ def give(node):
     def look():
         try:
             ask(node, "POST", "/leader?wait", {"id": node.node_id}, timeout=10.0)
-            return led([node], 2.0)
+            return ask(node, "GET", "/status?key=store.raft.state").body.strip() == b'"Leader"' and led([node], 2.0)
         except (HttpFailure, NodeError):
             return None
     wait_for("%s to lead" % node.node_id, AGAIN, look, 0.2)
@@ -771,4 +772,4 @@ TESTS = (full_disk_of_the_leader, full_disk_of_a_follower, full_disk_and_leader_
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), lambda test:
-                        "small disks need root" if "full_disk" in test.__name__ and os.geteuid() != 0 else None))
+                        mounts_missing() if "full_disk" in test.__name__ else None))

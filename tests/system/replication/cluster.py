@@ -22,7 +22,7 @@ import cases
 import cluster_net
 from cluster_nodes import (SERVICES, Cluster, Refused, ask, document, dump, execute, processes,
                            led, query, signal_all, state_of, undisturbed, wait_for, wait_links)
-from rqnode import HttpFailure, NodeError
+from rqnode import TIMED, HttpFailure, NodeError
 
 LEVELS = ("none", "weak", "linearizable", "strong")
 CURRENT = ("linearizable", "strong")
@@ -55,7 +55,7 @@ class Case(cases.Case):
         execute(cluster[0], TABLE)
         return cluster
 
-    def write(self, node, value, timeout=30.0, params="timeout=20s"):
+    def write(self, node, value, timeout=60.0, params="timeout=50s"):
         """Acknowledged, or it raises. Returns the log index."""
         answer = execute(node, ["INSERT INTO t(v) VALUES(?)", value],
                          params="raft_index&" + params, timeout=timeout)
@@ -171,7 +171,7 @@ def forming(c, size):
     cluster.start()
     cluster.wait_ready(30)
     seconds = time.monotonic() - begin
-    c.check(seconds < ELECTION, "took %.1f s" % seconds)
+    c.check(not TIMED or seconds < ELECTION, "took %.1f s" % seconds)
     check_documents(c, cluster)
     execute(cluster[0], TABLE)
     for node in cluster:
@@ -386,8 +386,7 @@ def leadership_transfers(c):
             c.write(cluster[n % 3], values[-1])
         except (Refused, HttpFailure) as e:
             c.check(False, "a write after a transfer: %s" % e)
-        time.sleep(0.5)
-    if c.ours:      # an election without a hand-over takes longer; a busy machine isn't so each time
+    if c.ours and TIMED:      # an election without a hand-over takes longer; a busy machine isn't so each time
         c.check(sorted(took)[2] < 1.0, "took %s s" % ["%.2f" % t for t in took])
     status, text = outcome(led(cluster), "POST", "/leader?wait", {"id": "nobody"})
     c.check(status == 500 and text == "stepdown: node not found in cluster", "to nobody: %d %s"
@@ -533,7 +532,7 @@ def services_die(c):
             for n in cluster:
                 values.append("%s/%s/%s" % (role, service, n.node_id))
                 seconds = c.writes_again(n, values[-1])
-                c.check(seconds < SOON, "%s of the %s killed: a write on %s took %.1f s"
+                c.check(not TIMED or seconds < SOON, "%s of the %s killed: a write on %s took %.1f s"
                         % (service, role, n.node_id, seconds))
             c.check(node.root.poll() is None, "the launcher ended")
     found = c.same_everywhere(cluster)
@@ -595,11 +594,11 @@ def goes_on_without_one(c):
         rest = [n for n in cluster if n is not victim]
         victim.kill_tree()
         seconds = c.writes_again(rest[0], "b")
-        c.check(seconds < SOON, "without the %s: first write after %.2f s" % (role, seconds))
+        c.check(not TIMED or seconds < SOON, "without the %s: first write after %.2f s" % (role, seconds))
         for node in rest:
             c.write(node, node.node_id)
             for level in LEVELS:
-                rows = query(node, "SELECT count(*) FROM t", level, timeout=10)
+                rows = query(node, "SELECT count(*) FROM t", level)
                 c.check(level == "none" or rows[0][0] >= 3, "%s read without the %s: %s"
                         % (level, role, rows))
             status, text = outcome(node, "GET", "/readyz")
@@ -1079,11 +1078,7 @@ def main():
     parser.add_argument("--part", choices=("loopback", "network"), help="only tests on loopback, or those that cut links")
     args = parser.parse_args()
     tests = {"loopback": TESTS, "network": NETWORK_TESTS}.get(args.part, TESTS + NETWORK_TESTS)
-    why = None
-    if not cluster_net.inside():
-        why = cluster_net.missing()
-        if why is None:
-            cluster_net.enter()
+    why = cluster_net.enter_for([test for test in tests if test in NETWORK_TESTS], args.only)
     network = cluster_net.Network(5) if why is None else None
     return cases.main(tests, lambda *more: Case(*more, network), args,
                       lambda test: why if test in NETWORK_TESTS and network is None else None)

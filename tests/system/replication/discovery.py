@@ -2,7 +2,7 @@
 """Nodes that find each other in a directory: the real etcd, Consul and dnsmasq, on a host of their own in a network of namespaces.
 
 The directory is restarted, cut off and filled with other addresses meanwhile; a cluster that runs never minds. Consul is tried where
-it is installed, or where RQ_TEST_CONSUL names the program. Needs root.
+it is installed, or where RQ_TEST_CONSUL names the program. All but LOOPBACK_TESTS need root.
 """
 
 import base64
@@ -23,8 +23,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import cluster_net
-from cluster_nodes import ask, execute, leader_of, query, wait_for
-from rqnode import HttpFailure, send_signal
+from cluster_nodes import ask, execute, leader_of, led, query, wait_for
+from rqnode import HOST, HttpFailure, free_port, send_signal
 
 NODES, DIRECTORY, FOURTH = 3, 3, 4    # hosts of the network: 0 to 2 have nodes, 3 the directory, 4 one more node
 MOVED = "10.77.0.%d"       # second addresses, from 21 on
@@ -46,11 +46,12 @@ class Case(cases.Case):
         super().__init__(*arguments)
         self.folder = tempfile.mkdtemp(prefix="rqdirectory-")
         self.server, self.command, self.resolver = None, [], None
-        self.host = network().host(DIRECTORY)
+        self.host = cluster_net.Network.host(DIRECTORY)
 
     def end(self, failed):
         self.stop_server()
-        network().heal()
+        if NETWORK:
+            network().heal()
         if self.resolver is not None:
             subprocess.run(["umount", self.resolver], check=False)
         if failed and self.command:
@@ -59,10 +60,10 @@ class Case(cases.Case):
         super().end(failed)
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def start_server(self, *command):
+    def start_server(self, *command, on_loopback=False):
         self.command = list(command) or self.command
         with open(os.path.join(self.folder, "log"), "ab") as log:
-            self.server = subprocess.Popen([*network().prefix(DIRECTORY), *self.command], stdout=log, stderr=log, cwd=self.folder)
+            self.server = subprocess.Popen([*(() if on_loopback else network().prefix(DIRECTORY)), *self.command], stdout=log, stderr=log, cwd=self.folder)
 
     def stop_server(self):
         if self.server is not None:
@@ -108,7 +109,7 @@ def wait_members(node, count):
 
 def call(method, url, body=None):
     request = urllib.request.Request(url, data=body.encode() if body is not None else None, method=method)
-    with urllib.request.urlopen(request, timeout=5) as answer:
+    with urllib.request.urlopen(request, timeout=60) as answer:
         return answer.read().decode()
 
 
@@ -161,6 +162,16 @@ class ConsulDouble(Consul):
     @staticmethod
     def start(case):
         case.start_server(sys.executable, os.path.join(cases.HERE, "replication/consul_double.py"), "0.0.0.0", "8500", "state")
+
+
+class LoopbackConsul(Consul):
+    """The same double, without a host of its own."""
+
+    def __init__(self, case):
+        port = free_port()
+        self.url = "http://%s:%d" % (HOST, port)
+        self.config = json.dumps({"address": "%s:%d" % (HOST, port)})
+        case.start_server(sys.executable, os.path.join(cases.HERE, "replication/consul_double.py"), HOST, str(port), "state", on_loopback=True)
 
 
 def shows(directory, leader):
@@ -220,6 +231,22 @@ def three_nodes_by_consul(c):
 
 def three_nodes_by_a_double_of_consul(c):
     by_records(c, ConsulDouble)
+
+
+def three_nodes_on_loopback(c):
+    directory = LoopbackConsul(c)
+    nodes = [c.node("n%d" % (i + 1), "-disco-mode", directory.mode, "-disco-config", directory.config) for i in range(NODES)]
+    c.works(nodes, "three new nodes form one cluster")
+    wait_for("three voters", 60, lambda: all(sum(m["voter"] for m in members_of(node).values()) == NODES for node in nodes))
+    wait_for("the leader's record", 60, lambda: shows(directory, led(nodes)))
+    wait_for("the mode in /status", 60, lambda: json.loads(ask(nodes[0], "GET", "/status").body)["disco"]["mode"] == directory.mode)
+    old = led(nodes)
+    old.kill_tree()
+    rest = [node for node in nodes if node is not old]
+    wait_for("the next leader's record", 3 * LEASE_S, lambda: shows(directory, led(rest)))
+    c.stop_server()
+    old.start()
+    c.works(nodes, "a node restarts while the directory is down")
 
 
 def a_cluster_that_is_away_is_not_founded_again(c):
@@ -392,6 +419,14 @@ def nodes_by_srv_records(c):
     c.works([*nodes, c.member(2, *flags, "-raft-non-voter")], "a read replica joins it")
 
 
+def a_join_by_dns_on_loopback(c):
+    """The name is numeric, so no name server is asked."""
+    first = c.node("n1")
+    first.wait_ready(60)
+    second = c.node("n2", "-disco-mode", "dns", "-disco-config", json.dumps({"name": HOST, "port": first.raft_port}), "-raft-non-voter")
+    c.works([first, second], "a read replica joins the node that it has found")
+
+
 def names_flags(expect):
     return ["-disco-mode", "dns", "-disco-config", '{"name": "db.test"}', "-bootstrap-expect", str(expect)]
 
@@ -540,7 +575,6 @@ def wrong_answers_are_told(c):
         def log_message(self, format, *args):   # pylint: disable=redefined-builtin
             pass
 
-    network()
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     program = os.path.join(os.path.dirname(c.args.rqd), "rq-discovery")
@@ -552,24 +586,25 @@ def wrong_answers_are_told(c):
     server.shutdown()
 
 
-TESTS = [one_node_becomes_three, three_nodes_by_etcd, a_directory_that_lost_its_records, etcd_with_tls_and_a_user, three_nodes_by_consul, three_nodes_by_a_double_of_consul, three_nodes_by_dns, one_after_the_other, all_at_once, halves_that_are_cut_off, a_restarted_consensus_gets_the_addresses_again, nodes_by_srv_records, pods_with_names, wrong_answers_are_told, a_cluster_that_is_away_is_not_founded_again]
+LOOPBACK_TESTS = [three_nodes_on_loopback, a_join_by_dns_on_loopback, wrong_answers_are_told]
+TESTS = [one_node_becomes_three, three_nodes_by_etcd, a_directory_that_lost_its_records, etcd_with_tls_and_a_user, three_nodes_by_consul, three_nodes_by_a_double_of_consul, three_nodes_by_dns, one_after_the_other, all_at_once, halves_that_are_cut_off, a_restarted_consensus_gets_the_addresses_again, nodes_by_srv_records, pods_with_names, a_cluster_that_is_away_is_not_founded_again]
 
 
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--long", action="store_true", help="also what waits for the end of a lease")
     args = parser.parse_args()
-    why = cluster_net.missing()
-    if why is None and not cluster_net.inside():
-        cluster_net.enter()
+    why = cluster_net.enter_for(TESTS, args.only)
+    if why is None:
+        network()
 
     def skip(test):
         if test is three_nodes_by_consul and not CONSUL:
             return "no consul here"
         if test is a_cluster_that_is_away_is_not_founded_again and not args.long and not args.only:
             return "takes as long as a lease: --long"
-        return why
-    return cases.main(TESTS, Case, args, skip)
+        return why if test in TESTS else None
+    return cases.main(LOOPBACK_TESTS + TESTS, Case, args, skip)
 
 
 if __name__ == "__main__":

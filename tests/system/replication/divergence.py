@@ -27,7 +27,7 @@ EXTENSION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../unit
 
 def status_nodes(node):
     """By id, what this node says of the outcomes of each."""
-    response = ask(node, "GET", "/status?key=store.nodes", timeout=5.0)
+    response = ask(node, "GET", "/status?key=store.nodes")
     return {n["id"]: n for n in json.loads(response.body)}
 
 
@@ -59,6 +59,8 @@ def prepare(c, size=3):
     execute(cluster[0], "CREATE TABLE seen(id INTEGER PRIMARY KEY, n INTEGER)")
     for i in range(200):
         execute(cluster[0], ["INSERT INTO odd(v) VALUES(?)", "quite ordinary %03d %s" % (i, "-" * 60)])
+    for node in cluster:    # any of them may be stopped next
+        query(node, "SELECT count(*) FROM odd", "linearizable")
     return cluster
 
 
@@ -150,7 +152,7 @@ def what_no_write_meets(c):
     victim.wait_ready(LONG)
     wait_for("all are equal again, without any write", LONG, lambda: equal_everywhere(cluster), 0.3)
     c.check(any("has other content as of index" in n.log() for n in others), "no other node says that content differs")
-    rows = [query(n, "SELECT v FROM odd WHERE id = 8", "none") for n in cluster]
+    rows = wait_for("all serve reads", LONG, lambda: [query(n, "SELECT v FROM odd WHERE id = 8", "none") for n in cluster])
     c.check(all(r[0][0].startswith("quite ordinary 007") for r in rows), "the row: %s" % rows)
     c.check(not any(set_aside(n) for n in others), "another node threw its database away, too")
 

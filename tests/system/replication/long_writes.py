@@ -82,7 +82,7 @@ class LongWrite:
     def file_of(self, node):
         return "%s.%s" % (self.path, node.mark)
 
-    def rows(self, node, level, timeout="20s", params=""):
+    def rows(self, node, level, timeout="50s", params=""):
         """How many rows of this write a read sees; None if it timed out."""
         try:
             return query(node, "SELECT count(*) FROM t WHERE write = %d" % self.number, level, "timeout=" + timeout + params, LONG,
@@ -92,7 +92,7 @@ class LongWrite:
                 raise
             return None
 
-    def seen(self, nodes, timeout="20s"):
+    def seen(self, nodes, timeout="50s"):
         return {self.rows(node, level, timeout) for node in nodes for level in LEVELS}
 
     def release(self, nodes=None):

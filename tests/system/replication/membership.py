@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 from cluster_nodes import (Refused, ask, dump, execute, launcher_first, leader_of, led, processes, query, raft_state, signal_all, state_of,
                            wait_for, wait_links)
-from rqnode import HOST, HttpFailure, free_port, send_signal
+from rqnode import HOST, PACE, HttpFailure, free_port, patience, send_signal
 
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT)"
 FAST = ("-join-interval", "500ms", "-join-attempts", "60")
@@ -48,6 +48,7 @@ class Case(cases.Case):
         nodes = [self.first("n1", *flags)]
         for i in range(1, size):
             nodes.append(self.joined("n%d" % (i + 1), nodes[0], flags=flags))
+        wait_voters(nodes)
         return nodes
 
     def same_everywhere(self, nodes, expected=None):
@@ -69,7 +70,13 @@ def members(node, nonvoters=True):
     return {n["id"]: n for n in json.loads(response.body)["nodes"]}
 
 
-def write(node, value, timeout=LONG, params="timeout=20s"):
+def wait_voters(nodes):
+    """Until each lists exactly these nodes, as voters that it reaches."""
+    wanted = {node.node_id: True for node in nodes}
+    wait_for("all know all as voters", LONG, lambda: all({name: m["voter"] and m["reachable"] for name, m in members(node).items()} == wanted for node in nodes), 0.05)
+
+
+def write(node, value, timeout=LONG, params="timeout=50s"):
     return execute(node, ["INSERT INTO t(v) VALUES(?)", value], params="raft_index&" + params, timeout=timeout)
 
 
@@ -118,10 +125,15 @@ class Load:
             i += 1
             value = "load %d" % i
             try:
-                write(self.node, value, 10.0, "timeout=8s")
+                write(self.node, value, patience(8) + 2, "timeout=%ds" % patience(8))
                 self.acknowledged.append(value)
             except (HttpFailure, Refused, ValueError) as e:
                 self.failed.append("%s: %s" % (value, e))
+            time.sleep(PACE)
+
+    def wait_more(self):
+        wanted = len(self.acknowledged) + 20
+        wait_for("more writes", LONG, lambda: self.failed or len(self.acknowledged) >= wanted)
 
     def end(self):
         self.ending = True
@@ -145,11 +157,7 @@ def joins_under_load(c):
     c.check(len(acknowledged) > 0, "no write while nodes joined")
     found = c.same_everywhere([n1, n2, n3])
     c.check(set(acknowledged) <= set(found), "acknowledged writes are missing")
-    wait_links([n1, n2, n3])
-    for node in (n1, n2, n3):
-        seen = members(node)
-        c.check(sorted(seen) == ["n1", "n2", "n3"] and all(m["voter"] and m["reachable"] for m in seen.values()),
-                "%s sees %s" % (node.node_id, seen))
+    wait_voters([n1, n2, n3])
     n1.kill_tree()
     led([n2, n3])
     write(n2, "without the first")          # two of three: they are voters indeed
@@ -372,7 +380,7 @@ def removing(c):
     said = control(c, down, "status")
     c.check(said[:2] == (1, "") and said[2].startswith("Error: this node was removed from its cluster: query another one"), "rqctl status there: %s" % (said,))
     try:
-        write(down, "wrong", 10.0, "timeout=1s")
+        write(down, "wrong", LONG, "timeout=1s")
         c.check(False, "a removed node takes writes")
     except Refused as e:
         c.check(e.status == 503 and ("removed" in e.text or "leader not found" in e.text), "a removed node's refusal: %s" % e)
@@ -424,11 +432,11 @@ def leader_removes_itself(c):
     rest = [n for n in nodes if n is not leader]
     load = Load(rest[0])
     try:
-        time.sleep(0.5)
+        load.wait_more()
         status, text = remove(leader, leader.node_id)
         c.check(status == 200, "the leader removes itself: %d %s" % (status, text))
         wait_for("two", LONG, lambda: len(members(rest[0])) == 2)
-        time.sleep(0.5)
+        load.wait_more()
     finally:
         acknowledged = load.end()
     c.check(not load.failed, "writes failed: %s" % load.failed[:3])
@@ -501,8 +509,8 @@ def wiped_disk(c):
     wait_for("it is a voter again", LONG, lambda: (lambda m: len(m) == 3 and m[wiped.node_id]["voter"] and m[wiped.node_id]["reachable"])(members(leader)))
     wiped.wait_ready(LONG)
     c.check(state_of(wiped)["disk_uuid"] != before, "the disk uuid is the old one")
-    listed = state_of(leader)["latest_configuration"]
-    c.check(listed.count("ID:" + wiped.node_id) == 1, "both disks are members: %s" % listed)
+    wait_for("only the new disk is a member", LONG, lambda: state_of(leader)["latest_configuration"].count("ID:" + wiped.node_id) == 1)
+    wait_voters(nodes)
     write(wiped, "again")
     c.same_everywhere(nodes)
     # It counts: with one of the others away there is a majority.

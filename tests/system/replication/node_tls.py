@@ -17,7 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import Cluster, Refused, ask, execute, led, query, signal_all, wait_for
-from rqnode import HttpFailure, NodeError
+from rqnode import TIMED, HttpFailure, NodeError, free_port
 
 import json
 
@@ -276,11 +276,11 @@ def refuses_who_does_not_belong(c):
         victim.start()
         c.log_says(victim, says_itself)
         c.log_says(leader, says_leader)
-        found = wait_for("the member shown as away", 60, lambda: [
-            m for m in members(leader) if m["id"] == victim.node_id and not m["reachable"] and m.get("error")])
-        c.check(re.search("certificate|TLS|it does not reach this node|refused|closed|broke", found[0]["error"]), "error: %s" % found[0])
+        wait_for("the member shown as down, with the cause", 60, lambda: [
+            m for m in members(leader) if m["id"] == victim.node_id and not m["reachable"]
+            and re.search("certificate|TLS|it does not reach this node|refused|closed|broke", m.get("error", ""))])
         execute(leader, ["INSERT INTO t(v) VALUES(?)", "x"])
-        c.check(c.log_count(leader, "Refused the connection") <= 8, "refusals flood the log")
+        c.check(not TIMED or c.log_count(leader, "Refused the connection") <= 8, "refusals flood the log")
     restart(c, victim, [], strict(number))
     wait_links(cluster, True)
 
@@ -303,15 +303,16 @@ def tells_what_is_wrong_with_the_configuration(c):
     ]
     rqd = os.path.abspath(c.args.rqd)
     consensus = os.path.join(os.path.dirname(rqd), "rq-consensus")
+    addresses = ["-http-addr", "127.0.0.1:%d" % free_port(), "-raft-addr", "127.0.0.1:%d" % free_port()]
     for flags, says in cases:
         for program, more in ((rqd, ["--check-config"]), (consensus, ["--check-config"]), (rqd, [])):
-            done = subprocess.run([program, "-http-addr", "127.0.0.1:23001", "-raft-addr", "127.0.0.1:23002", *flags, *more, c.path("data")],
+            done = subprocess.run([program, *addresses, *flags, *more, c.path("data")],
                                   capture_output=True, text=True, timeout=60, check=False)
             c.check(done.returncode == 78 and re.search(says, done.stderr),
                     "%s %s: %d %s" % (os.path.basename(program), " ".join(flags + more), done.returncode, done.stderr))
     c.check(not os.path.exists(c.path("data", "consensus", "identity")), "a refused configuration has made a node")
     for program in (rqd, consensus):
-        done = subprocess.run([program, *good, "--check-config", c.path("data")], capture_output=True, text=True, timeout=60, check=False)
+        done = subprocess.run([program, *addresses, *good, "--check-config", c.path("data")], capture_output=True, text=True, timeout=60, check=False)
         c.check((done.returncode, done.stdout) == (0, "configuration is valid\n"), "%s: %d %r %r"
                 % (program, done.returncode, done.stdout, done.stderr))
 

@@ -30,7 +30,7 @@ def restarts(node):
 
 def writes_go_on(c, node, value):
     begin = time.monotonic()
-    wait_for("a write behind it", SOON, lambda: execute(node, "INSERT INTO t VALUES(%d)" % value, timeout=5.0), 0.2)
+    wait_for("a write behind it", SOON, lambda: execute(node, "INSERT INTO t VALUES(%d)" % value), 0.2)
     print("%s: writes go on after %.1f s" % (c.name, time.monotonic() - begin), flush=True)
 
 
@@ -235,10 +235,8 @@ def a_read_that_crashes_the_store(c):
 
 
 if __name__ == "__main__":
-    if not bad_writes.has_compiler():
-        print("SKIPPED obstacles: no C compiler", flush=True)
-        sys.exit(0)
     sys.exit(cases.main((one_that_crashes_every_store, one_that_crashes_one_store, one_that_only_a_node_has_that_is_gone,
                          one_that_only_a_node_has_that_is_being_removed, one_that_a_connected_node_does_not_get_to, one_that_comes_while_a_node_is_down,
                          one_that_says_the_file_is_damaged, one_that_never_ends, loads_that_never_end, a_file_that_no_node_can_verify,
-                         one_of_large_values_that_never_ends, a_read_that_crashes_the_store), cases.Case, cases.arguments(__doc__).parse_args()))
+                         one_of_large_values_that_never_ends, a_read_that_crashes_the_store), cases.Case, cases.arguments(__doc__).parse_args(),
+                        lambda test: None if bad_writes.has_compiler() else "needs a C compiler"))

@@ -17,7 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import Refused, ask, execute, leader_of, led, processes, query, raft_state, signal_all, state_of, wait_for
-from rqnode import HttpFailure, NodeError
+from rqnode import PACE, HttpFailure, NodeError, patience
 
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT, b BLOB)"
 # A log of eight segments of 256 KiB, and checkpoints that let it go.
@@ -73,7 +73,8 @@ def leave_behind(c, nodes, index, mebibytes=6):
         fill(leader, mebibytes / 4)
         if first_index(leader) > index + 1:
             return leader
-    c.need(False, "the leader's log begins at %d still, and entry %d is wanted" % (first_index(leader), index + 1))
+    wait_for("the leader to drop entry %d" % (index + 1), LONG, lambda: first_index(leader) > index + 1)    # its checkpoint may be slow
+    return leader
 
 
 def known_as_caught_up(nodes, follower):
@@ -103,12 +104,13 @@ class Load:
             i += 1
             begin = time.monotonic()
             try:
-                execute(self.nodes[i % len(self.nodes)], ["INSERT INTO t(v) VALUES(?)", "%s %d" % (self.text, i)], params="timeout=20s")
+                execute(self.nodes[i % len(self.nodes)], ["INSERT INTO t(v) VALUES(?)", "%s %d" % (self.text, i)], params="timeout=%ds" % patience(20))
                 self.acknowledged += 1
                 self.slowest = max(self.slowest, time.monotonic() - begin)
             except (HttpFailure, Refused, ValueError) as e:
                 self.failed.append("%d: %s" % (i, e))
                 time.sleep(0.02)
+            time.sleep(PACE)
 
     def end(self):
         self.ending = True

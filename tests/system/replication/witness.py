@@ -683,7 +683,7 @@ def main():
     parser.add_argument("--megabytes", type=int, default=48, help="that are written while a full node is away")
     parser.add_argument("--witness-mib", type=int, default=100, help="RLIMIT_DATA of a small witness")
     args = parser.parse_args()
-    why = None if cluster_net.inside() else cluster_net.missing() or cluster_net.enter()
+    why = cluster_net.enter_for(ROOT_TESTS, args.only)
     network = cluster_net.Network(3) if why is None else None
 
     def skip(test):
