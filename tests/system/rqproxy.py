@@ -8,13 +8,14 @@ import json
 import os
 import socket
 
-from rqnode import HOST, Client, HttpFailure, Node, free_port
+from cluster_nodes import wait_for
+from rqnode import HANG, HOST, Client, HttpFailure, Node, free_port
 
 
 class UnixClient(Client):
     """A Client on a Unix socket."""
 
-    def __init__(self, path, timeout=10.0):
+    def __init__(self, path, timeout=HANG):
         super().__init__(80, timeout, "localhost")
         self.path = path
 
@@ -57,6 +58,19 @@ class Proxy(Node):
         status = self.status()
         ids = [node.get("id") for node in status["nodes"] if node["url"] == status["current"]]
         return next((node for node in nodes if node.node_id in ids), None)
+
+    def at_one_node(self, nodes, prepare):
+        """Calls prepare() until all its requests have gone to the same node. Returns that node and the result.
+
+        current() cannot tell where a transaction is, because the proxy moves whenever it finds another leader."""
+        def counts():
+            return {node.get("id"): node["requests"] for node in self.status()["nodes"]}
+
+        def attempt():
+            before, result, after = counts(), prepare(), counts()
+            used = [node for node in nodes if after[node.node_id] != before[node.node_id]]
+            return (used[0], result) if len(used) == 1 else None
+        return wait_for("requests that all go to one node", 180, attempt)
 
 
 def started(case, nodes, *flags):

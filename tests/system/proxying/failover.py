@@ -167,8 +167,7 @@ def a_late_copy_writes_nothing(c):
 
 def a_lost_transaction_never_commits(c):
     cluster, proxy, faults, _ = tapped(c)
-    name = begin(proxy, "INSERT INTO t(v) VALUES('first')")
-    owner = proxy.current(cluster)
+    owner, name = proxy.at_one_node(cluster, lambda: begin(proxy, "INSERT INTO t(v) VALUES('first')"))
     faults.arm("response")
     for target, *body in ((name, "INSERT INTO t(v) VALUES('second')"), (name, "INSERT INTO t(v) VALUES('third')"), (name + "/commit",)):
         response = post(proxy, target, *body)
@@ -192,11 +191,11 @@ def a_lost_transaction_never_commits(c):
     response = post(proxy, "/db/request?session=" + token, "COMMIT", "INSERT INTO t(v) VALUES('once')")
     c.check(response.status == 504, "statements after a COMMIT are not sent again: %s" % response.body)
 
-    names = [begin(proxy, "SELECT 1"), begin(proxy, "INSERT INTO t(v) VALUES('killed')")]
-    token = document(post(proxy, "/db/request?session", "BEGIN", "SELECT 1"))["session"]
     reads = [{"type": "execute", "stmt": {"sql": sql}} for sql in ("BEGIN", "SELECT 1")]
-    baton = document(ask(proxy, "POST", "/v2/pipeline", {"requests": reads}))["baton"]
-    owner = proxy.current(cluster)
+    owner, (names, token, baton) = proxy.at_one_node(cluster, lambda: (
+        [begin(proxy, "SELECT 1"), begin(proxy, "INSERT INTO t(v) VALUES('killed')")],
+        document(post(proxy, "/db/request?session", "BEGIN", "SELECT 1"))["session"],
+        document(ask(proxy, "POST", "/v2/pipeline", {"requests": reads}))["baton"]))
     owner.kill_tree()
     before = proxy.status()["transactions_lost"]
     for statements in (["INSERT INTO t(v) VALUES('killed')"], ["SELECT 1", "INSERT INTO t(v) VALUES('killed')"], ["COMMIT"]):
@@ -214,19 +213,18 @@ def a_lost_transaction_never_commits(c):
 
 def state_stays_with_its_node(c):
     cluster, proxy = started(c, node_flags=PATIENT)
-    owner = wait_for("the leader is used", LONG, lambda: proxy.current(cluster) is cluster.leader() and cluster.leader())
-    url = document(post(proxy, "/session"))["path"]
+    owner, (url, token, branch, name) = proxy.at_one_node(cluster, lambda: (
+        document(post(proxy, "/session"))["path"],
+        document(post(proxy, "/db/request?session", "CREATE TEMP TABLE b AS SELECT 2"))["session"],
+        document(post(proxy, "/db/branches"))["branch"], begin(proxy, "SELECT 4")))
     document(post(proxy, url + "db/execute", "CREATE TEMP TABLE a AS SELECT 1"))
-    token = document(post(proxy, "/db/request?session", "CREATE TEMP TABLE b AS SELECT 2"))["session"]
     counters = document(post(proxy, "/db/request?session", "INSERT INTO t VALUES(7, 0)"))["session"]
-    branch = document(post(proxy, "/db/branches"))["branch"]
-    name = begin(proxy, "SELECT 4")
     probes = ((url + "db/query", "SELECT * FROM a"), ("/db/query?session=" + token, "SELECT * FROM b"),
               ("/db/query?branch=" + branch, "SELECT 3"), (name, "SELECT 4"))
 
     ask(owner, "POST", "/drain")
     wait_for("another node is used", LONG, lambda: proxy.current(cluster) not in (None, owner))
-    c.check(proxy.states()[owner.node_id] == "draining", "its state: %s" % proxy.states())
+    c.check(wait_for("the drain", LONG, lambda: proxy.states()[owner.node_id] == "draining"), "its state")
     ask(owner, "DELETE", "/drain")
     all_healthy(proxy, 3)
     other = rqproxy.started(c, cluster, *CALM)
@@ -268,8 +266,7 @@ def nodes_die_and_fall_silent(c):
 
 def a_short_silence_costs_no_transaction(c):
     cluster, proxy = started(c, ("-probe-timeout", "4s"), PATIENT)
-    name = begin(proxy, "INSERT INTO t(v) VALUES('first')")
-    node = proxy.current(cluster)
+    node, name = proxy.at_one_node(cluster, lambda: begin(proxy, "INSERT INTO t(v) VALUES('first')"))
     paused = processes(node, "rq-gateway")
     signal_all(paused, signal.SIGSTOP)
     wait_for("it is silent", LONG, lambda: proxy.states()[node.node_id] == "silent", 0.05)
@@ -399,7 +396,9 @@ def changes_resume(c):
     c.check([r.response.getheader("Content-Type").split(";")[0] for r in readers] == ["application/x-ndjson"] * 2 + ["text/event-stream"], "types")
     execute(proxy, "INSERT INTO t(v) VALUES(1), (2)")
     small = "/db/changes?once&from=%d" % start
-    expected = ask(proxy.current(cluster), "GET", small).body
+    for node in cluster:    # any of them may serve the retry
+        values(node)
+    expected = ask(cluster[0], "GET", small).body
     for size in itertools.count(0, c.args.stride):
         faults.arm("response", size)
         found = ask(proxy, "GET", small, timeout=LONG).body
@@ -417,7 +416,7 @@ def changes_resume(c):
         for tap in taps:
             tap.cut_all()
         execute(proxy, "INSERT INTO t(v) VALUES(3)")
-    proxy.current(cluster).kill_tree()
+    wait_for("a node in use", LONG, lambda: proxy.current(cluster)).kill_tree()
     execute(proxy, "INSERT INTO t(v) VALUES(4)", timeout=LONG)
     wait_for("all rows", LONG, lambda: all(reader.rows[-1:] == [6006] for reader in readers))
     for i, reader in enumerate(readers):
@@ -431,6 +430,7 @@ def changes_resume(c):
     ask(proxy, "POST", "/db/history/forget", timeout=LONG)
     execute(proxy, "INSERT INTO t(v) VALUES(5)")
     wait_for("410", LONG, lambda: ask(proxy, "GET", small).status == 410)
+    wait_for("two healthy nodes", LONG, lambda: list(proxy.states().values()).count("healthy") == 2)
     faults.requests.clear()
     c.check(ask(proxy, "GET", small).status == 410 and len(faults.requests) == 2, "each node is asked for old changes")
     last = Reader(proxy, "")
@@ -479,8 +479,9 @@ def main():
     parser.add_argument("--stride", type=int, default=1, help="cut commits and change streams only at every Nth byte")
     parser.add_argument("--old", help="the directory of version 0.3's programs (default: built from its commit)")
     args = parser.parse_args()
-    no_network = None if cluster_net.inside() else cluster_net.missing()
-    if no_network is None and not cluster_net.inside():
+    enters = not cluster_net.inside() and any(o.replace(" ", "_") in nodes_are_cut_off.__name__ for o in args.only or [""])
+    no_network = cluster_net.missing() if enters else None
+    if enters and no_network is None:
         cluster_net.enter()
     if cluster_net.inside():
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 from cluster_nodes import PATIENT, Cluster, execute as write, processes, query, signal_all, wait_for, wait_links
 from proxying.failover import ALERT, CALM, LONG
-from proxying.hrana_case import Case, node_in_use
+from proxying.hrana_case import Case
 from proxying.tap import Faults, Tap
 from replication.upgrade import RELEASED, build_released
 from session import hrana_protobuf, hrana_socket
@@ -112,19 +112,13 @@ class Streams:
             check(BUSY in said or "OUTCOME_UNKNOWN" in said, "a statement for a temporary table: %s" % said)
 
 
-def requests_by_node(front):
-    return {node["id"]: node["requests"] for node in front.status()["nodes"]}
-
-
 def across(c, flags, fail, recover):
-    cluster = c.started(3, ["-transaction-idle-timeout", "10m"])
+    cluster = c.started(3, [*PATIENT, "-transaction-idle-timeout", "10m"])
     front = c.front(list(cluster), flags)
     write(front, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
 
     def prepare():
-        """None if a busy machine has moved a stream to another node."""
         write(front, "DELETE FROM t")
-        before, node = requests_by_node(front), node_in_use(front, cluster)
         everything = [Streams(front, kind) for kind in KINDS]
         for streams in everything:
             streams.prepare()
@@ -132,10 +126,9 @@ def across(c, flags, fail, recover):
             streams.open_transactions()
         reader = SocketStream(front)
         reader.send({"type": "open_cursor", "cursor_id": 1, "batch": batch(("SELECT v FROM t", None))["batch"]})
-        used = [name for name, count in requests_by_node(front).items() if count != before[name]]
-        return (node, everything, reader) if used == [node.node_id] else None
+        return everything, reader
 
-    node, everything, reader = wait_for("streams on one node", 3 * LONG, prepare)
+    node, (everything, reader) = front.at_one_node(cluster, prepare)
     fail(node)
     for streams in everything:
         streams.verify(c)
@@ -211,15 +204,15 @@ def cuts_of_commit(c):
 
 class Unplugging(Faults):
     """With its fault, the node in use becomes unreachable for the proxy. If `delivers`, it has served the request."""
-    tap, delivers = None, False
+    delivers = False
 
-    def take(self, request):
-        where, size = super().take(request)
+    def take(self, tap, request):
+        where, size = super().take(tap, request)
         if where is not None:
             if self.delivers:
-                self.tap.node.client().raw(request, time.monotonic() + LONG)
-            self.tap.listener.shutdown(socket.SHUT_RDWR)
-            self.tap.cut_all()
+                tap.node.client().raw(request, time.monotonic() + LONG)
+            tap.listener.shutdown(socket.SHUT_RDWR)
+            tap.cut_all()
         return where, size
 
 
@@ -235,7 +228,7 @@ def retries_at_another_node(c):
         taps = [Tap(node, faults) for node in cluster]
         front = c.front([tap.url for tap in taps])
         s = Stream(front)
-        faults.tap, faults.delivers = taps[cluster.index(node_in_use(front, cluster))], delivers
+        faults.delivers = delivers
         s.send(*before)
         faults.arm("hold")
         said = codes(s.send(*requests))
@@ -328,11 +321,17 @@ def nodes_of_version_0_3(c):
     wait_links(cluster)
     front = c.front(list(cluster))
     write(front, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
-    node, idle, lost = node_in_use(front, cluster), [kind(front) for kind in KINDS], [kind(front) for kind in KINDS]
-    for s in idle:
-        s.send({"type": "store_sql", "sql_id": 1, "sql": "INSERT INTO t(v) VALUES(?)"}, stored(1, "before"))
-    for s in lost:
-        s.send(execute("BEGIN"), execute("SELECT 1"), insert("lost"))
+
+    def prepare():
+        write(front, "DELETE FROM t")
+        idle, lost = [kind(front) for kind in KINDS], [kind(front) for kind in KINDS]
+        for s in idle:
+            s.send({"type": "store_sql", "sql_id": 1, "sql": "INSERT INTO t(v) VALUES(?)"}, stored(1, "before"))
+        for s in lost:
+            s.send(execute("BEGIN"), execute("SELECT 1"), insert("lost"))
+        return idle, lost
+
+    node, (idle, lost) = front.at_one_node(cluster, prepare)
     node.kill_tree()
     for s in idle:
         c.check(codes(s.send(stored(1, "after"))) == [None], "stored SQL")

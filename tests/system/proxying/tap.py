@@ -22,7 +22,7 @@ class Faults:
         """Requests without the marker pass."""
         self.marker, self.next, self.hit = marker, (where, size), False
 
-    def take(self, request):
+    def take(self, _tap, request):
         with self.lock:
             self.requests.append(request)
             if self.marker not in request:
@@ -59,7 +59,7 @@ class Tap:
 
     def pass_requests(self, proxy, node, limit):
         while data := proxy.recv(1 << 16):
-            where, size = self.faults.take(data) if b"\r\nX-Rq-Attempt: " in data else (None, 0)
+            where, size = self.faults.take(self, data) if b"\r\nX-Rq-Attempt: " in data else (None, 0)
             if b" HTTP/1.1\r\n" in data:    # not the rest of a body
                 limit[0] = size if where == "response" else None
             if where == "hold":

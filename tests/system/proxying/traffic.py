@@ -16,7 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
-from cluster_nodes import Cluster, ask, document, execute, query, wait_for
+from cluster_nodes import PATIENT, Cluster, ask, document, execute, query, wait_for
 from http_api.auth import basic
 from http_api.http_tls import Https, make_certificates
 from proxying.tap import Faults, Tap
@@ -168,7 +168,7 @@ def credentials(c):
         json.dump([{"username": "proxy", "password": "p", "perms": ["all"]}, {"username": "probe", "password": "p", "perms": ["ready"]},
                    {"username": "app", "password": "a", "perms": ["execute", "query"]}], f)
         g.write("p\n")
-    cluster = Cluster(c.args.rqd, 2, c.args.dir, ["-auth", users, "-join-as", "proxy"])
+    cluster = Cluster(c.args.rqd, 2, c.args.dir, [*PATIENT, "-auth", users, "-join-as", "proxy"])
     c.nodes += cluster
     cluster.start()
     faults = Faults()
