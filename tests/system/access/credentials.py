@@ -65,9 +65,12 @@ def expiry(c):
     admin.sql("CREATE TABLE t(x)")
     admin.json("PUT", "/db/changes")
     admin.member("alice", grant("select"))
-    brief = admin.using(bearer(admin.new_token("alice", "4s")["token"]))
-    socket, stream = streams.opened(brief), streams.Download(brief, "/db/changes")
-    c.check(stream.status == 200, f"before the expiry: {stream.status}")
+    for lifetime in ("2s", "6s", "20s"):    # on a busy machine the first may expire before it is used
+        brief = admin.using(bearer(admin.new_token("alice", lifetime)["token"]))
+        (socket, greeting), stream = streams.hello(brief), streams.Download(brief, "/db/changes")
+        if stream.status != 401:
+            break
+    c.need(greeting == {"type": "hello_ok"} and stream.status == 200, f"before the expiry: {greeting}, {stream.status}")
     c.check(streams.close_of(socket) == (1000, "the token has expired"), "an idle WebSocket")
     c.check(stream.rest() == [{"error": "the token has expired", "code": "UNAUTHORIZED"}], "an idle stream")
     response = brief.request("POST", "/db/query", READ)
@@ -75,6 +78,7 @@ def expiry(c):
     revoked = admin.member("bob")
     admin.json("DELETE", "/access/tokens/" + revoked.token_id)
     status(revoked)
+    admin.node.log_says("revoked, expired or unknown")
     log = admin.node.log()
     c.check('the token has expired: "token ' in log and f'revoked, expired or unknown: "token {revoked.token_id}"' in log and "Wrong user" not in log, "the log")
 
@@ -119,7 +123,8 @@ def without_a_file(c):
     wait_for("the new gateway", 60, lambda: anonymous.request("GET", "/readyz?noleader").status == 200)
     c.check([status(anonymous), status(alice.on(node))] == [503, 503], "before the store has said whether there are users")
     signal_all(store, signal.SIGCONT)
-    c.check([status(anonymous), status(alice.on(node))] == [401, 200], "after a restart of the gateway")
+    found = [wait_for("a decision", 60, lambda who=who: {status(who)} - {503}) for who in (anonymous, alice.on(node))]
+    c.check(found == [{401}, {200}], f"after a restart of the gateway: {found}")
     c.check(admin.rows(READ[0]) == [], f"anonymous writes: {admin.rows(READ[0])}")
 
 

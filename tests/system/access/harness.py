@@ -13,7 +13,7 @@ import os
 import subprocess
 from dataclasses import dataclass, replace
 
-from cluster_nodes import PATIENT, Refused, document
+from cluster_nodes import PATIENT, Refused, document, wait_for
 from rqnode import Node, free_port
 
 ADMIN, ADMIN_PASSWORD = "admin", "the admin's password"
@@ -128,8 +128,8 @@ def started(c, size=1, flags=(), enable=True, users=FILE_USERS):
     for node in nodes:
         node.wait_ready(60)
     admin = Caller(nodes[0], basic(ADMIN, ADMIN_PASSWORD), nodes=tuple(nodes))
-    if enable:
-        admin.json("PUT", "/access")
+    if enable:      # refused until every member responds
+        wait_for("access control", 60, lambda: admin.json("PUT", "/access"))
     return admin
 
 

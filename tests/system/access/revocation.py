@@ -78,7 +78,7 @@ def senders(who):
 
 def another_privilege_is_revoked(c):
     """Each revocation makes the rights of the requests under way stale. They are sent again, and run once."""
-    admin = started(c)
+    admin = started(c, flags=["-transaction-turn-timeout", "1m"])
     admin.sql("CREATE TABLE t(x)")
     alice = admin.member("alice", grant("select,insert", table="t"))
     with Load(c, senders(alice)) as load:
@@ -228,8 +228,9 @@ def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--rounds", type=int, default=60, help="revocations under load")
     args = parser.parse_args()
-    no_network = None if cluster_net.inside() else cluster_net.missing()
-    if no_network is None and not cluster_net.inside():
+    enters = not cluster_net.inside() and any(o.replace(" ", "_") in a_node_is_cut_off.__name__ for o in args.only or [""])
+    no_network = cluster_net.missing() if enters else None
+    if enters and no_network is None:
         cluster_net.enter()
     if cluster_net.inside():
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

@@ -84,6 +84,7 @@ def a_migration_fails_only_if_nothing_is_committed(c):
     found = migrate(app, "INSERT INTO t VALUES('enforced')")
     c.check(found == [None, None, "SQLITE_AUTH", None, None, None], f"where foreign keys are enforced: {found}")
     c.check(app.denied("INSERT INTO t VALUES('old session')", "/db/request?session=" + state), "a session from before they were enforced")
+    wait_for("the records", 60, lambda: admin.node.log().count("Denied to") >= 2)
     denials = [line for line in admin.node.log().splitlines() if "Denied to" in line]
     c.check(len(denials) == 2 and all("lacks the privilege schema" in line for line in denials), f"the logged denials: {denials}")
     c.check(admin.rows("SELECT x FROM t") == [("not enforced",), ("session",)], admin.rows("SELECT x FROM t"))
