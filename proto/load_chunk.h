@@ -10,7 +10,7 @@
  *  56  u64 size of the key, or zero
  *  64  the key: of the first and the last chunk, as IdempotencyKey.session (log_entry.proto)
  *  ..  with flag 16, from SQL_RULES_0_4 on: u64 key_use.user, u64 key_use.request (complete in the last chunk only)
- *  ..  with flag 32, from SQL_RULES_0_4 on: u32 size, and the sender's rights (rights.h)
+ *  ..  with flag 32, from ACCESS_LEVEL on: u32 size, and the sender's rights (rights.h)
  *  ..  data: the next bytes; of ABORT_GROUP why, for the client, or nothing
  * All little-endian. The hash is the CRC-32C of the data, in the lower half.
  *

@@ -18,7 +18,7 @@
 
 enum {
         IPC_VERSION           = 1,
-        IPC_PROTOCOL_MINOR    = 17, /* what is new can be ignored by who doesn't know it */
+        IPC_PROTOCOL_MINOR    = 18, /* what is new can be ignored by who doesn't know it */
         IPC_FEATURE_LEVEL     = 1, /* what all of a cluster must know before it is used */
         IPC_BODY_BYTES_MAX    = 1024 * 1024,
         IPC_PAYLOAD_BYTES_MAX = 80 * 1024 * 1024, /* one log entry of 64 MiB fits, with its frame */
@@ -89,7 +89,7 @@ typedef enum ipc_type {
         IPC_CANCEL         = 50, /* gateway -> store: the client is gone */
         IPC_RESULT         = 51, /* store -> gateway: piece of the answer */
         IPC_CHECKPOINT     = 52, /* gateway -> store: make one soon; STATUS tells when (minor 4) */
-        IPC_ACCESS_STATE   = 53, /* store -> gateway: the access catalog's index (minor 17) */
+        IPC_ACCESS_STATE   = 53, /* store -> gateway: the access catalog's index (minor 18) */
 
         IPC_SNAPSHOT_OPEN   = 80, /* consensus -> store: an image of the database (minor 3, with all that follow) */
         IPC_SNAPSHOT_HEAD   = 81, /* store -> consensus: what it is */

@@ -171,8 +171,9 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (r >= 0 && (c->store_full || log_lacks_space(c)) && proposal.kind != RECORD_ABORT_GROUP)
                 r = RQ_ENOSPC;
         if (r >= 0)
-                r = feature_level_admit(c, database != DEFAULT_DATABASE ? RECORD_DATABASE : proposal.kind,
-                                        frame->payload);
+                r = feature_level_admit(c, proposal.kind, frame->payload);
+        if (r >= 0 && database != DEFAULT_DATABASE)
+                r = feature_level_admit(c, RECORD_DATABASE, (rq_bytes) {0});
         if (r >= 0 && database != DEFAULT_DATABASE && databases_is_too_full(c, database, proposal.kind, frame->payload))
                 r = RQ_EACCES;
         if (r >= 0)

@@ -11,7 +11,7 @@
 #include "log/log_fields.h"
 #include "wire.h"
 
-enum { FULL_MINOR = 17, ACCESS_MINOR = 17, NUMBERS_FIELD = 1 };
+enum { FULL_MINOR = 17, ACCESS_MINOR = 18, NUMBERS_FIELD = 1 };
 
 static void on_output(void *arg, apply_output *out) {
         store *s = arg;

@@ -375,7 +375,8 @@ static json_t *stages(const store *s) {
 static json_t *alarms(const store *s, const apply_status *apply) {
         const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->named.stopped ||
                            s->named.damaged_count > 0;
-        return json_pack("{s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full, "apply_stopped", (int) stuck,
+        return json_pack("{s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
+                         "apply_stopped", (int) stuck, "fork_disk_full", (int) s->named.fork_lacks_space,
                          "database_refused", s->misfit[0] != '\0', "database_blocked", s->named.blocked_count > 0);
 }
 

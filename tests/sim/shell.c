@@ -245,8 +245,8 @@ rq_err peers_send_obstacle(peers *p, const peer_obstacle *obstacle) {
 
 rq_err peers_send_horizon(peers *p, const peer_horizon *message) {
         uint8_t body[PEER_HORIZON_BYTES];
-        peer_horizon_encode(message, body);
-        return send_packet(shell_of_peers(p), message->to, NET_CONTROL, PACKET_HORIZON, rq_bytes_of(body, sizeof body),
+        const size_t size = peer_horizon_encode(message, body);
+        return send_packet(shell_of_peers(p), message->to, NET_CONTROL, PACKET_HORIZON, rq_bytes_of(body, size),
                            NULL, 0);
 }
 
@@ -647,9 +647,8 @@ void shell_receive(sim_node *n, const packet *p) {
                 [PACKET_OUTCOMES] = PEER_OUTCOMES_BYTES,
                 [PACKET_DIGESTS] = PEER_OUTCOMES_BYTES,
                 [PACKET_REFUTED] = PEER_REFUTED_BYTES,
-                [PACKET_HORIZON] = PEER_HORIZON_BYTES,
         };
-        const size_t size = bodies[p->kind];
+        const size_t size = p->kind == PACKET_HORIZON ? p->size : bodies[p->kind];
         const rq_bytes body = rq_bytes_of(p->data, size), payload = rq_bytes_of(p->data + size, p->size - size);
         peer_snapshot_offer offer;
         peer_snapshot_chunk chunk;

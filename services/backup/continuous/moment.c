@@ -228,7 +228,7 @@ static rq_err write_newest_access(restoring *x, uint64_t *last_index) {
         const chain_source source = source_of(x);
         uint8_t head[RECORD_HEADER_BYTES];
         record_header header = {
-                .kind = RECORD_CATALOG, .flags = RECORD_CRITICAL, .feature_level = record_kind_level(RECORD_CATALOG),
+                .kind = RECORD_CATALOG, .flags = RECORD_CRITICAL, .feature_level = ACCESS_LEVEL,
                 .index = x->index + 1, .term = x->term, .clock_us = x->clock_us + 1,
                 .database_id = x->facts.database_id,
         };

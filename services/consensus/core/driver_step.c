@@ -1,6 +1,7 @@
 /* Steps of the core, and how staged entries get into the log. */
 #include <stdlib.h>
 
+#include "access_record.h"
 #include "base/assert.h"
 #include "core/driver_state.h"
 #include "database_record.h"
@@ -52,16 +53,16 @@ static uint64_t next_clock_us(driver *d) {
         return d->clock_us;
 }
 
-_Static_assert(DATABASES_LEVEL == RECORD_FEATURE_LEVEL, "at a new level, stamp a RECORD_DATABASE like SQL");
-
 /* The feature level that a record is stamped with. Barriers and the members' own records mean the
  * same at every level. */
 static uint32_t level_of(const driver *d, uint8_t kind, rq_bytes body) {
-        if (kind == RECORD_SQL && session_is_of(body))
-                return d->feature_level < SQL_RULES_0_4 ? SESSIONS_LEVEL : SQL_RULES_0_4;
-        const bool is_sql = kind == RECORD_SQL || kind == RECORD_LOAD_CHUNK || kind == RECORD_ABORT_GROUP;
-        if (!is_sql || d->feature_level < SQL_RULES_0_2)
-                return record_kind_level(kind);
+        if (kind == RECORD_CATALOG && record_uses_access(kind, body))
+                return ACCESS_LEVEL;
+        const uint32_t least = kind == RECORD_SQL && session_is_of(body) ? SESSIONS_LEVEL : record_kind_level(kind);
+        const uint8_t inner = database_record_inner_kind(kind, body);
+        const bool is_sql = inner == RECORD_SQL || inner == RECORD_LOAD_CHUNK || inner == RECORD_ABORT_GROUP;
+        if (!is_sql || d->feature_level < SQL_RULES_0_2 || d->feature_level < least)
+                return least;
         return d->feature_level < RECORD_FEATURE_LEVEL ? d->feature_level : RECORD_FEATURE_LEVEL;
 }
 

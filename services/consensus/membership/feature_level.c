@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "access_record.h"
 #include "load_chunk.h"
 #include "log_entry.pb-c.h"
 #include "membership/old_copies.h"
@@ -81,6 +82,8 @@ static uint32_t needed_by_sql(rq_bytes body, rq_arena *arena) {
 }
 
 uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena) {
+        if (record_uses_access(kind, body))
+                return ACCESS_LEVEL;
         if (kind == RECORD_CATALOG || kind == RECORD_DATABASE)
                 return DATABASES_LEVEL;
         if (kind == RECORD_SQL)
@@ -126,7 +129,7 @@ void feature_level_update(consensus *c) {
 }
 
 rq_err feature_level_admit(const consensus *c, uint8_t kind, rq_bytes body) {
-        if (driver_feature_level(c->driver) >= FEATURE_LEVEL_FOREIGN_KEYS) /* the entry need not be decoded */
+        if (driver_feature_level(c->driver) >= ACCESS_LEVEL) /* the entry need not be decoded */
                 return RQ_OK;
         const uint32_t needed = feature_level_needed(kind, body, c->arena);
         rq_arena_reset(c->arena);
@@ -140,9 +143,10 @@ void feature_level_say_why(const consensus *c, char *text, size_t size) {
                 [FEATURE_LEVEL_LOADS_AND_GROUPS] = "loads, queued writes and BEGIN",
                 [FEATURE_LEVEL_STEPS] = "transactions of several requests and writes with a key",
                 [FEATURE_LEVEL_SESSIONS] = "sessions, vectors and ALTER COLUMN ... TO",
-                [FEATURE_LEVEL_FOREIGN_KEYS] = "named databases, access control and the foreign key switch",
+                [FEATURE_LEVEL_FOREIGN_KEYS] = "foreign keys can be switched or databases created",
+                [ACCESS_LEVEL] = "access control can be used",
         };
-        const uint32_t next = level < FEATURE_LEVEL_FOREIGN_KEYS ? level + 1 : level;
+        const uint32_t next = level < ACCESS_LEVEL ? level + 1 : level;
         (void) snprintf(text, size,
                         "all members must run a version of feature level %d before %s: node \"%.*s\" "
                         "runs one of level %u, or did when it was last there",

@@ -12,7 +12,8 @@
  * own (BEGIN, SAVEPOINT). Level 3: SQL by the rules of version 0.2 (SQL_RULES_0_2 in record.h),
  * transactions of several requests. Level 4: SQL by the rules of version 0.3 (SQL_RULES_0_3), notes of
  * sessions, vectors and ALTER COLUMN ... TO. Level 5: SQL, loads and undo by the rules of version 0.4
- * (SQL_RULES_0_4), switches of foreign keys, and chunks of loads that say who used their key. */
+ * (SQL_RULES_0_4), switches of foreign keys, and chunks of loads that say who used their key. Level 6: SQL by the
+ * rules of version 0.5 (SQL_RULES_0_5), and access control. */
 #ifndef RQ_CONSENSUS_FEATURE_LEVEL_H
 #define RQ_CONSENSUS_FEATURE_LEVEL_H
 

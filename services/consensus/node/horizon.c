@@ -12,6 +12,9 @@ enum {
         FEATURE_LEVEL = 5,
         PEER_MINOR    = 8,
         IPC_MINOR     = 16,
+        /* Version 0.4 knows only the default database's horizon. For another one it counts as unreachable. */
+        NAMED_PEER_MINOR = 9,
+        NAMED_IPC_MINOR  = 18,
         PACKED_BYTES  = 48,
         INQUIRIES_MAX = 32,         /* more than a store has writers */
 };
@@ -58,22 +61,24 @@ static bool leads(const consensus *c) { return raft_role_of(driver_raft(c->drive
 /* --- sending ---------------------------------------------------------------- */
 
 static bool send_to_peer(consensus *c, peer_horizon message) {
+        const uint16_t minor = message.database == DEFAULT_DATABASE ? PEER_MINOR : NAMED_PEER_MINOR;
         peers_view view;
         message.from = c->raft_id;
         message.term = raft_term_of(driver_raft(c->driver));
-        return peers_view_of(c->peers, message.to, &view) && view.up && view.protocol_minor >= PEER_MINOR &&
+        return peers_view_of(c->peers, message.to, &view) && view.up && view.protocol_minor >= minor &&
                peers_send_horizon(c->peers, &message) >= 0;
 }
 
 /* Of `message`, the store gets the token, the database and the indexes. */
 static bool send_to_store(consensus *c, ipc_type type, const peer_horizon *message) {
+        const uint16_t minor = message->database == DEFAULT_DATABASE ? IPC_MINOR : NAMED_IPC_MINOR;
         uint8_t packed[PACKED_BYTES];
         Rq__Horizon body = RQ__HORIZON__INIT;
         body.bound = message->bound;
         body.reached = message->reached;
         body.database = message->database;
         ipc_link *store = c->store != NULL ? ipc_connector_link(c->store) : NULL;
-        return store != NULL && ipc_link_protocol_minor(store) >= IPC_MINOR &&
+        return store != NULL && ipc_link_protocol_minor(store) >= minor &&
                driver_stream(c->driver)->state == STREAM_OPEN &&
                ipc_link_send(store, type, message->token, rq_bytes_of(packed, rq__horizon__pack(&body, packed)),
                              (rq_bytes) {0}) >= 0;

@@ -7,7 +7,8 @@
 #include "base/err.h"
 #include "raft/raft_types.h"
 
-enum { PEER_HORIZON_BYTES = 64 };
+/* The number of the default database is left out, which gives the message of version 0.4. */
+enum { PEER_HORIZON_BYTES = 64, PEER_HORIZON_DEFAULT_BYTES = 56 };
 
 /* On the wire: numbers are never reused. */
 typedef enum horizon_step {
@@ -26,7 +27,8 @@ typedef struct peer_horizon {
         uint64_t database;         /* its number; a REPORT is identified by its token alone */
 } peer_horizon;
 
-void peer_horizon_encode(const peer_horizon *message, uint8_t out[static PEER_HORIZON_BYTES]);
+/* Returns the size. */
+size_t peer_horizon_encode(const peer_horizon *message, uint8_t out[static PEER_HORIZON_BYTES]);
 rq_err peer_horizon_decode(rq_bytes body, peer_horizon *ret_message); /* RQ_EPROTO */
 
 #endif

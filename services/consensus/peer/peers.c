@@ -532,8 +532,8 @@ rq_err peers_send_safety(peers *p, const peer_safety *safety) {
 
 rq_err peers_send_horizon(peers *p, const peer_horizon *message) {
         uint8_t body[PEER_HORIZON_BYTES];
-        peer_horizon_encode(message, body);
-        return send_frame(p, message->to, PEER_CONTROL, PEER_HORIZON, rq_bytes_of(body, sizeof body), NULL, 0);
+        const size_t size = peer_horizon_encode(message, body);
+        return send_frame(p, message->to, PEER_CONTROL, PEER_HORIZON, rq_bytes_of(body, size), NULL, 0);
 }
 
 static void send_join(peers *p, bool founders, uint16_t minor, bool stays, rq_bytes credentials) {

@@ -434,6 +434,9 @@ static const row rows[] = {
           "another node's snapshot repairs it automatically. If there is none, restore a backup, or drop and purge "
           "the database: journalctl -t rq-store names it",
           .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
+        { "fork_disk_full", "this node lacks the disk space to copy a fork, and its log grows",
+          "free some space, or drop and purge the fork: journalctl -t rq-store names it", .source = STORE,
+          .level = RQ_HEALTH_WARNING },
         { "database_blocked", "this node cannot copy a fork or open a named database, and its log grows",
           "journalctl -t rq-store names the database and the cause, usually disk space. Before the disk is full, "
           "remove the cause, or run rqctl database drop NAME and rqctl database purge NAME",

@@ -153,7 +153,7 @@ static void switch_over(exchange *ex, const char *name) {
         (void) name;
         body_check_members(j->order, j->body, no_members);
         /* Consensus knows which member is older, and names it when it refuses a change without operations. */
-        if (ex->gw->node.feature_level < DATABASES_LEVEL) {
+        if (ex->gw->node.feature_level < ACCESS_LEVEL) {
                 j->order->change.key = 0;
                 propose_then(ex, on_level_tried);
         } else {

@@ -175,7 +175,7 @@ static void on_start(void *arg) {
 
 /* --- links --------------------------------------------------------------------------------- */
 
-static bool is_older(const ipc_link *link) { return link != NULL && ipc_link_protocol_minor(link) < DATABASES_MINOR; }
+static bool is_older(const ipc_link *link) { return link != NULL && ipc_link_protocol_minor(link) < ACCESS_MINOR; }
 
 static bool is_unconfirmed(const gateway *gw) {
         return !gw->access_copy.was_confirmed && !is_older(ipc_connector_link(gw->consensus));
@@ -212,7 +212,7 @@ rq_err access_refresh_on_state(void *gw, ipc_link *link, const ipc_frame *frame)
         return RQ_OK;
 }
 
-/* An older store announces nothing, and has no catalog. It cannot be read, so the waits for it end here. */
+/* An older store announces nothing, and has no access catalog, so the waits for it end here. */
 void access_refresh_on_store_up(gateway *gw, const ipc_link *link) {
         struct access_refresher *all = gw->access_refresher;
         if (!is_older(link) || gw->access_copy.is_known)

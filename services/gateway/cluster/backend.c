@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "access_record.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/access_refresh.h"
@@ -117,7 +118,20 @@ static bool can_name_database(const exchange *ex) {
         return knows_databases(ex->gw->store) && (ex->op->way == WAY_QUERY || knows_databases(ex->gw->consensus));
 }
 
+bool backend_uses_access(const exchange *ex) {
+        const operation *op = ex->op;
+        return ex->identity != NULL ||
+               (op->of_catalog && is_write(ex) && record_uses_access(RECORD_CATALOG, rq_buf_bytes(&op->more)));
+}
+
+static bool ignores_access(const ipc_connector *service) {
+        const ipc_link *link = ipc_connector_link(service);
+        return link != NULL && ipc_link_protocol_minor(link) < ACCESS_MINOR;
+}
+
 static ipc_link *link_of(const exchange *ex) {
+        if (backend_uses_access(ex) && (ignores_access(ex->gw->store) || ignores_access(ex->gw->consensus)))
+                return NULL; /* it is about to be restarted, too */
         if ((ex->params.database != 0 || ex->op->of_catalog) && !can_name_database(ex))
                 return NULL;
         if (ex->params.has_min_epoch && ex->gw->node.epoch == 0 && (!ex->gw->node.known || ex->params.min_epoch != 0))

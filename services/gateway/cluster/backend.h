@@ -10,6 +10,7 @@
 enum {
         PAST_MINOR      = 15, /* an older store would read the database as it is */
         DATABASES_MINOR = 17, /* an older service would use the default database */
+        ACCESS_MINOR    = 18, /* an older service would ignore rights and the access catalog */
 };
 
 extern const exchange_hooks backend_exchange_hooks;
@@ -66,5 +67,8 @@ void backend_recheck(exchange *ex, uint64_t now_us);
 
 /* Nobody waits for this result any more. */
 void backend_cancel(gateway *gw, uint64_t request_id);
+
+/* Whether the request carries a user's rights, or changes the access catalog. */
+bool backend_uses_access(const exchange *ex);
 
 #endif

@@ -112,7 +112,7 @@ static unsigned status_of(error_code error) {
 static bool waits_for_upgrade(const exchange *ex) {
         const node_view *node = &ex->gw->node;
         return ex->op->failed_how == FAILED_REFUSED && ex->op->failed_for == FAILED_OTHER && node->known &&
-               node->feature_level < DATABASES_LEVEL;
+               node->feature_level < (backend_uses_access(ex) ? ACCESS_LEVEL : DATABASES_LEVEL);
 }
 
 static failure_answer refusal_of(const exchange *ex, unsigned status, rq_bytes text, const Rq__CatalogResult *result) {

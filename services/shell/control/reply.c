@@ -21,8 +21,8 @@ bool reply_fetch(control *c, const char *method, const char *path, const char *b
                                        .type = body[0] != '\0' ? "application/json" : NULL };
         http_send(&c->s.http, &request, &r->answer);
         if (r->answer.status == 404 && r->answer.error == ERROR_NONE)
-                session_error(&c->s, "the node has no /%.*s: upgrade all nodes to rq 0.4 or later",
-                              (int) strcspn(path, "/"), path);
+                session_error(&c->s, "the node has no /%.*s: upgrade all nodes to rq %s or later",
+                              (int) strcspn(path, "/"), path, strncmp(path, "access", 6) == 0 ? "0.5" : "0.4");
         else if (r->answer.status != 200 && r->answer.status != 201)
                 session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
         else if (rq_buf_append_bytes(&r->json, rq_buf_bytes(&r->answer.body)) < 0 ||

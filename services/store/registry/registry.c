@@ -402,6 +402,7 @@ static void add_slot(const slot *s, registry_summary *sum) {
         const uint64_t reached = slot_reached(s), durable = slot_floor(s);
         sum->damaged_count += s->phase == SLOT_FAILED && !is_gone(s);
         sum->forking_count += s->phase == SLOT_FORKING;
+        sum->fork_lacks_space |= s->phase == SLOT_FORKING && atomic_load(&s->retried) == RQ_ENOSPC;
         sum->blocked_count += s->blocked_by != RQ_OK;
         if (durable == UINT64_MAX)
                 return;

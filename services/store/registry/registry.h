@@ -116,7 +116,7 @@ typedef struct registry_summary {
         uint64_t queued_bytes, longest_queue_bytes, skipped_index;
         uint64_t stuck_index, large_index; /* the lowest, as in apply_status; 0: none */
         uint64_t unstuck_index;            /* as applied_index, of the databases that aren't stuck */
-        bool held, disk_full, stopped;
+        bool held, disk_full, fork_lacks_space, stopped;
         uint32_t open_count, damaged_count, forking_count, blocked_count;
 } registry_summary;
 void registry_summarize(const registry *r, registry_summary *ret_summary);

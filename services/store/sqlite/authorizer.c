@@ -338,12 +338,13 @@ static int authorize(void *arg, int action, const char *first, const char *secon
 /* authorize() doesn't hear of a table that is copied in bulk, or only joined by NATURAL or USING. */
 static int on_use(void *arg, int use, const char *name, const char *second, int flags) {
         authorizer *a = arg;
-        if (!a->preparing && use == USE_READ && is_indirect_private_read(a, SQLITE_READ, name))
+        const bool guards = a->level >= SQL_RULES_0_5 || a->restricted;
+        if (guards && !a->preparing && use == USE_READ && is_indirect_private_read(a, SQLITE_READ, name))
                 return SQLITE_DENY;
         if (!a->preparing) /* SQLite prepares a statement again if its plan depends on a parameter */
                 return a->running && a->running_has_barriers && needs_is_view_read(use, flags) ? USE_BARRIER
                                                                                                : SQLITE_OK;
-        if (a->level >= SQL_RULES_0_4) {
+        if (guards) {
                 if ((use == USE_UPDATE || use == USE_DELETE) && is_answers(name)) /* this message comes first */
                         (void) on_change(a, false, name, NULL, NULL);
                 if (use == USE_READ && (is_answers(name) || strcasecmp(name, "sqlite_dbpage") == 0) &&

@@ -7,6 +7,8 @@
 #include <cmocka.h>
 
 #include "base/cleanup.h"
+#include "catalog.pb-c.h"
+#include "database_record.h"
 #include "load_chunk.h"
 #include "membership/feature_level.h"
 #include "log_entry.pb-c.h"
@@ -106,10 +108,50 @@ static void loads_are_newer(void **state) {
         assert_int_equal(feature_level_needed(RECORD_SQL, rq_bytes_text("\xff\xff\xff"), arena), 1);
 }
 
+static uint32_t needed_by_message(uint8_t kind, uint64_t database, const ProtobufCMessage *message) {
+        RQ_CLEANUP(arena_freep) rq_arena *arena = rq_arena_new();
+        RQ_CLEANUP(rq_buf_done) rq_buf wrapped = {0};
+        uint8_t packed[64];
+        const database_record inner = { database, kind, rq_bytes_of(packed, protobuf_c_message_pack(message, packed)) };
+        if (database == DEFAULT_DATABASE)
+                return feature_level_needed(kind, inner.body, arena);
+        assert_int_equal(database_record_encode(&inner, &wrapped), RQ_OK);
+        return feature_level_needed(RECORD_DATABASE, rq_buf_bytes(&wrapped), arena);
+}
+
+static void access_control_needs_level_6(void **state) {
+        RQ_CLEANUP(arena_freep) rq_arena *arena = rq_arena_new();
+        uint8_t byte = 1, chunk[LOAD_CHUNK_HEADER_BYTES + 5];
+        const ProtobufCBinaryData some = { 1, &byte };
+        Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
+        Rq__SqlGroup plain = RQ__SQL_GROUP__INIT, restricted = plain, *groups[] = { &plain, &restricted };
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT, by_user = change, restore = change;
+        Rq__AccessChange access = RQ__ACCESS_CHANGE__INIT;
+        (void) state;
+        restricted.principal = by_user.principal = restore.later = some;
+        entry.groups = groups;
+        entry.n_groups = 1;
+        assert_int_equal(needed_by_message(RECORD_SQL, 7, &entry.base), 5);
+        entry.n_groups = 2;
+        assert_int_equal(needed_by_message(RECORD_SQL, 7, &entry.base), 6);
+        entry.n_groups = 0;
+        entry.principal = some;
+        assert_int_equal(needed_by_message(RECORD_SQL, 0, &entry.base), 6);
+
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 5);
+        change.access = &access;
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 6);
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &by_user.base), 6);
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &restore.base), 6);
+
+        load_chunk_encode(chunk, &(load_chunk) { .group = 1, .principal = rq_bytes_of(&byte, 1) });
+        assert_int_equal(feature_level_needed(RECORD_LOAD_CHUNK, rq_bytes_of(chunk, sizeof chunk), arena), 6);
+}
+
 /* HELLO says no less than what this build puts into the log. */
 static void this_build_says_what_it_writes(void **state) {
         (void) state;
-        assert_true((int) PEER_FEATURE_LEVEL >= (int) FEATURE_LEVEL_LOADS_AND_GROUPS);
+        assert_true((int) PEER_FEATURE_LEVEL >= (int) RECORD_FEATURE_LEVEL);
 }
 
 int main(void) {
@@ -117,6 +159,7 @@ int main(void) {
                 cmocka_unit_test(sql_is_as_old_as_the_format), cmocka_unit_test(groups_and_transactions_are_newer),
                 cmocka_unit_test(steps_and_keys_are_newest), cmocka_unit_test(sql_of_libsql_is_newest),
                 cmocka_unit_test(loads_are_newer), cmocka_unit_test(this_build_says_what_it_writes),
+                cmocka_unit_test(access_control_needs_level_6),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

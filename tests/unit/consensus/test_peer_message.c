@@ -445,7 +445,11 @@ static void test_horizon(void **state) {
         uint8_t body[PEER_HORIZON_BYTES];
         peer_horizon got;
         (void) state;
-        peer_horizon_encode(&sent, body);
+        /* Version 0.4 accepts only this size. */
+        assert_int_equal(peer_horizon_encode(&(peer_horizon) { .step = HORIZON_POLL }, body), 56);
+        assert_true(peer_horizon_decode(rq_bytes_of(body, 56), &got) == RQ_OK && got.database == 0);
+        assert_int_equal(peer_horizon_decode(rq_bytes_of(body, sizeof body), &got), RQ_EPROTO);
+        assert_int_equal(peer_horizon_encode(&sent, body), sizeof body);
         assert_int_equal(peer_horizon_decode(rq_bytes_of(body, sizeof body), &got), RQ_OK);
         assert_true(got.from == 1 && got.to == 2 && got.term == 3 && got.step == HORIZON_REPORT && got.token == 5 &&
                     got.bound == UINT64_MAX && got.reached == 7 && got.database == 8);
