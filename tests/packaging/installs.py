@@ -126,12 +126,12 @@ def tarball(r, work, tally):
 
 
 def old_package(r, work):
-    """The deb of release 0.3, without optimization."""
+    """The deb of release 0.4, without optimization."""
     if r.args.old_deb:
         return r.args.old_deb
-    if not units.has_commit(RELEASED["0.3"]):
-        raise Skip("this clone lacks release 0.3")
-    run("bash", "-c", 'mkdir "$1" && git -C "$0" archive %s | tar -x -C "$1"' % RELEASED["0.3"], str(ROOT), str(work / "old"))
+    if not units.has_commit(RELEASED["0.4"]):
+        raise Skip("this clone lacks release 0.4")
+    run("bash", "-c", 'mkdir "$1" && git -C "$0" archive %s | tar -x -C "$1"' % RELEASED["0.4"], str(ROOT), str(work / "old"))
     run(str(work / "old/packaging/build-packages"), str(work / "old-packages"), env={"CC": str(ROOT / "tests/system/quick-cc")}, timeout=HOUR)
     return next((work / "old-packages").glob("rq-server_*.deb"))
 
@@ -164,7 +164,7 @@ def apt(r, work, tally):
                 machine.wait_ready()
                 machine.execute("CREATE TABLE t(v)", "INSERT INTO t VALUES('kept')")
                 if upgrades:
-                    tally.check(running_version(machine) == "0.3.0", what + ": the old version")
+                    tally.check(running_version(machine) == "0.4.0", what + ": the old version")
                     machine.sh(use % "/mnt/release/rq-release-key.asc" + " && apt-get upgrade -y", timeout=600)
                     machine.wait_ready()
                 tally.check(running_version(machine) == r.version and machine.query("SELECT v FROM t") == "kept", what + ": version or data")
@@ -276,7 +276,7 @@ def main():
     parser.add_argument("--release", type=pathlib.Path, help="a signed release of HEAD")
     parser.add_argument("--arch", default="amd64,arm64", help="the release's architectures")
     parser.add_argument("--only", action="append", choices=PARTS)
-    parser.add_argument("--old-deb", type=pathlib.Path, help="rq-server 0.3.0 (default: built from the history)")
+    parser.add_argument("--old-deb", type=pathlib.Path, help="rq-server 0.4.0 (default: built from the history)")
     parser.add_argument("--trees", default=str(ROOT / "build-trees"), help="where Debian trees are kept between runs")
     args = parser.parse_args()
     exit_on_sigterm()

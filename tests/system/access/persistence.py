@@ -199,7 +199,7 @@ def an_older_member_prevents_enabling(c):
     cluster = Cluster(c.args.rqd, 2, c.args.dir, ["-auth", "users.json", *PATIENT])
     c.nodes.extend(cluster)
     old = cluster[1]
-    old.command[0] = os.path.join(build_released(RELEASED["0.3"]), "rqd")
+    old.command[0] = os.path.join(build_released(RELEASED["0.4"]), "rqd")
     for node in cluster:
         harness.write_users(node, harness.FILE_USERS)
     cluster.start()
@@ -213,8 +213,8 @@ def an_older_member_prevents_enabling(c):
 
 
 def why_not(test):
-    if test is an_older_member_prevents_enabling and build_released(RELEASED["0.3"]) is None:
-        return "this clone lacks the commit of version 0.3"
+    if test is an_older_member_prevents_enabling and build_released(RELEASED["0.4"]) is None:
+        return "this clone lacks the commit of version 0.4"
     return None
 
 

@@ -4,7 +4,7 @@
 The log of version 0.1 has entries that its SQLite refused and a newer one knows: they come to the same where the new programs
 apply them. Another cluster has stopped for good, at writes that no node of version 0.1 gets past: with the new programs it
 goes on. The log of version 0.3 has undos, branch applies, loads and vectors whose rules changed in 0.4: they keep their outcome,
-and its history stays usable. The released versions are built once, in ~/.cache/rq.
+and its history stays usable. Version 0.4 has named databases, and no access control. The released versions are built once, in ~/.cache/rq.
 """
 
 import argparse
@@ -30,7 +30,7 @@ from session.hrana import Stream, execute as step
 from rqnode import Client as Connection, Node, Tally, exit_on_sigterm, send_signal
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72"}
+RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72", "0.4": "3315c63f"}
 CORE_SERVICES = ("rq-consensus", "rq-gateway", "rq-store")
 SIDE_SERVICES = ("rq-backup", "rq-cdc")
 
@@ -55,7 +55,7 @@ STOPPING = ["INSERT INTO t VALUES(fragile(13))", "CREATE VIEW IF NOT EXISTS IF A
 def build_released(commit):
     """The programs of a released commit, or None if this clone doesn't have it."""
     cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "rq", "released-" + commit)
-    programs = ("rqd", *CORE_SERVICES, *(SIDE_SERVICES if commit == RELEASED["0.3"] else ()))
+    programs = ("rqd", *CORE_SERVICES, *(SIDE_SERVICES if commit not in (RELEASED["0.1"], RELEASED["0.2"]) else ()))
     missing = [name for name in programs if not os.path.exists(os.path.join(cache, "bin", name))]
     if missing:
         if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
@@ -462,18 +462,95 @@ def from_0_3(old, args, tally):
         cluster.remove()
 
 
-class LoggedIn(Connection):
-    """A connection whose requests carry this Authorization header."""
+class WithHeaders(Connection):
+    """A connection whose requests carry these headers."""
 
-    def __init__(self, node, authorization, timeout):
-        super().__init__(node.http_port, timeout, node.host)
-        self.authorization = authorization
+    def __init__(self, node, extra):
+        super().__init__(node.http_port, 30.0, node.host)
+        self.extra = extra
 
     def request(self, method, target, body=None, headers=None, timeout=None):
-        return super().request(method, target, body, {**(headers or {}), "Authorization": self.authorization}, timeout)
+        return super().request(method, target, body, {**(headers or {}), **self.extra}, timeout)
 
 
-def users_of_0_3(old, args, tally):
+# Version 0.4 runs it, although it reads the idempotency records. From feature level 6 on it is refused.
+JOINS_RECORDS = "INSERT INTO old SELECT count(*) FROM sqlite_rq_answers AS a NATURAL JOIN sqlite_rq_answers AS b"
+DATABASES = ("default", "shop")
+
+
+def manage(node, method, path):
+    response = ask(node, method, "/databases/" + path, timeout=30.0)
+    if response.status not in (200, 201):
+        raise Refused(response.status, "%s %s: %r" % (method, path, response.body))
+
+
+def joins_records(node):
+    """For each database, whether JOINS_RECORDS has run."""
+    return ["error" not in json.loads(ask(node, "POST", "/databases/%s/db/execute" % name, [JOINS_RECORDS], 30.0).body)["results"][0]
+            for name in DATABASES]
+
+
+def rows_of(node, table, names=DATABASES):
+    return [query(node, "SELECT * FROM %s ORDER BY 1" % table, "linearizable", base="/databases/" + name) for name in names]
+
+
+def from_0_4(old, args, tally):
+    """Named databases stay available, and the entries of feature level 5 keep their outcome."""
+    cluster = Cluster(os.path.join(old, "rqd"), 3, args.dir)
+    clients = {}
+    try:
+        cluster.start()
+        cluster.wait_ready()
+        leader = led(cluster.nodes)
+        manage(leader, "PUT", "shop")
+        for name in DATABASES:
+            execute(leader, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "CREATE TABLE old(v)",
+                    client=WithHeaders(leader, {"X-Namespace": name, "Idempotency-Key": "schema"}))
+
+        # This node misses the entries, so the new programs apply them.
+        behind = next(n for n in cluster if n is not leader)
+        tally.check(rows_of(behind, "old") == [[], []] and behind.stop() == 0, "a follower doesn't stop")
+        tally.check(joins_records(leader) == [True, True], "version 0.4 refuses the join")
+        manage(leader, "POST", "shop/fork/dropped")
+        manage(leader, "DELETE", "dropped")
+
+        clients = {Client(n, level, WithHeaders(n, {"X-Namespace": name})): name
+                   for n in cluster if n is not behind for level in (None, "linearizable") for name in DATABASES}
+        order = [behind, *sorted((n for n in cluster if n is not behind), key=lambda n: n is leader)]
+        for node in order[:-1]:
+            tally.check(upgrade(node, args.rqd, clients) == 0, "%s doesn't stop" % node.node_id)
+            manage(node, "POST", "shop/fork/" + node.node_id)
+            for one in cluster:
+                tally.check(joins_records(one) == [True, True], "after %s is new, %s refuses the join" % (node.node_id, one.node_id))
+                keyed_failures(one, node.node_id)
+                problem = transaction(one, one.node_id) or retry_in_protobuf(node, one) or retry_in_protobuf(one, node)
+                tally.check(problem is None, "after %s is new, at %s: %s" % (node.node_id, one.node_id, problem))
+            tally.check(idempotency_records(node) == idempotency_records(leader), "%s has other idempotency records" % node.node_id)
+            tally.check(state_of(node)["feature_level"] == 5, "the feature level of %s has risen too early" % node.node_id)
+            ask(node, "POST", "/leader?wait", {"id": node.node_id}, 30.0)    # both versions lead the mixed cluster
+        tally.check(upgrade(leader, args.rqd, clients) == 0, "the last node doesn't stop")
+        wait_for("feature level 6", 30.0, lambda: all(state_of(n)["feature_level"] >= 6 for n in cluster))
+        tally.check(joins_records(leader) == [False, False], "the join still runs after the upgrade")
+        check_clients(clients, tally)
+
+        manage(leader, "POST", "dropped/undrop")
+        tally.check(rows_of(behind, "old", ["dropped"]) == [[(1,)]], "a database that version 0.4 has dropped")
+        names = [*DATABASES, *(n.node_id for n in order[:-1])]
+        for table in ("t", "old"):
+            tally.check(all(rows_of(n, table, names) == rows_of(leader, table, names) for n in cluster), "the nodes differ in " + table)
+        acknowledged = sum(len(c.done) for c, name in clients.items() if name == "shop" and c.level is None)
+        tally.check(len(rows_of(leader, "t")[1]) >= acknowledged, "acknowledged writes are missing in a named database")
+        check_equal(cluster, [c for c, name in clients.items() if name == "default"], tally)
+    except BaseException:
+        cluster.dump_logs()
+        raise
+    finally:
+        for client in clients:
+            client.quit.set()
+        cluster.remove()
+
+
+def file_users(old, args, tally):
     """The users of an -auth file lose no request and gain no right, during the upgrade and when access control is enabled."""
     hashed = subprocess.run(["openssl", "passwd", "-6", "-stdin"], input="app's", capture_output=True, text=True, check=True).stdout.strip()
     users = [*harness.FILE_USERS, {"username": "app", "password": hashed, "perms": ["execute", "query"]},
@@ -494,7 +571,7 @@ def users_of_0_3(old, args, tally):
         cluster.start()
         cluster.wait_ready()
         admin.sql("CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "CREATE TABLE secret(x)")
-        clients = [Client(n, level, LoggedIn(n, who, 30.0)) for n in cluster for level, who in ((None, app), ("weak", report))]
+        clients = [Client(n, level, WithHeaders(n, {"Authorization": who})) for n in cluster for level, who in ((None, app), ("weak", report))]
         order = sorted(cluster, key=lambda n: n is led(cluster.nodes))
         for done, node in enumerate(order, 1):
             tally.check(upgrade(node, args.rqd, clients) == 0, "%s doesn't stop" % node.node_id)
@@ -502,8 +579,8 @@ def users_of_0_3(old, args, tally):
             for path in ("/access", "/access/roles/early") if order[done:] else ():
                 said = admin.on(node).request("PUT", path)
                 tally.check(said.get("X-Rq-Error") == "UPGRADE_PENDING" and any(b'node "%s"' % n.node_id.encode() in said.body for n in order[done:]),
-                            "PUT %s names a member of version 0.3: %d %r" % (path, said.status, said.body))
-        wait_for("feature level 5", 30.0, lambda: all(state_of(n)["feature_level"] >= 5 for n in cluster))
+                            "PUT %s names an older member: %d %r" % (path, said.status, said.body))
+        wait_for("feature level 6", 30.0, lambda: all(state_of(n)["feature_level"] >= 6 for n in cluster))
         tally.check(admin.json("PUT", "/access")["unconfirmed"] == [], "a node has not confirmed that access control is enabled")
         alice = admin.member("alice", harness.grant("select", table="t"))
         for node in cluster:
@@ -582,6 +659,27 @@ def services_of_0_3(old, args, tally):
             tally.check(found[outdated][name] == expected, "%s with old %s: %s, expected %s" % (name, outdated, found[outdated][name], expected))
 
 
+def services_of_0_4(old, args, tally):
+    """With services of version 0.4 the responses are the same, and no change of access control reaches the log."""
+    found = {}
+    for outdated in ((), ("rq-gateway",), ("rq-consensus",), ("rq-store", "rq-consensus")):
+        with tempfile.TemporaryDirectory() as programs:
+            node = Node(mixed_programs(programs, args.rqd, old, outdated), args.dir)
+            try:
+                node.start()
+                node.wait_ready(60.0)
+                found[outdated] = one_of_each_request(node)
+                tally.check(found[outdated] == found[()], "with old %s: %s, expected %s" % (outdated, found[outdated], found[()]))
+                manage(node, "PUT", "shop")
+                execute(node, "CREATE TABLE t AS SELECT 1", base="/databases/shop")
+                tally.check(rows_of(node, "t", ["shop"]) == [[(1,)]], "with old %s, a named database" % (outdated,))
+                said = ask(node, "PUT", "/access/roles/early", timeout=60.0)
+                expected = 503 if "rq-consensus" in outdated else 404 if outdated else 201
+                tally.check(said.status == expected, "with old %s, a new role: %d %r" % (outdated, said.status, said.body))
+            finally:
+                node.remove()
+
+
 def write_json(directory, name, value):
     with open(os.path.join(directory, name), "w", encoding="utf-8") as f:
         json.dump(value, f)
@@ -602,8 +700,8 @@ def back_up_and_stream(node, webhook, objects):
     return query(node, "SELECT x FROM t ORDER BY rowid")
 
 
-def side_services_of_0_3(old, args, tally):
-    """rq-backup and rq-cdc work with the other services of version 0.3, and the reverse. This version restores the backups."""
+def side_services(old, args, tally):
+    """rq-backup and rq-cdc work with the other services of a released version, and the reverse. This version restores the backups."""
     for outdated in (CORE_SERVICES, SIDE_SERVICES):
         with tempfile.TemporaryDirectory() as work, contextlib.closing(cdc.Webhook()) as webhook:
             objects = os.path.join(work, "objects")
@@ -631,6 +729,39 @@ def side_services_of_0_3(old, args, tally):
             finally:
                 node.remove()
                 restored.remove()
+
+
+def backups_of_0_4(old, args, tally):
+    """This version restores a continuous backup of version 0.4, with its named databases."""
+    with tempfile.TemporaryDirectory() as work:
+        objects = os.path.join(work, "objects")
+        backup = write_json(work, "backup.json", {"version": 1, "type": "file", "interval": "1h", "continuous": True,
+                                                  "sub": {"dir": objects, "name": "db.sqlite.gz"}})
+        node, restored = Node(os.path.join(old, "rqd"), args.dir), Node(args.rqd, args.dir)
+        try:
+            node.start()
+            node.wait_ready(60.0)
+            manage(node, "PUT", "shop")
+            execute(node, "CREATE TABLE t AS SELECT 'base copy'", base="/databases/shop")
+            node.stop()
+            node.command[-1:-1] = ["-auto-backup", backup]
+            node.start()
+            node.wait_ready(60.0)
+            execute(node, "CREATE TABLE t(x)")
+            wait_for("a base copy", 120.0, lambda: glob.glob(os.path.join(objects, "*.continuous/base/*")))
+            manage(node, "POST", "shop/fork/copy")
+            execute(node, "INSERT INTO t VALUES('log')", base="/databases/shop")
+            index = written(node, "INSERT INTO t VALUES(1)")
+            wait_for("the backup of the log", 120.0, lambda: moments.stored_index(objects) >= index, 0.05)
+            node.stop()
+            subprocess.run([args.rqd, "restore", "--from", backup, restored.data_dir], stdout=subprocess.DEVNULL, check=True)
+            restored.start()
+            restored.wait_ready(60.0)
+            found = rows_of(restored, "t", [*DATABASES, "copy"])
+            tally.check(found == [[(1,)], [("base copy",), ("log",)], [("base copy",)]], "the restored databases have %s" % found)
+        finally:
+            node.remove()
+            restored.remove()
 
 
 def stopped_0_1(old, args, tally):
@@ -663,13 +794,15 @@ def stopped_0_1(old, args, tally):
         shutil.rmtree(os.path.dirname(flags[1]), ignore_errors=True)
 
 
-TESTS = ((from_0_3, "0.3"), (users_of_0_3, "0.3"), (services_of_0_3, "0.3"), (side_services_of_0_3, "0.3"), (from_0_2, "0.2"), (from_0_1, "0.1"), (stopped_0_1, "0.1"))
+TESTS = ((from_0_4, "0.4"), (file_users, "0.4"), (services_of_0_4, "0.4"), (side_services, "0.4"), (backups_of_0_4, "0.4"),
+         (from_0_3, "0.3"), (file_users, "0.3"), (services_of_0_3, "0.3"), (side_services, "0.3"),
+         (from_0_2, "0.2"), (from_0_1, "0.1"), (stopped_0_1, "0.1"))
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rqd", default=os.path.join(ROOT, "build-package/bin/rqd"))
-    parser.add_argument("--only", choices=[*sorted(RELEASED), *(test.__name__ for test, _ in TESTS)], help="from this version, or one test")
+    parser.add_argument("--only", choices=[*sorted(RELEASED), *sorted({test.__name__ for test, _ in TESTS})], help="from this version, or one test")
     parser.add_argument("--build-only", action="store_true", help="build the released versions, and test nothing")
     parser.add_argument("--dir", help="where the nodes' folders are")
     args = parser.parse_args()
