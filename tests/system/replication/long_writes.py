@@ -356,18 +356,40 @@ def reads_wait_beside_a_member_of_version_0_3(c):
     c.check(write.seen(nodes) == {1}, "and see it at its end")
 
 
+def version_0_4_has_only_the_default_horizon(c):
+    nodes = c.three(old=build_released(RELEASED["0.4"]))
+    *new, old = nodes
+    base = named_database(c, old, "a")
+    for leader in (old, new[0]):
+        wait_for("the leader " + leader.node_id, LONG,
+                 lambda to=leader: ask(to, "POST", "/leader?wait=true", {"id": to.node_id}, LONG) and led(nodes) is to, 0.5)
+        write = LongWrite(c, old, nodes)
+        expect_served(c, write, nodes, "of the default database under " + leader.node_id)
+        named = LongWrite(c, old, nodes, base=base)
+        named.release([old])
+        named.thread.join(LONG)
+        c.need(named.acknowledged, "the older member has acknowledged the write")
+        c.check(named.seen(new, "700ms") == {None}, "reads of the named database wait instead of missing it")
+        write.finish()
+        named.finish()
+        c.check(named.seen(nodes) == {1}, "all see it once they have finished")
+
+
 def why_not(test):
     if not bad_writes.has_compiler():
         return "needs a C compiler"
     if test is reads_wait_beside_a_member_of_version_0_3 and build_released(RELEASED["0.3"]) is None:
         return "this clone lacks the commit of version 0.3"
+    if test is version_0_4_has_only_the_default_horizon and build_released(RELEASED["0.4"]) is None:
+        return "this clone lacks the commit of version 0.4"
     return None
 
 
 TESTS = [reads_pass_a_write_until_a_node_has_finished_it, reads_pass_a_load_across_a_leader_change, each_database_has_its_own_horizon,
          a_proxy_keeps_a_position_for_each_database, a_proxy_reads_its_writes_after_a_failover,
          a_member_that_was_down_before_does_not_matter, a_member_that_falls_silent_may_have_finished, a_witness_is_not_asked,
-         a_stuck_store_turns_unready, a_check_with_options_fails_like_one_with_get, reads_wait_beside_a_member_of_version_0_3]
+         a_stuck_store_turns_unready, a_check_with_options_fails_like_one_with_get, reads_wait_beside_a_member_of_version_0_3,
+         version_0_4_has_only_the_default_horizon]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), why_not))
