@@ -9,7 +9,7 @@ import tempfile
 
 from cases import ROOT
 from cluster_nodes import wait_for
-from rqnode import HOST, Client, free_port
+from rqnode import HANG, HOST, Client, free_port
 
 NGINX_MAIN = """\
 daemon off;
@@ -66,7 +66,7 @@ class Balancer:
         self.process.wait()
         shutil.rmtree(self.directory)
 
-    def client(self, timeout=10.0, number=0):
+    def client(self, timeout=HANG, number=0):
         """Clients with different numbers have different addresses."""
         return Client(self.port, timeout, source="127.0.0.%d" % (1 + number))
 
@@ -76,9 +76,9 @@ class HAProxy(Balancer):
         own = {"/run/haproxy": self.directory, "    user haproxy\n    group haproxy\n": ""}
         return [self.program(), "-db", "-f", self.configure("haproxy.cfg", own)]
 
-    def is_ready(self):
+    def is_ready(self, without=None):
         try:
-            return [row["check_status"] for row in self.servers()] == ["L7OK"] * len(self.nodes)
+            return all(row["check_status"] == "L7OK" for node, row in zip(self.nodes, self.servers(), strict=True) if node is not without)
         except (FileNotFoundError, ConnectionRefusedError):
             return False
 
@@ -99,5 +99,5 @@ class Nginx(Balancer):
         main = self.write("main.conf", "error_log stderr crit;\n" + NGINX_MAIN.format(directory=self.directory, temporary_paths=paths))
         return [self.program(), "-p", self.directory, "-c", main]
 
-    def is_ready(self):
+    def is_ready(self, without=None):
         return self.client().request("GET", "/readyz").status == 200

@@ -8,6 +8,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -49,7 +50,22 @@ def check_application(c, balancer, scheme, prefix):
     check_values(c, balancer, lines)
 
 
+def check_concurrent_requests(c, balancer, number):
+    """All have reached a node before the first result, so nothing that the balancer learns from responses can help."""
+    body, served = b'["SELECT 1"]', set()
+    connections = [http.client.HTTPConnection(HOST, balancer.port, PATIENCE, ("127.0.0.%d" % (1 + number), 0)) for _ in range(6)]
+    for connection in connections:
+        connection.request("POST", "/db/query?level=none", headers={"Content-Length": len(body), "Expect": "100-continue"})
+        connection.sock.recv(1, socket.MSG_PEEK)
+    for connection in connections:
+        with contextlib.closing(connection):
+            connection.send(body)
+            served.add(connection.getresponse().getheader("X-Rqlite-Served-By"))
+    c.check(len(served) == 1 and None not in served, "concurrent requests of one address go to %s" % served)
+
+
 def check_stickiness(c, balancer):
+    check_concurrent_requests(c, balancer, 30)
     chosen = [{serving(balancer, number) for _ in range(4)} for number in range(20)]
     c.check(all(len(nodes) == 1 for nodes in chosen), "each address stays with one node")
     c.check(len(set().union(*chosen)) > 1, "addresses are spread over the nodes")
@@ -92,6 +108,8 @@ def check_no_retry(c, cluster, balancer):
         victim.kill_tree()
         status = write.result().status
     c.check(status == 502 and query(led(others), count) == [(1,)], "the write is not sent again: %d" % status)
+    wait_for("the health checks after the election", PATIENCE, lambda: balancer.is_ready(without=victim), 0.1)
+    check_concurrent_requests(c, balancer, 0)
     check_application(c, balancer, "http", "without-a-node")
     return victim
 
@@ -104,6 +122,7 @@ def check_kill_under_load(c, cluster, balancer):
         lines += process.stdout.readlines()
     print("  %d of %d operations failed during a kill" % (sum(line.startswith("failed") for line in lines), len(lines)))
     check_values(c, led([node for node in cluster if node is not victim]), lines)
+    wait_for("the health checks after the election", PATIENCE, lambda: balancer.is_ready(without=victim), 0.1)
     check_application(c, balancer, "ws", "after-a-kill")
 
 
