@@ -1,6 +1,5 @@
 #include "read/read_pool.h"
 
-#include <malloc.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include "execute/crash.h"
 #include "ipc/ipc_window.h"
 #include "log/log.h"
+#include "sqlite/sqlite_memory.h"
 
 enum {
         QUEUE_MAX        = 16384,
@@ -370,7 +370,7 @@ static void close_reader(read_worker *w) {
         if (p->quit || p->closing > 1 || p->stats.threads > THREADS_KEPT)
                 return;
         (void) pthread_mutex_unlock(&p->mutex);
-        (void) malloc_trim(0);
+        sqlite_memory_trim();
         (void) pthread_mutex_lock(&p->mutex);
 }
 

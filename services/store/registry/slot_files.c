@@ -2,13 +2,13 @@
 #include "registry/slot.h"
 
 #include <fcntl.h>
-#include <malloc.h>
 
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
 #include "disk/recover.h"
 #include "disk/state_file.h"
 #include "log/log.h"
+#include "sqlite/sqlite_memory.h"
 
 enum { RETRY_MS = 2000 };
 
@@ -106,7 +106,7 @@ uint32_t slot_close_task(void *arg) {
                 recover_mark_closed(s->db.options.folder_fd);
         rq_closep(&s->db.options.folder_fd);
         if (s->trims)
-                (void) malloc_trim(0);
+                sqlite_memory_trim();
         return finish(s, RQ_OK);
 }
 

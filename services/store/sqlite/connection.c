@@ -1,11 +1,11 @@
 #include "sqlite/connection.h"
 
-#include <malloc.h>
 #include <stddef.h>
 #include <stdio.h>
 
 #include "base/cleanup.h"
 #include "log/log.h"
+#include "sqlite/sqlite_memory.h"
 #include "sqlite/wipe.h"
 
 /* These are SQLite's own defaults, but there is no other database to ATTACH. */
@@ -144,6 +144,6 @@ int connection_cache_used(sqlite3 *db) {
 int connection_empty_cache(sqlite3 *db) {
         int code = sqlite3_db_cacheflush(db); /* without a transaction no page has changed */
         (void) sqlite3_db_release_memory(db);
-        (void) malloc_trim(0);
+        sqlite_memory_trim();
         return code;
 }

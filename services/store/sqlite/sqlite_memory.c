@@ -1,5 +1,6 @@
 #include "sqlite/sqlite_memory.h"
 
+#include <malloc.h>
 #include <pthread.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
@@ -199,4 +200,13 @@ bool sqlite_memory_claim(size_t bytes) {
 void sqlite_memory_unclaim(size_t bytes) {
         if (reading)
                 give_back((int64_t) bytes);
+}
+
+static void trim(void) { (void) malloc_trim(0); }
+
+/* If malloc() is replaced, as by a sanitizer, the first malloc_trim() initializes glibc's allocator, without a lock. */
+void sqlite_memory_trim(void) {
+        static pthread_once_t first = PTHREAD_ONCE_INIT;
+        (void) pthread_once(&first, trim);
+        trim();
 }

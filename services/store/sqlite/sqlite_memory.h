@@ -52,4 +52,7 @@ void sqlite_memory_read_forgive(void);
 bool sqlite_memory_claim(size_t bytes);
 void sqlite_memory_unclaim(size_t bytes);
 
+/* Returns the free memory of the whole process to the system. Use it instead of malloc_trim(). Any thread. */
+void sqlite_memory_trim(void);
+
 #endif

@@ -1,7 +1,6 @@
 #include "transactions/transactions.h"
 
 #include <inttypes.h>
-#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 #include "execute/temporaries.h"
 #include "request.h"
 #include "session_notes.h"
+#include "sqlite/sqlite_memory.h"
 #include "transactions/spares.h"
 
 enum { ENDED_MAX = 1024 }; /* ended transactions that are remembered, so that their clients can be told why */
@@ -208,7 +208,7 @@ static void end(transactions *t, entry *e, const char *why) {
 static void close_expired(transactions *t, open_transaction *first) {
         for (open_transaction *one = first; one != NULL; one = spares_take_expired(&t->spares, rq_clock_mono_us()))
                 (void) open_transaction_free(one);
-        (void) malloc_trim(0);
+        sqlite_memory_trim();
 }
 
 static void *clean_up(void *arg) {
