@@ -144,6 +144,8 @@ static uint64_t forgotten_us(const store *s) {
         return s->db.forgotten_us > s->named_history.forgotten_us ? s->db.forgotten_us : s->named_history.forgotten_us;
 }
 
+static void tell_applied_soon(store *s, bool went_on);
+
 static void fetch_if_wanted(store *s) {
         store_state from;
         if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->reopening || !fetch_position(s, &from))
@@ -162,6 +164,8 @@ static void fetch_if_wanted(store *s) {
         if (router_is_active(s->router)) {
                 store_tell_full_databases(s, true);
                 store_progressed(s);
+        } else if (s->db.marks.count > 0) {
+                tell_applied_soon(s, true);
         }
         s->told_stuck_index = s->told_large_index = 0;
         tell_stuck(s);
@@ -288,8 +292,6 @@ void store_consensus_down(store *s, ipc_link *link) {
         snapshots_link_down(s->snapshots, link);
         rq_timer_cancel(&s->refetch);
 }
-
-static void tell_applied_soon(store *s, bool went_on);
 
 static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
