@@ -69,8 +69,17 @@ foreach(folder objects config upload restore continuous)
   rq_unit_tests(backup/${folder} backup rq_backup_parts)
 endforeach()
 # What takes longest is begun first, so that no core waits for it in the end.
-set_tests_properties(store/test_store_service consensus/test_service store/test_environment store/test_files_crash consensus/test_forming
-                     gateway/test_gateway store/test_applier PROPERTIES COST 20)
+set_tests_properties(store/test_store_service store/test_router consensus/test_service consensus/test_forming
+                     consensus/test_peers_tls gateway/test_gateway PROPERTIES COST 20)
+set_tests_properties(store/test_applier store/test_databases consensus/test_peers_admission consensus/test_peers_strangers
+                     consensus/test_recovery gateway/test_queue backup_objects/test_http_exchange PROPERTIES COST 10)
+set_tests_properties(store/test_environment store/test_files_crash store/test_read_bounds store/test_sql_load
+                     gateway/test_leader_wait gateway/test_load_turns gateway/test_turns PROPERTIES COST 5)
+foreach(name access open_transaction read_bounds) # unit/store/counted_clock.h
+  target_link_options(store_test_${name} PRIVATE -Wl,--wrap=rq_clock_mono_us -Wl,--wrap=rq_clock_mono_ns)
+endforeach()
+# They test reads of cached pages, which tmpfs does not support.
+set_tests_properties(store/test_pin store/test_read_bounds PROPERTIES ENVIRONMENT RQ_TEST_ON_DISK=1)
 target_compile_definitions(store_test_extensions PRIVATE RQ_TEST_LIB_DIR="${CMAKE_BINARY_DIR}/tests/extensions")
 add_dependencies(store_test_extensions rot13 broken)
 

@@ -1,9 +1,9 @@
-/* Tests that draw lots: what they begin with, and how much they try. ./check sets both: RQ_TEST_SEED to the number that
- * its first line names, RQ_TEST_LONG with --long, and RQ_TEST_SHORT with --quick. */
+/* The seed of randomized tests, how much they try, and whether they check elapsed time (tests/README.md). */
 #ifndef RQ_TEST_SEED_H
 #define RQ_TEST_SEED_H
 
 #include <inttypes.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -20,10 +20,18 @@ static inline uint64_t test_seed(void) {
         return seed;
 }
 
+static inline bool test_short(void) { return getenv("RQ_TEST_SHORT") != NULL && getenv("RQ_TEST_LONG") == NULL; }
+
+/* A count, size or stride that has another value with RQ_TEST_SHORT. */
+#define SHORT_OR(in_short, usual) (test_short() ? (in_short) : (usual))
+
+/* Whether to check upper bounds on elapsed time, which a busy machine may exceed. */
+static inline bool test_timed(void) { return getenv("RQ_TEST_TIMED") != NULL; }
+
 static inline uint64_t test_rounds(uint64_t few, uint64_t many) {
         if (getenv("RQ_TEST_LONG") != NULL)
                 return many;
-        return getenv("RQ_TEST_SHORT") != NULL ? few / 5 + 1 : few;
+        return SHORT_OR(few / 5 + 1, few);
 }
 
 #endif

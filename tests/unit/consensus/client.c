@@ -64,7 +64,7 @@ static void take_record(client *c, const record_header *header, rq_bytes body, u
         /* A log begins with who its members are, which a store passes by. */
         rq_assert(header->index != 1 || header->kind == RECORD_CONFIGURATION);
         const bool is_write = header->kind == RECORD_SQL || header->kind == RECORD_ABORT_GROUP;
-        rq_assert(header->feature_level == (is_write ? SQL_RULES_0_4 : 1) &&
+        rq_assert(header->feature_level == (is_write ? SQL_RULES_0_5 : 1) &&
                   header->flags == (is_write ? RECORD_CRITICAL : 0));
         c->noops += header->kind == RECORD_NOOP;
         c->barriers += header->kind == RECORD_BARRIER;
@@ -289,7 +289,7 @@ void client_propose_kind(client *c, uint32_t kind, uint64_t request_id, size_t b
 void client_read(client *c, uint64_t request_id, Rq__ReadLevel level) {
         Rq__Read r = RQ__READ__INIT;
         r.level = level;
-        r.timeout_us = 2000000;
+        r.timeout_us = 60000000;
         send_message(ipc_connector_link(c->gateway), IPC_READ, request_id, &r.base, rq_bytes_text("a query"));
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "log/log.h"
+#include "loop_wait.h"
 #include "peer/peers.h"
 
 enum { NODES = 3 };
@@ -131,8 +132,7 @@ static inline void turn(world *w) { (void) event_base_loop(rq_loop_base(w->loop)
 static inline void run_ms(world *w, uint64_t ms) {
         const uint64_t end_us = rq_clock_mono_us() + ms * 1000;
         do {
-                turn(w);
-                (void) usleep(200);
+                test_loop_wait(w->loop);
         } while (rq_clock_mono_us() < end_us);
 }
 
@@ -140,7 +140,7 @@ static inline void run_ms(world *w, uint64_t ms) {
         do {                                                                                     \
                 const uint64_t end_us_ = rq_clock_mono_us() + 60000000;                          \
                 while (!(condition) && rq_clock_mono_us() < end_us_)                             \
-                        turn(w);                                                                 \
+                        test_loop_wait((w)->loop);                                               \
                 assert_true(condition);                                                          \
         } while (0)
 

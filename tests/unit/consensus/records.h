@@ -24,8 +24,11 @@ static inline void put_records(rq_buf *out, uint64_t first, uint64_t last, uint6
                 size_t size = RECORD_HEADER_BYTES + body_bytes;
                 assert_int_equal(rq_buf_reserve(out, size), RQ_OK);
                 uint8_t *to = out->data + out->size;
-                for (size_t i = 0; i < body_bytes; i++)
+                for (size_t i = 0; i < body_bytes && i < 256; i++)
                         to[RECORD_HEADER_BYTES + i] = (uint8_t) (index * 7 + term * 31 + i);
+                for (size_t done = 256; done < body_bytes; done *= 2) /* the pattern repeats */
+                        memcpy(to + RECORD_HEADER_BYTES + done, to + RECORD_HEADER_BYTES,
+                               done < body_bytes - done ? done : body_bytes - done);
                 record_header header = {
                         .kind = RECORD_SQL, .flags = RECORD_CRITICAL, .feature_level = 1, .index = index, .term = term,
                         .clock_us = 1000 * term + index, .seed = index, .database_id = test_database,

@@ -1,6 +1,7 @@
 /* core/driver with other members: replication, the write of a follower, fence and
  * drop rule, replaced entries, reads, bounds. */
 #include "driver_cluster.h"
+#include "seed.h"
 
 static int setup(void **state) {
         *state = cluster_new(3, 3);
@@ -394,7 +395,7 @@ static void test_a_member_that_was_away_is_served_from_disk(void **state) {
         char body[1001];
         memset(body, 'b', sizeof body - 1);
         body[sizeof body - 1] = '\0';
-        for (uint64_t k = 0; k < 100; k++) {
+        for (uint64_t k = 0; k < SHORT_OR(50, 100); k++) {
                 for (uint64_t i = 0; i < 200; i++)
                         assert_int_equal(propose(c, leader, i, body), RQ_OK);
                 settle(c);
@@ -411,7 +412,7 @@ static void test_a_member_that_was_away_is_served_from_disk(void **state) {
         leader = leader_of(c);
         elapse(c, 2 * HEARTBEAT_US);
         assert_true(c->disk_read_count > 0);
-        assert_int_equal(applied_times(c, away, body), 20000);
+        assert_int_equal(applied_times(c, away, body), SHORT_OR(10000, 20000));
         check_equal(c, away, leader);
         assert_true(driver_memory_bytes(c->nodes[away].d) <= 9 * 1024 * 1024);
 }
@@ -606,7 +607,7 @@ static void random_run(uint64_t seed) {
  * never happens. */
 static void test_each_write_has_one_fate_whatever_breaks(void **state) {
         (void) state;
-        for (uint64_t seed = 1; seed <= 6; seed++)
+        for (uint64_t seed = 1; seed <= SHORT_OR(1, 6); seed++)
                 random_run(seed);
 }
 

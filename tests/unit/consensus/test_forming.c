@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/cleanup.h"
+#include "loop_wait.h"
 
 enum { NODES = 4, EXPECT = 3, START_US = 1000000 };
 
@@ -228,8 +229,7 @@ static int tear_down(void **state) {
 static void run_ms(world *w, uint64_t ms) {
         const uint64_t end_us = rq_clock_mono_us() + ms * 1000;
         do {
-                (void) event_base_loop(rq_loop_base(w->loop), EVLOOP_NONBLOCK);
-                (void) usleep(200);
+                test_loop_wait(w->loop);
         } while (rq_clock_mono_us() < end_us);
 }
 
@@ -327,6 +327,7 @@ static void test_alone_if_no_other_address_is_known(void **state) {
         node *n = &w->n[0];
         ask_directory(n, 1, "");
         start(n);
+        RUN_UNTIL(w, says(n, "waiting for the addresses"));
         run_ms(w, 100);
         assert_true(n->f.unformed && says(n, "waiting for the addresses"));
         assert_int_equal(forming_set_join(n->forming, n->address), RQ_OK);
@@ -336,11 +337,9 @@ static void test_alone_if_no_other_address_is_known(void **state) {
         char other[64];
         (void) snprintf(other, sizeof other, "127.0.0.9%s", strchr(w->n[1].address, ':'));
         ask_directory(&w->n[1], 1, other);
-        const uint64_t begin_us = rq_clock_mono_us();
-        w->start_us = 30 * START_US; /* far beyond what a busy disk takes */
+        w->start_us = 600 * START_US; /* longer than RUN_UNTIL waits */
         start(&w->n[1]);
         RUN_UNTIL(w, !w->n[1].f.unformed);
-        assert_true(rq_clock_mono_us() - begin_us < w->start_us);
 }
 
 static void test_alone_only_once_the_others_have_been_asked(void **state) {

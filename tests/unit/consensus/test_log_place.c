@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "own_folder.h"
+#include "seed.h"
 
 static log_recovered recover(const log_io *io, uint64_t hint) {
         log_recovered log = {0};
@@ -301,7 +302,7 @@ static void test_every_call_fails_once(void **state) {
         enum { SMALL_BYTES = 1024 * 1024 };
         (void) state;
         bool reached_end = false;
-        for (long n = 0; !reached_end; n++) {
+        for (long n = 0; !reached_end; n += SHORT_OR(5, 1)) {
                 static fault_io f;
                 fault_io_init(&f);
                 recycle_all();

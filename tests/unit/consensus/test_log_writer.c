@@ -46,7 +46,7 @@ static void submit_drop(uint64_t first_index) {
 /* Waits until everything is durable, or the writer waits for space. True: it is durable. */
 static bool wait_for_writer(void) {
         log_report report = {0};
-        for (int i = 0; i < 10000; i++) {
+        for (int i = 0; i < 60000; i++) {
                 log_writer_stats stats;
                 log_writer_collect(the.writer, &report);
                 log_writer_get_stats(the.writer, &stats);
@@ -60,7 +60,7 @@ static bool wait_for_writer(void) {
 }
 
 static bool wait_until_durable(void) {
-        for (int i = 0; i < 10000; i++) {
+        for (int i = 0; i < 60000; i++) {
                 if (wait_for_writer())
                         return true;
                 (void) usleep(1000);

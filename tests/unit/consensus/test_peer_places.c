@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "peer/peer_places.h"
+#include "seed.h"
 
 typedef struct port {
         peer_guest guests[PEER_PLACES_MAX];
@@ -65,7 +66,7 @@ static void members_always_find_room(void **state) {
         (void) state;
         port p = {0};
         char host[64];
-        for (int i = 0; i < 3000; i++) {
+        for (int i = 0; i < SHORT_OR(600, 3000); i++) {
                 (void) snprintf(host, sizeof host, "198.51.%d.%d", i / 250, i % 250 + 1);
                 (void) come(&p, guest(host, false));
                 if (i % 100 == 50) {
@@ -74,7 +75,7 @@ static void members_always_find_room(void **state) {
                 }
         }
         assert_int_equal(p.count, PEER_PLACES_MAX);
-        assert_int_equal(count_known(&p), 30);
+        assert_int_equal(count_known(&p), SHORT_OR(6, 30));
         /* If all are of members, a stranger gets nothing, and another member the oldest one's. */
         while (count_known(&p) < PEER_PLACES_MAX)
                 assert_true(come(&p, guest("10.0.0.2", true)) != PEER_PLACES_NONE);

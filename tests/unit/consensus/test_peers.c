@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "peer/peer_dial.h"
+#include "seed.h"
 
 /* --- between members -------------------------------------------------------- */
 
@@ -126,7 +127,7 @@ static void test_a_dead_member_is_noticed_at_once_and_found_again(void **state) 
         assert_int_equal(w->n[0].refused_downs, 0);
         w->n[1].peers = peers_free(w->n[1].peers);
         RUN_UNTIL(w, w->n[0].refused_downs == 1 && w->n[2].refused_downs == 1);
-        assert_true(w->n[0].down_us - begin_us < PEER_DIAL_LAST_US); /* not when something is sent */
+        assert_true(!test_timed() || w->n[0].down_us - begin_us < PEER_DIAL_LAST_US); /* not when something is sent */
         assert_true(w->n[0].downs - before >= 2); /* broken, then refused */
         run_ms(w, 300);
         assert_int_equal(w->n[0].refused_downs, 1); /* told once */

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "peer/peer_link.h"
+#include "seed.h"
 
 static int call(const world *w, int i) {
         struct sockaddr_in address = { .sin_family = AF_INET,
@@ -139,7 +140,7 @@ static void test_a_slow_hello_is_hung_up_on(void **state) {
                         (void) send(fd, out.data + at++, 1, MSG_NOSIGNAL);
                 turn(w);
                 (void) usleep(1000);
-                assert_true(rq_clock_mono_us() - begin_us < 10000000);
+                assert_true(rq_clock_mono_us() - begin_us < (test_timed() ? 10000000 : 60000000));
         }
         assert_true(rq_clock_mono_us() - begin_us > PEER_HELLO_WAIT_US - 500000);
         (void) close(fd);

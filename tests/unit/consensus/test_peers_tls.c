@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "certificates.h"
 #include "log/log.h"
+#include "loop_wait.h"
 #include "peer/peer_link.h"
 #include "peer/peers.h"
 
@@ -93,9 +94,9 @@ static rq_err on_found(void *arg, const peer_hello *from, bool virgin, rq_bytes 
 
 #define RUN_UNTIL(w, condition)                                                                  \
         do {                                                                                     \
-                const uint64_t end_us_ = rq_clock_mono_us() + 20000000;                          \
+                const uint64_t end_us_ = rq_clock_mono_us() + 60000000;                          \
                 while (!(condition) && rq_clock_mono_us() < end_us_)                             \
-                        (void) event_base_loop(rq_loop_base((w)->loop), EVLOOP_NONBLOCK);        \
+                        test_loop_wait((w)->loop);                                               \
                 assert_true(condition);                                                          \
         } while (0)
 

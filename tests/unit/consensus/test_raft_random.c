@@ -3,6 +3,7 @@
  * each step. The simulator does this with the whole driver; here a seed takes
  * milliseconds and fails close to its cause. */
 #include "raft_network.h"
+#include "seed.h"
 
 static uint64_t random_state;
 
@@ -169,7 +170,7 @@ static void run(uint64_t seed, uint32_t count, bool churn, uint32_t steps) {
 
 static uint32_t seeds(void) {
         const char *text = getenv("RQ_RAFT_SEEDS");
-        return text == NULL ? 25 : (uint32_t) atoi(text);
+        return text == NULL ? SHORT_OR(2, 25) : (uint32_t) atoi(text);
 }
 
 static void test_three(void **state) {

@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 
 #include "base/cleanup.h"
+#include "other_user.h"
 
 typedef struct folder {
         char data[64];
@@ -386,7 +387,7 @@ static void test_files_stay_their_owners(void **state) {
         enum { NOBODY = 65534 };
         folder *d = *state;
         struct stat st;
-        if (geteuid() != 0)
+        if (!test_can_become_nobody())
                 skip();
         assert_int_equal(open_as(d, true), RQ_OK);
         join(d, 57);
@@ -410,7 +411,7 @@ static void test_a_peers_json_that_cannot_be_read(void **state) {
         int status;
         assert_int_equal(open_as(d, false), RQ_OK);
         put_peers(d, "[{\"id\":\"n1\",\"address\":\"there:7\"}]");
-        if (geteuid() != 0)
+        if (!test_can_become_nobody())
                 skip();
         for (int i = 0; i < 2; i++) { /* the folder, then the file */
                 assert_int_equal(fchmodat(d->data_fd, i == 0 ? "raft" : "raft/peers.json", 0, 0), 0);

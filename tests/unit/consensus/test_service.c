@@ -22,13 +22,15 @@
 #include "io/identity.h"
 #include "io/log_place.h"
 #include "io/log_recover.h"
+#include "scratch.h"
+#include "seed.h"
 
 static char dir[64];
 static fault_io *faults; /* shared with the service's process */
 
 static int set_up(void **state) {
         (void) state;
-        (void) strcpy(dir, "/tmp/rq-test-service-XXXXXX");
+        (void) snprintf(dir, sizeof dir, "%s/rq-test-service-XXXXXX", test_scratch());
         (void) temporary_dir(dir);
         faults = mmap(NULL, sizeof *faults, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         fault_io_init(faults);
@@ -64,6 +66,12 @@ static void wait_for_spare(client *c) {
                 client_turn(c, 10);
         globfree(&found);
         client_turn(c, 50); /* for its name to reach the disk */
+}
+
+/* The service has read what the store's link carried: it polls both links in each loop iteration. */
+static void wait_for_store_news(client *c) {
+        client_get_status(c);
+        client_get_status(c);
 }
 
 static void wait_for_store_link(client *c) {
@@ -120,7 +128,7 @@ static void test_too_large_is_refused(void **state) {
         assert_true(wait_failed(c, 1));
         assert_int_equal(c->requests[1].outcome, RQ__REQUEST_FAILED__OUTCOME__REFUSED);
         assert_int_equal(c->requests[1].reason, RQ__REQUEST_FAILED__REASON__INVALID);
-        client_propose(c, 2, RECORD_BODY_BYTES_MAX, 0);
+        client_propose(c, 2, SHORT_OR(1000000, RECORD_BODY_BYTES_MAX), 0);
         assert_true(client_wait_number(c, &c->requests[2].committed_index, 2));
         client_propose(c, 3, 100, 0);
         assert_true(client_wait_number(c, &c->requests[3].committed_index, 3));
@@ -139,7 +147,7 @@ static void test_nothing_confirmed_is_lost_by_kills(void **state) {
         client *c = NULL;
         uint64_t id = 0, confirmed = 0;
         (void) state;
-        for (int round = 0; round < 8; round++) {
+        for (int round = 0; round < SHORT_OR(3, 8); round++) {
                 pid_t pid = start();
                 if (c == NULL)
                         c = connect_client();
@@ -151,14 +159,15 @@ static void test_nothing_confirmed_is_lost_by_kills(void **state) {
                 assert_int_equal(service_kill(pid, SIGKILL), 128 + SIGKILL);
                 assert_true(c->applied >= confirmed);
                 confirmed = c->applied;
-                client_turn(c, 20);
+                for (int i = 0; i < 6000 && (ipc_connector_link(c->gateway) != NULL || c->store_link != NULL); i++)
+                        client_turn(c, 10);
         }
         /* A fresh store gets all of it again. The service is a fork, and would keep the old store's listener open. */
         c = client_free(c);
         pid_t pid = start();
         client *fresh = connect_client();
         assert_true(client_wait_number(fresh, &fresh->applied, confirmed));
-        assert_int_equal(fresh->noops, 9);
+        assert_int_equal(fresh->noops, SHORT_OR(4, 9));
         fresh = client_free(fresh);
         assert_int_equal(service_kill(pid, SIGTERM), 0);
 }
@@ -184,7 +193,7 @@ static void test_a_store_that_returns_gets_what_it_lacks(void **state) {
 
         /* Reads wait for a store that is away. */
         c->store = ipc_listener_free(c->store);
-        client_turn(c, 30);
+        wait_for_store_news(c);
         client_read(c, 51, RQ__READ_LEVEL__LEVEL_LINEARIZABLE);
         client_propose(c, 52, 100, 0);
         client_turn(c, 30);
@@ -217,15 +226,16 @@ static void test_the_window_bounds_what_is_unacknowledged(void **state) {
         client *c = connect_client();
         (void) state;
         c->mute = true;
-        for (uint64_t id = 1; id <= 60; id++)
+        const uint64_t count = SHORT_OR(24, 60);
+        for (uint64_t id = 1; id <= count; id++)
                 client_propose(c, id, 1024 * 1024 - 200, 0);
         assert_true(client_wait_number(c, &c->unacknowledged_bytes_max, 14 * 1024 * 1024));
         client_turn(c, 300);
-        assert_true(c->applied < 60);
+        assert_true(c->applied < count);
         assert_true(c->unacknowledged_bytes_max <= 16 * 1024 * 1024);
         c->mute = false;
         client_applied(c);
-        assert_true(client_wait_number(c, &c->applied, 62)); /* also what has left the memory meanwhile */
+        assert_true(client_wait_number(c, &c->applied, count + 2)); /* also what has left the memory */
         assert_true(c->unacknowledged_bytes_max <= 16 * 1024 * 1024);
         c = client_free(c);
         assert_int_equal(service_kill(pid, SIGTERM), 0);
@@ -291,7 +301,7 @@ static void test_a_large_entry_leaves_room_for_the_store(void **state) {
         assert_false(c->requests[2].failed);
 
         /* What the log has already, and the store hasn't written yet, counts, too. */
-        client_turn(c, 100); /* it says that it has written entry 3 */
+        wait_for_store_news(c); /* it says that it has written entry 3 */
         c->mute = true;
         client_propose(c, 4, 20 * 1000 * 1000, 0);
         assert_true(client_wait_number(c, &c->requests[4].committed_index, 1));
@@ -299,7 +309,7 @@ static void test_a_large_entry_leaves_room_for_the_store(void **state) {
         assert_true(wait_failed(c, 5));
         c->mute = false;
         client_applied(c);
-        client_turn(c, 100);
+        wait_for_store_news(c);
         client_propose(c, 6, 20 * 1000 * 1000, 0);
         assert_true(client_wait_number(c, &c->requests[6].committed_index, 1));
         c = client_free(c);
@@ -345,6 +355,7 @@ static void test_deadlines_and_a_busy_disk(void **state) {
         assert_true(wait_failed(c, 1));
         assert_int_equal(c->requests[1].outcome, RQ__REQUEST_FAILED__OUTCOME__UNKNOWN);
         assert_int_equal(c->requests[1].reason, RQ__REQUEST_FAILED__REASON__TIMEOUT);
+        assert_true(client_status_becomes(c, "\"disk_full\":true", true));
         client_propose(c, 2, 100, 100000);
         assert_true(wait_failed(c, 2));
         assert_int_equal(c->requests[2].outcome, RQ__REQUEST_FAILED__OUTCOME__REFUSED);
@@ -359,7 +370,9 @@ static void test_too_many_are_refused(void **state) {
         pid_t pid = start();
         client *c = connect_client();
         (void) state;
-        client_turn(c, 300);
+        assert_true(client_wait_number(c, &c->applied, 2));
+        wait_for_spare(c);
+        wait_for_store_news(c);
         c->mute = true; /* the store applies nothing that it says: proposals stay with us */
         uint64_t count = 20050;
         for (uint64_t id = 1; id <= count; id++)
@@ -371,7 +384,7 @@ static void test_too_many_are_refused(void **state) {
         c->mute = false;
         client_applied(c);
         assert_true(client_wait_number(c, &c->applied, 20002));
-        client_turn(c, 20);
+        wait_for_store_news(c);
         client_propose(c, 30000, 16, 0);
         assert_true(client_wait_number(c, &c->requests[30000].committed_index, 1));
         c = client_free(c);
@@ -411,7 +424,7 @@ static void test_old_segments_go_below_the_checkpoint(void **state) {
         client *c = connect_client();
         (void) state;
         c->checkpoints = true;
-        for (uint64_t id = 1; id <= 150; id++) {
+        for (uint64_t id = 1; id <= SHORT_OR(40, 150); id++) {
                 client_propose(c, id, 1000000, 0);
                 assert_true(client_wait_number(c, &c->requests[id].committed_index, 1));
         }
@@ -554,10 +567,10 @@ static void test_not_a_voter_and_a_newer_hardstate(void **state) {
         assert_int_equal(service_kill(pid, SIGTERM), 0);
         put_hardstate(false);
         for (uint64_t round = 1; round <= 2; round++) { /* and it stays so */
-                for (int i = 0; i < 500 && ipc_connector_link(c->gateway) != NULL; i++)
+                for (int i = 0; i < 6000 && ipc_connector_link(c->gateway) != NULL; i++)
                         client_turn(c, 10); /* the old one is gone */
                 pid = start();
-                for (int i = 0; i < 500 && ipc_connector_link(c->gateway) == NULL; i++)
+                for (int i = 0; i < 6000 && ipc_connector_link(c->gateway) == NULL; i++)
                         client_turn(c, 10);
                 assert_non_null(ipc_connector_link(c->gateway));
                 client_turn(c, 200);
@@ -589,7 +602,7 @@ static void test_founding_goes_on_where_it_failed(void **state) {
          * becomes the first segment, and those of the segment and its entry. */
         static const long places[] = { 0, 1, 2, 3, 4, 69, 70, 71, 72, 73 };
         (void) state;
-        for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        for (size_t i = 0; i < sizeof places / sizeof places[0]; i += SHORT_OR(3, 1)) {
                 remove_dir(dir);
                 faults->fail_syncs = true;
                 faults->countdown = places[i];
@@ -721,7 +734,7 @@ static void test_a_node_in_no_cluster_has_no_leader(void **state) {
         while (ipc_connector_link(c->gateway) == NULL && rq_clock_mono_us() < end_us)
                 client_turn(c, 5);
         client_get_status(c);
-        assert_non_null(strstr((char *) c->status.data, "\"feature_level\":5"));
+        assert_non_null(strstr((char *) c->status.data, "\"feature_level\":6"));
         client_propose(c, 1, 10, 0);
         client_propose_kind(c, RECORD_LOAD_CHUNK, 2, 100, 0);
         for (uint64_t id = 1; id <= 2; id++) {

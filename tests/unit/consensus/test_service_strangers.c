@@ -260,7 +260,9 @@ static void test_a_member_that_starts_all_the_time_waits(void **state) {
                 assert_true(type == PEER_PONG || type == 0);
                 let_in += type == PEER_PONG;
                 number -= type == 0; /* the same again */
-        } while (rq_clock_mono_us() - begin_us < 2500000);
+                if (type == 0)
+                        (void) usleep(10000);
+        } while (let_in < STARTS_NOTES_AT_ONCE + 2 && rq_clock_mono_us() - begin_us < 60000000);
         const uint64_t passed_s = (rq_clock_mono_us() - begin_us) / STARTS_NOTE_INTERVAL_US + 1;
         assert_in_range(let_in, STARTS_NOTES_AT_ONCE + 1, STARTS_NOTES_AT_ONCE + passed_s);
         peer_hello hello = hello_of(&n3, 1); /* another one doesn't wait for it */
@@ -341,7 +343,7 @@ static void test_the_level_of_a_member_outlives_a_restart(void **state) {
         (void) state;
         pid_t pid = start();
         client *c = client_new(dir, false);
-        expect_level(c, "\"feature_level\":5");
+        expect_level(c, "\"feature_level\":6");
         peer_hello hello = hello_of(&n2, 0); /* a build so old doesn't count its starts */
         hello.feature_level = 1;
         assert_int_equal(come(&hello, NULL), PEER_PONG);
@@ -360,7 +362,7 @@ static void test_the_level_of_a_member_outlives_a_restart(void **state) {
         /* It comes back with this version. */
         hello = hello_of(&n2, 1);
         assert_int_equal(come(&hello, NULL), PEER_PONG);
-        expect_level(c, "\"feature_level\":5");
+        expect_level(c, "\"feature_level\":6");
         c = client_free(c);
         assert_int_equal(service_kill(pid, SIGTERM), 0);
 }

@@ -65,7 +65,7 @@ static inline void *harness_run(void *arg) {
 /* Until look, on the loop's thread, has set the bool that it gets. */
 static inline void harness_wait(harness *h, void (*look)(harness *h, const void *ret_there)) {
         bool there = false;
-        for (int i = 0; i < 20000 && !there; i++) {
+        for (int i = 0; i < 60000 && !there; i++) {
                 harness_do(h, look, &there);
                 if (!there)
                         (void) usleep(1000);
@@ -109,7 +109,7 @@ static inline harness *harness_new(void (*tune)(harness *h)) {
                 .raft_adv_addr = "127.0.0.1:4002",
                 .node_id = "n1",
                 .console = true,
-                .http_idle_timeout_us = 60000000,
+                .http_idle_timeout_us = 600000000,
                 .max_body_bytes = 4 * 1024 * 1024,
                 .write_step_budget = 1234567,
                 .max_inflight = 1000,
@@ -165,7 +165,7 @@ static inline client *client_new(const harness *h) {
         const struct sockaddr_in address = { .sin_family = AF_INET,
                                              .sin_port = htons((uint16_t) h->port),
                                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-        const struct timeval limit = { .tv_sec = 20 };
+        const struct timeval limit = { .tv_sec = 60 };
         c->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
         (void) setsockopt(c->fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
         assert_int_equal(connect(c->fd, (const struct sockaddr *) &address, sizeof address), 0);

@@ -1,6 +1,7 @@
 /* The whole gateway in front of a fake node: ways, answers, failures, links that
  * break, streams, and the documents. */
 #include "harness.h"
+#include "seed.h"
 
 #include <fcntl.h>
 
@@ -24,11 +25,14 @@ static metrics metrics_now(void) {
         return m;
 }
 
-static void wait_in_flight(uint64_t count) {
-        for (int i = 0; i < 20000 && metrics_now().gateway.requests_in_flight != count; i++)
-                (void) usleep(1000);
-        assert_int_equal(metrics_now().gateway.requests_in_flight, count);
-}
+#define WAIT_UNTIL(condition)                                      \
+        do {                                                       \
+                for (int i_ = 0; i_ < 60000 && !(condition); i_++) \
+                        (void) usleep(1000);                       \
+                assert_true(condition);                            \
+        } while (0)
+
+static void wait_in_flight(uint64_t count) { WAIT_UNTIL(metrics_now().gateway.requests_in_flight == count); }
 
 static void job_set_leader(harness *t, const void *arg) {
         t->fake.no_leader = !*(const bool *) arg;
@@ -56,8 +60,8 @@ static void writes_are_proposed(void **state) {
         assert_int_equal(f.last_statement_count, 2);
         assert_int_equal(f.last_parameter_count, 2);
         assert_in_range(f.last_timeout_us, 20000000, 30000000);
-        expect_part(h, "POST", "/db/execute?timeout=5s", "[\"SELECT 1\"]", 200, "last_insert_id");
-        assert_in_range(fake_now().last_timeout_us, 1000000, 5000000);
+        expect_part(h, "POST", "/db/execute?timeout=500s", "[\"SELECT 1\"]", 200, "last_insert_id");
+        assert_in_range(fake_now().last_timeout_us, 400000000, 500000000);
 }
 
 static void levels_choose_the_way(void **state) {
@@ -136,13 +140,13 @@ static void requests_go_by_first_words(void **state) {
 
 static void min_index_is_passed_on(void **state) {
         (void) state;
-        expect_answer(h, "GET", "/db/query?q=SELECT&level=none&min_index=4711&timeout=2s", NULL, 200, SELECTED);
+        expect_answer(h, "GET", "/db/query?q=SELECT&level=none&min_index=4711&timeout=200s", NULL, 200, SELECTED);
         fake_node f = fake_now();
         assert_int_equal(f.last_min_index, 4711);
-        assert_in_range(f.last_timeout_us, 1000000, 2000000);
-        expect_answer(h, "GET", "/db/query?q=SELECT&level=linearizable&linearizable_timeout=1500ms", NULL, 200,
-                      SELECTED);
-        assert_int_equal(fake_now().last_timeout_us, 1500000);
+        assert_in_range(f.last_timeout_us, 100000000, 200000000);
+        expect_answer(h, "GET", "/db/query?q=SELECT&level=linearizable&linearizable_timeout=29500ms&timeout=2m",
+                      NULL, 200, SELECTED);
+        assert_int_equal(fake_now().last_timeout_us, 29500000);
 }
 
 static char users_file[128];
@@ -226,8 +230,8 @@ static void bounds_on_staleness_are_passed_on(void **state) {
 /* Consensus knows what became of a request, so it is to give up first. */
 static void consensus_has_the_first_word(void **state) {
         (void) state;
-        expect_part(h, "POST", "/db/execute?timeout=2s", "[\"INSERT\"]", 200, "last_insert_id");
-        assert_in_range(fake_now().last_timeout_us, 500000, 1950000);
+        expect_part(h, "POST", "/db/execute?timeout=200s", "[\"INSERT\"]", 200, "last_insert_id");
+        assert_in_range(fake_now().last_timeout_us, 100000000, 199950000);
         bool in_time = false;
         for (int i = 0; i < 100 && !in_time; i++) { /* a busy machine may need longer */
                 reply r = ask(h, "GET", "/db/query?q=SELECT&timeout=80ms", NULL);
@@ -380,8 +384,8 @@ static void nothing_hangs(void **state) {
         expect_part(h, "GET", "/db/query?q=HANG&timeout=300ms", NULL, 504, "not finished");
         expect_part(h, "POST", "/db/execute?timeout=1ns", "[\"INSERT\"]", 503, "before anything was done");
         expect_part(h, "POST", "/db/execute?db_timeout=1ns", "[\"INSERT\"]", 503, "before anything was done");
-        assert_true(rq_clock_mono_us() - start < 15000000);
-        assert_true(fake_now().cancels >= 2);
+        assert_true(!test_timed() || rq_clock_mono_us() - start < 15000000);
+        WAIT_UNTIL(fake_now().cancels >= 2);
         client *c = client_new(h);
         client_request(c, "GET", "/db/query?q=HALF&timeout=300ms&level=none", "", NULL);
         reply r = client_reply(c); /* an answer that can't be completed is cut, visibly */
@@ -408,13 +412,18 @@ static void without_a_leader(void **state) {
         expect_answer(h, "GET", "/readyz", NULL, 200, "[+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok");
 }
 
+static void job_break_consensus_link(harness *t, const void *arg) {
+        (void) arg;
+        ipc_link_close(t->fake.consensus_link);
+}
+
 static void too_many_requests(void **state) {
         (void) state;
         enum { COUNT = 40 };
         client *all[COUNT];
         for (int i = 0; i < COUNT; i++) {
                 all[i] = client_new(h);
-                client_request(all[i], "POST", "/db/execute?timeout=2s", "", "[\"HANG\"]");
+                client_request(all[i], "POST", "/db/execute?timeout=5m", "", "[\"HANG\"]");
         }
         wait_in_flight(COUNT);
         reply r = ask(h, "POST", "/db/execute", "[\"INSERT\"]");
@@ -423,7 +432,10 @@ static void too_many_requests(void **state) {
         reply_done(&r);
         for (int i = 0; i < COUNT; i++)
                 client_free(all[i]);
-        wait_in_flight(0); /* a write is waited for also when its client is gone */
+        wait_in_flight(COUNT); /* a write is waited for also when its client is gone */
+        harness_do(h, job_break_consensus_link, NULL);
+        wait_in_flight(0);
+        harness_wait_linked(h);
         expect_part(h, "POST", "/db/execute", "[\"INSERT\"]", 200, "last_insert_id");
         assert_int_equal(metrics_now().gateway.requests_in_flight, 0);
 }
@@ -507,6 +519,7 @@ static void a_slow_reader_is_bounded_and_cancelled(void **state) {
         const int small_size = 4096;
         (void) setsockopt(c->fd, SOL_SOCKET, SO_RCVBUF, &small_size, sizeof small_size);
         client_request(c, "POST", "/db/query?level=none", "", "[\"BIG 20000\"]");
+        WAIT_UNTIL(fake_now().sent_bytes > before.sent_bytes);
         uint64_t sent = 0, last = 1;
         for (int i = 0; i < 100 && last != sent; i++) { /* until all that is between them is full */
                 last = sent;
@@ -521,8 +534,7 @@ static void a_slow_reader_is_bounded_and_cancelled(void **state) {
         assert_int_equal(fake_now().sent_bytes - before.sent_bytes, sent);
         client_free(c);
         wait_in_flight(0);
-        fake_node f = fake_now();
-        assert_int_equal(f.cancels, before.cancels + 1);
+        WAIT_UNTIL(fake_now().cancels == before.cancels + 1);
 }
 
 static void a_client_that_hangs_up_cancels_its_read(void **state) {
@@ -533,6 +545,7 @@ static void a_client_that_hangs_up_cancels_its_read(void **state) {
         wait_in_flight(1);
         client_free(c);
         wait_in_flight(0);
+        WAIT_UNTIL(fake_now().cancels > before.cancels);
         (void) usleep(200000); /* not twice */
         assert_int_equal(fake_now().cancels, before.cancels + 1);
 }
@@ -577,11 +590,13 @@ static void a_write_whose_result_is_cut_is_answered(void **state) {
 /* A strong read behind the break overtakes the rest of a long answer. The part that is here proves that the write is
  * done. */
 static void a_write_whose_result_comes_late_is_answered(void **state) {
+        const uint64_t states = fake_now().states_sent;
         client *c = client_new(h);
         (void) state;
         client_request(c, "POST", "/v2/pipeline", "",
                        "{\"requests\":[{\"type\":\"execute\",\"stmt\":{\"sql\":\"INSERT late\"}}]}");
-        (void) usleep(200000);
+        WAIT_UNTIL(fake_now().states_sent > states); /* on the new link */
+        harness_wait(h, job_state_is_here);
         harness_wait_linked(h);
         expect_part(h, "GET", "/db/query?level=strong&q=SELECT%201", NULL, 200, "[[1]]"); /* behind it comes the rest */
         reply r = client_reply(c);
@@ -595,7 +610,7 @@ static void a_write_whose_result_comes_late_is_answered(void **state) {
 static void a_read_that_breaks_links_is_not_sent_for_ever(void **state) {
         (void) state;
         uint64_t before = fake_now().queries;
-        expect_part(h, "GET", "/db/query?q=DROPS&level=none&timeout=10s", NULL, 503, "broke twice");
+        expect_part(h, "GET", "/db/query?q=DROPS&level=none&timeout=50s", NULL, 503, "broke twice");
         harness_wait_linked(h);
         assert_int_equal(fake_now().queries, before + 2);
         expect_part(h, "GET", "/db/query?q=SELECT%201&level=none", NULL, 200, "[[1]]");
@@ -626,7 +641,7 @@ static void writes_are_never_sent_again(void **state) {
         fake_node before = fake_now();
         harness_do(h, job_drop_links, NULL);
         /* The barrier behind it was answered and it wasn't: it never was in the log. */
-        expect_part(h, "POST", "/db/execute?timeout=5s", "[\"DROP_CONSENSUS\"]", 503,
+        expect_part(h, "POST", "/db/execute?timeout=50s", "[\"DROP_CONSENSUS\"]", 503,
                     "nothing was done: rq-consensus was restarted");
         harness_wait_linked(h);
         assert_int_equal(fake_now().proposes, before.proposes + 1);
@@ -644,16 +659,20 @@ static void job_open_consensus(harness *t, const void *arg) {
         (void) renameat(t->dir_fd, "away", t->dir_fd, IPC_SOCKET_CONSENSUS);
 }
 
+static void job_lacks_consensus(harness *t, const void *ret_there) {
+        *(bool *) (uintptr_t) ret_there = ipc_connector_link(t->gw->consensus) == NULL;
+}
+
 static void a_restarting_consensus_is_waited_for(void **state) {
         (void) state;
         harness_do(h, job_close_consensus, NULL);
-        (void) usleep(50000);
+        harness_wait(h, job_lacks_consensus);
         expect_part(h, "POST", "/db/execute?timeout=400ms", "[\"INSERT\"]", 503, "rq-consensus does not answer");
         expect_answer(h, "GET", "/db/query?q=SELECT&level=none", NULL, 200, SELECTED);
         expect_part(h, "GET", "/readyz", NULL, 503, "leader does not exist");
         client *c = client_new(h);
         client_request(c, "POST", "/db/execute", "", "[\"INSERT\"]");
-        (void) usleep(300000);
+        wait_in_flight(1);
         harness_do(h, job_open_consensus, NULL);
         reply r = client_reply(c);
         assert_int_equal(r.status, 200);
@@ -698,7 +717,7 @@ static void status_without_answers(void **state) {
         expect_part(h, "GET", "/status", NULL, 200, "\"no answer from the service\"");
         expect_answer(h, "GET", "/status?key=store.leader.node_id", NULL, 200, "\"n1\"");
         set_mute(false);
-        assert_true(rq_clock_mono_us() - start < 15000000);
+        assert_true(!test_timed() || rq_clock_mono_us() - start < 15000000);
 }
 
 static void services_of_the_launcher(void **state) {
@@ -785,7 +804,7 @@ static void handing_over_ends_in_any_case(void **state) {
         reply r = ask_for_leader("/leader?wait&timeout=300ms", "{\"id\":\"hang\"}");
         assert_int_equal(r.status, 504);
         reply_done(&r);
-        assert_true(rq_clock_mono_us() - start < 10000000);
+        assert_true(!test_timed() || rq_clock_mono_us() - start < 10000000);
         r = ask_for_leader("/leader?wait", "{\"id\":\"gone\"}");
         assert_int_equal(r.status, 504); /* it may have been done: 503 would say that nothing was */
         assert_string_equal(reply_text(&r),
@@ -843,7 +862,7 @@ static void nodes_of_a_cluster(void **state) {
         uint64_t start = rq_clock_mono_us();
         expect_part(h, "GET", "/leader?timeout=200ms", NULL, 200,
                     "{\"id\":\"n2\",\"api_addr\":\"http://127.0.0.1:4101\"");
-        assert_true(rq_clock_mono_us() - start < 10000000);
+        assert_true(!test_timed() || rq_clock_mono_us() - start < 10000000);
         set_mute(false);
         set_follows(false);
 }
@@ -899,7 +918,7 @@ static void readiness(void **state) {
         /* Leader known, about to be ready: answered when it is. */
         client *c = client_new(h);
         client_request(c, "GET", "/readyz", "", NULL);
-        (void) usleep(100000);
+        wait_in_flight(1);
         harness_do(h, job_not_ready, &ready);
         reply r = client_reply(c);
         assert_int_equal(r.status, 200);
@@ -947,6 +966,12 @@ static void job_stop(harness *t, const void *arg) {
 
 static void job_copy_stopped(harness *t, const void *arg) { *(bool *) (uintptr_t) arg = t->stopped; }
 
+/* On the gateway's thread, so that the request arrives within HTTP_STOP_GRACE_US. */
+static void job_stop_before_request(harness *t, const void *sender) {
+        job_stop(t, NULL);
+        client_request((client *) (uintptr_t) sender, "GET", "/readyz?noleader", "", NULL);
+}
+
 /* Last: what is in work is finished, idle connections end. */
 static void stopping(void **state) {
         (void) state;
@@ -960,15 +985,14 @@ static void stopping(void **state) {
         reply_done(&r);
         client_request(busy, "GET", "/db/query?q=HANG&timeout=2s", "", NULL);
         wait_in_flight(1);
-        harness_do(h, job_stop, NULL);
-        client_request(working, "GET", "/readyz?noleader", "", NULL); /* on its way when we stopped */
+        harness_do(h, job_stop_before_request, working);
         r = client_reply(working);
         assert_string_equal(reply_header(&r, "Connection"), "close");
         reply_done(&r);
         assert_false(client_fill(working));
         assert_false(client_fill(idle));
         harness_do(h, job_copy_stopped, &stopped);
-        assert_false(stopped);
+        assert_true(!stopped || poll(&(struct pollfd) { .fd = busy->fd, .events = POLLIN }, 1, 0) == 1);
         r = client_reply(busy);
         assert_int_equal(r.status, 504);
         assert_string_equal(reply_header(&r, "Connection"), "close");

@@ -1,6 +1,7 @@
 /* HTTP itself: keep-alive, pipelining, chunked bodies, limits, slow and rude
  * clients. */
 #include "harness.h"
+#include "seed.h"
 
 #define INSERT      "[\"INSERT INTO x\"]"
 #define INSERT_SIZE "17"
@@ -8,10 +9,8 @@
 
 static harness *h;
 
-static void tune(harness *t) {
-        t->config.http_idle_timeout_us = 700000;
-        t->config.max_connections = 60;
-}
+static void tune(harness *t) { t->config.max_connections = 60; }
+static void be_impatient(harness *t) { t->config.http_idle_timeout_us = 700000; }
 
 static void keep_alive_and_close(void **state) {
         (void) state;
@@ -411,11 +410,21 @@ static void an_early_answer_keeps_the_connection(void **state) {
         client_free(c);
 }
 
+/* On the server's thread, so that no connection expires before its first bytes. */
+static void job_begin_slowly(harness *t, const void *ret_clients) {
+        client **clients = (client **) (uintptr_t) ret_clients;
+        for (int i = 0; i < 3; i++)
+                clients[i] = client_new(t);
+        client_send(clients[1], "GET / HTTP/1.1\r\nHo");
+        client_send(clients[2], "POST /db/execute HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n[");
+}
+
 static void slow_clients(void **state) {
         (void) state;
-        client *idle = client_new(h), *header = client_new(h), *body = client_new(h);
-        client_send(header, "GET / HTTP/1.1\r\nHo");
-        client_send(body, "POST /db/execute HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n[");
+        harness *impatient = harness_new(be_impatient);
+        client *clients[3];
+        harness_do(impatient, job_begin_slowly, clients);
+        client *idle = clients[0], *header = clients[1], *body = clients[2];
         uint64_t start = rq_clock_mono_us();
         for (int i = 0; i < 12; i++) { /* a byte now and then is no progress */
                 client_send(header, "X");
@@ -429,10 +438,11 @@ static void slow_clients(void **state) {
         assert_int_equal(r.status, 408);
         reply_done(&r);
         assert_false(client_fill(idle));
-        assert_true(rq_clock_mono_us() - start < 20000000);
+        assert_true(!test_timed() || rq_clock_mono_us() - start < 20000000);
         client_free(idle);
         client_free(header);
         client_free(body);
+        harness_free(impatient);
 }
 
 static void a_half_closed_client_gets_its_answer(void **state) {

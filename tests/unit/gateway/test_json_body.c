@@ -18,6 +18,7 @@
 #include "json/json_seconds.h"
 #include "messages/statement.h"
 #include "log_entry.pb-c.h"
+#include "seed.h"
 #include "store.pb-c.h"
 
 typedef struct body_case { const char *body, *expected; size_t size; } body_case;
@@ -393,22 +394,22 @@ static void large_values_and_many_keys(void **state) {
  * in single bytes. */
 static void small_pieces_cost_no_more(void **state) {
         (void) state;
-        enum { SIZE = 3000000 };
+        const size_t size = SHORT_OR(300000, 3000000);
         outcome o;
         const clock_t start = clock(); /* of our own CPU time: others use the machine, too */
         begin(&o);
         feed("[[\"S\",\"", 7);
-        for (int i = 0; i < SIZE; i++)
+        for (size_t i = 0; i < size; i++)
                 assert_int_equal(json_body_feed(parser, rq_bytes_of("a", 1)), RQ_OK);
         feed("\"]]", 3);
         end(&o);
         assert_string_equal(o.result.problem, "");
-        assert_true(o.run.size > SIZE);
+        assert_true(o.run.size > size);
         rq_buf_done(&o.run);
 
         begin(&o);
         feed("[[\"S\",", 6);
-        for (int i = 0; i < SIZE; i++)
+        for (size_t i = 0; i < size; i++)
                 assert_int_equal(json_body_feed(parser, rq_bytes_of("1", 1)), RQ_OK);
         feed("]]", 2);
         end(&o);
@@ -454,7 +455,7 @@ static void short_numbers_to_the_bit(void **state) {
         rq_rng rng = rq_rng_seeded(7);
         int count = 0;
         (void) state;
-        for (int i = 0; i < 300000; i++) {
+        for (int i = 0; i < SHORT_OR(30000, 300000); i++) {
                 char text[64];
                 int size = 0;
                 if (i < (int) (sizeof texts / sizeof texts[0])) {
@@ -476,7 +477,7 @@ static void short_numbers_to_the_bit(void **state) {
                         print_error("%s: %.17g\n", text, got);
                 assert_memory_equal(&got, &expected, sizeof got);
         }
-        assert_true(count > 30000);
+        assert_true(count > SHORT_OR(3000, 30000));
 }
 
 static void where_it_is_no_json(void **state) {

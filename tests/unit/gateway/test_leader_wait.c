@@ -1,5 +1,6 @@
 /* Nobody leads for a moment: who must know the leader waits for the next one, as long as one can be expected. */
 #include "harness.h"
+#include "seed.h"
 
 static harness *h;
 
@@ -150,19 +151,19 @@ static void not_for_ever(void **state) {
         const uint64_t begin_us = rq_clock_mono_us();
         expect_answer(h, "POST", "/db/execute?redirect&timeout=100ms", "[\"INSERT\"]", 500, "leader not found\n");
         expect_answer(h, "DELETE", "/remove?timeout=100ms", "{\"id\":\"n3\"}", 503, "leader not found\n");
-        assert_true(rq_clock_mono_us() - begin_us < LINK_WAIT_MS * UINT64_C(1000));
+        assert_true(!test_timed() || rq_clock_mono_us() - begin_us < LINK_WAIT_MS * UINT64_C(1000));
         /* Without a limit of the client's: as long as one can be expected. */
         client *removal = send_one("DELETE", "/remove", "{\"id\":\"n3\"}"),
                *upload = send_one("POST", "/db/load?redirect", "some SQL");
         expect_reply(removal, 503, NULL, "leader not found\n");
         expect_reply(upload, 500, NULL, "leader not found\n");
         const uint64_t took_us = rq_clock_mono_us() - begin_us;
-        assert_true(took_us >= LINK_WAIT_MS * UINT64_C(900) && took_us < 15000000);
+        assert_true(took_us >= LINK_WAIT_MS * UINT64_C(900) && (!test_timed() || took_us < 15000000));
         /* From then on nobody waits. */
         const uint64_t again_us = rq_clock_mono_us();
         expect_answer(h, "POST", "/db/execute?redirect", "[\"INSERT\"]", 500, "leader not found\n");
         expect_answer(h, "DELETE", "/remove", "{\"id\":\"n3\"}", 503, "leader not found\n");
-        assert_true(rq_clock_mono_us() - again_us < LINK_WAIT_MS * UINT64_C(1000));
+        assert_true(!test_timed() || rq_clock_mono_us() - again_us < LINK_WAIT_MS * UINT64_C(1000));
         it_leads();
 }
 

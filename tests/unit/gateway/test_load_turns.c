@@ -1,5 +1,6 @@
 /* A small packed file that holds a great many lines: who loads it doesn't keep the gateway from the others. */
 #include "harness.h"
+#include "seed.h"
 
 #include <zstd.h>
 
@@ -64,7 +65,7 @@ static void test_a_slow_client_is_left(void **state) {
         client_send(c, "POST /db/load?table=t HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\na,b\n");
         for (int i = 0; i < 200; i++) /* enough to tell what file it is */
                 client_send(c, "1,2\n");
-        for (int i = 0; i < 300 && poll(&end, 1, 20) == 0; i++)
+        for (int i = 0; i < (test_timed() ? 300 : 3000) && poll(&end, 1, 20) == 0; i++)
                 client_send(c, "1");
         assert_int_equal(poll(&end, 1, 0), 1);
         client_free(c);

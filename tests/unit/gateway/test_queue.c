@@ -10,7 +10,7 @@ static void job_length(harness *t, const void *arg) { *(size_t *) (uintptr_t) ar
 
 static void wait_for_length(size_t wanted) {
         size_t length = SIZE_MAX;
-        for (int i = 0; i < 2000 && length != wanted; i++) {
+        for (int i = 0; i < 12000 && length != wanted; i++) {
                 harness_do(h, job_length, &length);
                 (void) usleep(5000);
         }

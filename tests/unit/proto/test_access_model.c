@@ -178,7 +178,8 @@ static void test_rights_are_stale_exactly_when_their_subject_has_lost_one(void *
         model m = {0};
         (void) state;
         assert_int_equal(apply(replicas, STEPS(STEP(ENABLE, NULL))), ERROR_NONE);
-        for (int n = 0; n < CHANGES; n++) {
+        const size_t changes = test_rounds(CHANGES, CHANGES);
+        for (size_t n = 0; n < changes; n++) {
                 access_step steps[4];
                 const size_t count = 1 + rq_rng_below(&rng, 4);
                 const model old = m;
@@ -197,7 +198,7 @@ static void test_rights_are_stale_exactly_when_their_subject_has_lost_one(void *
                 }
                 issue(&rng, &m, c, &all[n % ISSUED_MAX]);
         }
-        assert_true(counts[0] > CHANGES && counts[1] > CHANGES);
+        assert_true(counts[0] > changes && counts[1] > changes);
         for (issued *i = all; i < all + ISSUED_MAX; i++)
                 rq_buf_done(&i->encoded);
         catalog_done(&replicas[0]);

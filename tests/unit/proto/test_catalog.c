@@ -123,7 +123,7 @@ static void test_limits(void **state) {
         (void) state;
         c.index = UINT64_C(1) << 56;
         for (int i = 0; i < CATALOG_ENTRIES_MAX; i++) {
-                (void) snprintf(name, sizeof name, "%063d", i);
+                (void) snprintf(name, sizeof name, "%05d%058d", i, 0);
                 expect(NONE, CREATE, name, .key = 1);
                 if (i < CATALOG_ENTRIES_MAX - DATABASES_MAX)
                         expect(NONE, DROP, name, .key = 2);

@@ -162,7 +162,7 @@ static void test_random_faults(void **state) {
         roster nodes;
         (void) state;
         start_healthy(&nodes);
-        for (uint64_t i = test_rounds(50000, 50000000); i > 0; i--)
+        for (uint64_t i = SHORT_OR(2000, test_rounds(50000, 50000000)); i > 0; i--)
                 run_request(&rng, &nodes, &now_us);
 }
 

@@ -17,6 +17,7 @@
 #include "apply/applier.h"
 #include "log_entry.pb-c.h"
 #include "record.h"
+#include "scratch.h"
 
 typedef struct bench {
         char dir[64];
@@ -76,7 +77,7 @@ static inline void bench_close(bench *b) {
 static inline bench *bench_new(void) {
         bench *b = calloc(1, sizeof *b);
         assert_non_null(b);
-        (void) snprintf(b->dir, sizeof b->dir, "/tmp/rq-test-store-XXXXXX");
+        (void) snprintf(b->dir, sizeof b->dir, "%s/rq-test-store-XXXXXX", test_scratch());
         assert_non_null(mkdtemp(b->dir));
         b->dir_fd = open(b->dir, O_DIRECTORY | O_CLOEXEC);
         b->clock_us = 1767225600000000u;

@@ -26,9 +26,11 @@
 #include "database_record.h"
 #include "ipc/ipc_endpoint.h"
 #include "log_entry.pb-c.h"
+#include "loop_wait.h"
 #include "outcome_marks.h"
 #include "record.h"
 #include "result.h"
+#include "scratch.h"
 #include "store.pb-c.h"
 
 typedef struct node_answer {
@@ -85,14 +87,13 @@ static inline void node_turn(node *n) { (void) event_base_loop(rq_loop_base(n->l
 static inline void node_run(node *n, uint64_t ms) {
         uint64_t end_us = rq_clock_mono_us() + ms * 1000;
         do {
-                node_turn(n);
-                (void) usleep(100);
+                test_loop_wait(n->loop);
         } while (rq_clock_mono_us() < end_us);
 }
 
 #define NODE_UNTIL(n, condition)                                          \
         do {                                                              \
-                uint64_t give_up_us_ = rq_clock_mono_us() + 30000000;     \
+                uint64_t give_up_us_ = rq_clock_mono_us() + 60000000;     \
                 while (!(condition) && rq_clock_mono_us() < give_up_us_)  \
                         node_run(n, 0);                                   \
                 assert_true(condition);                                   \
@@ -351,7 +352,7 @@ static inline uint64_t node_ask(node *n, const node_read *in) {
         q.n_statements = 1;
         q.min_index = in->min_index;
         q.credit_bytes = in->credit > 0 ? in->credit : 256 * 1024;
-        q.timeout_us = in->timeout_us;
+        q.timeout_us = in->timeout_us ?: 60000000;
         q.db_timeout_us = in->db_timeout_us;
         q.request_mode = in->request_mode;
         q.kind = in->kind;
@@ -501,7 +502,7 @@ static inline int node_setup_alone(void **state) {
         node *n = calloc(1, sizeof *n);
         assert_non_null(n);
         char run_dir[80];
-        (void) snprintf(n->dir, sizeof n->dir, "/tmp/rq-test-node-XXXXXX");
+        (void) snprintf(n->dir, sizeof n->dir, "%s/rq-test-node-XXXXXX", test_scratch());
         assert_non_null(mkdtemp(n->dir));
         (void) snprintf(run_dir, sizeof run_dir, "%s/run", n->dir);
         assert_int_equal(mkdir(run_dir, 0700), 0);

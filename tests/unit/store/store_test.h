@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "disk/files_io.h"
+#include "scratch.h"
 #include "storage/files.h"
 
 typedef struct place {
@@ -32,7 +33,7 @@ typedef struct place {
 
 static inline void place_make_folder(char *ret_path, size_t size, int *ret_fd) {
         const char *base = getenv("TMPDIR");
-        (void) snprintf(ret_path, size, "%s/rq-store-XXXXXX", base != NULL ? base : "/tmp");
+        (void) snprintf(ret_path, size, "%s/rq-store-XXXXXX", base != NULL ? base : test_scratch());
         assert_non_null(mkdtemp(ret_path));
         *ret_fd = open(ret_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         assert_true(*ret_fd >= 0);

@@ -3,6 +3,7 @@
 
 #include "branches/branch.h"
 #include "core/pragmas.h"
+#include "counted_clock.h"
 #include "read/past_ask.h"
 #include "session_notes.h"
 
@@ -273,6 +274,7 @@ static bool is_quick(db_reader *r, const char *grants, const char *sql) {
 static void test_quick_reads(void **state) {
         fixture *f = *state;
         const char *sql = "SELECT v FROM secret WHERE k = 2";
+        counted_clock_begin();
         for (const char *first = NULL;; first = "select") { /* who has made the statement trusted */
                 for (int tries = 0; !is_quick(f->reader, first, sql); tries++) {
                         assert_true(tries < 100000);
@@ -283,6 +285,7 @@ static void test_quick_reads(void **state) {
                 if (first != NULL)
                         break;
         }
+        counted_clock_end();
 }
 
 static void test_needs_follow_the_schema(void **state) {

@@ -191,8 +191,8 @@ static void test_a_large_schema_leaves_room_to_prepare(void **state) {
         for (int i = 0; i < TABLES; i++) {
                 sql.size = 0;
                 assert_int_equal(rq_buf_printf(&sql, "CREATE TABLE t%d(v", i), RQ_OK);
-                for (int k = 0; k < COLUMNS; k++)
-                        assert_int_equal(rq_buf_printf(&sql, ",c%0*d", NAME_BYTES, k), RQ_OK);
+                for (int k = 0; k < COLUMNS; k++) /* SQLite compares the names in pairs, so they differ early */
+                        assert_int_equal(rq_buf_printf(&sql, ",c%04d%0*d", k, NAME_BYTES - 4, 0), RQ_OK);
                 assert_int_equal(rq_buf_append(&sql, ")", 2), RQ_OK);
                 entry(b, (const char *) sql.data);
                 assert_answers(b, "{\"results\":[{}]\n");
@@ -270,7 +270,7 @@ static void test_behind_the_budget_full_text_tables_work(void **state) {
         entry(b, "CREATE VIRTUAL TABLE f USING fts5(body)", "CREATE TABLE t(v)");
         assert_int_equal(run_queued(b, 0), RQ_OK);
         free(answers(b));
-        for (int i = 0; i < 200; i++) {
+        for (int i = 0; i < SHORT_OR(40, 200); i++) {
                 entry(b,
                       "INSERT INTO t WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT n FROM r",
                       "INSERT INTO f VALUES('some words')");
@@ -312,7 +312,7 @@ static void test_full_text_steps_ignore_the_connections_history(void **state) {
                         *(full_text_fits(b, sizes[i], thousands * 1000) ? &enough : &too_few) = thousands;
                 }
                 assert_in_range(enough, i == 0 ? 2 : 201, i == 0 ? 199 : 1023);
-                for (int history = 1; history < 100; history += 17) {
+                for (int history = 1; history < 100; history += SHORT_OR(51, 17)) {
                         assert_true(full_text_fits(b, history, 0));
                         assert_true(full_text_fits(b, sizes[i], enough * 1000));
                         assert_true(full_text_fits(b, history, 0));
@@ -338,7 +338,9 @@ static void test_the_budget_counts_large_values(void **state) {
                       "INSERT INTO big VALUES(hex(zeroblob(500000)))",
                       "INSERT INTO n WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r LIMIT 300) SELECT "
                       "n FROM r");
-                b->step_budget = 1000000;
+                if (test_short())
+                        entry(b, "DELETE FROM n WHERE i > 15");
+                b->step_budget = SHORT_OR(50000, 1000000);
                 for (size_t i = 0; i < sizeof large / sizeof large[0]; i++) {
                         entry(b, large[i]);
                         assert_int_equal(run_queued(b, 0), RQ_OK);

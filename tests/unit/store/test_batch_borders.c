@@ -186,14 +186,15 @@ static void first_difference(const char *what, const char *got, const char *expe
 static void test_outcomes_do_not_depend_on_batches_or_restarts(void **state) {
         (void) state;
         const char *wanted = getenv("RQ_TEST_WORLDS");
-        uint64_t first = test_seed(), worlds = wanted != NULL ? strtoull(wanted, NULL, 10) : test_rounds(8, 100);
+        uint64_t first = test_seed();
+        uint64_t worlds = wanted != NULL ? strtoull(wanted, NULL, 10) : SHORT_OR(1, test_rounds(8, 100));
         static const struct { size_t batch; bool restarts; const char *name; } ways[] = {
                 { 0, false, "all at once" }, { 1, false, "one by one" }, { 7, false, "seven at a time" },
                 { 1, true, "one by one with restarts" }, { 7, true, "seven with restarts" },
         };
         for (uint64_t seed = first; seed < first + worlds; seed++) {
                 end expected = {0};
-                for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
+                for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i += SHORT_OR(3, 1)) {
                         end got = apply_log(seed, ways[i].batch, ways[i].restarts, seed % 2 == 0);
                         if (i == 0) {
                                 expected = got;

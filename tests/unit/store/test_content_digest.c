@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "compare/content_digest.h"
+#include "seed.h"
 
 static const char schema[] = "CREATE TABLE a(id INTEGER PRIMARY KEY, v, w AS (v || 'x'), s AS (v || 'y') STORED);"
                              "CREATE TABLE b(v);"
@@ -127,7 +128,7 @@ static void test_the_same_writes_in_other_transactions(void **state) {
         sqlite3 *dbs[2] = { make(index), make(index) };
         (void) state;
         for (int k = 0; k < 2; k++) {
-                for (int i = 0; i < 300; i++) {
+                for (int i = 0; i < SHORT_OR(100, 300); i++) {
                         if (k == 1 && i % 100 == 0)
                                 run(dbs[k], "BEGIN");
                         (void) snprintf(insert, sizeof insert,

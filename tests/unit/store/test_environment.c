@@ -17,7 +17,8 @@
 #include "log/log.h"
 #include "seed.h"
 
-enum { ENTRIES_A_BATCH = 6, ROUNDS = 8, SPILL_BYTES = 20000 };
+enum { ENTRIES_A_BATCH = 6, SPILL_BYTES = 20000 };
+#define ROUNDS SHORT_OR(3, 8)
 
 /* --- what fails -------------------------------------------------------------------- */
 
@@ -404,18 +405,18 @@ static void test_a_failed_write_of_the_wal_is_no_outcome(void **state) {
 
 static void test_a_full_text_table_forgets_what_it_did_not_read(void **state) {
         (void) state;
-        each_failure(make_log_of_full_text, test_rounds(40, UINT64_MAX), false);
+        each_failure(make_log_of_full_text, SHORT_OR(4, test_rounds(40, UINT64_MAX)), false);
 }
 
 static void test_many_failures_at_random(void **state) {
-        enum { WORLDS_MIN = 5, WORLDS_MAX = 60, FAILURES = 12 };
+        enum { FAILURES = 12 };
         static void (*const logs[])(bench *) = { make_log_of_all_kinds, make_log_of_full_text, make_log_of_all_kinds,
                                                  make_log, make_log_of_settings };
         enum { LOGS = sizeof logs / sizeof logs[0] };
         (void) state;
         const char *wanted = getenv("RQ_TEST_WORLDS");
-        const uint64_t seed = test_seed(), worlds = wanted != NULL ? strtoull(wanted, NULL, 10) : 0,
-                       time_us = test_rounds(3, 30) * 1000000, began_us = rq_clock_mono_us();
+        const uint64_t seed = test_seed();
+        const uint64_t worlds = wanted != NULL ? strtoull(wanted, NULL, 10) : test_rounds(24, 60);
         uint64_t failures = 0, n = 0;
         end expected[LOGS];
         faults f;
@@ -424,8 +425,7 @@ static void test_many_failures_at_random(void **state) {
                 expected[i] = apply_log(&f, logs[i]);
                 assert_int_equal(expected[i].failures, 0);
         }
-        for (; worlds > 0 ? n < worlds : n < WORLDS_MIN || (n < WORLDS_MAX && rq_clock_mono_us() - began_us < time_us);
-             n++) {
+        for (; n < worlds; n++) {
                 const end *e = &expected[(seed + n) % LOGS];
                 rq_rng rng = rq_rng_seeded(seed + n);
                 faults_init(&f, false, 0, 0);
@@ -531,7 +531,7 @@ static void test_a_rise_of_the_level_without_memory(void **state) {
         (void) state;
         uint64_t failures = 0;
         bench *b = bench_below_level_2();
-        for (uint64_t n = 1;; n += 1 + n / 8) {
+        for (uint64_t n = 1;; n += 1 + n / SHORT_OR(3, 8)) {
                 const store_state was = *applier_state(b->applier);
                 size_t applied, bytes;
                 b->feature_level = SQL_RULES_0_2;

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "disk/restored_needs.h"
+#include "seed.h"
 #include "sqlite/connection.h"
 #include "sqlite/extension_names.h"
 #include "sqlite/extensions.h"
@@ -169,12 +170,12 @@ static void damage(const rq_buf *whole) {
         RQ_CLEANUP(rq_buf_done) rq_buf copy = {0};
         rq_buf problem = {0};
         extensions *e;
-        for (size_t i = 0; i < 40; i++) {
+        for (size_t i = 0; i < 40; i += SHORT_OR(7, 1)) {
                 write_archive(rq_bytes_of(whole->data, 4 + (whole->size - 24) * i / 40));
                 assert_int_equal(extensions_open(archive_path, &e, &problem), RQ_ECONFIG);
         }
         assert_int_equal(rq_buf_append_bytes(&copy, rq_buf_bytes(whole)), RQ_OK);
-        for (size_t i = 0; i < 120; i++) { /* the headers, in front and behind */
+        for (size_t i = 0; i < 120; i += SHORT_OR(7, 1)) { /* the headers, in front and behind */
                 uint8_t *at = copy.data + (i < 40 ? 4 + i : copy.size - (i - 39));
                 *at ^= 0x81;
                 write_archive(rq_buf_bytes(&copy));

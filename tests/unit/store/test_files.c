@@ -14,6 +14,7 @@
 #include "disk/intent_pages.h"
 #include "disk/state_file.h"
 #include "log/log.h"
+#include "seed.h"
 
 static int setup(void **state) {
         rq_log_open("test", RQ_LOG_PLAIN, LOG_CRIT);
@@ -548,7 +549,7 @@ static void test_checkpoint_on_a_full_disk_is_tried_again(void **state) {
         assert_false(files_broken(p->files));
         disk.write_errno = 0;
         entry(p, "INSERT INTO t VALUES(1)");
-        for (int i = 0; i < 1000 && files_checkpoint_index(p->files) < 2; i++) {
+        for (int i = 0; i < 60000 && files_checkpoint_index(p->files) < 2; i++) {
                 (void) usleep(files_checkpoint_wait_ms(p->files, &p->at) * 1000 % 300000);
                 (void) files_checkpoint(p->files, &p->at, false);
         }
@@ -622,11 +623,11 @@ static void test_wal_begins_anew_only_after_state(void **state) {
         sem_t hold;
         uint8_t before[8], now[8];
         bad_disk_init(&disk, p);
+        p->options.checkpoint_interval_ms = 1;
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
         wal_salts(p, before);
         assert_int_equal(sem_init(&hold, 0, 0), 0);
-        p->options.checkpoint_interval_ms = 1;
         disk.hold = &hold;
         unsigned syncs = disk.syncs;
         for (unsigned released = 0; released < 4; released++) {
@@ -698,7 +699,7 @@ static void test_file_is_of_the_intent_while_commits_go_on(void **state) {
 }
 
 static void until_checkpoint(place *p, uint64_t index) {
-        for (int i = 0; i < 5000 && files_checkpoint_index(p->files) < index; i++) {
+        for (int i = 0; i < 60000 && files_checkpoint_index(p->files) < index; i++) {
                 assert_int_equal(files_checkpoint(p->files, &p->at, false), RQ_OK);
                 (void) usleep(1000);
         }
@@ -791,8 +792,8 @@ static void test_readers_beside_writer_and_checkpoints(void **state) {
                 crowds[i] = (crowd) { .p = p, .pause_us = i * i * 1000 };
                 assert_int_equal(pthread_create(&threads[i], NULL, crowd_read, &crowds[i]), 0);
         }
-        struct timespec began, now;
-        (void) clock_gettime(CLOCK_MONOTONIC, &began);
+        const uint64_t last_index = p->at.index + SHORT_OR(500, 20000);
+        const time_t give_up = time(NULL) + 120;
         do {
                 char text[256];
                 unsigned a = (unsigned) (p->at.index * 7919 % 200) + 1, b = (unsigned) (p->at.index * 104729 % 200) + 1;
@@ -801,14 +802,11 @@ static void test_readers_beside_writer_and_checkpoints(void **state) {
                                 "COMMIT", a, b);
                 entry(p, text);
                 assert_int_equal(files_checkpoint(p->files, &p->at, false), RQ_OK);
-                (void) clock_gettime(CLOCK_MONOTONIC, &now);
                 files_stats_get(p->files, &stats);
                 reads = 0;
                 for (unsigned i = 0; i < 6; i++)
                         reads += crowds[i].reads;
-                /* For a while, and on a busy machine until there was something to see. */
-        } while (now.tv_sec - began.tv_sec < 3 ||
-                 ((stats.checkpoints <= 5 || reads <= 20) && now.tv_sec - began.tv_sec < 60));
+        } while (p->at.index < last_index || ((stats.checkpoints <= 5 || reads <= 20) && time(NULL) < give_up));
         for (unsigned i = 0; i < 6; i++) {
                 crowds[i].stop = true;
                 (void) pthread_join(threads[i], NULL);
@@ -820,15 +818,27 @@ static void test_readers_beside_writer_and_checkpoints(void **state) {
         assert_int_equal(files_checkpoint(p->files, &p->at, true), RQ_OK);
 }
 
+static atomic_bool syncs_wait;
+
+static int waiting_sync(void *context, int fd) {
+        for (int i = 0; i < 60000 && syncs_wait; i++)
+                (void) usleep(1000);
+        return files_io_kernel.sync(context, fd);
+}
+
 /* Under a writer that never rests the WAL begins anew at its limit. */
 static void test_wal_stays_within_its_limit(void **state) {
         place *p = *state;
         files_stats stats;
         uint64_t most = 0;
-        p->options = (files_options) { .checkpoint_wal_bytes = 50 * 4120, .wal_bytes_max = 400 * 4120 };
+        static files_io io;
+        io = files_io_kernel;
+        io.sync = waiting_sync;
+        p->options = (files_options) { .checkpoint_wal_bytes = 50 * 4120, .wal_bytes_max = 400 * 4120, .io = &io };
         place_open(p);
         entry(p, "CREATE TABLE t(id INTEGER PRIMARY KEY, a)");
         for (int i = 0; i < 3000; i++) {
+                syncs_wait = most < 300 * 4120; /* a fast disk would keep the WAL far below its limit */
                 entry(p, "INSERT INTO t(a) VALUES(zeroblob(1000))");
                 assert_int_equal(files_checkpoint(p->files, &p->at, false), RQ_OK);
                 files_stats_get(p->files, &stats);
@@ -851,11 +861,11 @@ static void test_a_checkpoint_without_space_fails_until_one_works(void **state) 
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
         disk.write_errno = ENOSPC;
-        for (int i = 0; i < 10000 && files_checkpoint(p->files, &p->at, false) != RQ_ENOSPC; i++)
+        for (int i = 0; i < 60000 && files_checkpoint(p->files, &p->at, false) != RQ_ENOSPC; i++)
                 (void) usleep(1000);
         const unsigned syncs = disk.syncs;
         disk.hold = &hold;
-        for (int i = 0; i < 10000 && disk.syncs == syncs; i++) {
+        for (int i = 0; i < 60000 && disk.syncs == syncs; i++) {
                 assert_int_equal(files_checkpoint(p->files, &p->at, false), RQ_ENOSPC);
                 (void) usleep(1000);
         }

@@ -422,7 +422,8 @@ static unsigned run_case(uint64_t number, uint64_t seed, uint64_t first_crash_at
 
 static void test_random_crashes(void **state) {
         const char *wanted = getenv("RQ_TEST_WORLDS");
-        uint64_t cases = wanted != NULL ? strtoull(wanted, NULL, 10) : test_rounds(40, 400), seed = test_seed();
+        uint64_t cases = wanted != NULL ? strtoull(wanted, NULL, 10) : SHORT_OR(2, test_rounds(40, 400));
+        const uint64_t seed = test_seed();
         unsigned crashes = 0;
         (void) state;
         uint64_t pasts = 0, compressed = 0;
@@ -439,7 +440,7 @@ static void test_random_crashes(void **state) {
 /* The first effects are the folder's creation: every one of them, both ways; or each time others. */
 static void test_every_effect_of_the_creation(void **state) {
         enum { EFFECTS = 25 };
-        const uint64_t apart = EFFECTS / test_rounds(EFFECTS, EFFECTS);
+        const uint64_t apart = EFFECTS / SHORT_OR(3, test_rounds(EFFECTS, EFFECTS));
         (void) state;
         for (uint64_t at = 1 + test_seed() % apart; at <= EFFECTS; at += apart)
                 for (uint64_t i = 0; i < test_rounds(1, 4); i++)

@@ -2,6 +2,7 @@
  * between any two entries gets the same rows in the same order. */
 #include "base/rng.h"
 #include "entries.h"
+#include "seed.h"
 
 enum { SEEDS = 12, STEPS = 40 };
 
@@ -35,7 +36,7 @@ static char *all_of(bench *b) {
 
 static void test_a_restart_changes_nothing(void **state) {
         (void) state;
-        for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        for (uint64_t seed = 1; seed <= SHORT_OR(1, SEEDS); seed++) {
                 bench *stays = bench_new(), *restarts = bench_new();
                 rq_rng rng = rq_rng_seeded(seed);
                 bench_open(stays);

@@ -9,6 +9,7 @@
 #include "disk/image.h"
 #include "disk/swap.h"
 #include "disk/wal_index.h"
+#include "seed.h"
 #include "transfer/db_copy.h"
 #include "transfer/image_pump.h"
 #include "transfer/install.h"
@@ -189,7 +190,8 @@ static void test_images_of_transactions_at_random(void **state) {
         uint32_t random = 12345, with_wal = 0;
         fill(p);
         assert_int_equal(files_open_reader(p->files, &reader), RQ_OK);
-        for (int round = 0; round < 60; round++) {
+        const uint32_t rounds = SHORT_OR(12, 60);
+        for (uint32_t round = 0; round < rounds; round++) {
                 image *i = NULL;
                 int64_t wanted = 0;
                 for (int step = 0; step < 8; step++) {
@@ -216,7 +218,7 @@ static void test_images_of_transactions_at_random(void **state) {
                 (void) image_close(i);
                 assert_int_equal(ask_file(p, "copy", sum), wanted);
         }
-        assert_true(with_wal > 10 && with_wal < 60);
+        assert_true(with_wal > rounds / 6 && with_wal < rounds);
 }
 
 /* What is counted, but in no frame and behind the file's end, is zeros, also for a checkpoint that gets there first. */

@@ -1,6 +1,8 @@
 /* The quick proof that indexes fit their tables: each kind of sound index has it, no other one does. */
 #include "store_test.h"
 
+#include "scratch.h"
+#include "seed.h"
 #include "transfer/index_sums.h"
 
 typedef struct bed {
@@ -25,7 +27,7 @@ static const char table[] =
  * back, or NULL. */
 static bool agree(const char *index, const char *schema) {
         bed b;
-        (void) snprintf(b.path, sizeof b.path, "/tmp/rq-test-sums-XXXXXX");
+        (void) snprintf(b.path, sizeof b.path, "%s/rq-test-sums-XXXXXX", test_scratch());
         (void) close(mkostemp(b.path, O_CLOEXEC));
         assert_int_equal(sqlite3_open(b.path, &b.db), SQLITE_OK);
         sql(b.db, table);
@@ -70,7 +72,7 @@ static void test_sound_indexes(void **state) {
                 "CREATE TABLE empty(x UNIQUE)",
         };
         (void) state;
-        for (size_t i = 0; i < sizeof indexes / sizeof indexes[0]; i++)
+        for (size_t i = 0; i < sizeof indexes / sizeof indexes[0]; i += SHORT_OR(2, 1))
                 if (!agree(indexes[i], NULL))
                         fail_msg("nothing is known of %s", indexes[i]);
 }

@@ -1,6 +1,7 @@
 /* Transactions much larger than the cache, with savepoints undone and pages written again and again
  * (packaging/sqlite/11-large-wal.patch), beside the same in memory; and sqlite3_backup_step() over a database that has
  * other content. */
+#include "seed.h"
 #include "store_test.h"
 
 #include <sqlite3.h>
@@ -115,20 +116,21 @@ static void test_content_is_the_same(void **unused) {
         assert_int_equal(sqlite3_open(":memory:", &memory), SQLITE_OK);
         on_both(db, memory, "CREATE TABLE t(id INTEGER PRIMARY KEY, v INT, x); CREATE INDEX i ON t(v)");
         sqlite3 *reader = open_in_wal_mode(folder, "a.db");
-        for (int i = 0; i < TRANSACTIONS; i++) {
+        const int transactions = SHORT_OR(4, TRANSACTIONS);
+        for (int i = 0; i < transactions; i++) {
                 int depth = 0;
                 on_both(db, memory, "BEGIN");
                 for (int k = 0; k < STEPS; k++)
                         step(db, memory, &depth);
                 on_both(db, memory, i % 4 == 3 ? "ROLLBACK" : "COMMIT");
                 assert_reads_same(reader, memory);
-                if (i == TRANSACTIONS / 2)
+                if (i == transactions / 2)
                         run(db, "PRAGMA wal_checkpoint(RESTART)");
         }
         assert_same(db, memory);
         struct stat wal;
         assert_int_equal(fstatat(fd, "a.db-wal", &wal, 0), 0);
-        assert_true(wal.st_size > 3 * PART_BYTES);
+        assert_true(wal.st_size > SHORT_OR(1, 3) * PART_BYTES);
 
         /* Over another database: all of it, or none. */
         other = open_in_wal_mode(folder, "b.db");

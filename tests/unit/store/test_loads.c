@@ -11,6 +11,7 @@
 #include "base/checksum.h"
 #include "disk/files_io.h"
 #include "load_chunk.h"
+#include "seed.h"
 
 /* --- files ----------------------------------------------------------------------- */
 
@@ -291,7 +292,7 @@ static void test_a_broken_file_changes_nothing(void **state) {
                 assert_int_equal(number_of(b, "SELECT count(*) FROM old"), 2);
         }
         /* Bytes changed anywhere: refused, or a database that is sound. */
-        for (size_t at = 0; at < file.size; at += at < 108 ? 1 : 331) {
+        for (size_t at = 0; at < file.size; at += at < 108 ? SHORT_OR(5, 1) : SHORT_OR(1657, 331)) {
                 uint8_t was = file.data[at];
                 file.data[at] ^= 0xff;
                 queue_all(b, group++, false, rq_buf_bytes(&file), 100000);

@@ -168,7 +168,7 @@ static void reals_random_bits(void **state) {
 
 static void reals_as_stored(void **state) {
         (void) state;
-        for (int i = 0; i < (int) test_rounds(30000, 300000); i++) {
+        for (int i = 0; i < (int) SHORT_OR(1000, test_rounds(30000, 300000)); i++) {
                 double unit = (double) (next_random() >> 11) * 0x1p-53;
                 check_real(unit);
                 check_real((double) (next_random() % 100000000000u) / pow(10, (double) (next_random() % 12)));

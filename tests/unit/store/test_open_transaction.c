@@ -8,8 +8,10 @@
 #include <sqlite3.h>
 
 #include "base/rng.h"
+#include "counted_clock.h"
 #include "disk/files_io.h"
 #include "compat_0_3.h"
+#include "seed.h"
 #include "transactions/transactions.h"
 
 typedef struct client {
@@ -566,7 +568,7 @@ static void test_a_failure_ends_the_connection(void **state) {
               "zeroblob(900) FROM r",
               "INSERT INTO f SELECT 'some words' FROM t LIMIT 100");
         assert_int_equal(run_queued(b, 0), RQ_OK);
-        for (int at = 1; at < CALLS_MAX; at++) {
+        for (int at = 1; at < CALLS_MAX; at += SHORT_OR(4, 1)) {
                 transactions *all = transactions_of(b);
                 client c = begin(b, all);
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__RUN, "UPDATE t SET v = randomblob(900)"), STEP_DONE);
@@ -598,7 +600,8 @@ static void test_haste_may_end_the_connection(void **state) {
         entry(b, "CREATE VIRTUAL TABLE f USING fts5(body)", "INSERT INTO f VALUES('some words')");
         assert_int_equal(run_queued(b, 0), RQ_OK);
         transactions *all = transactions_of(b);
-        for (int i = 0; i < CALLS * TRIES; i++) {
+        counted_clock_begin();
+        for (int i = 0; i < CALLS * SHORT_OR(4, TRIES); i++) {
                 client c = { .b = b, .all = all, .id = rq_uuid_random() };
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__BEGIN, insert), STEP_DONE);
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), STEP_ENDED);
@@ -616,6 +619,7 @@ static void test_haste_may_end_the_connection(void **state) {
                 run(&c, "DELETE FROM f WHERE rowid = 1", "{\"results\":[{\"rows_affected\":1}]");
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), STEP_ENDED);
         }
+        counted_clock_end();
         assert_true(tried > 0);
         all = transactions_free(all);
         bench_free(b);
@@ -709,13 +713,26 @@ static void test_ended_transactions_leave_their_connections(void **state) {
         all = transactions_free(all);
 }
 
+/* Some file systems, such as tmpfs, cannot tell what is cached. */
+static ssize_t pread_cached_anywhere(void *context, int fd, void *data, size_t size, off_t offset) {
+        const ssize_t n = files_io_kernel.pread_cached(context, fd, data, size, offset);
+        return n < 0 && errno == EOPNOTSUPP ? files_io_kernel.pread(context, fd, data, size, offset) : n;
+}
+
 /* Also when what it reads is in the WAL of others. A machine may be too slow for it once, but not always. */
 static void test_a_quick_one_begins_at_once(void **state) {
         enum { TRIES = 200 };
         bench *b = *state;
+        static files_io io;
+        io = files_io_kernel;
+        io.pread_cached = pread_cached_anywhere;
+        bench_close(b);
+        b->io = &io;
+        bench_open(b);
         transactions *all = transactions_of(b);
         int at_once = 0;
         entry(b, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t VALUES(1, 0)");
+        counted_clock_begin();
         for (int i = 0; i < TRIES && at_once == 0; i++) {
                 static const char read[] = "SELECT v FROM t WHERE id = 1";
                 char expected[96];
@@ -732,6 +749,7 @@ static void test_a_quick_one_begins_at_once(void **state) {
                 assert_string_equal(c.answer, expected);
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), STEP_ENDED);
         }
+        counted_clock_end();
         assert_int_equal(at_once, 1);
         free(answers(b));
         all = transactions_free(all);

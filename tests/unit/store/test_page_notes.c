@@ -6,6 +6,7 @@
 #include "base/rng.h"
 #include "database/page_stream.h"
 #include "disk/page_notes.h"
+#include "seed.h"
 #include "transfer/page_filter.h"
 
 enum { PAGES = 4000, ROUNDS = 400, COPIES = 8 };
@@ -81,7 +82,7 @@ static void test_no_changed_page_is_missing(void **state) {
         entry(p, "CREATE TABLE t(id INTEGER PRIMARY KEY, v); CREATE INDEX i ON t(v)");
         for (size_t i = 0; i < COPIES; i++)
                 take_copy(p, &copies[i]);
-        for (size_t round = 0; round < ROUNDS; round++) {
+        for (size_t round = 0; round < SHORT_OR(ROUNDS / 4, ROUNDS); round++) {
                 const uint32_t before = files_wal_position(p->files).frames;
                 write_at_random(p, &rng);
                 restarts += files_wal_position(p->files).frames < before;

@@ -1,6 +1,7 @@
 /* Undo after other writes and migrations: plans are made and executed on one store. */
 #include "undo_bench.h"
 
+#include "seed.h"
 #include "undo/planner.h"
 
 enum { STEPS_MAX = 14 };
@@ -314,7 +315,7 @@ static void test_damage(void **state) {
         uint64_t index, seed = 7;
         bench *b = with_a_mistake(&index);
         (void) state;
-        for (int i = 0; i < 200; i++) {
+        for (int i = 0; i < SHORT_OR(30, 200); i++) {
                 rq_buf plan = make_plan(b, index, index, "");
                 seed = rq_hash_mix(seed, (uint64_t) i);
                 const size_t at = LOAD_CHANGES_MAGIC_BYTES + seed % (plan.size - LOAD_CHANGES_MAGIC_BYTES);

@@ -212,7 +212,7 @@ static void open_world(place *p, rq_rng *rng, client *clients, sqlite3 *model) {
 static void test_transactions_match_the_model(void **state) {
         uint64_t restarts = 0, with_old_pages = 0;
         (void) state;
-        for (uint64_t world = 0; world < test_rounds(10, 400); world++) {
+        for (uint64_t world = 0; world < SHORT_OR(1, test_rounds(10, 400)); world++) {
                 rq_rng rng = rq_rng_seeded(test_seed() + world);
                 place *p = place_new();
                 client clients[CLIENTS];

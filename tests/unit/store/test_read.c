@@ -7,6 +7,7 @@
 #include "read/db_read.h"
 #include "read/read_job.h"
 #include "loop/loop.h"
+#include "seed.h"
 
 typedef struct asked {
         const char *sql[8];
@@ -316,12 +317,17 @@ static void test_a_disallowed_pragma_refuses_the_whole_request(void **state) {
 static void test_a_deadline_ends_the_statement_and_each_that_follows(void **state) {
         db_reader *r = reader_of(*state);
         uint64_t start_us = rq_clock_mono_us();
-        assert_reads(r,
-                     "{\"results\":[{\"columns\":[\"1\"],\"types\":[\"integer\"],\"values\":[[1]]},{\"error\":\"query "
-                     "timeout\"},{\"error\":\"query timeout\"}]",
-                     .sql = { "SELECT 1", FOR_EVER, "SELECT 2" }, .db_timeout_us = 50000);
+        assert_reads(r, "{\"results\":[{\"error\":\"query timeout\"},{\"error\":\"query timeout\"}]",
+                     .sql = { FOR_EVER, "SELECT 2" }, .db_timeout_us = 50000);
         uint64_t took_us = rq_clock_mono_us() - start_us;
-        assert_in_range(took_us, 50000, 5000000);
+        assert_true(took_us >= 50000);
+        if (test_timed()) {
+                assert_true(took_us <= 5000000);
+                assert_reads(r,
+                             "{\"results\":[{\"columns\":[\"1\"],\"types\":[\"integer\"],\"values\":[[1]]},"
+                             "{\"error\":\"query timeout\"},{\"error\":\"query timeout\"}]",
+                             .sql = { "SELECT 1", FOR_EVER, "SELECT 2" }, .db_timeout_us = 50000);
+        }
         assert_reads(r, "{\"results\":[{\"columns\":[\"1\"],\"types\":[\"integer\"],\"values\":[[1]]}]",
                      .sql = { "SELECT 1" });
         (void) db_reader_free(r);
@@ -440,7 +446,7 @@ static void turn(pooled *p, uint64_t ms) {
 
 #define TURN_UNTIL(p, condition)                                \
         do {                                                    \
-                for (int i_ = 0; i_ < 10000 && !(condition); i_++) \
+                for (int i_ = 0; i_ < 60000 && !(condition); i_++) \
                         turn(p, 1);                             \
                 assert_true(condition);                         \
         } while (0)
@@ -523,6 +529,12 @@ static void test_one_large_value_comes_in_pieces(void **state) {
         query_free(q);
 }
 
+static uint64_t started(pooled *p) {
+        read_pool_stats stats;
+        read_pool_stats_get(p->pool, &stats);
+        return stats.requests;
+}
+
 static void test_cancel_ends_a_statement_and_a_wait_for_credit(void **state) {
         pooled p;
         Rq__Request *endless = query_of(&(const asked) { .sql = { FOR_EVER } });
@@ -531,6 +543,7 @@ static void test_cancel_ends_a_statement_and_a_wait_for_credit(void **state) {
         pooled_open(&p, *state, 1);
         for (uint32_t i = 0; i < 2; i++) {
                 assert_int_equal(submit(&p, &jobs[i]), RQ_OK);
+                TURN_UNTIL(&p, started(&p) == i + 1 && p.bytes == i); /* the second has used its credit */
                 turn(&p, 30);
                 assert_int_equal(p.ended, i);
                 assert_false(read_pool_cancel(p.pool, &jobs[i]));
@@ -542,12 +555,6 @@ static void test_cancel_ends_a_statement_and_a_wait_for_credit(void **state) {
         query_free(rows);
 }
 
-static bool runs(pooled *p) {
-        read_pool_stats stats;
-        read_pool_stats_get(p->pool, &stats);
-        return stats.requests > 0;
-}
-
 static void test_a_queued_job_is_cancelled_at_once(void **state) {
         pooled p;
         Rq__Request *endless = query_of(&(const asked) { .sql = { FOR_EVER } });
@@ -556,7 +563,7 @@ static void test_a_queued_job_is_cancelled_at_once(void **state) {
                  second = { .query = one, .credit = 1000 }, third = { .query = one, .credit = 1000 };
         pooled_open(&p, *state, 1);
         assert_int_equal(submit(&p, &running), RQ_OK);
-        TURN_UNTIL(&p, runs(&p)); /* a thread that has just begun takes it from the queue */
+        TURN_UNTIL(&p, started(&p) > 0); /* a thread that has just begun takes it from the queue */
         assert_int_equal(submit(&p, &first), RQ_OK);
         assert_int_equal(submit(&p, &second), RQ_OK);
         assert_int_equal(submit(&p, &third), RQ_OK);

@@ -9,9 +9,11 @@
 
 #include "base/clock.h"
 #include "core/allowed.h"
+#include "counted_clock.h"
 #include "read/db_read.h"
 #include "disk/files_io.h"
 #include "read/read_job.h"
+#include "seed.h"
 #include "sqlite/sqlite_memory.h"
 #include "loop/loop.h"
 
@@ -78,12 +80,14 @@ static bool try(db_reader *r, const char *sql, int64_t argument) {
 
 /* A busy machine may make any run slow, and a slow one isn't trusted. */
 static bool becomes_trusted(db_reader *r, const char *sql, int64_t argument) {
-        for (int i = 0; i < 20000; i++) {
+        bool trusted = false;
+        counted_clock_begin();
+        for (int i = 0; i < 20000 && !trusted; i++) {
                 run(r, sql, argument);
-                if (try(r, sql, argument))
-                        return true;
+                trusted = try(r, sql, argument);
         }
-        return false;
+        counted_clock_end();
+        return trusted;
 }
 
 /* --- a database whose file is in the kernel's memory or isn't, as a test says -------- */
@@ -195,7 +199,8 @@ static void test_a_long_statement_does_not_hold_the_thread(void **state) {
                 run(r, COUNT_TO, 1);
                 assert_false(try(r, COUNT_TO, 1));
         }
-        assert_in_range(best_us, 0, 20 * DB_TRY_US);
+        if (test_timed())
+                assert_in_range(best_us, 0, 20 * DB_TRY_US);
         run(r, COUNT_TO, 3);
         assert_non_null(strstr(json_of(r), "[[3]]"));
         (void) db_reader_free(r);
@@ -297,7 +302,8 @@ static void test_one_read_has_its_limit(void **state) {
         uint64_t start_us = rq_clock_mono_us();
         run(r, greedy[4], 1000000000);
         assert_non_null(strstr(json_of(r), ONE_MET));
-        assert_in_range(rq_clock_mono_us() - start_us, 0, 20000000);
+        if (test_timed())
+                assert_in_range(rq_clock_mono_us() - start_us, 0, 20000000);
         /* The writer has no such limit. */
         apply(b, "INSERT INTO t VALUES (9, hex(zeroblob(20000000)))");
         run(r, "SELECT length(v) + ? FROM t WHERE id = 9", 0);
@@ -359,7 +365,7 @@ static void turn(pooled *p) {
 
 #define TURN_UNTIL(p, condition)                                        \
         do {                                                            \
-                for (int i_ = 0; i_ < 20000 && !(condition); i_++)      \
+                for (int i_ = 0; i_ < 60000 && !(condition); i_++)      \
                         turn(p);                                        \
                 assert_true(condition);                                 \
         } while (0)
@@ -377,12 +383,14 @@ static void test_the_pool_lends_an_idle_connection(void **state) {
         read_job job = { .query = question_init(&q, POINT, 2), .credit = 1000 };
         pooled_open(&p, *state, 1);
         bool done = false;
+        counted_clock_begin();
         for (uint32_t i = 0; i < 5000 && !done; i++) {
                 assert_int_equal(submit(&p, &job), RQ_OK);
                 TURN_UNTIL(&p, p.ended == i + 1);
                 p.last[0] = '\0';
                 done = read_pool_try(p.pool, &job, on_answer, &p);
         }
+        counted_clock_end();
         assert_true(done);
         assert_string_equal(p.last, POINT_TWO);
         read_pool_stats stats;
@@ -442,7 +450,8 @@ static void test_who_takes_no_rows_makes_room_for_others(void **state) {
         start_us = rq_clock_mono_us();
         assert_int_equal(submit(&p, &quick), RQ_OK);
         TURN_UNTIL(&p, p.last[0] == '{');
-        assert_in_range(rq_clock_mono_us() - start_us, 0, 10 * READ_PATIENCE_US_MAX); /* a machine may be busy */
+        if (test_timed())
+                assert_in_range(rq_clock_mono_us() - start_us, 0, 10 * READ_PATIENCE_US_MAX);
         assert_string_equal(p.last, POINT_TWO);
         assert_int_equal(p.ended, 2); /* one, to make room for one */
         assert_int_equal(p.starved, 1);

@@ -23,6 +23,7 @@
 #include "log/log.h"
 #include "log_entry.pb-c.h"
 #include "registry/router.h"
+#include "scratch.h"
 #include "seed.h"
 #include "sqlite/connection.h"
 
@@ -494,7 +495,7 @@ static void test_random_entries_come_to_the_same_with_any_threads(void **state) 
         rq_rng rng = rq_rng_seeded(seed);
         uint64_t hash = 0;
         (void) state;
-        random_log(&rng, 800);
+        random_log(&rng, SHORT_OR(200, 800));
         for (size_t i = 0; i < sizeof setups / sizeof setups[0]; i++) {
                 begin_world();
                 run_randomly(&setups[i], seed + i, i == 3);
@@ -552,7 +553,7 @@ static void run_to_the_end(const setup *s, const uint64_t *stops, size_t count) 
 
 static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
         const uint64_t seed = test_seed();
-        const uint64_t stride = getenv("RQ_TEST_SHORT") != NULL ? 5 : 1;
+        const uint64_t stride = SHORT_OR(41, 1);
         uint64_t stops[4], hash = 0, point = 1 + seed % stride;
         const size_t count = crash_log(stops);
         (void) state;
@@ -809,7 +810,9 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
 }
 
 static void test_a_thousand_databases(void **state) {
-        const setup s = { path, quick_io(), NULL, 0, 0 };
+        const int count = SHORT_OR(32, DATABASES_MAX);
+        const setup s = { path, quick_io(), NULL, 0, SHORT_OR(8, 0) };
+        const uint32_t open_max = s.open_max ?: REGISTRY_OPEN_MAX;
         struct rlimit limit;
         registry_summary all;
         char name[16];
@@ -820,22 +823,23 @@ static void test_a_thousand_databases(void **state) {
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
         begin_world();
         begin_log();
-        for (int i = 0; i < DATABASES_MAX; i++) {
+        for (int i = 0; i < count; i++) {
                 (void) snprintf(name, sizeof name, "d%d", i);
                 write_to(create(name, NULL));
         }
-        append_change(OP(CREATE), "more", "", ERROR_TOO_MANY_DATABASES);
+        if (count == DATABASES_MAX)
+                append_change(OP(CREATE), "more", "", ERROR_TOO_MANY_DATABASES);
         world_open(&w, &s);
         feed(&w, model.last);
         make_durable(&w);
-        assert_true(w.results == model.last && told->most_open == REGISTRY_OPEN_MAX);
+        assert_true(w.results == model.last && told->most_open == open_max);
         world_close(&w);
 
         world_open(&w, &s);
         registry_summarize(router_registry(w.router), &all);
         assert_true(router_applied_index(w.router) == model.last && all.open_count == 0);
         check_all(&w);
-        assert_int_equal(told->most_open, REGISTRY_OPEN_MAX);
+        assert_int_equal(told->most_open, open_max);
         world_close(&w);
 }
 
@@ -844,8 +848,8 @@ static int set_up(void **state) {
         rq_log_open("test", RQ_LOG_PLAIN, LOG_WARNING);
         files_prepare_process();
         (void) alarm(GIVE_UP_S);
-        (void) snprintf(path, sizeof path, "/tmp/rq-test-router-XXXXXX");
-        (void) snprintf(image_path, sizeof image_path, "/tmp/rq-test-router-XXXXXX");
+        (void) snprintf(path, sizeof path, "%s/rq-test-router-XXXXXX", test_scratch());
+        (void) snprintf(image_path, sizeof image_path, "%s/rq-test-router-XXXXXX", test_scratch());
         told = mmap(NULL, sizeof *told, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         return mkdtemp(path) != NULL && mkdtemp(image_path) != NULL && told != MAP_FAILED ? 0 : -1;
 }

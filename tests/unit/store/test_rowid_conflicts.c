@@ -7,6 +7,7 @@
 #include "base/rng.h"
 #include "execute/rowid_conflicts.h"
 #include "rights.h"
+#include "seed.h"
 #include "transactions/transactions.h"
 
 enum { CLIENTS = 8, STEPS_MAX = 8, SQL_BYTES = 200, ANSWER_BYTES = 300 };
@@ -405,7 +406,7 @@ static void test_transactions_on_different_rows_commit(void **state) {
 }
 
 static void test_what_commits_is_serial_on_plain_sqlite(void **state) {
-        for (uint64_t seed = 1; seed <= 3; seed++) {
+        for (uint64_t seed = SHORT_OR(3, 1); seed <= 3; seed++) {
                 const tally t = play(*state, seed, any_rows, OFFERED, (unsigned) (seed - 1) * 20, 250);
                 assert_true(t.committed > 50 && t.conflicts > 10 && t.moved > 30);
                 check_content(*state);

@@ -7,6 +7,7 @@
 #include "load/rows_load.h"
 #include "load/sql_load.h"
 #include "load_rows.h"
+#include "seed.h"
 
 typedef struct bed { place *p; obstacle obstacle; entry_context context; sql_load_outcome outcome; } bed;
 
@@ -260,7 +261,7 @@ static void test_damaged(void **state) {
         bed b;
         (void) state;
         bed_open(&b);
-        for (int i = 0; i < 3000; i++) {
+        for (int i = 0; i < SHORT_OR(300, 3000); i++) {
                 rq_buf file = stream(3, true, LOAD_ROWS_NAMED | LOAD_ROWS_SKIPS);
                 for (uint64_t n = rq_rng_below(&rng, 4); n > 0; n--)
                         file.data[LOAD_ROWS_MAGIC_BYTES + rq_rng_below(&rng, file.size - LOAD_ROWS_MAGIC_BYTES)] =

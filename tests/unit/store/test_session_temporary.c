@@ -336,7 +336,7 @@ static void test_sessions_see_only_their_own(void **state) {
                 sessions[i] = beside(c);
                 assert_run(&sessions[i], "CREATE TEMP TABLE t(v NOT NULL)", "{\"results\":[{}]");
         }
-        for (int step = 0; step < STEPS; step++) {
+        for (int step = 0; step < SHORT_OR(90, STEPS); step++) {
                 const int i = (int) rq_rng_below(&rng, step % 3 == 0 ? SESSIONS : 3);
                 client *s = &sessions[i], stranger = beside(c);
                 const uint64_t kind = rq_rng_below(&rng, 7);

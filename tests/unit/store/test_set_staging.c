@@ -9,6 +9,7 @@
 #include "disk/catalog_file.h"
 #include "disk/image.h"
 #include "disk/incoming.h"
+#include "seed.h"
 #include "transfer/set_staging.h"
 
 enum { IMAGE_BYTES_MAX = 64 * 1024, NAMED_COUNT = 2 };
@@ -166,10 +167,11 @@ static bool crash_before(uint64_t step, tree_crash how) {
 }
 
 static void test_a_crash_leaves_the_old_set_or_the_new(void **state) {
-        uint64_t step = 1;
+        const uint64_t stride = SHORT_OR(7, 1);
+        uint64_t step = 1 + test_seed() % stride;
         (void) state;
         while (crash_before(step, TREE_KILL) && crash_before(step, TREE_LOSES_ALL))
-                step++;
+                step += stride;
         assert_true(step > 40);
 }
 

@@ -8,6 +8,7 @@
 #include "base/rng.h"
 #include "disk/database_file.h"
 #include "load/sql_load.h"
+#include "seed.h"
 #include "sqlite/sqlite_memory.h"
 
 typedef struct bed {
@@ -146,7 +147,7 @@ static void test_a_statement_of_64_mib(void **state) {
         bed_open(&b);
         /* From the first table on: what is before a statement's end belongs to it. */
         const size_t insert = sizeof head - 1 - strlen("CREATE TABLE t(x);") + sizeof tail - 1;
-        for (size_t more = 0; more < 2; more++) {
+        for (size_t more = SHORT_OR(1, 0); more < 2; more++) {
                 const size_t letters = SQL_LOAD_STATEMENT_BYTES_MAX - insert + more,
                              size = sizeof head - 1 + letters + sizeof tail - 1;
                 char *text = malloc(size);
@@ -613,8 +614,8 @@ static void append_rows(rq_buf *text, int count, int size) {
         uint64_t random = 1;
         for (int i = 0; i < count; i++) {
                 assert_int_equal(rq_buf_append_text(text, "INSERT INTO t VALUES('"), RQ_OK);
-                for (int k = 0; k < size; k += 16, random = random * 6364136223846793005u + 1442695040888963407u)
-                        assert_int_equal(rq_buf_printf(text, "%016llx", (unsigned long long) random), RQ_OK);
+                for (int k = 0; k < size; k += 256, random = random * 6364136223846793005u + 1442695040888963407u)
+                        assert_int_equal(rq_buf_printf(text, "%-256llx", (unsigned long long) random), RQ_OK);
                 assert_int_equal(rq_buf_append_text(text, "');\n"), RQ_OK);
         }
 }

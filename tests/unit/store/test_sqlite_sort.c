@@ -12,6 +12,8 @@
 #include <cmocka.h>
 #include <sqlite3.h>
 
+#include "seed.h"
+
 enum { TABLES = 24, ORDERS = 12, ROWS_MAX = 9000, TEXT_MAX = 400 };
 
 static uint32_t seed;
@@ -103,10 +105,10 @@ static void test_the_order_is_that_of_sqlite(void **state) {
         (void) state;
         assert_int_equal(sqlite3_open("", &db), SQLITE_OK);
         run(db, "PRAGMA page_size=512; PRAGMA cache_size=-64"); /* so that several sorted runs are merged */
-        for (seed = 1; seed <= TABLES; seed++) {
+        for (seed = 1; seed <= SHORT_OR(4, TABLES); seed++) {
                 const uint32_t table = seed;
                 fill(db);
-                for (int i = 0; i < ORDERS; i++) {
+                for (int i = 0; i < SHORT_OR(4, ORDERS); i++) {
                         const int first = 'a' + (int) next_random(3), second = 'a' + (int) next_random(3);
                         const char *way = ways[next_random(6)], *then = ways[next_random(6)];
                         (void) snprintf(sql, sizeof sql, "SELECT id, a, b, c FROM t ORDER BY %c %s, %c %s%s", first,

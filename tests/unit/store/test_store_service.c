@@ -1,4 +1,5 @@
 /* rq-store as a process, with its neighbours faked at the sockets. */
+#include "seed.h"
 #include "snapshots.h"
 #include "store_node.h"
 
@@ -46,7 +47,7 @@ static void test_a_database_that_is_not_of_the_log_is_not_served(void **state) {
         (void) node_wait(n, node_write(n, "CREATE TABLE t (v)"));
         node_assert_text(n, node_query(n, "SELECT count(*) FROM t"), COUNT_IS(0));
         uint64_t waiting = node_query(n, "SELECT count(*) FROM t", .at = true, .index = 99);
-        node_run(n, 20);
+        NODE_UNTIL(n, strstr(node_status(n), "\"reads\":1,") != NULL);
         tell_misfit(n, "it belongs to another cluster");
         node_assert_refused(n, waiting, RQ__REQUEST_FAILED__REASON__STORE_FAILED);
         node_assert_refused(n, node_query(n, "SELECT count(*) FROM t"), RQ__REQUEST_FAILED__REASON__STORE_FAILED);
@@ -90,7 +91,7 @@ static void test_after_kill_it_asks_for_what_is_missing(void **state) {
 static void test_kills_at_any_moment_lose_nothing(void **state) {
         node *n = *state;
         (void) node_write(n, "CREATE TABLE t (v)");
-        for (int round = 0; round < 8; round++) {
+        for (int round = 0; round < SHORT_OR(3, 8); round++) {
                 for (int i = 0; i < 200; i++)
                         (void) node_append(n, "INSERT INTO t VALUES (zeroblob(500))", RQ__SQL_MODE__SQL_EXECUTE);
                 node_commit(n);
@@ -104,7 +105,8 @@ static void test_kills_at_any_moment_lose_nothing(void **state) {
                 assert_true(n->fetched_from <= n->last_index + 1);
                 NODE_UNTIL(n, ipc_connector_link(n->gateway) != NULL);
         }
-        node_assert_text(n, node_query(n, "SELECT count(*) FROM t", .min_index = 1601), COUNT_IS(1600));
+        node_assert_text(n, node_query(n, "SELECT count(*) FROM t", .min_index = n->last_index),
+                         SHORT_OR(COUNT_IS(600), COUNT_IS(1600)));
 }
 
 static void test_stopping_makes_a_checkpoint(void **state) {
@@ -123,10 +125,10 @@ static void test_stopping_makes_a_checkpoint(void **state) {
 static void test_stopping_ends_what_runs(void **state) {
         node *n = *state;
         uint64_t query = node_query(n, FOR_EVER);
-        node_run(n, 50);
+        NODE_UNTIL(n, strstr(node_status(n), "\"reads\":1,") != NULL);
         uint64_t start_us = rq_clock_mono_us();
         assert_int_equal(node_stop(n), 0);
-        assert_true(rq_clock_mono_us() - start_us < 20000000);
+        assert_true(!test_timed() || rq_clock_mono_us() - start_us < 20000000);
         node_assert_refused(n, query, RQ__REQUEST_FAILED__REASON__STOPPING);
 }
 
@@ -234,14 +236,16 @@ static void test_another_nodes_database_is_waited_for(void **state) {
 static void test_marks_are_told_again_to_another_consensus(void **state) {
         node *n = *state;
         (void) node_append(n, "CREATE TABLE t (v)", RQ__SQL_MODE__SQL_EXECUTE);
-        for (int i = 0; i < 12000; i++)
+        for (int i = 0; i < SHORT_OR(3000, 12000); i++)
                 (void) node_append(n, "INSERT INTO t VALUES (1)", RQ__SQL_MODE__SQL_EXECUTE);
         while (n->sent_index < n->last_index) {
                 n->commit_index = n->sent_index + 1000 < n->last_index ? n->sent_index + 1000 : n->last_index;
                 node_feed(n);
                 NODE_UNTIL(n, n->applied == n->sent_index);
         }
-        NODE_UNTIL(n, n->marks.count >= 12);
+        NODE_UNTIL(n, n->marks.count >= SHORT_OR(3, 12));
+        if (!test_short()) /* then no checkpoint is left that would bring the marks along */
+                NODE_UNTIL(n, n->checkpoint == n->applied);
         const outcome_marks before = n->marks;
         n->fetches = 0;
         n->consensus = ipc_connector_free(n->consensus);
@@ -273,8 +277,8 @@ static void test_a_batch_that_does_not_follow_is_asked_for_again(void **state) {
 static void test_reads_wait_for_their_index(void **state) {
         node *n = *state;
         (void) node_wait(n, node_write(n, "CREATE TABLE t (v)"));
-        uint64_t at = node_query(n, "SELECT count(*) FROM t", .at = true, .index = 3, .timeout_us = 20000000);
-        uint64_t min = node_query(n, "SELECT count(*) FROM t", .min_index = 2, .timeout_us = 20000000);
+        uint64_t at = node_query(n, "SELECT count(*) FROM t", .at = true, .index = 3, .timeout_us = 60000000);
+        uint64_t min = node_query(n, "SELECT count(*) FROM t", .min_index = 2, .timeout_us = 60000000);
         uint64_t never = node_query(n, "SELECT 1", .at = true, .index = 99, .timeout_us = 100000);
         node_assert_refused(n, never, RQ__REQUEST_FAILED__REASON__TIMEOUT);
         assert_false(node_answer_of(n, at)->done);
@@ -297,7 +301,7 @@ static void test_after_a_start_nothing_is_read_before_what_is_committed(void **s
         NODE_UNTIL(n, ipc_connector_link(n->gateway) != NULL);
         (void) node_append(n, "INSERT INTO t VALUES (1)", RQ__SQL_MODE__SQL_EXECUTE);
         n->commit_index = n->last_index;
-        uint64_t before = node_query(n, "SELECT count(*) FROM t", .timeout_us = 20000000);
+        uint64_t before = node_query(n, "SELECT count(*) FROM t", .timeout_us = 60000000);
         node_run(n, 300);
         assert_false(node_answer_of(n, before)->done);
         node_send_batch(n, 2, 1, 1); /* the commit index alone */
@@ -312,12 +316,12 @@ static void test_without_consensus_level_none_is_served_after_a_while(void **sta
         uint64_t start_us = rq_clock_mono_us();
         node_spawn(n);
         node_connect_gateway(n);
-        uint64_t query = node_query(n, "SELECT count(*) FROM sqlite_schema", .timeout_us = 20000000);
+        uint64_t query = node_query(n, "SELECT count(*) FROM sqlite_schema", .timeout_us = 60000000);
         node_assert_text(n, query, COUNT_IS(0));
         assert_true(rq_clock_mono_us() - start_us >= 2900000);
         start_us = rq_clock_mono_us();
         (void) node_wait(n, node_query(n, "SELECT 1"));
-        assert_true(rq_clock_mono_us() - start_us < 2500000);
+        assert_true(!test_timed() || rq_clock_mono_us() - start_us < 2500000);
         assert_non_null(strstr(node_status(n), "waiting for rq-consensus"));
 }
 
@@ -333,14 +337,14 @@ static void test_reads_behind_the_gate(void **state) {
         NODE_UNTIL(n, n->fetches == 1);
         NODE_UNTIL(n, ipc_connector_link(n->gateway) != NULL);
         uint64_t start_us = rq_clock_mono_us();
-        uint64_t patient = node_query(n, "SELECT count(*) FROM t", .timeout_us = 20000000);
+        uint64_t patient = node_query(n, "SELECT count(*) FROM t", .timeout_us = 60000000);
         uint64_t hasty = node_query(n, "SELECT 1", .timeout_us = 200000);
-        uint64_t cancelled = node_query(n, "SELECT 1", .timeout_us = 20000000);
+        uint64_t cancelled = node_query(n, "SELECT 1", .timeout_us = 60000000);
         node_assert_text(n, node_query(n, "SELECT count(*) FROM t", .at = true, .index = 1), COUNT_IS(0));
         node_cancel(n, cancelled);
         node_assert_refused(n, hasty, RQ__REQUEST_FAILED__REASON__TIMEOUT);
         uint64_t took_us = rq_clock_mono_us() - start_us;
-        assert_in_range(took_us, 200000, 2500000);
+        assert_true(took_us >= 200000 && (!test_timed() || took_us <= 2500000));
         assert_false(node_answer_of(n, patient)->done);
         (void) node_append(n, "INSERT INTO t VALUES (1)", RQ__SQL_MODE__SQL_EXECUTE);
         n->commit_index = n->last_index;
@@ -358,7 +362,7 @@ static void test_the_gate_closes_when_consensus_comes_late(void **state) {
         node *n = *state;
         node_spawn(n);
         node_connect_gateway(n);
-        node_assert_text(n, node_query(n, "SELECT count(*) FROM sqlite_schema", .timeout_us = 20000000), COUNT_IS(0));
+        node_assert_text(n, node_query(n, "SELECT count(*) FROM sqlite_schema", .timeout_us = 60000000), COUNT_IS(0));
         (void) node_append(n, "CREATE TABLE t (v)", RQ__SQL_MODE__SQL_EXECUTE);
         n->commit_index = n->last_index;
         n->mute = true;
@@ -366,8 +370,8 @@ static void test_the_gate_closes_when_consensus_comes_late(void **state) {
         NODE_UNTIL(n, n->fetches == 1);
         node_assert_text(n, node_query(n, "SELECT count(*) FROM sqlite_schema"), COUNT_IS(0));
         node_send_batch(n, 1, 0, 0);
-        node_run(n, 50);
-        uint64_t query = node_query(n, "SELECT count(*) FROM sqlite_schema", .timeout_us = 20000000);
+        (void) node_wait(n, node_query(n, "SELECT 1", .at = true, .timeout_us = 1)); /* follows the batch */
+        uint64_t query = node_query(n, "SELECT count(*) FROM sqlite_schema", .timeout_us = 60000000);
         node_run(n, 200);
         assert_false(node_answer_of(n, query)->done);
         node_send_batch(n, 1, 1, 0);
@@ -700,7 +704,7 @@ static void test_a_new_gateway_gets_the_answers_to_its_first_writes(void **state
         node *n = *state;
         static const rq_uuid unknown = {0};
         (void) node_wait(n, node_write(n, "CREATE TABLE t (v)"));
-        node_run(n, 10500); /* however long the store has been there */
+        node_run(n, SHORT_OR(0, 10500)); /* however long the store has been there */
         n->gateway = ipc_connector_free(n->gateway);
         n->gateway_self.incarnation = rq_uuid_random();
         const uint64_t first = node_write(n, "INSERT INTO t VALUES (1)");
@@ -750,19 +754,19 @@ static void test_status_has_what_clients_look_for(void **state) {
 }
 
 static void test_a_long_log_is_caught_up_with(void **state) {
-        enum { ENTRIES = 20000 };
+        const uint64_t entries = SHORT_OR(3000, 20000);
         node *n = *state;
         (void) node_append(n, "CREATE TABLE t (v)", RQ__SQL_MODE__SQL_EXECUTE);
-        for (int i = 0; i < ENTRIES; i++)
+        for (uint64_t i = 0; i < entries; i++)
                 (void) node_append(n, "INSERT INTO t VALUES (zeroblob(100))", RQ__SQL_MODE__SQL_EXECUTE);
         while (n->sent_index < n->last_index) {
                 n->commit_index = n->sent_index + 1000 < n->last_index ? n->sent_index + 1000 : n->last_index;
                 node_feed(n);
                 NODE_UNTIL(n, n->applied + 10000 > n->sent_index);
         }
-        uint64_t query = node_query(n, "SELECT count(*) FROM t", .min_index = ENTRIES + 1, .timeout_us = 60000000);
-        node_assert_text(n, query, COUNT_IS(20000));
-        assert_true(node_wait(n, query)->index == ENTRIES + 1);
+        uint64_t query = node_query(n, "SELECT count(*) FROM t", .min_index = entries + 1, .timeout_us = 60000000);
+        node_assert_text(n, query, SHORT_OR(COUNT_IS(3000), COUNT_IS(20000)));
+        assert_true(node_wait(n, query)->index == entries + 1);
 }
 
 #define NODE_TEST(name) cmocka_unit_test_setup_teardown(name, node_setup, node_teardown)

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/json_text.h"
+#include "seed.h"
 
 static uint64_t random_state = 88172645463325252u;
 
@@ -178,7 +179,7 @@ static void random_bytes(void **state) {
         static const uint8_t likely[] = {
                 0xe2, 0x80, 0xa8, 0xa9, 0xf0, 0x9f, 0x90, 0xc3, 0xed, 0xa0, '"', '\\', '<', 0, 'a', 'z', 0xf4, 0x8f,
         };
-        for (int round = 0; round < 200000; round++) {
+        for (int round = 0; round < SHORT_OR(10000, 200000); round++) {
                 uint8_t in[64];
                 size_t size = next_random() % sizeof in;
                 uint64_t kind = next_random() % 3;

@@ -19,6 +19,8 @@
 #include "ipc/ipc_rqi1.h"
 #include "ipc/ipc_window.h"
 #include "log/log.h"
+#include "loop_wait.h"
+#include "seed.h"
 
 typedef struct side {
         ipc_identity self;
@@ -84,7 +86,7 @@ static const ipc_rule client_rules[] = {
 static void turn(world *w, uint64_t ms) {
         uint64_t end = rq_clock_mono_us() + ms * 1000;
         do
-                (void) event_base_loop(rq_loop_base(w->loop), EVLOOP_NONBLOCK);
+                test_loop_wait(w->loop);
         while (rq_clock_mono_us() < end);
 }
 
@@ -114,7 +116,7 @@ static int setup(void **state) {
         const ipc_handlers handlers = { client_rules, 1, on_up, on_down, NULL, .takes_fds = true, .arg = &w->client };
         if (ipc_connect(w->loop, w->dir_fd, IPC_SOCKET_CONSENSUS, &w->client.self, &handlers, &w->connector) < 0)
                 return -1;
-        for (int i = 0; i < 1000 && w->client.link == NULL; i++)
+        for (int i = 0; i < 60000 && w->client.link == NULL; i++)
                 turn(w, 1);
         *state = w;
         return w->client.link != NULL ? 0 : -1;
@@ -315,7 +317,7 @@ static void test_hello_of_other_builds(void **state) {
                 uint32_t ups = w->server.ups, downs = w->server.downs;
                 w->server.link = NULL;
                 int fd = stranger_says_hello(w, cases[i].size);
-                assert_int_equal(w->server.ups, ups + cases[i].good);
+                TURN_UNTIL(w, w->server.ups == ups + cases[i].good);
                 if (cases[i].good) {
                         assert_int_equal(ipc_link_role(w->server.link), IPC_STORE);
                         assert_int_equal(ipc_link_protocol_minor(w->server.link), cases[i].minor);
@@ -400,7 +402,7 @@ static void test_a_service_of_version_0_1(void **state) {
 static void test_strangers_cost_nothing(void **state) {
         world *w = *state;
         rq_rng rng = rq_rng_seeded(3);
-        for (int round = 0; round < 300; round++) {
+        for (int round = 0; round < SHORT_OR(60, 300); round++) {
                 int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
                 struct sockaddr_un address = { .sun_family = AF_UNIX };
                 (void) snprintf(address.sun_path, sizeof address.sun_path, "%s/%s", w->dir, IPC_SOCKET_CONSENSUS);

@@ -4,6 +4,7 @@
 #include <zmq.h>
 
 #include "log/log.h"
+#include "seed.h"
 
 enum { PARTS_MAX = 6 };
 
@@ -129,13 +130,13 @@ static void test_every_size(void **state) {
         uint8_t *data = malloc(20 << 20);
         peer p = connect_peer(*state, ZMQ_DEALER);
         rq_rng rng = rq_rng_seeded(1);
-        for (size_t i = 0; i < 20 << 20; i++)
-                data[i] = (uint8_t) rq_rng_next(&rng);
+        for (size_t i = 0; i < 20 << 20; i += 8)
+                rq_put_u64(data + i, rq_rng_next(&rng));
         for (size_t b = 0; b < sizeof bodies / sizeof bodies[0]; b++)
                 for (size_t i = 0; i < sizeof payloads / sizeof payloads[0]; i++) {
                         const rq_bytes body = rq_bytes_of(data + b, bodies[b]),
                                        payload = rq_bytes_of(data, payloads[i]);
-                        if (payloads[i] > 1 << 20 && b % 5 != 0)
+                        if (payloads[i] > 1 << 20 && b % SHORT_OR(100, 5) != 0)
                                 continue;
                         send_message(&p, IPC_RESULT, b * 100 + i, body, payload);
                         expect(&p, 0, IPC_RESULT, b * 100 + i, body, payload);
@@ -147,7 +148,7 @@ static void test_every_size(void **state) {
 /* Many are under way, and PINGs between them: libzmq sends these by itself, and hangs up if none is answered. */
 static void test_many_with_heartbeats(void **state) {
         enum { MESSAGES = 20000 };
-        const int every_ms = 1, patience_ms = 20000;
+        const int every_ms = 1, patience_ms = 60000;
         server *s = *state;
         peer p = open_peer(s, ZMQ_DEALER);
         assert_int_equal(zmq_setsockopt(p.socket, ZMQ_HEARTBEAT_IVL, &every_ms, sizeof every_ms), 0);

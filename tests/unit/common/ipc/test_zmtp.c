@@ -8,6 +8,7 @@
 
 #include "ipc/ipc_framing.h"
 #include "log/log.h"
+#include "other_user.h"
 
 enum { MORE = 1, COMMAND = 4 };
 
@@ -463,8 +464,8 @@ static bool other_user_is_answered(server *s, gid_t first, gid_t other) {
 }
 
 static void test_users_of_the_group_may_connect(void **state) {
-        if (geteuid() != 0)
-                skip(); /* only root can become somebody else */
+        if (!test_can_become_nobody())
+                skip();
         assert_true(other_user_is_answered(*state, getegid(), 65534));
         assert_true(other_user_is_answered(*state, 65534, getegid()));
         assert_false(other_user_is_answered(*state, 65534, 65533));

@@ -12,6 +12,7 @@
 
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "seed.h"
 
 static int real_stderr;
 static FILE *captured;
@@ -96,7 +97,7 @@ static void test_long_texts_are_cut_whole(void **state) {
         static const char fill[] = { 'x', '\n', '"', '\x01' };
         (void) state;
         for (size_t f = 0; f < sizeof fill; f++)
-                for (size_t size = 600; size < 4200; size += 7) {
+                for (size_t size = 600; size < 4200; size += SHORT_OR(71, 7)) {
                         memset(message, fill[f], size);
                         message[size] = '\0';
                         memset(field, fill[f], size / 2);
@@ -134,7 +135,7 @@ static void test_journal_only_if_it_is_ours(void **state) {
 }
 
 static void test_rate_limit(void **state) {
-        rq_log_limit limit = { .interval_ms = 1000, .burst = 2 };
+        rq_log_limit limit = { .interval_ms = 3600 * 1000, .burst = 2 };
         uint32_t suppressed = 99;
         (void) state;
         assert_int_equal(rq_log_allowed(&limit, &suppressed), 1);
@@ -144,7 +145,8 @@ static void test_rate_limit(void **state) {
         for (int i = 0; i < 5; i++)
                 assert_int_equal(rq_log_allowed(&limit, &suppressed), 0);
         assert_int_equal(suppressed, 99);
-        (void) usleep(1100000);
+        limit.interval_ms = 10;
+        (void) usleep(20000);
         assert_int_equal(rq_log_allowed(&limit, &suppressed), 1);
         assert_int_equal(suppressed, 5);
         assert_int_equal(rq_log_allowed(&limit, &suppressed), 1);

@@ -68,7 +68,7 @@ static void test_who_has_something_to_say_goes_on(void **state) {
                 sent++;
         for (int i = 0; i < 1000; i++)
                 assert_int_equal(log_journal_send(&j, fields, 1), LOG_JOURNAL_LOST);
-        assert_true(rq_clock_mono_us() - began_us < 5000000); /* one has waited, not each */
+        assert_true(rq_clock_mono_us() - began_us < 50000000); /* 100 s, if each waited */
         assert_int_equal(j.lost, 1001);
         for (; sent > 0; sent--)
                 assert_true(recv(fd, got, sizeof got, MSG_DONTWAIT) > 0);

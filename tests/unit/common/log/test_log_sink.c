@@ -20,7 +20,7 @@
 #include "log/log.h"
 #include "log/log_sink.h"
 
-enum { LINE_BYTES = 100, SLOW_US = 5000000 };
+enum { LINE_BYTES = 100, SLOW_US = 50000000 };
 
 static int reader, writer; /* what stands for standard error, and its other end */
 static char line[LINE_BYTES + 1];

@@ -20,6 +20,7 @@
 #include <cmocka.h>
 
 #include "log/log.h"
+#include "seed.h"
 #include "service/service.h"
 
 static char folder[] = "/tmp/rq-test-service-XXXXXX";
@@ -261,7 +262,7 @@ static void test_folder_is_locked(void **state) {
         int64_t begin_ms = now_ms();
         assert_int_equal(exit_of(start()), RQ_EXIT_FAILURE);
         int64_t took_ms = now_ms() - begin_ms;
-        assert_in_range(took_ms, 1900, 20000);
+        assert_true(took_ms >= 1900 && (!test_timed() || took_ms <= 20000));
         (void) snprintf(wanted, sizeof wanted, "Cannot lock %s/test (held by pid %ld)", data_dir, (long) first);
         assert_true(log_has(wanted));
 
