@@ -11,7 +11,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from rqnode import HttpTimeout
+from session.waits import disconnect_during
 
 ODD = ["ä€😀", "a\0b", "</script>", "\u2028", "line\nline", '"', ""]
 
@@ -488,13 +488,10 @@ def users_who_only_read(c):
 def clients_that_leave(c):
     """Their reads and transactions end, and the node stops as if they had never been there."""
     node = ready(c)
-    endless = execute("WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT count(*) FROM c")
     cancelled = "reads_cancelled"
-    for requests in ([endless], [endless], [execute("BEGIN IMMEDIATE"), execute("CREATE TABLE left_open(a)"), endless]):
-        try:
-            node.client(timeout=1.5).request("POST", "/v3/pipeline", json.dumps({"requests": requests}))
-        except HttpTimeout:
-            pass
+    for i, before in enumerate(([], [], [execute("BEGIN IMMEDIATE"), execute("CREATE TABLE left_open(a)")])):
+        endless = "WITH RECURSIVE c(n) AS (SELECT %d UNION ALL SELECT n + 1 FROM c) SELECT count(*) FROM c" % i
+        disconnect_during(node, "/v3/pipeline", {"requests": [*before, execute(endless)]}, endless)
     node.client().request("GET", "/readyz")
     deadline = time.monotonic() + 60
     while json.loads(node.client().request("GET", "/debug/vars").body)["gateway"][cancelled] < 3 and time.monotonic() < deadline:

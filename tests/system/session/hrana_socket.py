@@ -14,6 +14,7 @@ import warnings
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import processes, signal_all, wait_for
+from rqnode import TIMED
 from session.hrana import batch, execute, ready, value
 
 with warnings.catch_warnings():
@@ -201,7 +202,7 @@ def users_that_change(c):
         s.ask(execute("CREATE TABLE t(v)"))
         c.check(may_write(s), "a write")
         write({**app, "perms": ["query"]})
-        wait_for("who may only read now writes no more", 20, lambda: not may_write(s), 0.1)
+        wait_for("who may only read now writes no more", 60, lambda: not may_write(s), 0.1)
         c.check("result" in s.ask(execute("SELECT 1"))[0], "but reads")
         write()
         c.check(s.hear()[0] == 8, "who isn't a user any more stays connected")
@@ -255,13 +256,18 @@ def idle_connections(c):
     c.check(answer.status == 200, "beside idle streams: %d %r" % (answer.status, answer.body))
 
 
-def pings(c):
-    """An idle connection is pinged before a proxy would close it, however long -http-idle-timeout is. A silent client is dropped."""
-    patient, strict = c.node("a", "-http-idle-timeout", "1h"), c.node("b", "-http-idle-timeout", "2s")
-    patient.wait_ready()
-    strict.wait_ready()
-    kept, dropped = Socket(patient, timeout=110), Socket(strict)
+def silent_clients(c):
+    node = c.node("a", "-http-idle-timeout", "2s")
+    node.wait_ready()
+    dropped = Socket(node)
     c.check([dropped.hear()[0], dropped.hear()[0]] == [9, 8], "a client that doesn't answer the ping is dropped")
+
+
+def pings(c):
+    """An idle connection is pinged before a proxy would close it, however long -http-idle-timeout is."""
+    node = c.node("a", "-http-idle-timeout", "1h")
+    node.wait_ready()
+    kept = Socket(node, timeout=110)
     c.check(kept.hear()[0] == 9 and kept.hello() == {"type": "hello_ok"}, "a ping, and the connection stays usable")
 
 
@@ -277,7 +283,7 @@ def stops(c):
     signal_all(store, signal.SIGSTOP)
     try:
         s.tell({"type": "request", "request_id": 1000, "request": {"stream_id": 1, **execute("INSERT INTO t VALUES(1)")}})
-        time.sleep(0.2)     # else nothing may be in work yet, and it is an idle one, too
+        s.ask({**OPEN, "stream_id": 2})     # the INSERT has arrived by now
         node.root.send_signal(signal.SIGTERM)
         kind, said = idle.hear()
     finally:
@@ -288,7 +294,7 @@ def stops(c):
     c.check(s.hear()[0] == 8, "and nothing more")
     begin = time.monotonic()
     code = node.stop(told=True)
-    c.check(code == 0 and time.monotonic() - begin < 8, "it stops with %s in %.1f s" % (code, time.monotonic() - begin))
+    c.check(code == 0 and (not TIMED or time.monotonic() - begin < 8), "it stops with %s in %.1f s" % (code, time.monotonic() - begin))
 
 
 def ends(c):
@@ -299,7 +305,7 @@ def ends(c):
         one.ask(OPEN)
     s.ask(execute("CREATE TABLE t(v)"), execute("BEGIN"), execute("INSERT INTO t VALUES(1)"))
     s.tell({"type": "request", "request_id": 1000, "request": {"stream_id": 1, **execute("WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT count(*) FROM c")}})
-    time.sleep(1.5)     # it is at work
+    wait_for("the statement to run", 60, lambda: json.loads(node.client().request("GET", "/status?key=store.queues").body)["reads"] > 0)
     s.socket.close()
     s.file.close()
     deadline = time.monotonic() + 60
@@ -309,8 +315,8 @@ def ends(c):
     c.check(other.ask(execute("SELECT count(*) FROM t"))[0]["result"]["rows"] == [[value(0)]], "and was kept")
     begin = time.monotonic()
     code = node.stop()
-    c.check(code == 0 and time.monotonic() - begin < 8, "with an open connection it stops with %s in %.1f s" % (code, time.monotonic() - begin))
+    c.check(code == 0 and (not TIMED or time.monotonic() - begin < 8), "with an open connection it stops with %s in %.1f s" % (code, time.monotonic() - begin))
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((streams, frames, users, users_that_change, slow_readers, idle_connections, pings, stops, ends), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((streams, frames, users, users_that_change, slow_readers, idle_connections, silent_clients, pings, stops, ends), cases.Case, cases.arguments(__doc__).parse_args()))

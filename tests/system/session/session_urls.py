@@ -9,9 +9,10 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import execute as write, led, processes, query, signal_all, wait_for
+from cluster_nodes import PATIENT, execute as write, led, processes, query, signal_all, wait_for
 from session.hrana import Stream, execute, ready, value
 from session.hrana_socket import OPEN, Socket
+from session.waits import wait_active
 from rqnode import HttpTimeout
 
 CLOSE, FREE = {"type": "close"}, {"type": "get_autocommit"}
@@ -193,7 +194,7 @@ def owners_that_go_away(c):
 
 def across_a_failover(c):
     """The leader dies while a stream owns a transaction that uses a temporary full-text table."""
-    nodes = c.started(3)
+    nodes = c.started(3, PATIENT)
     leader = led(nodes)
     others = [node for node in nodes if node is not leader]
     write(leader, "CREATE TABLE t(v)")
@@ -251,6 +252,7 @@ def turns(c):
         statuses.append(url.ask("db/execute", "INSERT INTO t SELECT %d + count(*) * 1000 FROM t" % i).status)
 
     def leave():
+        wait_active(node, "INSERT")
         for _ in range(5):
             client = node.client(timeout=0.2)
             try:
@@ -285,7 +287,7 @@ def owners(c):
 
 def other_nodes(c):
     """Another node, a node that was restarted, and one that is drained, say what to do."""
-    cluster = c.started(3)
+    cluster = c.started(3, PATIENT)
     a, b = cluster[0], cluster[1]
     write(a, "CREATE TABLE t(v)")
     url = Url(a)

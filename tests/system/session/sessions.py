@@ -7,13 +7,14 @@ import os
 import signal
 import subprocess
 import sys
-import threading
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import execute as write, processes, query, signal_all, wait_for
+from cluster_nodes import PATIENT, execute as write, processes, query, signal_all, wait_for
 from session.hrana import Stream, batch, execute, ready, value
 from session.hrana_socket import OPEN, Socket
+from session.waits import kill_service, wait_active
 
 CLOSE, FREE = {"type": "close"}, {"type": "get_autocommit"}
 
@@ -123,7 +124,7 @@ def by_name(c):
     name, s = begin()
     step("POST", name, "INSERT INTO t VALUES(1)")
     s.send("BEGIN", "SELECT 1", "INSERT INTO t VALUES(2)")
-    signal_all(processes(node, "rq-gateway"), signal.SIGKILL)
+    kill_service(node, "rq-gateway")
     node.wait_ready()
     c.check(step("POST", name + "/commit")[0] == 200 and "nothing" in s.send("COMMIT")[0], "only the name outlives the gateway")
     c.check(step("POST", name + "/commit")[0] == 200 and "no transaction" in s.send("COMMIT")[0], "a second commit")
@@ -144,8 +145,8 @@ def unknown_commits(c):
     write(node, "CREATE TABLE t(v)")
     for i, (sql, dies) in enumerate((("ROLLBACK", False), ("COMMIT", False), ("ROLLBACK", True), ("COMMIT", True))):
         s = Stream(node)
-        s.path += "?timeout=1s"
         s.send(execute("BEGIN"), execute("INSERT INTO t VALUES(?)", i))
+        s.path += "?timeout=1s"
         consensus = processes(node, "rq-consensus")
         signal_all(consensus, signal.SIGSTOP)
         said = s.send(execute("COMMIT"), execute("SELECT 1"), FREE)
@@ -162,8 +163,8 @@ def unknown_commits(c):
         c.check(kept or dies, "it wasn't kept")
         c.check(s.send(FREE)[0]["is_autocommit"], "it stays open")
     s = Stream(node)
-    s.path += "?timeout=1s"
     s.send(execute("BEGIN"), execute("INSERT INTO t VALUES(9)"))
+    s.path += "?timeout=1s"
     consensus = processes(node, "rq-consensus")
     signal_all(consensus, signal.SIGSTOP)
     said = s.send(execute("COMMIT"))
@@ -195,25 +196,21 @@ def new_gateway(c):
     write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES(5)")
     consensus = processes(node, "rq-consensus")
     signal_all(consensus, signal.SIGSTOP)
-    signal_all(processes(node, "rq-gateway"), signal.SIGKILL)
+    kill_service(node, "rq-gateway")
     s = Stream(node)
-
-    def send():
-        try:
-            return s.answer(execute("INSERT INTO t DEFAULT VALUES"))
-        except OSError:    # it isn't there yet
-            return None
-    later = threading.Timer(1, signal_all, (consensus, signal.SIGCONT))
-    later.start()
-    answer = wait_for("an answer", 10, send)
-    later.join()
+    wait_for("the new gateway", 60, lambda: node.client().request("GET", "/readyz?noleader"))
+    with ThreadPoolExecutor(1) as pool:
+        sent = pool.submit(s.answer, execute("INSERT INTO t DEFAULT VALUES"))
+        wait_active(node, "INSERT")
+        signal_all(consensus, signal.SIGCONT)
+        answer = sent.result()
     s.baton = json.loads(answer.body)["baton"]
     c.check(s.rows("SELECT last_insert_rowid(), max(id) FROM t") == [["6", "6"]], "its last row is forgotten: %r" % answer.body)
 
 
 def at_another_node(c):
     """A load balancer may send its requests anywhere."""
-    cluster = c.started(3)
+    cluster = c.started(3, PATIENT)
     a, b = cluster[0], cluster[1]
     write(a, "CREATE TABLE t(v)")
     s = Stream(a)
@@ -235,7 +232,7 @@ def at_another_node(c):
 
 def commits_with_a_key(c):
     """Who knows the transaction, but not the Idempotency-Key of its COMMIT, learns what became of it, too, at any node."""
-    cluster = c.started(3)
+    cluster = c.started(3, PATIENT)
     a, b = cluster[0], cluster[1]
     write(a, "CREATE TABLE t(v)")
     for i, (node, sql) in enumerate(((a, "ROLLBACK"), (b, "ROLLBACK"), (a, "COMMIT"), (b, "COMMIT"))):
@@ -273,7 +270,7 @@ def sequences_with_a_key(c):
 
 def another_leader(c):
     """What a session remembers outlives the leader, and so does a transaction that is open at another node."""
-    cluster = c.started(3)
+    cluster = c.started(3, PATIENT)
     leader = cluster.leader()
     node = next(n for n in cluster if n is not leader)
     write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "CREATE TABLE u(v)")
@@ -292,7 +289,7 @@ def another_leader(c):
 
 def recovered(c):
     """Behind a forced recovery the last write may be lost, and its id be somebody else's."""
-    cluster = c.started(3)
+    cluster = c.started(3, PATIENT)
     node = cluster[0]
     write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
     s = Stream(node)

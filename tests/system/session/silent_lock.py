@@ -153,8 +153,10 @@ def a_slow_client_keeps_the_lock(c):
 
 
 def main():
-    args = cases.arguments(__doc__).parse_args()
-    if not cluster_net.inside():
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--no-partitions", action="store_true", help="omit the faults that need network namespaces")
+    args = parser.parse_args()
+    if not args.no_partitions and not cluster_net.inside():
         why = cluster_net.missing()
         if why is None:
             cluster_net.enter()

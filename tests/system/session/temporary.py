@@ -4,7 +4,6 @@
 import json
 import os
 import random
-import signal
 import sqlite3
 import subprocess
 import sys
@@ -13,10 +12,11 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import dump, led, processes, query, signal_all, wait_for
+from cluster_nodes import PATIENT, dump, led, query, wait_for
 from cluster_nodes import execute as write
 from session.hrana import Stream, execute, ready
 from session.session_walk import ByRequests
+from session.waits import kill_service
 
 JARS = ("CREATE TABLE jar(id INTEGER PRIMARY KEY, label TEXT)", "INSERT INTO jar VALUES(1, 'plum'), (2, 'fig')")
 REBUILD = ("CREATE TEMPORARY TABLE kept AS SELECT * FROM jar", "DROP TABLE jar", "CREATE TABLE jar(id INTEGER PRIMARY KEY, label TEXT NOT NULL, shelf INTEGER)",
@@ -45,7 +45,7 @@ def scripts(c):
 
 def three_nodes(c):
     """Each node comes to the same by what the log brings, whichever node the session is at."""
-    nodes = c.started(3)
+    nodes = c.started(3, PATIENT)
     write(led(nodes), "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
     streams = [Stream(n) for n in nodes]
     plain = [sqlite3.connect(":memory:") for _ in nodes]
@@ -195,7 +195,7 @@ def gone(c):
     s = Stream(node)
     s.send(execute("CREATE TEMP TABLE t(v)"), execute("INSERT INTO t VALUES('temporary')"))
     c.check(s.rows("SELECT v FROM t") == [["temporary"]], "it hides the other")
-    signal_all(processes(node, "rq-store"), signal.SIGKILL)
+    kill_service(node, "rq-store")
     node.wait_ready()
     said = s.send(execute("SELECT v FROM t"), execute("DELETE FROM t"))
     c.check(codes(said) == ["SQLITE_ABORT"] * 2 and "gone" in said[0]["message"], "behind the store's end: %s" % said)
@@ -226,11 +226,11 @@ def killed(c):
     """The store ends at any moment of a write that brings its tables along. What was acknowledged is there, once, and with the rows that the tables had then."""
     node = ready(c)
     write(node, "CREATE TABLE t(run, step, v)")
-    told = []
+    told, rng = [], random.Random(c.args.seed)
     for run in range(8):
         s = Stream(node)
         s.send(execute("CREATE TEMP TABLE k AS SELECT 1 AS v"))
-        killer = threading.Timer(random.uniform(0.0, 0.06), signal_all, (processes(node, "rq-store"), signal.SIGKILL))
+        killer = threading.Timer(rng.uniform(0.0, 0.06), kill_service, (node, "rq-store"))
         killer.start()
         for step in range(1000):
             said = s.send(execute("INSERT INTO t SELECT ?, ?, sum(v) FROM k", run, step), execute("INSERT INTO k SELECT max(v) FROM t WHERE run = ?", run))
@@ -267,4 +267,6 @@ def limits(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, a_query_never_becomes_a_write, as_without_a_view, virtual_tables, loads, gone, behind_a_lost_transaction, killed, limits), cases.Case, cases.arguments(__doc__).parse_args()))
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--seed", type=int, default=1)
+    sys.exit(cases.main((scripts, three_nodes, transactions, a_statement_that_rolls_back, a_query_never_becomes_a_write, as_without_a_view, virtual_tables, loads, gone, behind_a_lost_transaction, killed, limits), cases.Case, parser.parse_args()))

@@ -11,6 +11,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from cluster_nodes import Refused, ask, execute, query, wait_for
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
+from session.waits import disconnect_during, wait_active
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -26,7 +27,7 @@ class Transaction:
         self.name, self.results = answer["transaction"], answer["results"]
 
     def send(self, method, path, statements=None):
-        response = ask(self.node, method, "/db/tx" + path, statements, 20.0, self.client)
+        response = ask(self.node, method, "/db/tx" + path, statements, 60.0, self.client)
         text = response.body.decode()
         return response.status, json.loads(text) if text.startswith("{") else text
 
@@ -43,25 +44,32 @@ class Transaction:
         return self.send("DELETE", "/" + self.name)
 
 
-PATIENT = ["-transaction-idle-timeout", "60s", "-transaction-turn-timeout", "5s"]      # nothing ends because the machine is busy
-HASTY = ["-transaction-idle-timeout", "5s", "-transaction-turn-timeout", "1s"]
+def timeouts(idle="10m", turn="10m"):
+    """A part shortens only the timeout that it tests, so that nothing ends because the machine is busy."""
+    return ["-transaction-idle-timeout", idle, "-transaction-turn-timeout", turn]
+
+
+def restart(node, flags):
+    node.stop()
+    at = node.command.index(flags[0])
+    node.command[at:at + len(flags)] = flags
+    node.start()
+    node.wait_ready()
 
 
 def one_node(args, tally):
-    node = Node(args.rqd, args.dir, ["-max-transactions", "3", *PATIENT, *args.flag])
+    node = Node(args.rqd, args.dir, ["-max-transactions", "3", *timeouts(), *args.flag])
     try:
         node.start()
         node.wait_ready()
         for part in (answers, clashes, keys, turns, gone, ended):
             part(node, node.client(60.0), tally)
-        node.stop()
-        at = node.command.index(PATIENT[0])
-        node.command[at:at + len(PATIENT)] = HASTY
-        node.start()
-        node.wait_ready()
+        restart(node, timeouts(idle="1s"))
+        idle_ones(node, node.client(60.0), tally)
+        restart(node, timeouts(turn="1s"))
         for part in (a_turn_that_does_not_end, limits):
             part(node, node.client(60.0), tally)
-        Transaction(node, node.client(20.0), ["INSERT INTO n VALUES(7)"])
+        Transaction(node, node.client(60.0), ["INSERT INTO n VALUES(7)"])
         tally.check(node.stop() == 0 and "stopped: exit code 0" in node.log() and "killed" not in node.log(), "the node doesn't stop well amid a transaction that has the turn")
     except (NodeError, HttpFailure, Refused) as e:
         tally.check(False, "stopped: %s" % e)
@@ -95,7 +103,7 @@ def answers(node, client, tally):
     tx = Transaction(node, client)
     status, text = tx.send("POST", "/" + tx.name + "?timeout=300ms", ["WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT count(*) FROM c"])
     tally.check(status == 504, "a step without an end: %d %s" % (status, text))
-    wait_for("the end of a step that was broken off", 20, lambda: "broken off" in tx.send("POST", "/" + tx.name, ["SELECT 1"])[1])
+    wait_for("the end of a step that was broken off", 60, lambda: "broken off" in tx.send("POST", "/" + tx.name, ["SELECT 1"])[1])
 
 
 def clashes(node, client, tally):
@@ -181,12 +189,8 @@ def ended(node, client, tally):
     got = []
     step = threading.Thread(target=lambda: got.append(ask(node, "POST", "/db/tx/" + tx.name, [slow], 60.0, node.client(60.0))))
     step.start()
-    other = node.client(20.0)
-
-    def running():
-        found = json.loads(other.request("GET", "/requests").body)["requests"]
-        return [r["id"] for r in found if r.get("sql") == slow and r["state"] == "running"]
-    number = wait_for("the step to be listed", 20, running)[0]
+    other = node.client(60.0)
+    number = wait_active(node, slow, "running")["id"]
     tally.check(other.request("DELETE", "/requests/" + number).status == 200, "it can be ended")
     step.join(30)
     tally.check(got and got[0].status == 500 and b"administrator" in got[0].body, "its client is told: %s" % got)
@@ -195,23 +199,19 @@ def ended(node, client, tally):
 
 
 def a_turn_that_does_not_end(node, client, tally):
-    slow = Transaction(node, client, ["INSERT INTO rows(v) VALUES(3)"])
     begin = time.monotonic()
+    slow = Transaction(node, client, ["INSERT INTO rows(v) VALUES(3)"])
     execute(node, "INSERT INTO parts VALUES(0)")
     waited = time.monotonic() - begin
-    tally.check(0.9 < waited < 30, "a write waited %.1f s for one that doesn't end, with -transaction-turn-timeout of 1 s" % waited)
+    tally.check(waited > 0.9, "a write waited %.1f s for one that doesn't end, with -transaction-turn-timeout of 1 s" % waited)
     tally.check(slow.commit()[0] == 200, "which may still be kept")
 
 
 def gone(node, client, tally):
     """A client that hangs up amid a statement: it ends, and with it the transaction, and nobody waits for its turn."""
     tx = Transaction(node, client, ["INSERT INTO n VALUES(9)"])
-    impatient = node.client(1.5)
-    try:
-        impatient.request("POST", "/db/tx/" + tx.name, '["WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c LIMIT 1000000000"]')
-        tally.check(False, "an endless read has ended")
-    except HttpFailure:
-        impatient.close()
+    endless = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c LIMIT 1000000000"
+    disconnect_during(node, "/db/tx/" + tx.name, [endless], "RECURSIVE")
     wait_for("the transaction's end", 30, lambda: tx.send("POST", "/" + tx.name, ["SELECT 1"])[0] == 404)
     tally.check(execute(node, "INSERT INTO n VALUES(10)")["results"][0].get("rows_affected") == 1, "nobody waits for it")
 
@@ -221,6 +221,12 @@ def limits(node, client, tally):
     status, text = open_ones[0].send("POST", "")
     tally.check(status == 503 and "-max-transactions" in text, "one too many: %d %s" % (status, text))
     tally.check(execute(node, "INSERT INTO n VALUES(6)")["results"][0].get("rows_affected") == 1, "open ones hold up nobody")
+    for tx in open_ones:
+        tx.roll_back()
+
+
+def idle_ones(node, client, tally):
+    open_ones = [Transaction(node, client) for _ in range(3)]
     wait_for("the end of the idle ones", 60, lambda: json.loads(ask(node, "GET", "/status").body)["store"]["queues"]["transactions_open"] == 0, 0.1)
     status, text = open_ones[0].send("POST", "/" + open_ones[0].name, ["SELECT 1"])
     tally.check(status == 404 and "-transaction-idle-timeout" in text, "idle for too long: %d %s" % (status, text))

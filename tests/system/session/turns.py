@@ -82,7 +82,7 @@ def nobody_starves(cluster, tally):
 
 def while_it_has_its_turn(cluster, tally, name, holder, dead):
     """dead is killed while a client of holder has its turn."""
-    tx = Transaction(holder, holder.client(20), [ORDERS % "holder"])
+    tx = Transaction(holder, holder.client(60), [ORDERS % "holder"])
     others = [n for n in cluster if n not in (holder, dead)]
     waiting = Client(others[0], 1, True)
     waiting.start()

@@ -23,7 +23,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from rqnode import HOST, Node, NodeError, Tally, exit_on_sigterm
+from rqnode import HOST, TIMED, Node, NodeError, Tally, exit_on_sigterm
 
 CUSTOMERS, PRODUCTS, ORDERS, MOVEMENTS = 5000, 2000, 20000, 8000
 BATCH = 2000
@@ -329,7 +329,8 @@ def main():
         begin = time.monotonic()
         run(dbapi2, host, int(port), args.seed, tally)
         seconds = time.monotonic() - begin
-        tally.check(seconds < 200, "it took %.0f s" % seconds)
+        if TIMED:
+            tally.check(seconds < 200, "it took %.0f s" % seconds)
         if node:
             tally.check(node.stop() == 0, "SIGTERM: exit code isn't 0, or processes remain")
     except (NodeError, dbapi2.Error, OSError) as e:

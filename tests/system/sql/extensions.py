@@ -378,13 +378,15 @@ def sqlean(c):
     c.check(all("error" in answer for answer in local), "files of one node in a write: %s" % local)
 
 
-def prepare(folder, compiler):
-    """Makes and installs the libraries. Returns why those from PyPI aren't there, or None."""
-    own, python = os.path.join(folder, "own"), os.path.join(folder, "ext")
+def build_own(own, compiler):
     os.makedirs(own, exist_ok=True)
     subprocess.run([compiler, "-shared", "-fPIC", "-o", os.path.join(own, "rot13.so"), SOURCE], check=True)
     with open(os.path.join(own, "readme.txt"), "w", encoding="utf-8") as file:
         file.write("not an extension")
+
+
+def install_packages(python):
+    """Returns why the libraries from PyPI aren't there, or None."""
     subprocess.run([sys.executable, "-m", "venv", python], check=True)
     for attempt in range(3):
         done = subprocess.run([os.path.join(python, "bin/pip"), "install", "-q", "--disable-pip-version-check", *PACKAGES], capture_output=True, text=True, check=False)
@@ -397,13 +399,18 @@ def prepare(folder, compiler):
 
 
 def main():
-    args = cases.arguments(__doc__).parse_args()
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--no-downloads", action="store_true", help="omit the tests of third-party extensions")
+    args = parser.parse_args()
     compiler = shutil.which("cc") or shutil.which("gcc")
     if compiler is None:
         raise SystemExit("no C compiler")
     args.libraries = os.path.join(os.path.abspath(ROOT), "build-extensions")
-    missing = prepare(args.libraries, compiler)
+    build_own(os.path.join(args.libraries, "own"), compiler)
     own = (functions, wrong_paths, functions_in_the_schema, other_extensions, restored_without_it, a_moment_without_it, a_moment_whose_log_alone_needs_it, a_moment_with_all_that_the_cluster_had, a_moment_of_what_never_had_it)
+    if args.no_downloads:
+        return cases.main(own, Case, args)
+    missing = install_packages(os.path.join(args.libraries, "ext"))
     return cases.main([*own, example, undone, kept, copied_whole, three_nodes, sqlean], Case, args, lambda test: None if test in own else missing)
 
 

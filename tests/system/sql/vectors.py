@@ -9,7 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import ask, execute, led, query
+from cluster_nodes import PATIENT, ask, execute, led, query
 from loading.table_loads import expect, load, send, started
 
 FOUR = "vector index(insert): dimensions are different: 4 != 3"
@@ -37,7 +37,7 @@ def upload(node, data):
 
 
 def writes(c):
-    nodes = list(c.started(3))
+    nodes = list(c.started(3, PATIENT))
     node = led(nodes)
     execute(node, "CREATE TABLE note(id INTEGER PRIMARY KEY, twice AS (2 * id), e F32_BLOB(3))", "CREATE INDEX near ON note(libsql_vector_idx(e))",
             "CREATE TABLE inbox(e)", "CREATE TRIGGER copies AFTER INSERT ON inbox BEGIN INSERT INTO note(e) VALUES(new.e); END",
