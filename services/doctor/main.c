@@ -171,6 +171,7 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
 static rq_err add_own_config(int argc, char ***argv_place, rq_config **config, rq_config_action *action,
                              rq_buf *problem) {
         static char config_flag[] = "-config", file[PATH_MAX];
+        static char **words; /* Never freed. Static, so that LeakSanitizer finds it at exit. */
         char **argv = *argv_place;
         struct stat folder, st;
         if (rq_config_is_set(*config, "config") ||
@@ -178,7 +179,7 @@ static rq_err add_own_config(int argc, char ***argv_place, rq_config **config, r
             lstat(file, &st) < 0 || !S_ISREG(st.st_mode) || stat(rq_config_run_dir(*config), &folder) < 0 ||
             st.st_uid != folder.st_uid || access(file, R_OK) < 0)
                 return RQ_OK;
-        char **words = calloc((size_t) argc + 3, sizeof *words); /* for the life of the program */
+        words = calloc((size_t) argc + 3, sizeof *words);
         if (words == NULL)
                 return RQ_ENOMEM;
         words[0] = argv[0];
