@@ -33,14 +33,14 @@ for need in "${BUILD_NEEDS[@]}"; do
   BUILD_PACKAGES+=("$need")
 done
 # For ./check.
-TEST_PACKAGES=(curl openssl libcmocka-dev mold sqlite3 zstd procps iproute2 strace python3-venv)
+TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd procps iproute2 strace python3-venv)
 LINT_PACKAGES=(shellcheck clang-tidy-14)
 # For ./check --full.
 FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang libclang-rt-14-dev dnsmasq-base)
 # For machines of their own under a real systemd, and the packages that are tried there.
 FULL_TEST_PACKAGES+=(mmdebstrap systemd-container dpkg-dev lintian rpm rpmlint)
 # For version 0.1, from which upgrades are tried.
-FULL_TEST_PACKAGES+=(libsqlite3-dev libhttp-parser-dev libyajl-dev)
+FULL_TEST_PACKAGES+=(libhttp-parser-dev libyajl-dev)
 # For disks that lose power.
 FULL_TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 # For the web console.
