@@ -338,7 +338,7 @@ class Trial:
             self.check(not one.problems, "%d wrong values, first: %s" % (len(one.problems), one.problems[:1]))
         self.check(self.has_enough(), "too few operations were acknowledged")
         codes = self.cluster.stop()
-        self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
+        self.expect(all(code == 0 for code in codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.cluster.start()
         self.cluster.wait_ready(60, self.full)
         for tenant in self.tenants:
@@ -350,7 +350,7 @@ class Trial:
         if self.backups:
             self.backups.verify()
         codes = self.cluster.stop()
-        self.expect(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
+        self.expect(all(code == 0 for code in codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.check_logs()
 
     def progress(self, strikes):

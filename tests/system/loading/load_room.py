@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from cluster_net import mounts_missing
 from cluster_nodes import Cluster, execute, leader_of, query, wait_for
 from durability.disks import Disks
 from loading.load_backup import Case, ask, read
@@ -116,4 +117,4 @@ def a_backup_larger_than_the_disk_of_a_member(case):
 TESTS = [larger_than_the_own_disk, larger_than_the_disk_of_another_member, a_backup_larger_than_the_disk_of_a_member]
 
 if __name__ == "__main__":
-    sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), lambda test: "small disks need root" if os.geteuid() != 0 else None))
+    sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), lambda test: mounts_missing()))

@@ -87,7 +87,7 @@ class Case(cases.Case):
 
     def clean_stop(self, cluster):
         codes = cluster.stop()
-        self.check(not any(codes), "SIGTERM: exit codes %s, or processes remain" % codes)
+        self.check(all(code == 0 for code in codes), "SIGTERM: exit codes %s, or processes remain" % codes)
 
     def end(self, failed):
         if self.network:

@@ -150,7 +150,7 @@ class Test:
             if self.args.max_pause_ms:
                 self.tally.check(ms[-1] <= self.args.max_pause_ms, "%s: %.0f ms" % (what, ms[-1]))
         codes = self.cluster.stop()
-        self.tally.check(not any(codes), "SIGTERM: exit codes %s" % codes)
+        self.tally.check(all(code == 0 for code in codes), "SIGTERM: exit codes %s" % codes)
 
 
 def main():

@@ -131,7 +131,7 @@ def run(args, network, tally, flags, name):
         tally.check(all(f == found[0] for f in found), "%s: nodes differ" % name)
         lost = set(acked) - {row[2] for row in found[0]}
         tally.check(not lost, "%s: %d acknowledged writes are lost: %s" % (name, len(lost), list(lost)[:3]))
-        tally.check(not any(cluster.stop()), "%s: SIGTERM: exit codes" % name)
+        tally.check(all(code == 0 for code in cluster.stop()), "%s: SIGTERM: exit codes" % name)
     except (NodeError, HttpFailure, Refused) as e:
         tally.check(False, "%s: stopped: %s" % (name, e))
         cluster.dump_logs(20)

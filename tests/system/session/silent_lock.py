@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import cluster_net
-from cluster_nodes import SERVICES, Cluster, Refused, execute, led, processes, signal_all, undisturbed, wait_for, wait_links
+from cluster_nodes import SERVICES, Cluster, Refused, execute, led, processes, query, signal_all, undisturbed, wait_for, wait_links
 from rqnode import HttpFailure
 from session.transactions import Transaction
 
@@ -34,8 +34,8 @@ def started(c):
     return cluster
 
 
-def lock(node):
-    return Transaction(node, node.client(PATIENCE), [INSERT])
+def lock(node, statement=INSERT):
+    return Transaction(node, node.client(PATIENCE), [statement])
 
 
 def abandon(transaction):
@@ -91,29 +91,31 @@ def roles(cluster, leads):
     return victim, [node for node in cluster if node is not victim]
 
 
-def fail_holder(cluster, name, fault, leads):
+def fail_holder(c, cluster, name, fault, leads):
     victim, others = roles(cluster, leads)
-    held = lock(victim)
+    held = lock(victim, "INSERT INTO t VALUES('held')")
     heal = fault(cluster, victim)
     pause = write_and_transact(others)
     heal()
     print("  %s at a %s: %.2f s" % (name, "leader" if leads else "follower", pause), flush=True)
     cluster.wait_ready(PATIENCE)
     abandon(lambda: held)
+    rows = wait_for("a read", PATIENCE, lambda: query(others[0], "SELECT DISTINCT a FROM t"))
+    c.check(rows == [(1,)], "%s: only the others' rows are committed: %s" % (name, rows))
 
 
 def the_holder_falls_silent(c):
     cluster = started(c)
     for name, fault in silences(cluster).items():
         for leads in (False, True):
-            fail_holder(cluster, name, fault, leads)
+            fail_holder(c, cluster, name, fault, leads)
 
 
 def a_service_of_the_holder_is_killed(c):
     cluster = started(c)
     for name in SERVICES:
         for leads in (False, True):
-            fail_holder(cluster, "kill of " + name, kill_of(name), leads)
+            fail_holder(c, cluster, "kill of " + name, kill_of(name), leads)
 
 
 def a_queued_node_falls_silent(c):

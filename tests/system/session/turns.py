@@ -123,7 +123,7 @@ def main():
         one, other = [n for n in cluster if n is not leader]
         while_it_has_its_turn(cluster, tally, "the leader dies", other, leader)
         in_turn(cluster, tally, before)
-        tally.check(not any(cluster.stop()), "the nodes don't stop well")
+        tally.check(all(code == 0 for code in cluster.stop()), "the nodes don't stop well")
     except (NodeError, HttpFailure, Refused) as e:
         tally.check(False, "stopped: %s" % e)
     if tally.failed:
