@@ -7,6 +7,7 @@ import time
 from job import Job, Verdict
 
 LEAST_DEMAND = 0.25      # cores: a suite that mostly waits still has bursts
+HEADROOM = 1.6           # times a suite's average use: its nodes and clients work at the same moments
 PARALLEL_SHARE = 0.75    # of all cores: leaves room for a download or a waiting suite, but not for a second compiler
 
 
@@ -25,7 +26,7 @@ class Run:
         """In cores. A parallel job declares it, because its recorded share is only what others left."""
         if job.parallel:
             return PARALLEL_SHARE * self.cores
-        return max(LEAST_DEMAND, job.expected.cores) if job.is_suite else 2 * LEAST_DEMAND
+        return max(LEAST_DEMAND, min(HEADROOM * job.expected.cores, max(1.0, job.expected.cores))) if job.is_suite else 2 * LEAST_DEMAND
 
     def is_due(self, job: Job) -> bool:
         """Whether it could start if processors were free."""
