@@ -33,7 +33,7 @@ for need in "${BUILD_NEEDS[@]}"; do
   BUILD_PACKAGES+=("$need")
 done
 # For ./check.
-TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd procps iproute2 strace python3-venv)
+TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd xz-utils bzip2 procps iproute2 strace python3-venv)
 LINT_PACKAGES=(shellcheck clang-tidy-14)
 # For ./check --full.
 FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang libclang-rt-14-dev dnsmasq-base)
