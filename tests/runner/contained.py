@@ -4,6 +4,7 @@
 usage: contained.py [--network] REPORT COMMAND...
 
 REPORT gets the processor time in seconds. What the command leaves behind is given two seconds and then killed.
+If the caller dies, the command is interrupted.
 """
 
 import ctypes
@@ -15,7 +16,7 @@ import struct
 import sys
 import time
 
-PR_SET_CHILD_SUBREAPER, CLONE_NEWNET = 36, 0x40000000
+PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER, CLONE_NEWNET = 1, 36, 0x40000000
 SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 LEFT_SECONDS = 2.0
 
@@ -34,6 +35,7 @@ def children() -> list[int]:
 
 
 def main() -> int:
+    caller = os.getppid()
     words = sys.argv[1:]
     if words[0] == "--network":
         enter_network()
@@ -45,6 +47,9 @@ def main() -> int:
     child = os.spawnvpe(os.P_NOWAIT, command[0], command, os.environ)
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda got, _: os.kill(child, got))
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGINT, 0, 0, 0)
+    if os.getppid() != caller:
+        os.kill(child, signal.SIGINT)
 
     code, seconds, ended_at = None, 0.0, 0.0
     while True:

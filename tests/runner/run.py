@@ -79,7 +79,7 @@ def parse(words: list[str]) -> tuple[plan.Selection, argparse.Namespace]:
     parser.add_argument("names", metavar="NAME", nargs="*", help="only suites with this in their name. Without a tier: any suite of --full, whole, on the default tier's build")
     tiers = parser.add_mutually_exclusive_group()
     for tier, text in (("quick", "the rules of the code, unit tests, the HTTP API and a short crash test"),
-                       ("full", "every suite whole, with new seeds: also packages, systemd, the browser, published clients and upgrades"),
+                       ("full", "complete suites instead of samples, with new seeds; also packages, systemd, the browser, published clients and upgrades"),
                        ("long", "hours: more faults, crashes, seeds and fuzzing, and the mutants")):
         tiers.add_argument("--" + tier, dest="tier", action="store_const", const=tier, default="default", help=text)
     parser.add_argument("--seed", type=int, help="the seed of random tests (default: %d; with --full or --long, a new one each time)" % FIXED_SEED)
@@ -94,6 +94,13 @@ def parse(words: list[str]) -> tuple[plan.Selection, argparse.Namespace]:
     return wanted, args
 
 
+def why_unmatched(table: dict[str, Any], name: str) -> str:
+    for row in table["suite"]:
+        if name.lower() in row["name"].lower():
+            return 'the suite "%s" %s.' % (row["name"], "needs --long" if row.get("tier") == "long" else "runs only without --quick")
+    return 'no suite has "%s" in its name. ./check --long --list names them all.' % name
+
+
 def main() -> int:
     wanted, args = parse(sys.argv[1:])
     table = plan.read_suites()
@@ -101,7 +108,7 @@ def main() -> int:
     suites = [job.name for job in jobs if job.is_suite]
     for name in wanted.names:
         if not any(name.lower() in suite.lower() for suite in suites):
-            sys.exit('./check: no suite has "%s" in its name. ./check --%s --list names them.' % (name, wanted.reach))
+            sys.exit("./check: " + why_unmatched(table, name))
     if args.list:
         print("\n".join(suites))
         return 0
@@ -109,7 +116,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     run = Run(jobs, machine.cores(), machine.has_network_namespaces())
     set_environment(wanted, run.cores)
-    print("%d suites, seed %d, %d cores, about %d min" % (len(suites), wanted.seed, run.cores, run.minutes_left()), flush=True)
+    print("Suites: %d, seed: %d, cores: %d, about %d min" % (len(suites), wanted.seed, run.cores, max(1, run.minutes_left())), flush=True)
     if not run.namespaces:
         print("Network namespaces are not available, so the suites share this machine's loopback interface.", flush=True)
     run.all()

@@ -100,4 +100,5 @@ class Run:
                 process.send_signal(signal.SIGINT)
             for process in processes:
                 process.wait()
+            print("Interrupted. Unfinished jobs: %d" % len(self.waiting + self.running))
             sys.exit(130)

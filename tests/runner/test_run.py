@@ -4,6 +4,8 @@
 import contextlib
 import io
 import pathlib
+import select
+import subprocess
 import sys
 import tempfile
 
@@ -43,6 +45,8 @@ def tiers():
                           ("--long vats", "vats")):
         found = ", ".join(" ".join(j.command) if j.is_suite else j.name for j in planned(words))
         expect("./check " + words, found == wanted, found)
+    for name, text in (("VAT", "needs --long"), ("cups", "without --quick"), ("pans", "no suite has")):
+        expect("why %s selects nothing" % name, text in run.why_unmatched(TABLE, name), run.why_unmatched(TABLE, name))
     limit = planned("--long vats")[0].limit
     expect("a long suite has four hours", limit == 4 * 3600, limit)
     for words, is_fixed in (("", True), ("--quick", True), ("jars", True), ("--full --seed 7", True), ("--full", False), ("--long", False)):
@@ -120,10 +124,19 @@ def verdicts(directory):
     check("a linter's skips count", "echo 5 passed, 0 failed, 2 skipped", 0, "jars: SKIP 2", "\n0 passed, 0 failed, 2 skipped", apart=True)
 
 
+def orphans():
+    """The suite kills its runner. The pipe closes only when the suite has ended, too."""
+    suite = "kill -9 $0; exec sleep 300"
+    runner = "import os, subprocess, sys; subprocess.run([*sys.argv[1:], str(os.getpid())])"
+    with subprocess.Popen([sys.executable, "-c", runner, *machine.CONTAINED, "/dev/null", "sh", "-c", suite], stdout=subprocess.PIPE) as process:
+        expect("a suite ends with its runner", select.select([process.stdout], [], [], 120)[0] and process.wait() == -9, process.poll())
+
+
 def main():
     tiers()
     real_table()
     scheduling()
+    orphans()
     job.LOGS.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=job.LOGS) as name:
         job.LOGS = pathlib.Path(name)

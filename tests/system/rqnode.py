@@ -323,7 +323,7 @@ class Node:
                  prefix=(), data_dir=None):
         self.binary = os.path.abspath(binary)
         if not os.access(self.binary, os.X_OK):
-            raise NodeError("no such program: %s" % binary)
+            raise NodeError("no such program: %s. Name a build with --rqd; ./quickstart makes build/bin/rqd" % binary)
         self.work_dir = tempfile.mkdtemp(prefix="rqtest-", dir=parent_dir)
         self.data_dir = data_dir or os.path.join(self.work_dir, "data")
         self.log_path = os.path.join(self.work_dir, "log")
