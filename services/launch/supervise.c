@@ -523,6 +523,19 @@ static bool is_needed(const rq_config *config, service_kind kind) {
         return needed;
 }
 
+/* A killed check says nothing about the configuration, so it is repeated, as a killed service is restarted. */
+static rq_err run_check(const char *path, const char *name, char *const *argv, int *ret_code) {
+        for (int attempt = 1;; attempt++) {
+                const rq_err r = spawn_and_wait(path, name, argv, ret_code);
+                if (r < 0 || *ret_code >= 0)
+                        return r;
+                rq_log_warning("%s was killed by signal %d while it checked the configuration (attempt %d of %d)",
+                               name, -*ret_code, attempt, FIRST_STARTS_MAX);
+                if (attempt == FIRST_STARTS_MAX)
+                        return RQ_OK;
+        }
+}
+
 rq_err supervisor_check(const rq_config *config, char *const *argv, const char *bin_dir, bool serves_anyway) {
         char path[PATH_MAX];
         rq_err verdict = RQ_OK;
@@ -532,7 +545,7 @@ rq_err supervisor_check(const rq_config *config, char *const *argv, const char *
                         continue;
                 if ((size_t) snprintf(path, sizeof path, "%s/%s", bin_dir, service_names[i]) >= sizeof path)
                         return RQ_EINVAL;
-                rq_err r = spawn_and_wait(path, service_names[i], argv, &code);
+                rq_err r = run_check(path, service_names[i], argv, &code);
                 if (r < 0)
                         return r;
                 if (code == RQ_EXIT_CONFIG && extras[i].without != NULL && serves_anyway)

@@ -96,6 +96,6 @@ rq_err spawn_and_wait(const char *path, const char *name, char *const *argv, int
         while (waitpid(pid, &status, 0) < 0)
                 if (errno != EINTR)
                         return rq_err_from_errno(errno);
-        *ret_code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+        *ret_code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
         return RQ_OK;
 }

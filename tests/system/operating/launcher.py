@@ -48,6 +48,8 @@ if todo[:1] == ["once"]:
     todo = todo[1:]
 
 if "--check-config" in sys.argv:
+    if todo == ["check", "killed"]:
+        os.kill(os.getpid(), signal.SIGKILL)
     print("configuration is valid")
     sys.exit(int(todo[1]) if todo[:1] == ["check"] else 0)
 
@@ -283,6 +285,16 @@ def check_config_exit(bench, tally):
     tally.check(code == 78, "exit code 78 of a service ends rqd with 78 (%s)" % code)
     tally.check(not bench.node.members(), "and everything")
     tally.check(len([e for e in bench.events() if e[1] == "rq-gateway" and e[3] == "start"]) == 1, "without a restart")
+
+
+def check_killed_config_check(bench, tally):
+    bench.tell("rq-consensus", "check killed")
+    bench.node.start()
+    code = bench.node.root.wait(HANG)
+    tally.check(code == 1 and bench.log().count("killed by signal 9") == 5, "a check that is always killed ends rqd (%s)" % code)
+    bench.tell("rq-consensus", "once check killed")
+    bench.start()
+    tally.check(bench.log().count("killed by signal 9") == 6, "a check that is killed once is repeated, and the node starts")
 
 
 def check_stop(bench, tally):
@@ -728,6 +740,7 @@ CHECKS = (
     (check_launcher_killed, ()),
     (check_stranger, ()),
     (check_supervised, ()),
+    (check_killed_config_check, ("-join", "127.0.0.1:1")),    # -join causes the check; stand-ins never connect
     (check_json_log, ("-log-format", "json")),
     (check_no_effect_is_said, ("-raft-apply-timeout", "51ms", "-join-attempts", "6", "-raft-log-level", "warn")),
 )
