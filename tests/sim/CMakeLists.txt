@@ -21,4 +21,6 @@ add_test(NAME sim/all_modes COMMAND rq-sim --seeds 1-60 --mode all --steps 8000)
 add_test(NAME sim/determinism COMMAND rq-sim --seeds 30-34 --mode wild --steps 5000 --twice)
 # A leader whose snapshot is older than a needed follower's. Mutant 100 shows that the seed still gets there.
 add_test(NAME sim/outdated_snapshot COMMAND rq-sim --seed 159502047 --mode duel --steps 20000)
+# A refused copy restarts nine times while its node is silent. Mutant 101 shows that the seed still gets there.
+add_test(NAME sim/restarting_copy COMMAND rq-sim --seed 1729219392 --mode faults --steps 20000)
 set_tests_properties(sim/all_modes sim/determinism PROPERTIES TIMEOUT 900 COST 10)

@@ -260,7 +260,11 @@ static peers_start judge_member(consensus *c, const peer_hello *from, start_mark
 static peers_start judge(consensus *c, const peer_hello *from, start_mark *ret_known) {
         const member *m = members_find(c, membership_raft_id(&from->disk_uuid));
         const peers_start twin = twins_judge(c, from);
-        if (twin != PEERS_START_GOOD || starts_is_refused(&c->copies->starts.file, &from->disk_uuid, &from->start)) {
+        const bool was_refused = starts_is_refused(&c->copies->starts.file, &from->disk_uuid, &from->start);
+        /* HELLO lists only the last few starts, so a refusal must follow a copy that restarts while it waits. */
+        if (twin == PEERS_START_LATER && was_refused && m != NULL)
+                (void) refuse(c, from);
+        if (twin != PEERS_START_GOOD || was_refused) {
                 *ret_known = starts_never;
                 return twin == PEERS_START_LATER ? twin : m != NULL ? refuse(c, from) : PEERS_START_OLD_COPY;
         }
