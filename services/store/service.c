@@ -483,6 +483,8 @@ static void on_applied(void *arg) {
         store *s = arg;
         apply_status status;
         bool went_on = false;
+        apply_thread_status(s->db.writer, &status);
+        const bool has_ended = status.condition == APPLY_ENDED; /* so the following output is its last */
         for (apply_output *out = apply_thread_take(s->db.writer), *next; out != NULL; out = next) {
                 next = out->next;
                 out->next = NULL;
@@ -525,7 +527,7 @@ static void on_applied(void *arg) {
                 rq_log_warning("The database's files must be opened anew: restarting");
                 rq_service_fail(s->service, RQ_EXIT_FAILURE);
         }
-        s->finished = status.condition == APPLY_ENDED || status.condition == APPLY_SWAPPED;
+        s->finished = has_ended || status.condition == APPLY_SWAPPED;
         stop_if_done(s);
 }
 

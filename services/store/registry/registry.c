@@ -496,14 +496,9 @@ void registry_finish(registry *r, uint64_t limit_us) {
 }
 
 bool registry_has_finished(const registry *r) {
-        EACH_SLOT(&r->open, s) {
-                apply_status status;
-                if (!slot_has_writer(s))
-                        continue;
-                apply_thread_status(s->db.writer, &status);
-                if (status.condition != APPLY_ENDED)
+        EACH_SLOT(&r->open, s)
+                if (slot_has_writer(s) && !s->has_finished)
                         return false;
-        }
         return true;
 }
 

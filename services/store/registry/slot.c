@@ -229,6 +229,7 @@ static void on_opened(slot *s) {
                 return;
         }
         set_phase(s, SLOT_RUNNING);
+        s->has_finished = false;
         s->used_us = rq_clock_mono_us();
         transactions_remember(s->db.transactions, rq_buf_bytes(&s->lost),
                               "it was rolled back because a load replaced the database");
@@ -275,6 +276,7 @@ static void take_news(slot *s) {
         const registry_events *events = &r->options.events;
         bool replaced = false;
         apply_status status;
+        apply_thread_status(s->db.writer, &status); /* first, so that no output follows an end that is seen here */
         for (apply_output *out = apply_thread_take(s->db.writer), *next; out != NULL; out = next) {
                 next = RQ_TAKE(out->next, NULL);
                 replaced |= out->replaced;
@@ -291,7 +293,7 @@ static void take_news(slot *s) {
         }
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         note_position(s);
-        apply_thread_status(s->db.writer, &status);
+        s->has_finished = status.condition == APPLY_ENDED;
         if (replaced) /* before any use hears of it, so that no read after the load's result sees the old file */
                 begin_leaving(s);
         else if (status.condition == APPLY_STOPPED && files_broken(s->db.files))

@@ -42,6 +42,7 @@ typedef struct slot {
         rq_err blocked_by;   /* as of the last tick; RQ_OK: it isn't blocked */
         bool is_shed;        /* its records are dropped, and the log keeps them. It doesn't run before a restart */
         bool awaits_restart; /* it is shed, and its task has succeeded */
+        bool has_finished;   /* its writer has ended, and the loop has taken its last output and position */
 
         rq_buf pending;           /* records that its writer hasn't got */
         uint64_t last_index;      /* of the last record that was routed to it */

@@ -761,6 +761,34 @@ static void test_the_end_of_an_abandoned_load_lowers_no_position(void **state) {
         finish_and_restart(&w, &s);
 }
 
+static void await_writer(void *arg, database *d) {
+        (void) arg;
+        for (apply_status status = {0}; status.condition != APPLY_ENDED; (void) usleep(1000))
+                apply_thread_status(d->writer, &status);
+}
+
+static void test_a_stop_waits_for_the_last_output_of_each_writer(void **state) {
+        const setup s = { path, quick_io(), NULL, 0, 0 };
+        world w;
+        (void) state;
+        begin_world();
+        begin_log();
+        const uint64_t number = create("a", NULL);
+        world_open(&w, &s);
+        registry *r = router_registry(w.router);
+        feed(&w, model.last);
+        UNTIL(&w, router_applied_index(w.router) == model.last);
+        const uint64_t results = w.results;
+        write_to(number);
+        feed(&w, model.last);
+        registry_finish(r, GIVE_UP_S * UINT64_C(1000000));
+        registry_visit(r, await_writer, NULL); /* the loop doesn't run meanwhile */
+        UNTIL(&w, registry_has_finished(r));
+        assert_int_equal(w.results, results + 1);
+        assert_int_equal(summary_of(&w).durable_index, UINT64_MAX);
+        world_close(&w);
+}
+
 static atomic_uint sync_count;
 static _Atomic uint64_t counted_database;
 
@@ -870,6 +898,7 @@ int main(int argc, char **argv) {
                 cmocka_unit_test(test_a_blocked_fork_leaves_its_writes_in_the_log),
                 cmocka_unit_test(test_purge_releases_a_damaged_database),
                 cmocka_unit_test(test_the_end_of_an_abandoned_load_lowers_no_position),
+                cmocka_unit_test(test_a_stop_waits_for_the_last_output_of_each_writer),
                 cmocka_unit_test(test_only_a_clean_close_saves_the_syncs_of_opening),
                 cmocka_unit_test(test_a_thousand_databases),
         };
