@@ -43,6 +43,7 @@ typedef struct control {
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
+        bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
         bool once, replace;     /* of mirror; replace also of restore */
         restore_choice restore;

@@ -15,7 +15,7 @@
 #include "suggestion.h"
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
-       READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE,
+       READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
        ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD };
 
@@ -194,6 +194,7 @@ static const struct {
         { { "history", "undo" }, "--from TIME", "range start: a request, 16:05, or -5h (default in history: -1h)" },
         { { "history", "undo" }, "--to TIME", "end of the range (default: now)" },
         { { "undo", "grant", "revoke" }, "--table TABLE,...", "only these tables" },
+        { { "undo" }, "--strict", "revert everything or nothing" },
         { { "mirror" }, "--once", "exit when the file is up to date" },
         { { "mirror" }, "--replace", "overwrite a file that is not a mirror of this cluster" },
         { { "bench" }, "--connections N", "concurrent requests (default: 16)" },
@@ -302,7 +303,7 @@ static const struct option flags[] = {
         { "yes", no_argument, NULL, YES },       { "dir", required_argument, NULL, DIR_FLAG },
         { "pod", no_argument, NULL, POD },
         { "from", required_argument, NULL, FROM },
-        { "to", required_argument, NULL, TO },
+        { "to", required_argument, NULL, TO },   { "strict", no_argument, NULL, STRICT },
         { "table", required_argument, NULL, TABLE }, { "as-of", required_argument, NULL, AS_OF },
         { "once", no_argument, NULL, ONCE },     { "replace", no_argument, NULL, REPLACE },
         { "to-time", required_argument, NULL, TO_TIME },
@@ -397,6 +398,7 @@ static rq_err take(void *arg, int flag) {
         case FROM: c->from = optarg; return RQ_OK;
         case TO: c->to = optarg; return RQ_OK;
         case TABLE: return take_list(c, &c->tables);
+        case STRICT: c->strict = true; return RQ_OK;
         case ROLE: return take_list(c, &c->access.roles);
         case CLAIMS: return take_list(c, &c->access.claims);
         case EXPIRES: c->access.expires = optarg; return RQ_OK;
@@ -538,6 +540,8 @@ static const char *misplaced_option(const control *c, const control_task *task) 
                 return "--as-of applies only to backup and dump, and to database fork";
         if (is_chosen(&c->restore) && task->run != control_restore)
                 return "--to-time, --to-index, --object, --latest and --extensions-path apply only to restore";
+        if (c->strict && task->run != control_undo)
+                return "--strict applies only to undo";
         if (c->databases.has_size_limit && !creates && !forks)
                 return "--size-limit applies only to database create and database fork";
         if (c->databases.no_foreign_keys && !creates)

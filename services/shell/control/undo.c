@@ -426,6 +426,10 @@ void control_undo(control *c, int count, char **words) {
                                                : "pass a request or --from: rqctl history lists the largest requests");
                 return;
         }
+        if (c->strict) {
+                session_error(&c->s, "nothing was undone: this node does not support --strict");
+                return;
+        }
         if (!is_valid_range(c) || (is_named && !moment_check(&c->s, "undo", words[1])))
                 return;
         const json_value *root = ask(c, "GET", is_named ? words[1] : c->from, c->to, &plan)
