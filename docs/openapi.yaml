@@ -3229,7 +3229,7 @@ components:
       properties:
         name: {type: string}
         id: {type: integer, description: Never reused; 0 for the default database}
-        state: {enum: [live, dropped, staged]}
+        state: {enum: [live, dropped, staged, purged]}
         bytes: {type: integer, description: 'Its size on this node, without free pages. Absent for a user without select on the database'}
         size_limit: {type: integer, description: 'Bytes; 0 for no limit'}
         created: {type: string, format: date-time}

@@ -7,23 +7,32 @@
 
 #include "base/checksum.h"
 #include "base/cleanup.h"
+#include "base/keyed_hash.h"
 #include "log_entry.pb-c.h"
 #include "wire.h"
 
 void catalog_done(database_catalog *c) {
         free(c->entries);
+        free(c->receipts);
         (void) access_catalog_release(c->access);
         *c = (database_catalog) {0};
 }
 
 rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy) {
         catalog_entry *entries = calloc(c->count + 1, sizeof *entries);
-        if (entries == NULL)
+        catalog_receipt *receipts = calloc(c->receipt_count + 1, sizeof *receipts);
+        if (entries == NULL || receipts == NULL) {
+                free(entries);
+                free(receipts);
                 return RQ_ENOMEM;
+        }
+        if (c->receipt_count > 0)
+                memcpy(receipts, c->receipts, c->receipt_count * sizeof *receipts);
         if (c->count > 0)
                 memcpy(entries, c->entries, c->count * sizeof *entries);
         *ret_copy = *c;
         ret_copy->entries = entries;
+        ret_copy->receipts = receipts;
         ret_copy->capacity = c->count + 1;
         ret_copy->access = access_catalog_share(c->access);
         return RQ_OK;
@@ -124,7 +133,65 @@ static uint64_t expiry_of(const change *ch) {
         return ch->header->clock_us + keep_s * 1000000;
 }
 
-/* Whether an earlier entry with this key has created, or dropped, a database of this name. */
+static bool has_rules_0_5(const change *ch) { return ch->header->feature_level >= CATALOG_RULES_0_5; }
+
+/* The hash of the change in its receipt; 0: it gets none. All ways to create a database count as one operation,
+ * because a fork of a past state is a staged CREATE and a PUBLISH. */
+static uint64_t request_of(const change *ch) {
+        const Rq__CatalogChange *asked = ch->asked;
+        rq_hash_key key = { .low = asked->key };
+        if (asked->key == 0 || !has_rules_0_5(ch))
+                return 0;
+        switch (asked->operation) {
+        case RQ__CATALOG_CHANGE__OPERATION__CREATE:
+        case RQ__CATALOG_CHANGE__OPERATION__FORK:
+        case RQ__CATALOG_CHANGE__OPERATION__PUBLISH: break;
+        default:
+                key.high = rq_hash_mix(rq_hash_mix(rq_hash_mix(1, asked->operation), asked->number), asked->size_limit);
+        }
+        return rq_keyed_hash(&key, rq_bytes_text(asked->name)).low | 1;
+}
+
+static bool has_expired(const change *ch, const catalog_receipt *receipt) {
+        return receipt->clock_us + CATALOG_RECEIPT_S * UINT64_C(1000000) <= ch->header->clock_us;
+}
+
+static bool has_receipt(const change *ch) {
+        const database_catalog *c = ch->catalog;
+        const uint64_t request = request_of(ch);
+        for (size_t i = 0; i < c->receipt_count && request != 0; i++) {
+                if (c->receipts[i].request == request && !has_expired(ch, &c->receipts[i])) {
+                        ch->outcome->number = c->receipts[i].number;
+                        ch->outcome->repeated = true;
+                        return true;
+                }
+        }
+        return false;
+}
+
+/* Deletes expired receipts, and adds that of this change. A staged database gets its receipt when it is published: if
+ * its load fails, a retry must start over. */
+static rq_err update_receipts(const change *ch) {
+        database_catalog *c = ch->catalog;
+        const uint64_t request = ch->asked->staged ? 0 : request_of(ch);
+        size_t old = request != 0 && c->receipt_count >= CATALOG_RECEIPTS_MAX;
+        while (old < c->receipt_count && has_expired(ch, &c->receipts[old]))
+                old++;
+        c->receipt_count -= old;
+        if (old > 0)
+                memmove(c->receipts, c->receipts + old, c->receipt_count * sizeof *c->receipts);
+        if (request == 0)
+                return RQ_OK;
+        catalog_receipt *receipts = reallocarray(c->receipts, c->receipt_count + 1, sizeof *receipts);
+        if (receipts == NULL)
+                return RQ_ENOMEM;
+        c->receipts = receipts;
+        receipts[c->receipt_count++] = (catalog_receipt) { request, ch->outcome->number, ch->header->clock_us };
+        return RQ_OK;
+}
+
+/* Whether an earlier entry with this key has created, or dropped, a database of this name that still exists. This also
+ * covers entries that have no receipt. */
 static bool is_repeated(const change *ch, bool drops) {
         const database_catalog *c = ch->catalog;
         for (size_t i = 0; i < c->count && ch->asked->key != 0; i++) {
@@ -179,6 +246,7 @@ static void create(const change *ch, bool forks) {
                 .source = source != NULL ? source->number : DEFAULT_DATABASE,
                 .created_us = ch->header->clock_us, .expires_us = staged ? expiry_of(ch) : 0,
                 .size_limit = asked->size_limit, .create_key = asked->key,
+                .is_namespace = asked->is_namespace && has_rules_0_5(ch),
         };
         (void) snprintf(e->name, sizeof e->name, "%s", asked->name);
         ch->outcome->number = e->number;
@@ -256,7 +324,7 @@ static bool check_name(const change *ch) {
 }
 
 static void perform(const change *ch) {
-        if (!check_name(ch))
+        if (!check_name(ch) || has_receipt(ch))
                 return;
         switch (ch->asked->operation) {
         case RQ__CATALOG_CHANGE__OPERATION__CREATE: create(ch, false); break;
@@ -268,6 +336,29 @@ static void perform(const change *ch) {
         case RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT: set_limit(ch); break;
         default: refuse(ch, ERROR_INVALID_REQUEST, "unknown operation on a database"); break;
         }
+}
+
+/* Notes that the name has passed from one database to another, which invalidates positions in its change stream. */
+static void note_name_holder(const change *ch) {
+        const database_catalog *c = ch->catalog;
+        const Rq__CatalogChange__Operation operation = ch->asked->operation;
+        catalog_entry *holder = catalog_find(c, ch->outcome->number);
+        bool has_namesake = false;
+        if (holder == NULL || holder->state != DATABASE_LIVE || operation == RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT)
+                return;
+        for (size_t i = 0; i < c->count; i++) {
+                catalog_entry *e = &c->entries[i];
+                if (e->state != DATABASE_DROPPED || !is_named(e, holder->name, 0))
+                        continue;
+                has_namesake = true;
+                e->took_name_index = 0;
+                if (e->lost_name_index == 0)
+                        e->lost_name_index = ch->header->index;
+        }
+        const bool follows_another =
+                operation == RQ__CATALOG_CHANGE__OPERATION__UNDROP ? holder->lost_name_index != 0 : has_namesake;
+        if (follows_another && holder->took_name_index == 0)
+                holder->took_name_index = ch->header->index;
 }
 
 /* --- the access catalog ----------------------------------------------------------------------- */
@@ -414,7 +505,11 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
                 return RQ_ENOMEM;
         if (asked == NULL)
                 refuse(&ch, ERROR_INVALID_REQUEST, "malformed change of the catalog");
-        const rq_err r = asked != NULL ? dispatch(&ch) : RQ_OK;
+        rq_err r = asked != NULL ? dispatch(&ch) : RQ_OK;
+        if (r >= 0 && outcome.error == ERROR_NONE && !outcome.repeated && has_rules_0_5(&ch)) {
+                note_name_holder(&ch);
+                r = update_receipts(&ch);
+        }
         rq__catalog_change__free_unpacked(asked, &allocator);
         if (r < 0)
                 return r;

@@ -16,6 +16,8 @@ enum {
         DATABASES_MAX           = 1000, /* live and staged, without the default one */
         CATALOG_ENTRIES_MAX     = 4000, /* with the dropped ones */
         CATALOG_KEEP_S          = 24 * 3600,
+        CATALOG_RECEIPT_S       = 24 * 3600,
+        CATALOG_RECEIPTS_MAX    = 30000, /* beyond that, the oldest one is deleted */
 };
 enum { CATALOG_BYTES_MAX = ACCESS_BYTES_MAX + 2 * 1024 * 1024, CATALOG_ERROR_BYTES = ACCESS_ERROR_BYTES };
 
@@ -26,10 +28,14 @@ typedef struct catalog_entry {
         uint64_t number;
         char name[DATABASE_NAME_BYTES_MAX + 1];
         database_state state;
-        bool foreign_keys, is_fork;
+        bool foreign_keys, is_fork, is_namespace;
         uint64_t source, created_us, dropped_us, expires_us, size_limit, create_key, drop_key;
+        uint64_t lost_name_index, took_name_index;
         uint64_t durable_index, bytes; /* the owner's: catalog_apply() neither reads nor changes them */
 } catalog_entry;
+
+/* As CatalogReceipt in catalog.proto. */
+typedef struct catalog_receipt { uint64_t request, number, clock_us; } catalog_receipt;
 
 /* {0} is empty. Pointers to entries are valid until the next change. */
 typedef struct database_catalog {
@@ -38,6 +44,8 @@ typedef struct database_catalog {
         size_t count, capacity;
         uint64_t expires_us;    /* the earliest of the entries; 0: none expires */
         access_catalog *access; /* NULL: the cluster has never had one */
+        catalog_receipt *receipts; /* in log order */
+        size_t receipt_count;
 } database_catalog;
 
 void catalog_done(database_catalog *c);
@@ -90,8 +98,8 @@ rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *que
 /* Reads the databases of a Catalog. Errors: RQ_ECORRUPT, RQ_EVERSION, RQ_ENOMEM. */
 rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog);
 
-/* The file: 0 magic "RQCATLG\0", 8 u32 version 1, 12 u32 CRC-32C of the rest, 16 a Catalog with its access catalog.
- * Errors: as above. */
+/* The file: 0 magic "RQCATLG\0", 8 u32 version 1, 12 u32 CRC-32C of the rest, 16 a Catalog with its access catalog
+ * and receipts. Errors: as above. */
 rq_err catalog_encode(const database_catalog *c, rq_buf *out);
 rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog);
 

@@ -28,6 +28,9 @@ static Rq__CatalogEntry message_of(catalog_entry *e) {
         m.drop_key = e->drop_key;
         m.durable_index = e->durable_index;
         m.bytes = e->bytes;
+        m.is_namespace = e->is_namespace;
+        m.lost_name_index = e->lost_name_index;
+        m.took_name_index = e->took_name_index;
         return m;
 }
 
@@ -46,6 +49,8 @@ rq_err catalog_pack_result(const database_catalog *c, const catalog_outcome *out
         if (e != NULL) {
                 database = message_of(e);
                 m.database = &database;
+        } else {
+                m.purged_number = outcome->number;
         }
         m.error = copy.text;
         m.repeated = outcome->repeated;
@@ -88,6 +93,17 @@ static rq_err append_access(const database_catalog *c, uint64_t index, bool with
         return append_message(&part.base, out);
 }
 
+static rq_err append_receipt(const catalog_receipt *receipt, rq_buf *out) {
+        Rq__CatalogReceipt m = RQ__CATALOG_RECEIPT__INIT, *list = &m;
+        Rq__Catalog part = RQ__CATALOG__INIT;
+        m.request = receipt->request;
+        m.number = receipt->number;
+        m.clock_us = receipt->clock_us;
+        part.receipts = &list;
+        part.n_receipts = 1;
+        return append_message(&part.base, out);
+}
+
 rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *query, rq_buf *out) {
         const uint64_t index = access_catalog_index(c->access);
         const rq_err r = catalog_pack(c, query->no_databases ? "" : query->name[0] != '\0' ? query->name : NULL, out);
@@ -106,6 +122,8 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
                 .is_fork = m->is_fork, .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
                 .expires_us = m->expires_us, .size_limit = m->size_limit, .create_key = m->create_key,
                 .drop_key = m->drop_key, .durable_index = m->durable_index, .bytes = m->bytes,
+                .is_namespace = m->is_namespace, .lost_name_index = m->lost_name_index,
+                .took_name_index = m->took_name_index,
         };
         memcpy(e->name, m->name, strlen(m->name) + 1);
         if (e->expires_us != 0 && (c->expires_us == 0 || e->expires_us < c->expires_us))
@@ -120,8 +138,13 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
         database_catalog c = {
                 .index = m->index, .term = m->term,
                 .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
+                .receipts = calloc(m->n_receipts + 1, sizeof(catalog_receipt)), .receipt_count = m->n_receipts,
         };
-        rq_err r = c.entries != NULL ? RQ_OK : RQ_ENOMEM;
+        rq_err r = c.entries != NULL && c.receipts != NULL ? RQ_OK : RQ_ENOMEM;
+        for (size_t i = 0; i < m->n_receipts && r >= 0; i++) {
+                const Rq__CatalogReceipt *receipt = m->receipts[i];
+                c.receipts[i] = (catalog_receipt) { receipt->request, receipt->number, receipt->clock_us };
+        }
         for (size_t i = 0; i < m->n_databases && r >= 0; i++)
                 r = take_entry(&c, m->databases[i]);
         if (r >= 0 && with_access && m->access != NULL)
@@ -131,7 +154,7 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
         if (r >= 0)
                 *ret_catalog = c;
         else
-                free(c.entries);
+                catalog_done(&c);
         return r;
 }
 
@@ -147,6 +170,8 @@ rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
                 r = catalog_pack(c, NULL, out);
         if (r >= 0)
                 r = append_access(c, 0, true, out);
+        for (size_t i = 0; i < c->receipt_count && r >= 0; i++)
+                r = append_receipt(&c->receipts[i], out);
         if (r >= 0)
                 rq_put_u32(out->data + start + CRC_AT,
                            rq_crc32c(0, out->data + start + HEAD_BYTES, out->size - start - HEAD_BYTES));

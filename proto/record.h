@@ -45,6 +45,7 @@ enum {
         SESSIONS_LEVEL       = 4, /* entries may have notes of a session (session_notes.h) */
         DATABASES_LEVEL      = 5, /* there may be other databases than the default one (catalog.h) */
         ACCESS_LEVEL         = 6, /* there may be an access catalog, and entries with rights (access_record.h) */
+        CATALOG_RULES_0_5    = 6, /* the catalog keeps receipts, and notes namespaces and reused names */
 };
 
 /* Numbers are never reused. */

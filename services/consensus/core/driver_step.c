@@ -58,6 +58,8 @@ static uint64_t next_clock_us(driver *d) {
 static uint32_t level_of(const driver *d, uint8_t kind, rq_bytes body) {
         if (kind == RECORD_CATALOG && record_uses_access(kind, body))
                 return ACCESS_LEVEL;
+        if (kind == RECORD_CATALOG && d->feature_level >= CATALOG_RULES_0_5)
+                return CATALOG_RULES_0_5;
         const uint32_t least = kind == RECORD_SQL && session_is_of(body) ? SESSIONS_LEVEL : record_kind_level(kind);
         const uint8_t inner = database_record_inner_kind(kind, body);
         const bool is_sql = inner == RECORD_SQL || inner == RECORD_LOAD_CHUNK || inner == RECORD_ABORT_GROUP;

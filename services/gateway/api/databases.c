@@ -53,7 +53,11 @@ static json_t *describe(const catalog_entry *e) {
         return object;
 }
 
-static json_t *describe_result(const Rq__CatalogEntry *m) {
+static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
+        const Rq__CatalogEntry *m = result->database;
+        if (result->purged_number != 0)
+                return json_pack("{s:s,s:I,s:s}", "name", lifecycle_order_of(ex)->name.text, "id",
+                                 (json_int_t) result->purged_number, "state", "purged");
         if (m == NULL)
                 return json_object();
         catalog_entry e = { .number = m->number, .state = (database_state) m->state, .is_fork = m->is_fork,
@@ -276,7 +280,7 @@ static void respond_to_change(exchange *ex, unsigned status, const failure_answe
         if (refusal != NULL)
                 api_refuse_failed(ex, refusal);
         else
-                respond(ex, status, ex->op->done_index, describe_result(result->database));
+                respond(ex, status, ex->op->done_index, describe_result(ex, result));
 }
 
 /* The owner of a dropped database remains, because the database can be undropped. */
@@ -290,7 +294,7 @@ static void refuse_taken_owner(exchange *ex, const failure_answer *refusal, cons
 }
 
 static void on_created(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
-        const access_order *owner = lifecycle_owner(ex);
+        const access_order *owner = lifecycle_order_of(ex)->owner;
         if (refusal != NULL && owner != NULL && refusal->error == ERROR_CONFLICT &&
             strstr(refusal->text, "already exists") != NULL) {
                 refuse_taken_owner(ex, refusal, owner->change.operations[0]->name);
@@ -301,7 +305,7 @@ static void on_created(exchange *ex, const failure_answer *refusal, const Rq__Ca
         } else {
                 json_t *token = document_of_new_token(owner->change.operations[owner->change.n_operations - 1],
                                                       owner->token);
-                respond(ex, 201, ex->op->done_index, document_set(describe_result(result->database), "owner", token));
+                respond(ex, 201, ex->op->done_index, document_set(describe_result(ex, result), "owner", token));
         }
 }
 

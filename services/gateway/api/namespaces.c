@@ -106,7 +106,7 @@ static const char *check_params(const params *p, char room[static PARAM_WARNING_
 }
 
 static void complete(exchange *ex) {
-        lifecycle_order order = {0};
+        lifecycle_order order = { .is_namespace = true };
         char room[PARAM_WARNING_BYTES];
         bool has_valid_names;
         if (!read_path(ex, &order, &has_valid_names)) {

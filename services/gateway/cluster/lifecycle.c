@@ -57,6 +57,7 @@ static Rq__CatalogChange ordered_change(job *j) {
         Rq__CatalogChange change = change_of(j, j->order.operation, j->order.number);
         change.source = j->order.source.text;
         change.foreign_keys = j->order.foreign_keys;
+        change.is_namespace = j->order.is_namespace;
         change.size_limit = j->order.size_limit;
         change.key = j->key;
         if (j->order.owner != NULL) {
@@ -83,7 +84,8 @@ static void on_published(exchange *ex, const failure_answer *refusal, const Rq__
 
 static void publish(exchange *ex) {
         job *j = job_of(ex);
-        const Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PUBLISH, j->staged);
+        Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PUBLISH, j->staged);
+        change.key = j->key;
         ex->deadline_us = rq_clock_mono_us() + TIMEOUT_DEFAULT_S * UINT64_C(1000000);
         catalog_change(ex, &change, on_published);
 }
@@ -304,7 +306,7 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
                 propose(ex);
 }
 
-const access_order *lifecycle_owner(exchange *ex) { return job_of(ex)->order.owner; }
+const lifecycle_order *lifecycle_order_of(exchange *ex) { return &job_of(ex)->order; }
 
 void lifecycle_gone(exchange *ex) {
         if (((const own_state *) exchange_own(ex))->load.load != NULL)

@@ -8,7 +8,7 @@
 typedef struct lifecycle_order {
         Rq__CatalogChange__Operation operation;
         database_name name, source;
-        bool foreign_keys;
+        bool foreign_keys, is_namespace;
         bool has_size_limit;            /* otherwise a fork has that of its source */
         uint64_t size_limit, number;    /* as in CatalogChange */
         uint64_t as_of_index, as_of_us; /* of a fork; both 0: the current state */
@@ -19,8 +19,8 @@ typedef struct lifecycle_order {
  * a load which fails within a fork of a past state does so itself. */
 void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_done *done);
 
-/* For done: lifecycle_order.owner, borrowed. */
-const access_order *lifecycle_owner(exchange *ex);
+/* For done: the order, borrowed. */
+const lifecycle_order *lifecycle_order_of(exchange *ex);
 
 /* For endpoint_functions.gone. */
 void lifecycle_gone(exchange *ex);

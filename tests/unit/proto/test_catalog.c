@@ -17,15 +17,17 @@ typedef struct change {
         const char *name, *source;
         uint64_t key, number;
         uint32_t keep_s;
-        bool staged;
+        bool staged, is_namespace;
 } change;
 
 static catalog_outcome outcome;
+static uint32_t level = DATABASES_LEVEL;
 
 /* The clock of entry N is 100 N. */
 static error_code apply_bytes(database_catalog *c, rq_bytes body) {
         c->index++;
-        const record_header header = { .kind = RECORD_CATALOG, .index = c->index, .clock_us = c->index * 100 };
+        const record_header header = { .kind = RECORD_CATALOG, .index = c->index, .clock_us = c->index * 100,
+                                       .feature_level = level };
         assert_int_equal(catalog_apply(c, &header, body, &outcome), RQ_OK);
         assert_true((outcome.error == ERROR_NONE) == (outcome.text[0] == '\0'));
         return outcome.error;
@@ -41,6 +43,7 @@ static error_code apply_change(database_catalog *c, Rq__CatalogChange__Operation
         m.number = ch->number;
         m.keep_s = ch->keep_s;
         m.staged = ch->staged;
+        m.is_namespace = ch->is_namespace;
         return apply_bytes(c, rq_bytes_of(body, rq__catalog_change__pack(&m, body)));
 }
 
@@ -180,6 +183,116 @@ static void test_golden_samples(void **state) {
         assert_int_equal(database_record_decode(rq_bytes_of(record.data, 15), &inner), RQ_EPROTO);
 }
 
+static int use_rules_0_5(void **state) {
+        (void) state;
+        level = CATALOG_RULES_0_5;
+        return 0;
+}
+
+static int use_rules_0_4(void **state) {
+        (void) state;
+        level = DATABASES_LEVEL;
+        return 0;
+}
+
+static void reload(database_catalog *c) {
+        RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
+        RQ_CLEANUP(catalog_done) database_catalog copy = {0};
+        assert_true(catalog_copy(c, &copy) == RQ_OK && catalog_encode(&copy, &file) == RQ_OK);
+        assert_true(file.size <= CATALOG_BYTES_MAX - ACCESS_BYTES_MAX);
+        catalog_done(c);
+        assert_int_equal(catalog_decode(rq_buf_bytes(&file), c), RQ_OK);
+}
+
+static void test_old_entries_keep_their_outcome(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        (void) state;
+        for (int i = 0; i < 2; i++) {
+                expect(NONE, CREATE, "a", .key = 1, .is_namespace = true);
+                assert_true(c.count == 1 && !c.entries[0].is_namespace);
+                expect(NONE, DROP, "a", .key = 2);
+                expect(NONE, PURGE, "a", .key = 3);
+                assert_int_equal(c.count + c.receipt_count, 0);
+        }
+}
+
+static void test_receipts_outlive_a_purge(void **state) {
+        static const Rq__CatalogChange__Operation job[] = {
+                OP(FORK), OP(SET_LIMIT), OP(DROP), OP(UNDROP), OP(DROP), OP(PURGE),
+        };
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        (void) state;
+        for (int round = 0; round < 4; round++) { /* the name is new, free, live and dropped */
+                for (size_t i = 0; i < sizeof job / sizeof job[0]; i++) {
+                        const change ch = { .name = "a", .source = "default", .key = i < 4 ? 1 : 2 };
+                        assert_int_equal(apply_change(&c, job[i], &ch), ERROR_NONE);
+                        assert_true(outcome.repeated == (round > 0) && outcome.number == (job[i] != OP(PURGE)));
+                }
+                assert_int_equal(c.count, round >= 2);
+                if (round == 1)
+                        expect(NONE, CREATE, "a");
+                if (round == 2)
+                        expect(NONE, DROP, "a");
+                reload(&c);
+        }
+        c.index = DAY_US / 100 + 4;
+        expect(NONE, PURGE, "a", .key = 2);
+        assert_true(outcome.repeated);
+        expect(NONE, PURGE, "a", .key = 2);
+        assert_true(c.count == 0 && c.receipt_count == 1);
+}
+
+static void test_only_a_completed_change_has_a_receipt(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        (void) state;
+        expect(NO_DATABASE, DROP, "a", .key = 2);
+        expect(NONE, CREATE, "a", .key = 1, .staged = true);
+        expect(NONE, PURGE, "a");
+        expect(NONE, CREATE, "a", .key = 1, .staged = true);
+        expect(NONE, PUBLISH, "a", .key = 1, .number = 4);
+        expect(NONE, DROP, "a", .key = 2);
+        expect(NONE, PURGE, "a");
+        expect(NONE, CREATE, "a", .key = 1, .staged = true);
+        assert_true(outcome.repeated && outcome.number == 4 && c.count == 0);
+}
+
+static void test_receipts_are_bounded(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = { .index = UINT64_C(1) << 56 };
+        (void) state;
+        c.receipts = calloc(CATALOG_RECEIPTS_MAX, sizeof *c.receipts);
+        assert_non_null(c.receipts);
+        for (; c.receipt_count < CATALOG_RECEIPTS_MAX; c.receipt_count++)
+                c.receipts[c.receipt_count] = (catalog_receipt) { c.receipt_count + 1, c.index, c.index * 100 };
+        expect(NONE, CREATE, "a", .key = 1);
+        reload(&c);
+        assert_true(c.receipt_count == CATALOG_RECEIPTS_MAX && c.receipts[0].request == 2);
+}
+
+static void test_a_name_that_changes_hands(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        (void) state;
+        expect(NONE, CREATE, "a", .is_namespace = true, .key = 1);
+        expect(NONE, DROP, "a");
+        expect(NONE, UNDROP, "a");
+        assert_int_equal(c.entries[0].lost_name_index + c.entries[0].took_name_index, 0);
+        expect(NONE, DROP, "a");
+        expect(NONE, CREATE, "a");
+        assert_int_equal(c.entries[1].took_name_index, 5);
+        expect(NONE, DROP, "a", .key = 2);
+        expect(NONE, PURGE, "a", .number = 5, .key = 3);
+        expect(NONE, UNDROP, "a");
+        expect(NONE, DROP, "a");
+        expect(NONE, UNDROP, "a");
+        reload(&c);
+        assert_true(c.entries[0].is_namespace);
+        assert_true(c.entries[0].lost_name_index == 5 && c.entries[0].took_name_index == 8);
+        assert_int_equal(catalog_encode(&c, &bytes), RQ_OK);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-receipts-v1.bin")));
+}
+
+#define with_rules_0_5(test) cmocka_unit_test_setup_teardown(test, use_rules_0_5, use_rules_0_4)
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_names),
@@ -187,6 +300,11 @@ int main(void) {
                 cmocka_unit_test(test_dropped_and_staged_databases_expire),
                 cmocka_unit_test(test_limits),
                 cmocka_unit_test(test_golden_samples),
+                cmocka_unit_test(test_old_entries_keep_their_outcome),
+                with_rules_0_5(test_receipts_outlive_a_purge),
+                with_rules_0_5(test_only_a_completed_change_has_a_receipt),
+                with_rules_0_5(test_receipts_are_bounded),
+                with_rules_0_5(test_a_name_that_changes_hands),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
