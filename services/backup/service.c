@@ -320,7 +320,7 @@ static rq_err open_restore(backup *b) {
         const auto_restore_options options = {
                 .loop = rq_service_loop(b->service), .run_dir_fd = rq_service_run_dir_fd(b->service),
                 .folder = rq_service_folder_path(b->service), .place = &c->target.place, .key = c->target.key,
-                .key_file = c->target.encryption_key_file, .timeout_us = c->timeout_us,
+                .key_file = c->target.encryption_key_file, .cluster = c->cluster, .timeout_us = c->timeout_us,
                 .continue_on_failure = c->continue_on_failure, .on_decided = on_restored, .arg = b,
         };
         if (c->target.warning != NULL)

@@ -1,10 +1,12 @@
 #include "config/backup_file.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <strings.h>
 
 #include "base/cleanup.h"
 #include "json/settings.h"
+#include "objects/encryption.h"
 #include "objects/endpoint.h"
 #include "objects/store_notes.h"
 
@@ -183,7 +185,7 @@ static rq_err read_retention(values *v, backup_config *config) {
 }
 
 static rq_err read_backup(settings *s, values *v, backup_config *config) {
-        static const char *const of_restore[] = { "timeout", "continue_on_failure", NULL };
+        static const char *const of_restore[] = { "timeout", "continue_on_failure", "cluster", NULL };
         skip_all(v, of_restore);
         rq_err r = read_target(v, &config->target);
         if (r >= 0)
@@ -219,6 +221,8 @@ static rq_err read_restore(settings *s, values *v, restore_config *config) {
                 r = value_duration(v, "timeout", &config->timeout_us);
         if (r >= 0)
                 r = value_bool(v, "continue_on_failure", &config->continue_on_failure);
+        if (r >= 0)
+                r = value_text(v, "cluster", &config->cluster);
         return r < 0 ? r : make_warning(s, v, &config->target);
 }
 
@@ -230,8 +234,10 @@ backup_config *backup_config_free(backup_config *config) {
 }
 
 restore_config *restore_config_free(restore_config *config) {
-        if (config != NULL)
-                target_done(&config->target);
+        if (config == NULL)
+                return NULL;
+        target_done(&config->target);
+        free(config->cluster);
         free(config);
         return NULL;
 }
@@ -251,10 +257,26 @@ rq_err backup_config_read(const char *file, backup_config **ret_config, rq_buf *
         return r;
 }
 
+/* People pass the backup itself where its configuration is expected. */
+static rq_err check_not_backup(const char *file, rq_buf *problem) {
+        char start[32] = "";
+        RQ_CLEANUP(rq_closep) int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+        if (fd < 0 || pread(fd, start, sizeof start - 1, 0) < 0)
+                return RQ_OK;
+        if (strcmp(start, "SQLite format 3") != 0 && strcmp(start, "default.sqlite") != 0 &&
+            strncmp(start, "\x1f\x8b", 2) != 0 && !encryption_is_sealed(rq_bytes_of(start, sizeof start)))
+                return RQ_OK;
+        return complain(problem, "%s is a database or a backup, not a backup configuration. Load it into a running "
+                                 "cluster with rqctl load, or pass a JSON file such as {\"type\": \"file\", \"sub\": "
+                                 "{\"dir\": \"/DIRECTORY\", \"name\": \"FILE\"}}", file);
+}
+
 rq_err restore_config_read(const char *flag, const char *file, restore_config **ret_config, rq_buf *problem) {
         RQ_CLEANUP(settings_done) settings s = { .file = file, .problem = problem };
         RQ_CLEANUP(restore_freep) restore_config *config = calloc(1, sizeof *config);
-        rq_err r = config == NULL ? RQ_ENOMEM : settings_read(&s, flag, shape);
+        rq_err r = config == NULL ? RQ_ENOMEM : check_not_backup(file, problem);
+        if (r >= 0)
+                r = settings_read(&s, flag, shape);
         values v = settings_values(&s);
         if (r >= 0)
                 r = read_restore(&s, &v, config);

@@ -5,7 +5,7 @@
  *       backup:  "interval": "5m", "no_compress": false, "vacuum": false, "timestamp": false,
  *                "continuous": false, "continuous_log_limit": 1073741824, "verify": true,
  *                "retention": { "count": 7, "age": "30d" },
- *       restore: "timeout": "30s", "continue_on_failure": false,
+ *       restore: "timeout": "30s", "continue_on_failure": false, "cluster": "3f2a",
  *       both:    "encryption_key_file": "/path" }
  *
  * sub, of "s3":   endpoint, region, access_key_id, secret_access_key, bucket, path, force_path_style, ca_file
@@ -42,6 +42,7 @@ typedef struct restore_config {
         backup_target target;
         uint64_t timeout_us;        /* 0: not given */
         bool continue_on_failure;
+        char *cluster;              /* for -auto-restore: a prefix of its ID; NULL: not given */
 } restore_config;
 
 /* Errors: RQ_ECONFIG with one line in *problem (a NUL follows it), RQ_ENOMEM. */

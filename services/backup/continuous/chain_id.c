@@ -19,3 +19,13 @@ rq_err chain_id_make(const rq_uuid *cluster, const char *key_file, chain_id *ret
 void chain_id_wipe(chain_id *id) { explicit_bzero(id, sizeof *id); }
 
 const char *chain_id_key_part(const char *text) { return text + strcspn(text, "."); }
+
+rq_err chain_id_key_part_of_file(const char *key_file, char part[static CHAIN_ID_BYTES], rq_buf *problem) {
+        const rq_uuid none = {0};
+        chain_id id;
+        const rq_err r = chain_id_make(&none, key_file, &id, problem);
+        if (r >= 0)
+                (void) strcpy(part, chain_id_key_part(id.text));
+        chain_id_wipe(&id);
+        return r;
+}

@@ -24,5 +24,12 @@ static inline const encryption_key *chain_id_key(const chain_id *id) { return id
 
 /* ".KEY" of a text, or "". */
 const char *chain_id_key_part(const char *text);
+/* The same for the chains that a key file reads. key_file and errors: as for chain_id_make(). */
+rq_err chain_id_key_part_of_file(const char *key_file, char part[static CHAIN_ID_BYTES], rq_buf *problem);
+
+/* Whether two texts, each of a chain or of a cluster ID, name the same cluster. */
+static inline bool chain_id_is_of(const char *text, const char *cluster) {
+        return strncmp(text, cluster, RQ_UUID_TEXT_BYTES - 1) == 0;
+}
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #define BASE_FORMAT    "%s-%020" PRIu64 "-%" PRIu64 "-%s"
@@ -16,6 +17,13 @@ char *chain_time(uint64_t clock_us, char text[static CHAIN_TIME_BYTES]) {
         const size_t size = strftime(text, CHAIN_TIME_BYTES, "%Y%m%dT%H%M%S", &tm);
         (void) snprintf(text + size, CHAIN_TIME_BYTES - size, ".%06u", (unsigned) (clock_us % SECOND_US));
         return text;
+}
+
+uint64_t chain_time_us(const char *text) {
+        struct tm tm = {0};
+        const char *fraction = strptime(text, "%Y%m%dT%H%M%S.", &tm);
+        const time_t seconds = fraction != NULL ? timegm(&tm) : -1;
+        return seconds >= 0 ? (uint64_t) seconds * SECOND_US + strtoull(fraction, NULL, 10) : 0;
 }
 
 /* The NUL isn't counted: more may follow in its place. */

@@ -24,6 +24,7 @@ typedef struct chain_name {
 } chain_name;
 
 char *chain_time(uint64_t clock_us, char text[static CHAIN_TIME_BYTES]); /* returns text */
+uint64_t chain_time_us(const char *text);                                /* 0: it is no time */
 
 /* Append the key and a NUL, which size doesn't count. Errors: RQ_ENOMEM. */
 rq_err chain_base_key(const char *key, const chain_name *name, rq_buf *out);

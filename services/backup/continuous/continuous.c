@@ -304,13 +304,15 @@ static void remove_old(continuous *c, const chain_name *good) {
 typedef struct proving {
         work work;
         continuous *c;
+        chain_name base;
         moment_found found;
 } proving;
 
 static rq_err run_proof(work *w, object_store *store, rq_buf *problem) {
         proving *p = (proving *) w;
         const continuous_options *o = &p->c->o;
-        return moment_prove(store, o->key, o->key_file, o->scratch, &p->c->stopping, &p->found, problem);
+        const chain_source source = { store, o->key, o->key_file };
+        return moment_prove(&source, p->base.chain, o->scratch, &p->c->stopping, &p->found, problem);
 }
 
 static void on_proven(work *w) {
@@ -339,7 +341,7 @@ static void prove(continuous *c) {
         proving *p = calloc(1, sizeof *p);
         if (p == NULL) /* without memory, after the next copy */
                 return;
-        *p = (proving) { .work = { .run = run_proof, .done = on_proven }, .c = c };
+        *p = (proving) { .work = { .run = run_proof, .done = on_proven }, .c = c, .base = c->chain.base };
         worker_add(c->proof_worker, &p->work);
 }
 

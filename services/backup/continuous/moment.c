@@ -5,9 +5,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "continuous/base_catalog.h"
-#include "continuous/chain_look.h"
 #include "continuous/extension_list.h"
 #include "continuous/folder_maker.h"
 #include "image_stream.h"
@@ -32,9 +30,9 @@ typedef struct restoring {
         uint64_t next_base;      /* where the first one beyond the time stands, of the same cluster; 0: there is none */
         base_facts facts;
         rq_buf header;           /* of the base copy, until it is whole */
-        base_catalog copied;     /* these three only with newest_access */
+        base_catalog copied;
         database_catalog catalog; /* as of the last entry */
-        access_report access;
+        access_report access;    /* only with newest_access */
         uint64_t index, term, clock_us; /* the last entry that was written */
         bool reached;            /* the next one is beyond the moment */
 } restoring;
@@ -55,7 +53,7 @@ static rq_err on_base(void *arg, const char *key, const object_meta *meta) {
         char time[CHAIN_TIME_BYTES];
         (void) meta;
         const moment_target *t = x->target;
-        if (!chain_parse_base(key, &name))
+        if (!chain_parse_base(key, &name) || (t->cluster != NULL && !chain_id_is_of(name.chain, t->cluster)))
                 return RQ_OK;
         if (strcmp(chain_id_key_part(name.chain), x->key_part) != 0) {
                 x->has_others = true;
@@ -91,14 +89,9 @@ static void say_first(const restoring *x, char *text, size_t size) {
 
 static rq_err find_base(restoring *x) {
         RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
-        const rq_uuid none = {0};
-        chain_id id;
-        rq_err r = chain_id_make(&none, x->key_file, &id, x->problem);
-        if (r < 0)
-                return r;
-        (void) strcpy(x->key_part, chain_id_key_part(id.text));
-        chain_id_wipe(&id);
-        r = chain_base_prefix(x->key, &prefix);
+        rq_err r = chain_id_key_part_of_file(x->key_file, x->key_part, x->problem);
+        if (r >= 0)
+                r = chain_base_prefix(x->key, &prefix);
         if (r >= 0)
                 r = object_list(x->store, (const char *) prefix.data, on_base, x, x->problem);
         if (r < 0 || x->has_base)
@@ -118,21 +111,9 @@ static rq_err find_base(restoring *x) {
         return RQ_ENOENT;
 }
 
-rq_err moment_last(object_store *store, const char *key, const char *key_file, chain_name *ret_last, rq_buf *problem) {
-        const moment_target latest = { .kind = MOMENT_LATEST };
-        restoring x = { .store = store, .key = key, .key_file = key_file, .target = &latest, .problem = problem };
-        chain_end end;
-        rq_err r = find_base(&x);
-        if (r >= 0)
-                r = chain_look(store, key, x.base.chain, rq_clock_wall_us(), &end, problem);
-        if (r >= 0)
-                *ret_last = end.has_log && end.last.last > x.base.last ? end.last : x.base;
-        return r;
-}
-
 static rq_err on_base_piece(void *arg, rq_bytes piece) {
         restoring *x = arg;
-        const rq_err picked = x->target->newest_access ? base_catalog_put(&x->copied, piece) : RQ_OK;
+        const rq_err picked = base_catalog_put(&x->copied, piece);
         if (picked < 0)
                 return picked;
         if (x->header.size < BASE_HEADER_BYTES) {
@@ -168,7 +149,7 @@ static rq_err write_base(restoring *x) {
                 r = ended;
         if (r >= 0 && (x->facts.index != x->base.last || x->facts.term != x->base.term))
                 r = RQ_ECORRUPT;
-        if (r >= 0 && x->target->newest_access)
+        if (r >= 0)
                 r = base_catalog_get(&x->copied, &x->catalog);
         if (r < 0 && x->problem->size == 0)
                 (void) rq_buf_printf(x->problem, "the base copy %s can't be used: %s", (const char *) key.data,
@@ -186,10 +167,6 @@ static rq_err write_base(restoring *x) {
 
 static chain_source source_of(const restoring *x) { return (chain_source) { x->store, x->key, x->key_file }; }
 
-static bool is_beyond(const moment_target *t, uint64_t index, uint64_t clock_us) {
-        return (t->kind == MOMENT_INDEX && index > t->index) || (t->kind == MOMENT_TIME && clock_us > t->time_us);
-}
-
 static bool is_there(const restoring *x) {
         return x->reached || (x->target->kind == MOMENT_INDEX && x->index == x->target->index);
 }
@@ -198,7 +175,7 @@ static rq_err write_records(restoring *x, rq_bytes records) {
         size_t at = 0;
         for (; at < records.size; at += record_peek_bytes(records.data + at)) {
                 const uint8_t *record = records.data + at;
-                x->reached = is_beyond(x->target, record_peek_index(record), record_peek_clock_us(record));
+                x->reached = moment_is_beyond(x->target, record_peek_index(record), record_peek_clock_us(record));
                 if (x->reached)
                         break;
                 x->index = record_peek_index(record);
@@ -206,7 +183,7 @@ static rq_err write_records(restoring *x, rq_bytes records) {
                 x->clock_us = record_peek_clock_us(record);
         }
         records.size = at;
-        const rq_err r = x->target->newest_access ? newest_access_follow(&x->catalog, records) : RQ_OK;
+        const rq_err r = newest_access_follow(&x->catalog, records);
         return r < 0 ? r : told_write(&x->told, records);
 }
 
@@ -348,7 +325,7 @@ rq_err moment_restore(object_store *store, const char *key, const char *key_file
                         return r == RQ_ENOENT && x.has_base && target->kind == MOMENT_LATEST ? RQ_ECORRUPT : r;
                 *ret_found = (moment_found) { .base = x.base, .index = x.index, .clock_us = x.clock_us,
                                               .ends_early = target->kind == MOMENT_TIME && !x.reached,
-                                              .access = x.access };
+                                              .access = x.access, .names = database_names_of(&x.catalog) };
                 return RQ_OK;
         }
 }

@@ -7,6 +7,7 @@
 #include "continuous/chain_names.h"
 #include "continuous/newest_access.h"
 #include "objects/object_store.h"
+#include "restore/database_names.h"
 
 typedef enum moment_kind { MOMENT_LATEST, MOMENT_TIME, MOMENT_INDEX } moment_kind;
 
@@ -15,18 +16,20 @@ typedef struct moment_target {
         uint64_t index;      /* the last entry */
         uint64_t time_us;    /* Unix time; entries with a later clock are left out */
         bool newest_access;  /* one more entry adopts the backup's newest access catalog, if that differs */
+        const char *cluster; /* its ID, or one of its chains; NULL: that of the newest base copy before the moment */
 } moment_target;
+
+static inline bool moment_is_beyond(const moment_target *t, uint64_t index, uint64_t clock_us) {
+        return (t->kind == MOMENT_INDEX && index > t->index) || (t->kind == MOMENT_TIME && clock_us > t->time_us);
+}
 
 typedef struct moment_found {
         chain_name base;         /* the copy that it began with */
         uint64_t index, clock_us; /* the last entry */
         bool ends_early;         /* nothing is stored of the time between it and the moment */
         access_report access;    /* with newest_access */
+        database_names names;
 } moment_found;
-
-/* Of the cluster whose base copy is the newest, the last segment or base copy. key_file: NULL: what isn't encrypted.
- * Errors: RQ_ENOENT (there is no such continuous backup), those of object_list() and encryption_key_read(). */
-rq_err moment_last(object_store *store, const char *key, const char *key_file, chain_name *ret_last, rq_buf *problem);
 
 /* data_dir: is made if it isn't there; must not hold a node. After an error nothing of it is left there. Its files
  * belong to whom data_dir belongs to. Errors: RQ_ENOENT (there is no backup of that moment), RQ_EEXIST, RQ_ECORRUPT (a

@@ -15,12 +15,12 @@
 enum { SPARED_PART = 10 }; /* of the disk is left to the node */
 
 /* The copy is packed, and its log may be as large: twice its size is what it mostly takes. */
-static rq_err look_at_disk(object_store *store, const char *key, const chain_name *last, const char *scratch,
+static rq_err look_at_disk(object_store *store, const char *key, const char *chain, const char *scratch,
                            rq_buf *problem) {
         char folder[PATH_MAX];
         struct statvfs fs;
         chain_end end;
-        const rq_err r = chain_look(store, key, last->chain, rq_clock_wall_us(), &end, problem);
+        const rq_err r = chain_look(store, key, chain, rq_clock_wall_us(), &end, problem);
         if (r < 0)
                 return r;
         (void) snprintf(folder, sizeof folder, "%.*s", (int) (strrchr(scratch, '/') - scratch), scratch);
@@ -55,20 +55,17 @@ static rq_err check_named(const char *scratch, const atomic_bool *stop, rq_buf *
         return r;
 }
 
-rq_err moment_prove(object_store *store, const char *key, const char *key_file, const char *scratch,
+rq_err moment_prove(const chain_source *source, const char *chain, const char *scratch,
                     const atomic_bool *stop, moment_found *ret_found, rq_buf *problem) {
-        const moment_target latest = { .kind = MOMENT_LATEST };
+        const moment_target latest = { .kind = MOMENT_LATEST, .cluster = chain };
         char database[PATH_MAX];
         database_facts facts;
-        chain_name last;
-        rq_err r = moment_last(store, key, key_file, &last, problem);
-        if (r >= 0)
-                r = look_at_disk(store, key, &last, scratch, problem);
+        rq_err r = look_at_disk(source->store, source->key, chain, scratch, problem);
         if (r < 0)
                 return r;
         (void) snprintf(database, sizeof database, "%s/store/db.sqlite", scratch);
         folder_maker_remove(scratch); /* of one that was killed */
-        r = moment_restore(store, key, key_file, &latest, scratch, ret_found, problem);
+        r = moment_restore(source->store, source->key, source->key_file, &latest, scratch, ret_found, problem);
         if (r >= 0)
                 r = database_check(database, stop, &facts, problem);
         if (r >= 0)

@@ -9,7 +9,7 @@
 
 /* scratch: a path that is free; nothing stays there. stop: as in database_check.h. Errors: RQ_ENOENT (there is no such
  * backup), RQ_ENOSPC (a tenth of the disk would not stay free), those of moment_restore() and database_check(). */
-rq_err moment_prove(object_store *store, const char *key, const char *key_file, const char *scratch,
+rq_err moment_prove(const chain_source *source, const char *chain, const char *scratch,
                     const atomic_bool *stop, moment_found *ret_found, rq_buf *problem);
 
 #endif

@@ -13,6 +13,7 @@
 #include "log/log_fields.h"
 #include "restore/fetch_thread.h"
 #include "restore/load_sender.h"
+#include "restore/restore_time.h"
 
 enum {
         LOOK_MS       = 100,       /* between two looks at the node */
@@ -62,6 +63,7 @@ struct auto_restore {
         step step;
         node_requests *node;
         rq_timer timer;            /* the next thing to do, by step */
+        choice_request request;
         fetch_thread *fetch;
         atomic_uint_fast64_t came; /* bytes that it has got so far */
         int fd;                    /* of the fetched file; -1: none */
@@ -79,7 +81,7 @@ struct auto_restore {
         uint32_t refusals;         /* of this file, the last one for this reason: */
         char refusal[PROBLEM_BYTES];
         uint64_t since_us, told_us;
-        char problem[PROBLEM_BYTES], outcome[PROBLEM_BYTES];
+        char problem[PROBLEM_BYTES], outcome[PROBLEM_BYTES], warning[PROBLEM_BYTES];
 };
 
 /* --- the end -------------------------------------------------------------------- */
@@ -101,6 +103,10 @@ static void decide(auto_restore *a, int priority, const char *event, const char 
         rq_timer_set(&a->timer, 0); /* its links end there */
 }
 
+static const char *backup_time(const auto_restore *a, char text[static UTC_TEXT_BYTES]) {
+        return utc_text(full_backup_time_us(a->o.key, a->key, &a->fetched.meta), text);
+}
+
 static void on_known_database(auto_restore *a) {
         char text[PROBLEM_BYTES];
         if (a->loaded) {
@@ -108,8 +114,9 @@ static void on_known_database(auto_restore *a) {
                                 "the database is that of %s now (%" PRIu64 " bytes, %" PRIu64 " ms)", a->key,
                                 a->fetched.content.bytes, (rq_clock_mono_us() - a->since_us) / MS_US);
                 decide(a, LOG_NOTICE, RQ_MSG_RESTORED, text);
-                if (a->fetched.named_count > 0)
-                        rq_log_notice("Automatic restore: %zu named databases were restored", a->fetched.named_count);
+                rq_log_notice("Automatic restore: restored cluster %s as of %s. Databases: %s",
+                              full_backup_cluster(&a->fetched.meta), backup_time(a, text),
+                              database_names_text(&a->fetched.names));
                 rq_log_notice("Automatic restore: " RESTORED_WITHOUT_ACCESS_TEXT);
                 if (a->fetched.database.has_foreign_keys)
                         rq_log_notice(DATABASE_KEYS_ADVICE);
@@ -170,6 +177,9 @@ static void on_fetched(void *arg, const fetch_result *result) {
         a->fd = result->error >= 0 ? open(a->path, O_RDONLY | O_CLOEXEC) : -1;
         a->fetched = result->fetched;
         (void) snprintf(a->key, sizeof a->key, "%s", result->key != NULL ? result->key : a->o.key);
+        if (result->warning[0] != '\0' && strncmp(a->warning, result->warning, sizeof a->warning - 1) != 0)
+                rq_log_warning("Automatic restore: %s", result->warning);
+        (void) snprintf(a->warning, sizeof a->warning, "%s", result->warning);
         if (result->error < 0)
                 fail(a, result->problem);
         else if (a->fd < 0 || archive_read(a->fd, &a->all, &cause) < 0)
@@ -188,7 +198,8 @@ static void fetch(auto_restore *a) {
         a->since_us = rq_clock_mono_us();
         if (a->problem[0] == '\0') /* else it was said, and fail() says what comes of the others now and then */
                 rq_log_info("Automatic restore: this node leads a new cluster, fetching %s", a->o.key);
-        rq_err r = fetch_thread_new(a->o.loop, &source, a->path, true, a->o.timeout_us, on_fetched, a, &a->fetch);
+        rq_err r = fetch_thread_new(a->o.loop, &source, a->path, &a->request, a->o.timeout_us, on_fetched, a,
+                                    &a->fetch);
         if (r < 0)
                 fail(a, rq_err_text(r));
 }
@@ -450,6 +461,7 @@ rq_err auto_restore_new(const auto_restore_options *options, auto_restore **ret_
         a->fd = -1;
         (void) snprintf(a->path, sizeof a->path, "%s/" FILE_NAME, options->folder);
         (void) unlink(a->path); /* of a run that was killed */
+        a->request = (choice_request) { .cluster = options->cluster, .is_automatic = true, .scratch = a->path };
         const node_requests_options node = { .loop = options->loop, .run_dir_fd = options->run_dir_fd,
                                          .role = IPC_BACKUP,
                                          .on_answer = on_answer, .arg = a };
@@ -492,6 +504,13 @@ json_t *auto_restore_status(const auto_restore *a) {
         }
         if (a->step == DECIDED)
                 (void) json_object_set_new(o, "outcome", json_string(a->outcome));
+        if (a->loaded) {
+                char when[UTC_TEXT_BYTES];
+                (void) json_object_set_new(o, "cluster", json_string(full_backup_cluster(&a->fetched.meta)));
+                (void) json_object_set_new(o, "backup_time", json_string(backup_time(a, when)));
+        }
+        if (a->warning[0] != '\0')
+                (void) json_object_set_new(o, "warning", json_string(a->warning));
         const char *silence = object_place_silence(a->o.place);
         if (silence[0] != '\0' || a->problem[0] != '\0')
                 (void) json_object_set_new(o, "last_error", json_string(silence[0] != '\0' ? silence : a->problem));

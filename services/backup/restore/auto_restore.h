@@ -24,6 +24,7 @@ typedef struct auto_restore_options {
         const object_place *place;   /* borrowed, with all below, for as long as it lives */
         const char *key;
         const char *key_file;        /* NULL: not encrypted */
+        const char *cluster;         /* as in choice_request */
         uint64_t timeout_us;         /* for fetching it; 0: as long as something comes */
         bool continue_on_failure;
         void (*on_decided)(void *arg); /* once; not from auto_restore_new() */

@@ -6,27 +6,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
-#include "base/duration.h"
-#include "base/time_text.h"
 #include "config/backup_file.h"
 #include "config/config.h"
 #include "continuous/folder_maker.h"
 #include "continuous/moment_proof.h"
 #include "continuous/replay.h"
+#include "location/choice.h"
+#include "location/listing.h"
 #include "restore/archive.h"
 #include "restore/leftovers.h"
 #include "restore/node_folder.h"
 #include "restore/options.h"
 #include "restore/proof.h"
 #include "restore/replacement.h"
+#include "restore/restore_time.h"
 
-enum { TIME_BYTES = 32 };
-#define DAY_MS (24 * 3600 * INT64_C(1000))
+/* The full backup to restore or verify. */
+typedef struct full_source {
+        fetch_source object;
+        const char *configured_key;
+} full_source;
 
 static void configp(restore_config **config) { *config = restore_config_free(*config); }
 static void storep(object_store **store) { *store = object_store_free(*store); }
@@ -39,24 +41,30 @@ static int tell(const char *command, rq_err error, const rq_buf *problem) {
         return error == RQ_ECONFIG ? RQ_EXIT_CONFIG : RQ_EXIT_FAILURE;
 }
 
-static const char *format_time(int64_t ms, char text[static TIME_BYTES]) {
-        const time_t seconds = (time_t) (ms / 1000);
-        struct tm utc;
-        if (gmtime_r(&seconds, &utc) == NULL || strftime(text, TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
-                (void) snprintf(text, TIME_BYTES, "an unknown time");
-        return text;
+static void warn(const char *text) {
+        (void) fflush(stdout);
+        if (text != NULL)
+                (void) fprintf(stderr, "Warning: %s\n", text);
 }
 
-static void say(const char *what, const fetch_source *source, const fetched *f, const char *more) {
+/* only: the one database that was restored, or NULL. */
+static void say_contents(const char *chain_or_id, const database_names *names, const char *only) {
+        (void) printf("Cluster: %.*s\n", RQ_UUID_TEXT_BYTES - 1, chain_or_id);
+        if (only != NULL)
+                (void) printf("Database: %s (the backup has: %s)\n", only, database_names_text(names));
+        else
+                (void) printf("Databases: %s\n", database_names_text(names));
+}
+
+static void say(const char *what, const full_source *source, const fetched *f, const char *more, const char *only) {
         RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
-        char when[TIME_BYTES];
-        if (object_place_text(source->place, source->key, &name) < 0)
+        const uint64_t made_us = full_backup_time_us(source->configured_key, source->object.key, &f->meta);
+        char when[UTC_TEXT_BYTES];
+        if (object_place_text(source->object.place, source->object.key, &name) < 0)
                 return;
         (void) printf("%s %.*s of %s: %" PRIu64 " bytes, %u tables%s\n", what, (int) name.size,
-                      (const char *) name.data, format_time(f->meta.modified_ms, when), f->content.bytes,
-                      f->database.tables, more);
-        if (f->named_count > 0)
-                (void) printf("The backup has the default database and %zu named ones\n", f->named_count);
+                      (const char *) name.data, utc_text(made_us, when), f->content.bytes, f->database.tables, more);
+        say_contents(full_backup_cluster(&f->meta), &f->names, only);
         if (f->database.missing[0] != '\0')
                 (void) printf("Not all of it could be checked (%s). A node needs the extension that has it: "
                               "-extensions-path\n", f->database.missing);
@@ -124,7 +132,7 @@ static rq_err keep_chosen(const char *part, const char *wanted, rq_buf *problem)
         return r;
 }
 
-static rq_err make_file(const fetch_source *source, const restore_options *o, rq_buf *problem) {
+static rq_err make_file(const full_source *source, const restore_options *o, rq_buf *problem) {
         const char *to = o->to;
         char part[PATH_MAX];
         fetched f;
@@ -132,13 +140,13 @@ static rq_err make_file(const fetch_source *source, const restore_options *o, rq
         if (r >= 0)
                 r = make_part(to, strlen(to), part, problem);
         if (r >= 0)
-                r = fetch_database(source, part, NULL, &f, problem);
+                r = fetch_database(&source->object, part, NULL, &f, problem);
         if (r >= 0 && (r = keep_chosen(part, o->database, problem)) < 0)
                 (void) unlink(part);
         if (r >= 0)
                 r = publish(part, to, problem);
         if (r >= 0)
-                say("Restored", source, &f, "");
+                say("Restored", source, &f, "", o->database);
         return r;
 }
 
@@ -184,7 +192,7 @@ static rq_err make_moment_file(const restore_options *o, const fetch_source *sou
 /* --- the folder of a node ---------------------------------------------------------- */
 
 /* The fetched file is beside the folder for a while. */
-static rq_err make_folder(const fetch_source *source, const char *data_dir, rq_buf *problem) {
+static rq_err make_folder(const full_source *source, const char *data_dir, rq_buf *problem) {
         char part[PATH_MAX];
         fetched f;
         size_t size = strlen(data_dir);
@@ -192,13 +200,13 @@ static rq_err make_folder(const fetch_source *source, const char *data_dir, rq_b
                 size--;
         rq_err r = make_part(data_dir, size, part, problem);
         if (r >= 0)
-                r = fetch_database(source, part, NULL, &f, problem);
+                r = fetch_database(&source->object, part, NULL, &f, problem);
         if (r < 0)
                 return r;
         r = node_folder_make(part, data_dir, problem);
         (void) unlink(part);
         if (r >= 0)
-                say("Restored", source, &f, "");
+                say("Restored", source, &f, "", NULL);
         if (r >= 0 && f.database.has_foreign_keys)
                 (void) puts(DATABASE_KEYS_ADVICE);
         if (r >= 0)
@@ -206,31 +214,17 @@ static rq_err make_folder(const fetch_source *source, const char *data_dir, rq_b
         return r;
 }
 
-/* A date without a zone is in UTC. A time without a date is local, as in rqctl. */
-static bool read_time(const char *text, uint64_t *ret_us) {
-        char utc[TIME_TEXT_BYTES];
-        time_text time;
-        int64_t ns;
-        if (text[0] == '-' && rq_duration_parse(rq_bytes_text(text), &ns) == RQ_OK) {
-                const uint64_t now_us = rq_clock_wall_us(), ago_us = (uint64_t) -(ns / 1000);
-                *ret_us = ago_us < now_us ? now_us - ago_us : 0;
-                return true;
-        }
-        if (!time_text_read(text, &time) && !(time_text_from_local(text, utc) && time_text_read(utc, &time)))
-                return false;
-        *ret_us = time.us;
-        return true;
-}
-
 static rq_err read_moment(const restore_options *o, moment_target *ret_target, rq_buf *problem) {
         moment_target target = { .kind = MOMENT_LATEST };
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
         char *end = NULL;
         if (o->to_time != NULL) {
-                if (!read_time(o->to_time, &target.time_us))
+                if (!restore_time_read(o->to_time, &target.time_us, &warning))
                         return rq_buf_printf(problem,
                                              "--to-time %s is not a time such as 2026-01-31T12:00:00Z, 16:05 or -10m",
                                              o->to_time) < 0 ? RQ_ENOMEM : RQ_ECONFIG;
                 target.kind = MOMENT_TIME;
+                warn((const char *) warning.data);
         } else if (o->to_index != NULL) {
                 target.kind = MOMENT_INDEX;
                 errno = 0;
@@ -260,132 +254,160 @@ static void say_access(const access_report *access) {
 static rq_err make_moment(const restore_options *o, const fetch_source *source, const moment_target *target,
                           const char *data_dir, rq_buf *problem) {
         moment_found found = {0};
-        char when[TIME_BYTES];
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
+        char when[UTC_TEXT_BYTES], wanted[UTC_TEXT_BYTES];
         const rq_err r = data_dir == NULL ? make_moment_file(o, source, target, &found, problem)
                                           : moment_restore(source->store, source->key, source->key_file, target,
                                                            data_dir, &found, problem);
-        if (r >= 0)
-                (void) printf("Restored from the continuous backup as of entry %" PRIu64 " of the log, of %s%s\n",
-                              found.index, format_time((int64_t) (found.clock_us / 1000), when),
-                              found.ends_early ? ": nothing later is in the backup" : "");
-        if (r >= 0)
-                say_access(&found.access);
-        return r;
-}
-
-/* The entries of two clusters can't be compared. A backup that doesn't say whose it is may be of another one if it is
- * more than a day younger; and is, if it has later entries and is older than the last segment. */
-static bool is_later(const object_meta *plain, const chain_name *last) {
-        char when[CHAIN_TIME_BYTES], day_before[CHAIN_TIME_BYTES];
-        const bool is_younger = strcmp(last->time, chain_time((uint64_t) (plain->modified_ms + 999) * 1000, when)) <= 0;
-        if (plain->owner[0] != '\0' && strncmp(last->chain, plain->owner, RQ_UUID_TEXT_BYTES - 1) != 0)
-                return is_younger;
-        return (plain->has_id && plain->id > last->last && is_younger) ||
-               (plain->owner[0] == '\0' && plain->modified_ms > DAY_MS &&
-                strcmp(last->time, chain_time((uint64_t) (plain->modified_ms - DAY_MS) * 1000, day_before)) < 0);
-}
-
-/* Whether the newest is a plain backup, and which. */
-static rq_err choose_latest(const fetch_source *source, char **ret_plain, rq_buf *problem) {
-        RQ_CLEANUP(rq_freep) char *newest = NULL;
-        chain_name last;
-        object_meta meta;
-        rq_err r = moment_last(source->store, source->key, source->key_file, &last, problem);
-        const bool is_continuous = r >= 0;
-        if (r < 0 && r != RQ_ENOENT)
-                return r;
-        problem->size = 0;
-        r = fetch_newest(source, &newest, problem);
-        if (r == RQ_ENOENT && is_continuous) {
-                problem->size = 0;
-                return RQ_OK;
-        }
-        if (r >= 0 && is_continuous)
-                r = object_head(source->store, newest, &meta, problem);
         if (r < 0)
                 return r;
-        if (!is_continuous || is_later(&meta, &last))
-                *ret_plain = RQ_TAKE(newest, NULL);
+        (void) printf("Restored from the continuous backup as of entry %" PRIu64 " of the log, of %s%s\n", found.index,
+                      utc_text(found.clock_us, when), found.ends_early ? ": nothing later is in the backup" : "");
+        say_contents(found.base.chain, &found.names, o->database);
+        say_access(&found.access);
+        if (found.ends_early && target->time_us > found.clock_us)
+                (void) rq_buf_printf(&warning, "the requested time, %s, is after the end of this backup, %s. Its "
+                                               "newest state was restored", utc_text(target->time_us, wanted), when);
+        warn((const char *) warning.data);
         return RQ_OK;
 }
 
-/* Of a continuous backup or, if *ret_plain is set then, not yet. */
-static rq_err make_wanted(const restore_options *o, const fetch_source *source, const char *data_dir, char **ret_plain,
-                          rq_buf *problem) {
-        moment_target target = {0};
-        rq_err r = read_moment(o, &target, problem);
-        target.newest_access = data_dir != NULL;
-        if (r >= 0 && target.kind == MOMENT_LATEST)
-                r = choose_latest(source, ret_plain, problem);
-        return r < 0 || *ret_plain != NULL ? r : make_moment(o, source, &target, data_dir, problem);
-}
+/* --- verification ------------------------------------------------------------------- */
 
-/* --- a proof ---------------------------------------------------------------------- */
-
-/* If there is one. key: that of the configuration. */
-static rq_err verify_continuous(const fetch_source *source, const char *key, const char *scratch, rq_buf *problem) {
-        moment_found found;
-        char when[TIME_BYTES];
-        const rq_err r = moment_prove(source->store, key, source->key_file, scratch, NULL, &found, problem);
-        if (r == RQ_ENOENT)
-                return RQ_OK;
+/* Scripts may match "Proven:". */
+static rq_err verify_full(const full_source *source, const char *scratch, rq_buf *problem) {
+        proof p;
+        const rq_err r = proof_run(&source->object, scratch, NULL, NULL, &p, problem);
         if (r >= 0)
-                (void) printf("Proven: the continuous backup, up to entry %" PRIu64 " of the log, of %s\n", found.index,
-                              format_time((int64_t) (found.clock_us / 1000), when));
+                say("Proven:", source, &p.fetched,
+                    p.is_proven ? ", the content is what was backed up" : ", sound; no digest was noted with it", NULL);
         return r;
 }
 
-static const char *scratch_folder(void) {
-        const char *folder = getenv("TMPDIR");
-        return folder != NULL && folder[0] == '/' ? folder : "/var/tmp";
+static rq_err verify_continuous(const inventory *all, const char *chain, const char *scratch, rq_buf *problem) {
+        const chain_source source = inventory_chains(all);
+        moment_found found;
+        char when[UTC_TEXT_BYTES];
+        const rq_err r = moment_prove(&source, chain, scratch, NULL, &found, problem);
+        if (r < 0)
+                return r;
+        (void) printf("Proven: the continuous backup, up to entry %" PRIu64 " of the log, of %s\n", found.index,
+                      utc_text(found.clock_us, when));
+        say_contents(chain, &found.names, NULL);
+        return RQ_OK;
 }
 
-/* configured: the key of the configuration, if the continuous backup is meant, too; or NULL. */
-static rq_err verify(const fetch_source *source, const char *configured, rq_buf *problem) {
-        char scratch[PATH_MAX];
-        proof p;
-        (void) snprintf(scratch, sizeof scratch, "%s/rqd-verify-%ld-XXXXXX", scratch_folder(), (long) getpid());
-        const int fd = mkstemp(scratch); /* the name is ours, and goes with the file */
-        if (fd < 0) {
+/* --- the commands --------------------------------------------------------------------- */
+
+typedef struct job {
+        const restore_options *o;
+        const char *data_dir;       /* of the node that is to be made; NULL: none is */
+        fetch_source source;        /* with the configured key */
+        char directory[PATH_MAX];   /* private and temporary; "": not created */
+        char scratch[PATH_MAX + 8]; /* a free name in it */
+} job;
+
+static void job_done(job *j) {
+        if (j->directory[0] != '\0')
+                folder_maker_remove(j->directory);
+}
+
+/* The beginning of the names of temporary files: next to the result, or in TMPDIR if the command has none. */
+static void temporary_prefix(const restore_options *o, const char *data_dir, char *prefix, size_t capacity) {
+        const char *made = o->to != NULL ? o->to : data_dir, *tmp = getenv("TMPDIR");
+        size_t size = made != NULL ? strlen(made) : 0;
+        while (size > 1 && made[size - 1] == '/')
+                size--;
+        if (made == NULL)
+                (void) snprintf(prefix, capacity, "%s/rqd-verify-", tmp != NULL && tmp[0] == '/' ? tmp : "/var/tmp");
+        else
+                (void) snprintf(prefix, capacity, "%.*s.part-", (int) size, made);
+}
+
+static rq_err make_scratch(job *j, rq_buf *problem) {
+        char prefix[PATH_MAX - 32];
+        if (j->directory[0] != '\0')
+                return RQ_OK;
+        temporary_prefix(j->o, j->data_dir, prefix, sizeof prefix);
+        (void) snprintf(j->directory, sizeof j->directory, "%s%ld-XXXXXX", prefix, (long) getpid());
+        if (mkdtemp(j->directory) == NULL) {
                 const rq_err r = rq_err_from_errno(errno);
-                return rq_buf_printf(problem, "%s can't be made: %s. TMPDIR names another folder", scratch,
-                                     rq_err_text(r)) < 0 ? RQ_ENOMEM : r;
+                (void) rq_buf_printf(problem, "cannot create %s: %s%s", j->directory, rq_err_text(r),
+                                     j->o->verify || j->o->list ? ". Set TMPDIR to another directory" : "");
+                j->directory[0] = '\0';
+                return r;
         }
-        (void) close(fd);
-        rq_err r = proof_run(source, scratch, NULL, NULL, &p, problem);
-        (void) unlink(scratch);
-        (void) snprintf(scratch + strlen(scratch), sizeof scratch - strlen(scratch), ".d");
-        if (r >= 0)
-                say("Proven:", source, &p.fetched,
-                    p.is_proven ? ", the content is what was backed up" : ", sound; no digest was noted with it");
-        return r < 0 || configured == NULL ? r : verify_continuous(source, configured, scratch, problem);
+        (void) snprintf(j->scratch, sizeof j->scratch, "%s/backup", j->directory);
+        return RQ_OK;
 }
 
-/* --- both ------------------------------------------------------------------------- */
+static rq_err run_full(const job *j, const char *key, rq_buf *problem) {
+        full_source source = { j->source, j->source.key };
+        source.object.key = key;
+        return j->o->verify       ? verify_full(&source, j->scratch, problem)
+               : j->o->to != NULL ? make_file(&source, j->o, problem)
+                                  : make_folder(&source, j->data_dir, problem);
+}
 
-/* data_dir: of the node that is to be made; NULL: none is. */
+static rq_err verify_choice(const job *j, const inventory *all, const backup_choice *choice, rq_buf *problem) {
+        const rq_err r = choice->full != NULL ? run_full(j, choice->full->key, problem) : RQ_OK;
+        if (choice->full == NULL)
+                warn("there is no full backup, only a continuous one");
+        return r < 0 || choice->base == NULL ? r : verify_continuous(all, choice->base->chain, j->scratch, problem);
+}
+
+static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
+        const choice_request request = { .cluster = j->o->cluster, .target = target, .scratch = j->scratch };
+        backup_choice choice;
+        /* A continuous restore needs no access to the parent directory, and a full one reports the error itself. */
+        if (all->cluster_count > 1 && make_scratch(j, problem) < 0)
+                problem->size = 0;
+        const rq_err r = backup_choose(all, &request, &choice, &warning, problem);
+        if (r < 0)
+                return r;
+        warn((const char *) warning.data);
+        if (j->o->verify)
+                return verify_choice(j, all, &choice, problem);
+        if (choice.uses_full)
+                return run_full(j, choice.full->key, problem);
+        target.cluster = choice.cluster != NULL ? choice.cluster->id : NULL;
+        target.newest_access = j->data_dir != NULL;
+        return make_moment(j->o, &j->source, &target, j->data_dir, problem);
+}
+
+static rq_err run_on_location(job *j, rq_buf *problem) {
+        RQ_CLEANUP(inventory_done) inventory all = {0};
+        moment_target target = {0};
+        rq_err r = read_moment(j->o, &target, problem);
+        if (r >= 0)
+                r = inventory_read(&all, &j->source, problem);
+        if (r < 0)
+                return r;
+        if (all.list_error < 0) {
+                (void) rq_buf_printf(problem, "%.*s", (int) all.list_problem.size,
+                                     (const char *) all.list_problem.data);
+                return all.list_error;
+        }
+        return j->o->list ? listing_print(&all, j->o->cluster, j->scratch, problem)
+                          : run_chosen(j, &all, target, problem);
+}
+
 static rq_err run(const restore_options *o, const char *data_dir, rq_buf *problem) {
         RQ_CLEANUP(configp) restore_config *config = NULL;
         RQ_CLEANUP(storep) object_store *store = NULL;
-        RQ_CLEANUP(rq_freep) char *newest = NULL;
+        RQ_CLEANUP(job_done) job j = { .o = o, .data_dir = data_dir };
         rq_err r = restore_config_read("the file", o->from, &config, problem);
         if (r >= 0)
                 r = object_store_open(&config->target.place, &store, problem);
+        if (r >= 0 && (o->verify || o->list))
+                r = make_scratch(&j, problem);
         if (r < 0)
                 return r;
-        fetch_source source = { .place = &config->target.place, .store = store,
-                                .key = o->object != NULL ? o->object : config->target.key,
-                                .key_file = config->target.encryption_key_file };
-        if (o->object == NULL) {
-                r = o->verify ? fetch_newest(&source, &newest, problem)
-                              : make_wanted(o, &source, data_dir, &newest, problem);
-                if (r < 0 || newest == NULL)
-                        return r;
-                source.key = newest;
-        }
-        return o->verify         ? verify(&source, o->object == NULL ? config->target.key : NULL, problem)
-               : o->to != NULL ? make_file(&source, o, problem)
-                               : make_folder(&source, data_dir, problem);
+        warn(config->target.warning);
+        j.source = (fetch_source) { .place = &config->target.place, .store = store, .key = config->target.key,
+                                    .key_file = config->target.encryption_key_file };
+        return o->object != NULL ? run_full(&j, o->object, problem) : run_on_location(&j, problem);
 }
 
 /* The package's nodes are in /var/lib/rq and /var/lib/rq-NAME, and systemd starts them. */
@@ -417,16 +439,9 @@ static rq_err run_replacing(const restore_options *o, rq_buf *problem) {
 static void watch_leftovers(const restore_options *o) {
         char beside[PATH_MAX], inside[PATH_MAX];
         const char *const beginnings[] = { beside, inside };
-        const char *made = o->to != NULL ? o->to : o->data_dir;
-        size_t size = made != NULL ? strlen(made) : 0;
-        while (size > 1 && made[size - 1] == '/')
-                size--;
-        if (o->verify)
-                (void) snprintf(beside, sizeof beside, "%s/rqd-verify-", scratch_folder());
-        else
-                (void) snprintf(beside, sizeof beside, "%.*s.part-", (int) size, made);
+        temporary_prefix(o, o->data_dir, beside, sizeof beside);
         if (o->data_dir != NULL)
-                (void) snprintf(inside, sizeof inside, "%s/%s-", made, o->replace ? "restored" : "restoring");
+                (void) snprintf(inside, sizeof inside, "%s/%s-", o->data_dir, o->replace ? "restored" : "restoring");
         leftovers_watch(beginnings, o->data_dir != NULL ? 2 : 1);
 }
 
@@ -448,6 +463,8 @@ int restore_command(int argc, char **argv) {
         r = o.replace ? run_replacing(&o, &problem) : run(&o, o.data_dir, &problem);
         if (r < 0)
                 return tell(command, r, &problem);
+        if (o.verify)
+                (void) puts("Verification passed");
         if (o.data_dir != NULL)
                 say_next(o.data_dir, o.replace);
         return RQ_EXIT_OK;

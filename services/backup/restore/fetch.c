@@ -82,6 +82,7 @@ static rq_err check_all(int fd, const char *path, const atomic_bool *stop, fetch
                 if (facts.missing[0] != '\0')
                         memcpy(f->database.missing, facts.missing, sizeof facts.missing);
                 f->database.tables += facts.tables;
+                database_names_add(&f->names, all.settings[i].name);
         }
         f->named_count = all.count;
         return r;

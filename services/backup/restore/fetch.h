@@ -7,12 +7,13 @@
 
 #include "objects/object_store.h"
 #include "restore/database_check.h"
+#include "restore/database_names.h"
 #include "restore/unpack.h"
 
 typedef struct fetch_source {
         const object_place *place;
         object_store *store;       /* opened for that place */
-        const char *key;           /* as the configuration names it: fetch_newest() may find a later one */
+        const char *key;
         const char *key_file;      /* of an encrypted one; NULL: none */
         atomic_uint_fast64_t *came; /* counts the bytes as they come; or NULL */
         bool scratch;              /* the file is deleted soon: it needn't be durable (unpack.h) */
@@ -23,11 +24,10 @@ typedef struct fetched {
         unpacked content;
         database_facts database; /* tables are those of all databases; has_foreign_keys is the default one's */
         size_t named_count;      /* of the databases in an archive (archive.h) */
+        database_names names;
 } fetched;
 
-/* Which object is the newest: that of the name itself, or one with a time stamp before its last part, such as
- * 20260131120000_db.sqlite. *ret_key is the caller's to free(). Errors: those of object_store.h; RQ_ENOENT: none. */
-rq_err fetch_newest(const fetch_source *source, char **ret_key, rq_buf *problem);
+static inline bool fetched_is_empty(const fetched *f) { return f->database.tables == 0 && f->named_count == 0; }
 
 /* Makes the file at path (0600), or replaces it; it is durable on success, and gone on failure. stop: see
  * database_check.h. Errors: those of object_store.h, with a line in *problem that names object, cause and remedy, a NUL

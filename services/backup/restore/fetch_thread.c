@@ -3,10 +3,12 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/cleanup.h"
+
 struct fetch_thread {
         fetch_source source;
         const char *path;
-        bool newest;
+        const choice_request *request;
         void (*on_done)(void *arg, const fetch_result *result);
         void *arg;
         rq_wake done;
@@ -19,12 +21,27 @@ struct fetch_thread {
         rq_err error;
         char *key;
         fetched fetched;
-        rq_buf problem;
+        rq_buf warning, problem;
 };
+
+static rq_err choose(fetch_thread *t) {
+        RQ_CLEANUP(inventory_done) inventory all = {0};
+        backup_choice choice;
+        rq_err r = inventory_read(&all, &t->source, &t->problem);
+        if (r >= 0)
+                r = backup_choose(&all, t->request, &choice, &t->warning, &t->problem);
+        if (r < 0)
+                return r;
+        if (all.list_error < 0 && t->warning.size == 0)
+                (void) rq_buf_printf(&t->warning, "cannot check for backups of other clusters: %.*s",
+                                     (int) all.list_problem.size, (const char *) all.list_problem.data);
+        t->key = strdup(choice.full->key);
+        return t->key != NULL ? RQ_OK : RQ_ENOMEM;
+}
 
 static void *run(void *arg) {
         fetch_thread *t = arg;
-        t->error = t->newest ? fetch_newest(&t->source, &t->key, &t->problem) : RQ_OK;
+        t->error = t->request != NULL ? choose(t) : RQ_OK;
         if (t->key != NULL)
                 t->source.key = t->key;
         if (t->error >= 0)
@@ -54,19 +71,21 @@ static void on_wake(void *arg) {
                             : t->error < 0            ? rq_err_text(t->error)
                                                       : "";
         const fetch_result result = { .error = t->late && t->error < 0 ? RQ_ETIMEOUT : t->error, .key = t->source.key,
-                                      .problem = problem, .fetched = t->fetched };
+                                      .problem = problem, .fetched = t->fetched,
+                                      .warning = t->warning.size > 0 ? (const char *) t->warning.data : "" };
         t->on_done(t->arg, &result);
 }
 
-rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *path, bool newest, uint64_t timeout_us,
-                        void (*on_done)(void *arg, const fetch_result *result), void *arg, fetch_thread **ret_thread) {
+rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *path, const choice_request *request,
+                        uint64_t timeout_us, void (*on_done)(void *arg, const fetch_result *result), void *arg,
+                        fetch_thread **ret_thread) {
         fetch_thread *t = calloc(1, sizeof *t);
         if (t == NULL)
                 return RQ_ENOMEM;
         t->source = *source;
         t->source.store = NULL;
         t->path = path;
-        t->newest = newest;
+        t->request = request;
         t->on_done = on_done;
         t->arg = arg;
         t->done.fd = -1;
@@ -101,6 +120,7 @@ fetch_thread *fetch_thread_free(fetch_thread *t) {
                 rq_timer_done(&t->limit);
         (void) object_store_free(t->source.store);
         free(t->key);
+        rq_buf_done(&t->warning);
         rq_buf_done(&t->problem);
         free(t);
         return NULL;

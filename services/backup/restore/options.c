@@ -5,10 +5,15 @@
 const char restore_usage[] =
         "Usage: rqd restore --from CONFIG [BACKUP] [--replace] DATA_DIR\n"
         "       rqd restore --from CONFIG [BACKUP] [--database NAME] --to FILE.db\n"
+        "       rqd restore --from CONFIG --list\n"
         "\n"
         "Restores a backup to the data directory of a stopped node, or to a SQLite file.\n"
         "\n"
         "  --from CONFIG    the configuration file of -auto-backup or -auto-restore\n"
+        "  --list           show each cluster that has backups there, with its time\n"
+        "                   ranges and databases\n"
+        "  --cluster ID     use this cluster's backups; a prefix of the ID is enough.\n"
+        "                   Default: the newest cluster that has data\n"
         "  --replace        replace the node in DATA_DIR, and keep the old one in\n"
         "                   DATA_DIR/before-TIME\n"
         "  --to FILE.db     write a new SQLite file instead of a data directory\n"
@@ -26,7 +31,7 @@ const char restore_usage[] =
         "  --to-index N     the state of a continuous backup after this log entry\n";
 
 const char verify_usage[] =
-        "Usage: rqd verify-backup CONFIG [--object NAME]\n"
+        "Usage: rqd verify-backup CONFIG [--cluster ID | --object NAME]\n"
         "\n"
         "Restores a backup to a temporary file in $TMPDIR (default: /var/tmp), checks its\n"
         "integrity, and compares its content with the digest recorded at backup time.\n"
@@ -40,6 +45,7 @@ typedef struct flag {
 static const flag flags[] = {
         { "from", offsetof(restore_options, from) },
         { "object", offsetof(restore_options, object) },
+        { "cluster", offsetof(restore_options, cluster) },
         { "to", offsetof(restore_options, to) },
         { "database", offsetof(restore_options, database) },
         { "to-time", offsetof(restore_options, to_time) },
@@ -70,6 +76,10 @@ static rq_err read_flag(int argc, char **argv, int *at, restore_options *o, rq_b
                 o->latest = true;
                 return RQ_OK;
         }
+        if (strcmp(name, "list") == 0 && !o->verify) {
+                o->list = true;
+                return RQ_OK;
+        }
         if (strcmp(name, "replace") == 0) {
                 o->replace = true;
                 return RQ_OK;
@@ -94,13 +104,19 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
                                                    : "--from is missing: pass the backup configuration file");
         if (chosen > 1)
                 return complain(problem, "only one of --latest, --object, --to-time and --to-index is allowed");
+        if (o->cluster != NULL && o->object != NULL)
+                return complain(problem, "only one of --cluster and --object is allowed");
         if (o->extensions != NULL && o->to == NULL)
                 return complain(problem, "--extensions-path requires --to. For a data directory, pass it to the node");
         if (o->database != NULL && o->to == NULL)
                 return complain(problem, "--database requires --to. A data directory gets all databases");
         if (o->verify)
                 return o->to_time == NULL && o->to_index == NULL && o->to == NULL && o->data_dir == NULL && !o->replace
-                               ? RQ_OK : complain(problem, "verify-backup takes one file, and --object");
+                               ? RQ_OK
+                               : complain(problem, "verify-backup takes one file, and --cluster or --object");
+        if (o->list)
+                return chosen == 0 && o->to == NULL && o->data_dir == NULL && !o->replace
+                               ? RQ_OK : complain(problem, "--list restores nothing: pass only --from and --cluster");
         if ((o->to != NULL) == (o->data_dir != NULL))
                 return complain(problem, "pass either a data directory, or a SQLite file with --to");
         if (o->to != NULL && o->replace)

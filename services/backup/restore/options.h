@@ -12,6 +12,8 @@ typedef struct restore_options {
         bool help, verify;       /* verify: "verify-backup" */
         const char *from;        /* the file with the configuration of backups */
         const char *object;      /* a name there; else the newest is taken */
+        const char *cluster;     /* a prefix of the ID of the cluster whose backup is wanted */
+        bool list;               /* show the backups, and restore nothing */
         const char *to;          /* a database file to make */
         const char *database;    /* which one goes into that file */
         const char *data_dir;    /* or the folder of a node */

@@ -79,7 +79,7 @@ static void on_turn(void *arg) {
         p->begun_us = rq_clock_mono_us();
         const fetch_source source = { .place = &p->target->place, .key = p->current.key,
                                       .key_file = p->target->encryption_key_file, .scratch = true };
-        const rq_err r = fetch_thread_new(p->loop, &source, p->path, false, 0, on_fetched, p, &p->fetch);
+        const rq_err r = fetch_thread_new(p->loop, &source, p->path, NULL, 0, on_fetched, p, &p->fetch);
         if (r < 0) {
                 tell(p, r, rq_err_text(r));
                 p->current.key[0] = '\0';

@@ -1,7 +1,13 @@
 #include "upload/kept.h"
 
+#include <stdio.h>
+
 #include "base/cleanup.h"
 #include "upload/stamped.h"
+
+#define SUFFIX ".kept"
+
+enum { NAME_BYTES = 1025 };
 
 typedef struct copying {
         object_put *put;
@@ -14,7 +20,16 @@ rq_err kept_name(const char *key, const char *name, uint64_t wall_us, rq_buf *ke
         uint64_t made_us;
         const rq_err r = stamped_is(key, name, &made_us) ? rq_buf_append_text(kept, name)
                                                          : stamped_name(name, wall_us, kept);
-        return r < 0 ? r : rq_buf_printf(kept, ".kept");
+        return r < 0 ? r : rq_buf_printf(kept, SUFFIX);
+}
+
+bool kept_is(const char *key, const char *name, uint64_t *ret_wall_us) {
+        char original[NAME_BYTES];
+        const char *suffix = strrchr(name, '.');
+        if (suffix == NULL || strcmp(suffix, SUFFIX) != 0)
+                return false;
+        (void) snprintf(original, sizeof original, "%.*s", (int) (suffix - name), name);
+        return stamped_is(key, original, ret_wall_us);
 }
 
 static rq_err on_piece(void *arg, rq_bytes piece) {

@@ -8,6 +8,9 @@
 /* Of the object name, which was made for key at that time. Appends, with a NUL behind it. Errors: RQ_ENOMEM. */
 rq_err kept_name(const char *key, const char *name, uint64_t wall_us, rq_buf *kept);
 
+/* Whether name is such a copy for key. *ret_wall_us: when the original was made. */
+bool kept_is(const char *key, const char *name, uint64_t *ret_wall_us);
+
 /* Does nothing if it is there. Both stores are of one place: each does one thing at a time. For a worker thread.
  * Errors: those of object_store.h. */
 rq_err kept_copy(object_store *source, object_store *store, const char *name, const char *kept, rq_buf *problem);

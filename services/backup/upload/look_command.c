@@ -9,7 +9,7 @@
 #include "base/duration.h"
 #include "config/backup_file.h"
 #include "config/config.h"
-#include "restore/fetch.h"
+#include "location/inventory.h"
 
 enum { LOOK_SECONDS = 10, SLACK_S = 60 };
 
@@ -27,22 +27,20 @@ static void store_freep(object_store **store) { *store = object_store_free(*stor
 
 static rq_err look(const backup_config *config, rq_buf *found, bool *ret_old, rq_buf *problem) {
         RQ_CLEANUP(store_freep) object_store *store = NULL;
-        RQ_CLEANUP(rq_freep) char *key = NULL;
-        object_meta meta = {0};
+        RQ_CLEANUP(inventory_done) inventory all = {0};
         char age[32], interval[32];
         rq_err r = object_store_open(&config->target.place, &store, problem);
         const fetch_source source = { .place = &config->target.place, .store = store, .key = config->target.key };
         if (r >= 0)
-                r = fetch_newest(&source, &key, problem);
-        if (r >= 0)
-                r = object_head(store, key, &meta, problem);
-        if (r == RQ_ENOENT)
-                return rq_buf_append_text(found, "there is no backup yet");
+                r = inventory_read_names(&all, &source, problem);
         if (r < 0)
                 return r;
-        const int64_t age_s = (int64_t) (rq_clock_wall_us() / 1000000) - meta.modified_ms / 1000;
+        const full_backup *newest = inventory_newest_full(&all);
+        if (newest == NULL)
+                return rq_buf_append_text(found, "there is no backup yet");
+        const int64_t age_s = (int64_t) (rq_clock_wall_us() / 1000000) - newest->meta.modified_ms / 1000;
         *ret_old = age_s > 0 && (uint64_t) age_s > 2 * config->interval_us / 1000000 + SLACK_S;
-        r = rq_buf_printf(found, "the newest backup, %s, is %s old", key,
+        r = rq_buf_printf(found, "the newest backup, %s, is %s old", newest->key,
                           rq_duration_text((age_s > 0 ? age_s : 0) * INT64_C(1000000000), age, sizeof age));
         if (r >= 0 && *ret_old)
                 r = rq_buf_printf(found, ", and one is due every %s",

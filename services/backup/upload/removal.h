@@ -1,4 +1,5 @@
-/* Removes the backups beside each other that aren't to be kept any longer. The loop's, but for a thread of its own. */
+/* Retention of timestamped full backups. It counts and deletes only those of this cluster. The loop's, but for a thread
+ * of its own. */
 #ifndef RQ_BACKUP_REMOVAL_H
 #define RQ_BACKUP_REMOVAL_H
 

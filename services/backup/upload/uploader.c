@@ -30,13 +30,21 @@ static void set_due(uploader *u) {
         rq_timer_set(&u->due, u->schedule.due_us > now ? u->schedule.due_us - now : 0);
 }
 
+static rq_err describe(const uploader *u, const char *key, char where[static DESTINATION_BYTES]) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        const rq_err r = object_place_text(&u->o.config->target.place, key, &text);
+        if (r >= 0)
+                (void) snprintf(where, DESTINATION_BYTES, "%.*s", (int) text.size, (const char *) text.data);
+        return r;
+}
+
 /* --- the end of a run ------------------------------------------------------------------ */
 
-static void answer_waiters(uploader *u, const char *why, uint64_t bytes) {
+static void answer_waiters(uploader *u, const char *why, const char *where, uint64_t bytes) {
         size_t kept = 0;
         for (size_t i = 0; i < u->waiter_count; i++) {
                 if (u->waiters[i].begun)
-                        u->waiters[i].done(u->waiters[i].arg, u->waiters[i].waiter, why, u->destination, bytes);
+                        u->waiters[i].done(u->waiters[i].arg, u->waiters[i].waiter, why, where, bytes);
                 else
                         u->waiters[kept++] = u->waiters[i];
         }
@@ -69,20 +77,21 @@ static void failed(uploader *u, const char *why) {
         (void) rq_duration_text((int64_t) pause_ms * 1000000, pause, sizeof pause);
         rq_log_event(LOG_WARNING, RQ_MSG_BACKUP_FAILED, "The backup to %s failed, and is tried again in %s: %s",
                      u->destination, pause, why);
-        answer_waiters(u, why, 0);
+        answer_waiters(u, why, u->destination, 0);
         u->o.on_activity(u->o.arg, "the last backup failed");
         end_run(u);
 }
 
 static void succeeded(uploader *u, const transfer_result *result) {
         const uint64_t took_us = now_us() - u->begun_us;
-        char duration[48], index[48], took[32];
+        char duration[48], index[48], took[32], where[DESTINATION_BYTES] = "";
         const char *fields[] = {
                 RQ_MSG_BACKUP_MADE, rq_log_field_u64(duration, sizeof duration, RQ_FIELD_DURATION, took_us / 1000),
                 rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, u->copy_index), NULL,
         };
         (void) rq_duration_text((int64_t) (took_us / 1000) * 1000000, took, sizeof took);
-        rq_log_write(LOG_INFO, fields, "Backed up the database to %s: %" PRIu64 " bytes in %s", u->destination,
+        (void) describe(u, result->name, where);
+        rq_log_write(LOG_INFO, fields, "Backed up the database to %s: %" PRIu64 " bytes in %s", where,
                      result->bytes, took);
         u->has_newest = true;
         u->newest_id = result->id;
@@ -96,7 +105,7 @@ static void succeeded(uploader *u, const transfer_result *result) {
         u->figures.bytes += result->bytes;
         u->figures.last_bytes = result->bytes;
         schedule_done(&u->schedule, now_us());
-        answer_waiters(u, NULL, result->bytes);
+        answer_waiters(u, NULL, where, result->bytes);
         u->o.on_uploaded(u->o.arg, result->name, result->digest);
         u->o.on_activity(u->o.arg, "waiting for the next backup");
         end_run(u);
@@ -405,15 +414,6 @@ uploader *uploader_free(uploader *u) {
         return NULL;
 }
 
-static rq_err describe(uploader *u) {
-        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
-        const rq_err r = object_place_text(&u->o.config->target.place, u->o.config->target.key, &text);
-        if (r >= 0)
-                (void) snprintf(u->destination, sizeof u->destination, "%.*s", (int) text.size,
-                                (const char *) text.data);
-        return r;
-}
-
 rq_err uploader_new(const uploader_options *options, uploader **ret_uploader) {
         uploader *u = calloc(1, sizeof *u);
         if (u == NULL)
@@ -424,7 +424,7 @@ rq_err uploader_new(const uploader_options *options, uploader **ret_uploader) {
                 .on_state = on_state, .on_changed = on_changed, .on_piece = on_node_piece,
                 .on_copy_failed = on_node_failed, .arg = u,
         };
-        rq_err r = describe(u);
+        rq_err r = describe(u, options->config->target.key, u->destination);
         if (r >= 0)
                 r = rq_wake_init(&u->wake, options->loop, on_transfer, u);
         if (r >= 0)

@@ -18,7 +18,7 @@ import boto3
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from backup import moments
+from backup import moments, rebuilt_cluster
 from cluster_nodes import ask, dump, execute, wait_for
 from backup.moments import SMALL, STORED, utc
 from backup.object_store_proxy import Fault
@@ -238,7 +238,7 @@ def what_was_put_there_by_hand_is_kept(c):
 
 
 TESTS = [killed_at_each_step, faults_of_every_kind, a_gap_is_told, nothing_goes_before_a_later_copy_is_proven, a_silent_store_holds_no_stop_up, a_silent_store_is_told, what_a_store_wants_is_learned_once,
-         what_was_put_there_by_hand_is_kept]
+         what_was_put_there_by_hand_is_kept, *rebuilt_cluster.IN_ANY_STORE]
 
 
 def main():

@@ -224,7 +224,7 @@ def a_damaged_set_is_refused(c):
     wanted = content(node)
     backup_now(c, node)
     code, said = c.verify()
-    c.check(code == 0 and "3 named" in said and "the continuous backup" in said, said)
+    c.check(code == 0 and said.count("Databases: default, a, b, c\n") == 2 and "the continuous backup" in said, said)
     node.stop()
     os.unlink(os.path.join(c.objects, "db.sqlite.gz"))
     path = os.path.join(c.objects, "db.sqlite.gz.continuous/base", c.copies()[-1])

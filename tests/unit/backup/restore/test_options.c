@@ -60,6 +60,8 @@ static void test_refused(void **state) {
         assert_int_equal(READ("restore", "--from", "b.json", "--to", "x.db", "--replace"), RQ_ECONFIG);
         assert_int_equal(READ("verify-backup", "b.json", "--replace"), RQ_ECONFIG);
         assert_int_equal(READ("restore", "--from", "b.json", "--extensions-path", "x.so", "a"), RQ_ECONFIG);
+        assert_int_equal(READ("restore", "--from", "b.json", "--list", "a"), RQ_ECONFIG);
+        assert_int_equal(READ("restore", "--from", "b.json", "--cluster", "3f", "--object", "x", "a"), RQ_ECONFIG);
         assert_int_equal(READ("verify-backup"), RQ_ECONFIG);
         assert_int_equal(READ("verify-backup", "b.json", "--to", "x"), RQ_ECONFIG);
         rq_buf_done(&problem);

@@ -1,0 +1,152 @@
+#include "location/listing.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "continuous/chain_contents.h"
+#include "location/choice.h"
+#include "restore/restore_time.h"
+
+/* --- continuous backups ----------------------------------------------------------------------- */
+
+/* A restorable range begins at a base copy, and ends at a gap in the log. */
+typedef struct range {
+        const inventory *v;
+        const chain_name *base; /* NULL: the chain has no further range */
+        chain_name last;
+} range;
+
+static void print_and_advance(range *x) {
+        char from[UTC_TEXT_BYTES], to[UTC_TEXT_BYTES];
+        const chain_name *base = x->base, *end = x->v->bases + x->v->base_count;
+        const char *note = inventory_can_decrypt(x->v, base)           ? ""
+                           : chain_id_key_part(base->chain)[0] == '\0' ? " (not encrypted)"
+                                                                       : " (needs its encryption key)";
+        (void) printf("  Continuous: %s to %s, entries %" PRIu64 " to %" PRIu64 "%s\n",
+                      utc_text(chain_time_us(base->time), from), utc_text(chain_time_us(x->last.time), to), base->last,
+                      x->last.last, note);
+        while (base < end && (strcmp(base->chain, x->base->chain) != 0 || base->last <= x->last.last))
+                base++;
+        x->base = base < end ? base : NULL;
+        if (base < end)
+                x->last = *base;
+}
+
+static rq_err on_segment(void *arg, const char *key, const object_meta *meta) {
+        range *x = arg;
+        chain_name name;
+        (void) meta;
+        if (!chain_parse_segment(key, &name))
+                return RQ_OK;
+        while (x->base != NULL && name.first > x->last.last + 1)
+                print_and_advance(x);
+        if (name.last > x->last.last)
+                x->last = name;
+        return RQ_OK;
+}
+
+static rq_err print_ranges(const inventory *v, const chain_name *first, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
+        range x = { v, first, *first };
+        rq_err r = chain_segment_prefix(v->source.key, first->chain, "", &prefix);
+        if (r >= 0)
+                r = object_list(v->source.store, (const char *) prefix.data, on_segment, &x, problem);
+        while (r >= 0 && x.base != NULL)
+                print_and_advance(&x);
+        return r;
+}
+
+static bool begins_chain(const inventory *v, size_t position) {
+        for (size_t i = position; i-- > 0;)
+                if (strcmp(v->bases[i].chain, v->bases[position].chain) == 0)
+                        return false;
+        return true;
+}
+
+/* --- full backups ----------------------------------------------------------------------------- */
+
+static void print_fulls(const inventory *v, const stored_cluster *cluster, bool kept) {
+        const char *label = kept ? "Kept:" : "Full:";
+        const full_backup *first = NULL, *last = NULL;
+        char from[UTC_TEXT_BYTES], to[UTC_TEXT_BYTES];
+        size_t count = 0;
+        for (size_t i = 0; i < v->full_count; i++) {
+                const full_backup *f = &v->fulls[i];
+                if ((f->kind == FULL_KEPT) != kept || !chain_id_is_of(full_backup_cluster(&f->meta), cluster->id))
+                        continue;
+                if (count++ == 0)
+                        first = f;
+                last = f;
+        }
+        if (count == 1)
+                (void) printf("  %-11s %s, %s\n", label, utc_text(last->made_us, to), last->key);
+        else if (count > 1)
+                (void) printf("  %-11s %s to %s, %zu backups, newest: %s\n", label, utc_text(first->made_us, from),
+                              utc_text(last->made_us, to), count, last->key);
+}
+
+/* --- clusters --------------------------------------------------------------------------------- */
+
+static rq_err read_contents(const inventory *v, const backup_choice *c, const char *scratch,
+                            backup_contents *ret_contents, rq_buf *problem) {
+        const chain_source chains = inventory_chains(v);
+        fetch_source source = v->source;
+        fetched f;
+        if (!c->uses_full)
+                return chain_contents_read(&chains, c->base, ret_contents, problem);
+        source.key = c->full->key;
+        const rq_err r = fetch_database(&source, scratch, NULL, &f, problem);
+        if (r < 0)
+                return r;
+        (void) unlink(scratch);
+        *ret_contents = (backup_contents) { f.names, fetched_is_empty(&f) };
+        return RQ_OK;
+}
+
+/* An unreadable backup doesn't end the list. */
+static void print_databases(const inventory *v, const stored_cluster *cluster, const char *scratch) {
+        RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0}, problem = {0};
+        const choice_request request = { .cluster = cluster->id, .scratch = scratch };
+        backup_contents contents;
+        backup_choice c;
+        (void) fflush(stdout);
+        rq_err r = backup_choose(v, &request, &c, &ignored, &problem);
+        if (r >= 0)
+                r = read_contents(v, &c, scratch, &contents, &problem);
+        if (r >= 0)
+                (void) printf("  Databases:  %s%s\n", database_names_text(&contents.names),
+                              contents.is_empty ? " (empty)" : "");
+        else
+                (void) printf("  Databases:  cannot be read: %s\n",
+                              problem.size > 0 ? (const char *) problem.data : rq_err_text(r));
+}
+
+static rq_err print_cluster(const inventory *v, const stored_cluster *cluster, const char *scratch, rq_buf *problem) {
+        rq_err r = RQ_OK;
+        (void) printf("Cluster %s\n", cluster->id);
+        for (size_t i = 0; r >= 0 && i < v->base_count; i++)
+                if (chain_id_is_of(v->bases[i].chain, cluster->id) && begins_chain(v, i))
+                        r = print_ranges(v, &v->bases[i], problem);
+        if (r < 0)
+                return r;
+        print_fulls(v, cluster, false);
+        print_fulls(v, cluster, true);
+        print_databases(v, cluster, scratch);
+        return RQ_OK;
+}
+
+rq_err listing_print(const inventory *v, const char *cluster, const char *scratch, rq_buf *problem) {
+        const stored_cluster *only = NULL;
+        if (v->cluster_count == 0) {
+                (void) object_place_text(v->source.place, v->source.key, problem);
+                (void) rq_buf_printf(problem, " has no backups: check \"sub\" in the configuration file");
+                return RQ_ENOENT;
+        }
+        rq_err r = cluster != NULL ? inventory_find(v, cluster, &only, problem) : RQ_OK;
+        for (size_t i = 0; r >= 0 && i < v->cluster_count; i++)
+                if (only == NULL || only == &v->clusters[i])
+                        r = print_cluster(v, &v->clusters[i], scratch, problem);
+        return r;
+}
