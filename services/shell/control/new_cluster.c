@@ -134,6 +134,24 @@ static bool write_configuration(const new_cluster *k, const new_node *n, int fd)
         return finish(k, "rq.conf", f);
 }
 
+/* Tells a member from the single node that the package starts. It reads only files, so a stopped member counts too. */
+static const char member_guard[] =
+        "if [ \"$*\" = --replace ]; then\n"
+        "  :\n"
+        "elif [ $# -gt 0 ]; then\n"
+        "  echo 'Usage: install.sh [--replace]' >&2\n"
+        "  exit 2\n"
+        "elif [ -n \"$(ls -A /var/lib/rq/consensus 2>/dev/null)\" ]; then\n"
+        "  if cmp -s node.pem /etc/rq/credentials/consensus/node.pem; then\n"
+        "    echo 'This node is already installed. Its data and /etc/rq/rq.conf are unchanged.'\n"
+        "    exec systemctl start rq.target\n"
+        "  elif grep -Eq '^[[:space:]]*(join|disco-mode|node-cert)[[:space:]]*=' /etc/rq/rq.conf; then\n"
+        "    echo 'install.sh: /etc/rq/rq.conf belongs to a cluster member, so nothing was changed.' \\\n"
+        "      'To move its data aside and install an empty node, pass --replace.' >&2\n"
+        "    exit 1\n"
+        "  fi\n"
+        "fi\n";
+
 /* For a machine with the package. The node that the package has started there has data of its own, which are kept. */
 static bool write_script(const new_cluster *k, const new_node *n, int fd) {
         char port[16];
@@ -148,13 +166,16 @@ static bool write_script(const new_cluster *k, const new_node *n, int fd) {
                 "# Makes this machine node %s of a cluster. For root, where the package rq-server is installed.\n"
                 "set -eu\n"
                 "cd \"$(dirname \"$0\")\"\n"
+                "%s"
                 "systemctl stop rq.target rq-gateway rq-consensus rq-store\n"
                 "# The data that the node has had so far, and its configuration, are kept beside the new ones.\n"
                 "now=$(date +%%Y%%m%%d-%%H%%M%%S)\n"
+                "while [ -e \"/etc/rq/rq.conf.before-$now\" ]; do now=$now-$$; done\n"
                 "for part in store consensus; do\n"
                 "  if [ -d /var/lib/rq/$part ]; then\n"
                 "    mkdir -p -m 0700 \"/var/lib/rq/before-$now\"\n"
                 "    mv /var/lib/rq/$part \"/var/lib/rq/before-$now/\"\n"
+                "    echo \"Moved /var/lib/rq/$part to /var/lib/rq/before-$now\"\n"
                 "  fi\n"
                 "done\n"
                 "cp -p /etc/rq/rq.conf \"/etc/rq/rq.conf.before-$now\"\n"
@@ -168,7 +189,7 @@ static bool write_script(const new_cluster *k, const new_node *n, int fd) {
                 "systemctl daemon-reload\n"
                 "systemctl restart rq-gateway.socket\n"
                 "systemctl start rq.target\n",
-                n->id, (int) k->settings.install.size, (const char *) k->settings.install.data,
+                n->id, member_guard, (int) k->settings.install.size, (const char *) k->settings.install.data,
                 n->is_address ? place(n, n->port, text) : port);
         return finish(k, "install.sh", f);
 }
