@@ -14,6 +14,7 @@
 #include "restore/fetch_thread.h"
 #include "restore/load_sender.h"
 #include "restore/restore_time.h"
+#include "restored_databases.h"
 
 enum {
         LOOK_MS       = 100,       /* between two looks at the node */
@@ -30,8 +31,6 @@ enum {
 #define FILE_NAME "restore.part"
 /* Changes the schema and leaves nothing: from now on the database is no new one. */
 #define SETTLE_SQL "CREATE TABLE rq_is_settled(x); DROP TABLE rq_is_settled"
-/* Marks the named databases that a restore has created. Any other one means that the cluster has data. */
-#define RESTORE_KEY UINT64_C(0x65726f7473657271)
 
 /* Named databases come first, each staged until it is complete. The default one comes last, and ends the restore. */
 typedef enum step {
@@ -362,23 +361,19 @@ static void on_new_cluster(auto_restore *a) {
 
 static void on_listed(auto_restore *a, const node_answer *answer) {
         RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
-        bool has_others = false;
         if (answer->outcome != NODE_ANSWERED || catalog_unpack(answer->data, &catalog) < 0) {
                 look_later(a, LOOK_MS);
                 return;
         }
         a->restored_count = 0;
-        for (size_t i = 0; i < catalog.count; i++) {
-                const catalog_entry *e = &catalog.entries[i];
-                has_others |= e->create_key != RESTORE_KEY || e->state == DATABASE_DROPPED;
-                a->restored_count += e->state == DATABASE_LIVE;
-        }
-        if (!has_others)
+        for (size_t i = 0; i < catalog.count; i++)
+                a->restored_count += catalog.entries[i].state == DATABASE_LIVE;
+        if (!catalog_has_own_databases(&catalog))
                 on_new_cluster(a);
-        else if (node_requests_leads(a->node)) /* the gateways wait for the default database */
+        else if (node_requests_leads(a->node)) /* gateways of release 0.4 wait for the default database */
                 settle(a);
         else
-                look_later(a, LOOK_MS);
+                on_known_database(a);
 }
 
 static void on_looked(auto_restore *a, const node_answer *answer) {

@@ -2,7 +2,8 @@
  * decided, no client is served, on any node: an application that makes its tables at its start would be there first.
  * Who loads a database by hand decides it, too.
  *
- * It is decided when the schema has ever been changed, which the database itself tells, after a restart as well. */
+ * It is decided when the default database's schema has ever been changed, or the cluster has named databases of its
+ * own. Both are still known after a restart. */
 #ifndef RQ_GATEWAY_RESTORE_WAIT_H
 #define RQ_GATEWAY_RESTORE_WAIT_H
 

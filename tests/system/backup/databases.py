@@ -296,15 +296,22 @@ def full_backups_have_every_database(c):
 
 
 def a_named_database_prevents_an_automatic_restore(c):
-    node = c.started(1)[0]
-    with contextlib.closing(sockets.connected(node)) as client:
+    leader = c.started(1)[0]
+    with contextlib.closing(sockets.connected(leader)) as client:
         made(client, "only")
-    node.stop()
+    replica = c.node("replica", "-raft-non-voter", "-join", leader.raft_address())
+    replica.wait_ready(LONG)
+    wait_for("the replica's copy", LONG, lambda: ask(replica, "GET", "/databases/only/db/query?level=none&q=SELECT+1").status == 200)
     c.write_config(continuous=False)
-    node.command[-1:-1] = ["-auto-restore", c.config]
-    node.start()
-    node.wait_ready(LONG)
-    c.check("data already exists" in node.log(), "a cluster with an empty default database has data")
+    at = replica.command.index("-join")
+    del replica.command[at:at + 2]
+    replica.command.remove("-raft-non-voter")
+    for node in (replica, leader):
+        node.stop()
+        node.command[-1:-1] = ["-auto-restore", c.config]
+        node.start()
+        node.wait_ready(LONG)
+        c.check(node.log_says("data already exists"), "a cluster with an empty default database has data")
 
 
 def forgetting_covers_every_database(c):
