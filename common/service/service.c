@@ -531,6 +531,11 @@ static int tell_bad_config(const rq_buf *problem) {
         return RQ_EXIT_CONFIG;
 }
 
+void rq_program_check_warn(const char *warning) {
+        if (warning != NULL && getenv(RQ_CHECK_QUIET) == NULL)
+                rq_log_warning("%s", warning);
+}
+
 static int check_config(const rq_config *config, char *const *argv, rq_program_check check) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         rq_err r = check != NULL ? check(config, argv, &problem) : RQ_OK;

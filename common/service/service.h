@@ -18,6 +18,11 @@ typedef struct rq_service rq_service;
  * with "Cannot check the configuration". */
 typedef rq_err (*rq_program_check)(const rq_config *config, char *const *argv, rq_buf *problem);
 
+/* For such a check: logs a likely mistake that doesn't prevent a start; NULL: none. It is silent if RQ_CHECK_QUIET is
+ * set, as rqd does before a start, because the service then logs the warning itself. */
+void rq_program_check_warn(const char *warning);
+#define RQ_CHECK_QUIET "RQ_INTERNAL_CHECK_QUIET"
+
 typedef struct rq_service_def {
         const char *name;       /* "rq-store": process name, log name */
         const char *folder;     /* its own folder below the data directory ("store"); NULL: none */

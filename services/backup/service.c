@@ -254,6 +254,8 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         restore_config *for_restore = NULL;
         (void) argv;
         rq_err r = read_configs(config, &for_backups, &for_restore, problem);
+        rq_program_check_warn(for_backups != NULL ? for_backups->target.warning : NULL);
+        rq_program_check_warn(for_restore != NULL ? for_restore->target.warning : NULL);
         if (r >= 0 && for_backups != NULL)
                 r = check_files(&for_backups->target, problem);
         (void) backup_config_free(for_backups);

@@ -77,6 +77,7 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         const char *given = rq_config_string(config, "cdc-config");
         (void) argv;
         const rq_err r = given[0] != '\0' ? cdc_config_read(given, &read, problem) : RQ_OK;
+        rq_program_check_warn(read != NULL ? read->warning : NULL);
         (void) cdc_config_free(read);
         return r;
 }

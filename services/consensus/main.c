@@ -106,6 +106,8 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
                 r = consensus_config_tls(&c, &tls, problem);
         if (r >= 0 && argv != NULL)
                 r = join_check(config, &c, tls, problem);
+        if (argv != NULL)
+                recovery_check_file(rq_config_data_dir(config));
         (void) rq_tls_free(tls);
         return r;
 }

@@ -167,6 +167,7 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         (void) argv;
         const rq_err r = rq_config_string(config, "disco-mode")[0] != '\0' ? disco_config_read(config, &read, problem)
                                                                           : RQ_OK;
+        rq_program_check_warn(read != NULL ? read->warning : NULL);
         (void) disco_config_free(read);
         return r;
 }

@@ -81,6 +81,7 @@ static rq_err check_files(const rq_config *config, char **argv, const char *bin_
         RQ_CLEANUP(rq_freep) char **words = with_check_config(argv);
         char store[PATH_MAX];
         (void) snprintf(store, sizeof store, "%s/store", rq_config_data_dir(config));
+        (void) setenv(RQ_CHECK_QUIET, "1", 1);
         return words != NULL ? supervisor_check(config, words, bin_dir, is_folder(store)) : RQ_ENOMEM;
 }
 

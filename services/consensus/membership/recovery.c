@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,8 +108,34 @@ static rq_err parse_one(json_t *one, size_t place, const membership *known, memb
         return RQ_OK;
 }
 
+/* NULL: all keys are known. */
+static const char *unknown_keys(const char *file, json_t *list, rq_buf *warning) {
+        const char *key;
+        json_t *one, *value;
+        size_t i;
+        json_array_foreach(list, i, one)
+                json_object_foreach(one, key, value) {
+                        if (strcmp(key, "id") == 0 || strcmp(key, "address") == 0 || strcmp(key, "non_voter") == 0)
+                                continue;
+                        if (warning->size == 0)
+                                (void) rq_buf_printf(warning, "%s: keys that have no meaning: %.64s", file, key);
+                        else
+                                (void) rq_buf_printf(warning, ", %.64s", key);
+                }
+        return (const char *) warning->data;
+}
+
+void recovery_check_file(const char *data_dir) {
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
+        char path[PATH_MAX];
+        (void) snprintf(path, sizeof path, "%s/raft/" PEERS_NAME, data_dir);
+        json_auto_t *list = json_load_file(path, 0, NULL);
+        rq_program_check_warn(unknown_keys(path, list, &warning));
+}
+
 rq_err recovery_parse(rq_bytes text, const membership *known, const char *self, membership *ret_members,
                       rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
         json_error_t error;
         membership members = {0};
         json_t *list = json_loadb((const char *) text.data, text.size, JSON_REJECT_DUPLICATES, &error), *one;
@@ -123,6 +150,8 @@ rq_err recovery_parse(rq_bytes text, const membership *known, const char *self, 
                 json_array_foreach(list, i, one)
                         if (r >= 0)
                                 r = parse_one(one, i, known, &members, problem);
+        if (unknown_keys("raft/" PEERS_NAME, list, &warning) != NULL)
+                rq_log_warning("%s", (const char *) warning.data);
         json_decref(list);
         if (r < 0)
                 return r;

@@ -23,6 +23,9 @@ int recovery_main(int argc, char **argv);
  * Errors, logged: RQ_ECONFIG (the file says what can't be), those of founding_open(). */
 rq_err recovery_by_file(const log_io *io, int dir_fd, const char *dir_path);
 
+/* For --check-config: warns of unknown keys in the peers.json of this data directory, if it has one. */
+void recovery_check_file(const char *data_dir);
+
 /* The members that a peers.json names. known gives the disks for their ids. self must be among
  * them.
  * Errors: RQ_ECONFIG (problem says why), RQ_ENOMEM. */

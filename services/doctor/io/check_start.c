@@ -32,20 +32,29 @@ static const char *starts_without(const rq_config *config, const char *line) {
                                                                           : NULL;
 }
 
+/* A note, so that the exit status stays as it was (decision 0178). */
+static void note_unknown_keys(findings *f, const char *line) {
+        static const char mark[] = " warning: ";
+        const char *text = strstr(line, mark);
+        if (text != NULL && strstr(text, "keys that have no meaning") != NULL)
+                finding_remedy(findings_add(f, "config", FINDING_OK, "%s", text + strlen(mark)),
+                               "rq ignores these keys: correct their spelling, or remove them");
+}
+
 /* Users, certificates and all else that a start refuses, in the words of who refuses it. */
 static void check_words(findings *f, const rq_config *config, char *const *argv) {
         RQ_CLEANUP(rq_freep) char *said = malloc(OWN_PROGRAM_SAID_BYTES);
         int status;
         if (said == NULL || !own_program_run("rqd", "--check-config", argv, said, &status))
                 return;
-        if (WEXITSTATUS(status) != RQ_EXIT_CONFIG) {
+        const bool is_refused = WEXITSTATUS(status) == RQ_EXIT_CONFIG;
+        if (!is_refused)
                 (void) findings_add(f, check, FINDING_OK,
                                     "the services accept the current configuration, users and certificates");
-                return;
-        }
         for (char *rest = said, *line; (line = strsep(&rest, "\n")) != NULL;) {
                 const char *text = strstr(line, " error: ");
-                if (text == NULL)
+                note_unknown_keys(f, line);
+                if (text == NULL || !is_refused)
                         continue;
                 const char *without = starts_without(config, line);
                 const bool hidden = geteuid() != 0 && strcasestr(text, "permission denied") != NULL;

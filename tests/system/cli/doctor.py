@@ -470,6 +470,29 @@ def check_discovery(t, d, parent):
     d.expect(result, "discovery", "WARNING", "keys that have no meaning: user")
 
 
+def check_unknown_keys(t, d, parent):
+    def written(name, content):
+        with open(os.path.join(parent, name), "w", encoding="utf-8") as f:
+            json.dump(content, f)
+        return f.name
+
+    os.makedirs(os.path.join(parent, "data", "raft"))
+    written("data/raft/peers.json", [{"id": "n1", "address": "localhost:4002", "nonvoter": True}])
+    nowhere, place = "127.0.0.1:%d" % free_port(), {"dir": parent, "name": "db"}
+    words = ["-auto-backup", written("backup.json", {"type": "file", "interval": "1h", "continous": True, "sub": {**place, "pth": "x"}}),
+             "-auto-restore", written("restore.json", {"type": "file", "timeot": "1m", "sub": place}),
+             "-cdc-config", written("cdc.json", {"endpoint": "https://" + nowhere, "tls": {"ca": "x"}}),
+             "-disco-mode", "etcd-kv", "-disco-config", written("disco.json", {"endpoints": [nowhere], "usr": "me"}), *some_ports(), os.path.join(parent, "data")]
+    done = subprocess.run([d.rqd, "--check-config", *words], capture_output=True, text=True, check=False)
+    result = d.run("--quick", *words)
+    for name, keys in (("backup", "sub.pth, continous"), ("restore", "timeot"), ("cdc", "tls.ca"), ("disco", "usr"), ("peers", "nonvoter")):
+        text = "%s.json: keys that have no meaning: %s" % (name, keys)
+        t.check(done.returncode == 0 and text in done.stderr, "--check-config says %r: %s" % (text, done))
+        d.expect(result, "config", "OK", text)
+    users = written("users.json", [{"username": "a", "password": "b", "prems": []}])
+    d.expect(d.run("--quick", "-auth", users, *some_ports(), os.path.join(parent, "data")), "start", "CRITICAL", "prems")
+
+
 def check_certificates(t, d, parent):
     """False: HTTPS isn't available yet."""
     folder = os.path.join(parent, "certificates")
@@ -548,7 +571,7 @@ def main():
     t, skipped = Tally(), 0
     d = Doctor(t, args.rqd)
     checks = (check_new_host, check_running, check_taken_port, check_cluster, check_file_systems, check_users, check_what_a_start_refuses, check_what_the_data_refuses,
-              check_closed_ports, check_without_authorities, check_lost_members, check_discovery, check_certificates, check_peers, check_ways_to_it)
+              check_closed_ports, check_without_authorities, check_lost_members, check_discovery, check_unknown_keys, check_certificates, check_peers, check_ways_to_it)
     by_name = {check.__name__.removeprefix("check_"): check for check in checks}
     for check in [by_name[name] for name in args.only] or checks:
         folder = tempfile.mkdtemp(prefix="rqtest-")
