@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "continuous/base_catalog.h"
 #include "objects/sealed.h"
+#include "wire.h"
 
 enum { EMPTY_DATABASE_BYTES = 4096 }; /* one page */
 
@@ -50,8 +51,23 @@ static rq_err scan_base(scan *s, const chain_name *base, rq_buf *problem) {
         return r;
 }
 
-static bool writes_data(record_kind kind) {
-        return kind == RECORD_SQL || kind == RECORD_LOAD_CHUNK || kind == RECORD_CHANGES || kind == RECORD_DATABASE;
+/* Setting up a cluster includes such entries, for example rqctl foreign-keys on. */
+static bool only_changes_setting(rq_bytes sql_entry) {
+        enum { CHANGES_FIELD = 22, HISTORY_FIELD = 25, FOREIGN_KEYS_FIELD = 40 };
+        rq_bytes bytes;
+        uint64_t number = 0;
+        uint32_t field;
+        for (size_t at = 0; at < sql_entry.size && wire_get_field(sql_entry, &at, &field, &number, &bytes);)
+                if ((field == CHANGES_FIELD || field == HISTORY_FIELD || field == FOREIGN_KEYS_FIELD) && number != 0)
+                        return true;
+        return false;
+}
+
+static bool writes_data(const uint8_t *record) {
+        const record_kind kind = record_peek_kind(record);
+        const rq_bytes body = { record + RECORD_HEADER_BYTES, record_peek_bytes(record) - RECORD_HEADER_BYTES };
+        return kind == RECORD_SQL ? !only_changes_setting(body)
+                                  : kind == RECORD_LOAD_CHUNK || kind == RECORD_DATABASE;
 }
 
 static rq_err scan_records(scan *s, rq_bytes records) {
@@ -61,7 +77,7 @@ static rq_err scan_records(scan *s, rq_bytes records) {
                 s->reached = moment_is_beyond(s->target, record_peek_index(record), record_peek_clock_us(record));
                 if (s->reached)
                         break;
-                s->has_data |= writes_data(record_peek_kind(record));
+                s->has_data |= writes_data(record);
         }
         const rq_err r = newest_access_follow(&s->catalog, rq_bytes_of(records.data, at));
         s->has_data |= s->catalog.count > 0;

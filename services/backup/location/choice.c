@@ -185,7 +185,7 @@ static rq_err tell_none(const choosing *x) {
                 (void) rq_buf_printf(x->problem, ". The continuous backup needs %s",
                                      x->request->is_automatic ? "rqd restore"
                                                               : "another setting of \"encryption_key_file\"");
-        if (x->v->cluster_count > 0)
+        if (x->only == NULL && x->v->cluster_count > 0)
                 (void) rq_buf_printf(x->problem, ". See rqd restore --list");
         return RQ_ENOENT;
 }

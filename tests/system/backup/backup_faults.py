@@ -21,9 +21,10 @@ import cases
 from backup import moments, rebuilt_cluster
 from cluster_nodes import ask, dump, execute, wait_for
 from backup.moments import SMALL, STORED, utc
+from backup.object_store_google import GoogleStore
 from backup.object_store_proxy import Fault
 from backup.object_stores import Stores, in_own_network
-from rqnode import Tally, send_signal
+from rqnode import Tally, free_port, send_signal
 
 FILL = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60) INSERT INTO filled SELECT randomblob(100000) FROM n"
 ALL = 1 << 30
@@ -237,8 +238,20 @@ def what_was_put_there_by_hand_is_kept(c):
     c.check([bucket.get_object(Bucket="backups", Key=name)["Body"].read() for name in kept] == [b"the only copy"], "it is kept, and rq's own isn't: %s" % kept)
 
 
+def a_rebuilt_cluster_in_google_storage(c):
+    google, account = GoogleStore(free_port()), c.config + ".account"
+    with open(account, "w", encoding="utf-8") as f:
+        json.dump(google.account(), f)
+    place = {"endpoint": google.url, "bucket": "bucket", "credentials_path": account}
+    c.write_config = lambda **more: moments.Case.write_config(c, type="gcs", sub=place, **more)
+    for test in rebuilt_cluster.IN_ANY_STORE:
+        place["name"] = test.__name__
+        test(c)
+    google.shutdown()
+
+
 TESTS = [killed_at_each_step, faults_of_every_kind, a_gap_is_told, nothing_goes_before_a_later_copy_is_proven, a_silent_store_holds_no_stop_up, a_silent_store_is_told, what_a_store_wants_is_learned_once,
-         what_was_put_there_by_hand_is_kept, *rebuilt_cluster.IN_ANY_STORE]
+         what_was_put_there_by_hand_is_kept, *rebuilt_cluster.IN_ANY_STORE, a_rebuilt_cluster_in_google_storage]
 
 
 def main():
