@@ -16,8 +16,8 @@ typedef struct bench_options {
 
 /* Which backup to restore. The strings may be NULL. */
 typedef struct restore_choice {
-        const char *to_time, *to_index, *object, *extensions;
-        bool latest;
+        const char *to_time, *to_index, *object, *extensions, *cluster;
+        bool latest, list;
 } restore_choice;
 
 /* Of the database commands. */

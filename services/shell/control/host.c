@@ -82,16 +82,19 @@ void control_restore(control *c, int count, char **words) {
                 { "--to-time", c->restore.to_time },
                 { "--to-index", c->restore.to_index },
                 { "--database", c->s.http.database.name[0] != '\0' ? c->s.http.database.name : NULL },
+                { "--cluster", c->restore.cluster },
                 { "--object", c->restore.object },
                 { "--extensions-path", c->restore.extensions },
         };
         enum { VALUE_COUNT = sizeof values / sizeof values[0] };
-        const char *restore[2 * VALUE_COUNT + 4] = { "restore" }, **next = restore + 1;
+        const char *restore[2 * VALUE_COUNT + 5] = { "restore" }, **next = restore + 1;
         for (size_t i = 0; i < VALUE_COUNT; i++)
                 if (values[i][1] != NULL) {
                         *next++ = values[i][0];
                         *next++ = values[i][1];
                 }
+        if (c->restore.list)
+                *next++ = "--list";
         if (c->restore.latest)
                 *next++ = "--latest";
         if (c->replace)

@@ -16,6 +16,7 @@
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT,
+       LIST, CLUSTER,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
        ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD };
 
@@ -186,6 +187,8 @@ static const struct {
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
         { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
         { { "restore" }, "--replace", "replace the node in DATA_DIR, and keep the old one" },
+        { { "restore" }, "--list", "show the clusters that have backups there" },
+        { { "restore" }, "--cluster ID", "use this cluster's backups; a prefix is enough" },
         { { "restore" }, "--latest", "the newest state (default)" },
         { { "restore" }, "--object NAME", "the full backup with this name" },
         { { "restore" }, "--to-time TIME", "a point in time: 16:05, -10m, or 2026-01-31T12:00:00Z" },
@@ -309,6 +312,7 @@ static const struct option flags[] = {
         { "to-time", required_argument, NULL, TO_TIME },
         { "to-index", required_argument, NULL, TO_INDEX },
         { "object", required_argument, NULL, OBJECT },
+        { "list", no_argument, NULL, LIST },     { "cluster", required_argument, NULL, CLUSTER },
         { "latest", no_argument, NULL, LATEST },
         { "extensions-path", required_argument, NULL, EXTENSIONS },
         { "size-limit", required_argument, NULL, SIZE_LIMIT },
@@ -411,6 +415,8 @@ static rq_err take(void *arg, int flag) {
         case TO_TIME: c->restore.to_time = optarg; return RQ_OK;
         case TO_INDEX: c->restore.to_index = optarg; return RQ_OK;
         case OBJECT: c->restore.object = optarg; return RQ_OK;
+        case LIST: c->restore.list = true; return RQ_OK;
+        case CLUSTER: c->restore.cluster = optarg; return RQ_OK;
         case LATEST: c->restore.latest = true; return RQ_OK;
         case EXTENSIONS: c->restore.extensions = optarg; return RQ_OK;
         case NO_FOREIGN_KEYS: c->databases.no_foreign_keys = true; return RQ_OK;
@@ -530,7 +536,8 @@ static bool agreed(const control *c, const control_task *task, const char *argum
 }
 
 static bool is_chosen(const restore_choice *r) {
-        return r->to_time != NULL || r->to_index != NULL || r->object != NULL || r->extensions != NULL || r->latest;
+        return r->to_time != NULL || r->to_index != NULL || r->object != NULL || r->extensions != NULL || r->latest ||
+               r->list || r->cluster != NULL;
 }
 
 /* Returns the message for an option that the task would ignore, or NULL. */
@@ -539,7 +546,8 @@ static const char *misplaced_option(const control *c, const control_task *task) 
         if (c->as_of != NULL && task->shell != command_backup && task->shell != command_dump && !forks)
                 return "--as-of applies only to backup and dump, and to database fork";
         if (is_chosen(&c->restore) && task->run != control_restore)
-                return "--to-time, --to-index, --object, --latest and --extensions-path apply only to restore";
+                return "--list, --cluster, --to-time, --to-index, --object, --latest and --extensions-path apply "
+                       "only to restore";
         if (c->strict && task->run != control_undo)
                 return "--strict applies only to undo";
         if (c->databases.has_size_limit && !creates && !forks)

@@ -94,6 +94,9 @@ def continuous_backups_of_two_clusters(c):
     archive(node, int(status(node, "store")["raft"]["commit_index"]))
     (old, old_text), (new, new_text) = listed(c).items()
     c.check(re.search(r"Continuous: 20\S+Z to 20\S+Z, entries", old_text) and "default, shop\n" in old_text, old_text)
+    done = subprocess.run([rqctl, "restore", "--from", c.config, "--list", "--cluster", old[:8]], capture_output=True, text=True, check=False, timeout=LONG,
+                          env={**os.environ, "PATH": os.path.dirname(os.path.abspath(rqctl))})
+    c.check(done.stdout == "Cluster %s\n%s" % (old, old_text), "rqctl passes both options on: %s" % done)
     c.check("default (empty)" in new_text, new_text)
     check_restore(c, ["--latest"], old, "old", new)
     check_restore(c, ["--to-index", str(index)], old, "old", new)
