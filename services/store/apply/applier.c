@@ -105,9 +105,20 @@ static bool yields(void *arg) {
         return a->entry.yielded;
 }
 
+static bool enforces_foreign_keys(const applier *a, const store_state *state) {
+        return foreign_keys_enforced(state->foreign_keys, files_foreign_keys(a->files));
+}
+
+/* The history of a new database begins with its first write, which is no switch. */
+static bool changes_settings(const applier *a, const store_state *next) {
+        return enforces_foreign_keys(a, &a->state) != enforces_foreign_keys(a, next) ||
+               a->state.changes_from != next->changes_from ||
+               (a->state.history != next->history && a->state.feature_level >= SQL_RULES_0_3);
+}
+
 /* Gives the connection, and readers, the setting of a->state. */
 static void follow_foreign_keys(applier *a) {
-        const bool enforced = foreign_keys_enforced(a->state.foreign_keys, files_foreign_keys(a->files));
+        const bool enforced = enforces_foreign_keys(a, &a->state);
         entry_set_foreign_keys(&a->entry, enforced);
         atomic_store(&a->foreign_keys, enforced);
 }
@@ -293,6 +304,7 @@ static rq_err commit(applier *a, const batch *b) {
                 atomic_store(&a->entry.hi, a->state.index);
                 return r;
         }
+        const bool has_new_settings = changes_settings(a, next);
         a->state = *next;
         if (row_changes_committed(&a->changes, &a->state)) {
                 statements_forget(a->entry.statements); /* the old ones may empty a table without recording it */
@@ -306,6 +318,8 @@ static rq_err commit(applier *a, const batch *b) {
                 rq_log_notice("Foreign keys are %s after log entry %" PRIu64,
                               next->foreign_keys.enforced ? "enforced" : "not enforced", next->index);
         }
+        if (has_new_settings)
+                atomic_store(&a->settings_index, next->index);
         const bool load_ended = a->load.open && !load->open;
         if (!load->open) {
                 load_staging_end(a->staging);
@@ -885,6 +899,7 @@ rq_uuid applier_database_id(const applier *a) {
 
 uint64_t applier_schema_index(const applier *a) { return atomic_load(&a->entry.schema_index); }
 
+uint64_t applier_settings_index(const applier *a) { return atomic_load(&a->settings_index); }
 bool applier_foreign_keys(const applier *a) { return atomic_load(&a->foreign_keys); }
 
 void applier_stats_get(const applier *a, applier_stats *ret_stats) {

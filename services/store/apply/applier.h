@@ -143,6 +143,8 @@ uint64_t applier_schema_index(const applier *a);
 /* Whether the database enforces foreign keys, as of applier_lo() or later. A switch counts as a change of the schema,
  * so a connection needs to look again only then. Any thread. */
 bool applier_foreign_keys(const applier *a);
+/* Rises when a commit switches foreign keys, the history or the change stream on or off. Any thread. */
+uint64_t applier_settings_index(const applier *a);
 
 typedef struct applier_stats {
         uint64_t entries, statements, errors, batches, batches_redone, transactions;

@@ -26,13 +26,20 @@
 
 /* --- transactions of several requests ------------------------------------------------ */
 
+/* A foreign key action changes no statement's result, so the digests of the steps can't reveal a switch. */
+static bool has_same_foreign_keys(const request_run *r) {
+        const Rq__ForeignKeysSwitch then = r->entry->steps_foreign_keys;
+        return r->c->level < SQL_RULES_0_5 || then == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY ||
+               (then == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON) == entry_foreign_keys(r->c);
+}
+
 /* Runs an entry that was a transaction of several requests. Its client has seen their answers. So either all steps
  * come to the same answers, or nothing of the transaction is kept. Returns a problem, or NULL. */
 static const char clash[] = CLASH_TEXT;
 
 static const char *run_steps(request_run *r, const record_header *header) {
         const entry_home *home = &r->c->home;
-        bool same = true, denied = false;
+        bool same = has_same_foreign_keys(r), denied = false;
         r->digests = true;
         if (!request_run_begin(r))
                 return NULL;

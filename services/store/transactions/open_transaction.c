@@ -25,7 +25,7 @@
 enum { TRY_US = 1000, TRY_FILE_READS_MAX = 32, TRY_QUERY_BYTES_MAX = 16 * 1024, QUICK_BYTES_MAX = 1024 * 1024 };
 enum { KEPT_BYTES = 1024 * 1024, FLUSH_BYTES = 32 * 1024 };
 enum { STATEMENTS_FIELD = 16, MODE_FIELD = 18, STEPS_FIELD = 21, SESSION_FIELD = 23, TEMPORARY_FIELD = 24 };
-enum { PRINCIPAL_FIELD = 4 };
+enum { PRINCIPAL_FIELD = 4, FOREIGN_KEYS_FIELD = 27 };
 enum { REPEAT_BYTES_MAX = 256 * 1024, REPEAT_STEPS_MAX = 1000 * 1000 }; /* all writes wait for a repetition */
 enum { ONCE_ANSWER_BYTES_MAX = 64 * 1024 * 1024 };
 
@@ -38,6 +38,7 @@ struct open_transaction {
         bool schema_changed;     /* by the transaction itself */
         bool suspect;            /* a failure may have left something wrong in the connection's memory */
         uint64_t schema_index, index, clock_us;
+        uint64_t settings_index; /* the applier's, when it began */
         uint64_t seed;           /* of the latest step; 0: there was none */
         uint64_t vm_steps;       /* of all its statements */
         rq_buf entry;            /* the entry that it becomes, field by field */
@@ -187,6 +188,7 @@ rq_err open_transaction_begin(open_transaction *t) {
         open_transaction_roll_back(t);
         view_forgive(t->view);
         const uint64_t applied_index = applier_lo(t->applier);
+        t->settings_index = applier_settings_index(t->applier);
         rq_err r = view_begin(t->view);
         if (r < 0)
                 return r;
@@ -540,7 +542,8 @@ static bool discard(void *arg, uint64_t index, rq_bytes json) {
 bool open_transaction_repeat(open_transaction *t, const open_transaction *old, const Rq__Request *query,
                              const atomic_bool *stop) {
         /* Digests leave out what pragmas and EXPLAIN say about the schema. */
-        if (!is_repeatable(old) || applier_schema_index(t->applier) > old->schema_index)
+        if (!is_repeatable(old) || applier_schema_index(t->applier) > old->schema_index ||
+            t->settings_index != old->settings_index)
                 return false;
         Rq__SqlEntry *done = rq__sql_entry__unpack(NULL, old->entry.size, old->entry.data);
         if (done == NULL)
@@ -564,9 +567,26 @@ bool open_transaction_repeat(open_transaction *t, const open_transaction *old, c
 
 /* --- the commit ---------------------------------------------------------------------------- */
 
+/* Makes the entry a conflict if a setting has changed since the transaction began. For a switch that this node has
+ * applied, it adds a step that can't succeed, which nodes of all versions reject alike: an empty step has the digest 0.
+ * Foreign keys decide what the statements do, so they are also compared at the entry's position in the log. */
+static rq_err put_settings(open_transaction *t) {
+        Rq__TransactionStep impossible = RQ__TRANSACTION_STEP__INIT;
+        impossible.clock_us = t->clock_us;
+        impossible.answers = 1;
+        const rq_err r = put_number(&t->entry, FOREIGN_KEYS_FIELD,
+                                    entry_foreign_keys(&t->context) ? RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON
+                                                                    : RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_OFF);
+        if (r < 0 || applier_settings_index(t->applier) == t->settings_index)
+                return r;
+        return put_message(&t->entry, STEPS_FIELD, &impossible.base);
+}
+
 /* The entry runs all steps again, with the rights of the commit. */
 static rq_err end_entry(open_transaction *t, rq_bytes principal) {
-        const rq_err r = rq_buf_reserve(&t->entry, 1 + WIRE_VARINT_BYTES_MAX + principal.size);
+        rq_err r = put_settings(t);
+        if (r >= 0)
+                r = rq_buf_reserve(&t->entry, 1 + WIRE_VARINT_BYTES_MAX + principal.size);
         if (r < 0)
                 return r;
         uint8_t *end = wire_put_bytes(t->entry.data + t->entry.size, PRINCIPAL_FIELD, principal.data, principal.size);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Foreign key enforcement is a replicated setting: the same on every node at every log position."""
 
+import itertools
 import json
 import os
 import shutil
@@ -16,6 +17,7 @@ import cases
 from backup import moments
 from cluster_nodes import PATIENT, Cluster, ask, document, execute, led, query, wait_for
 from replication.divergence import status_nodes
+from rqproxy import Proxy
 from session.hrana import Stream, execute as step
 
 LONG = 120.0
@@ -277,18 +279,69 @@ def sessions_span_a_switch(c):
 
 
 def transactions_span_a_switch(c):
-    """A transaction takes effect at its COMMIT, with the setting of that moment, unless its client would have seen other results."""
+    """A transaction that has written conflicts with a switch, unless that leaves the setting as it was."""
     node = started(c)
     execute(node, *SCHEMA)
     s = Stream(node)
     for on, statements, commits in ((True, ["INSERT INTO child VALUES(99)"], False), (False, ["DELETE FROM parent WHERE id = 1", "SELECT count(*) FROM child"], False),
-                                    (True, ["DELETE FROM parent WHERE id = 2"], True)):
+                                    (True, ["DELETE FROM parent WHERE id = 2"], False), (False, ["DELETE FROM parent WHERE id = 3"], False),
+                                    (True, ["SELECT * FROM child"], True), (True, ["DELETE FROM parent WHERE id = 2"], True)):
         for sql in ("BEGIN", "SELECT 1", *statements):      # After a read it doesn't take the write lock, for which the switch would wait.
             s.rows(sql)
         switch(node, on)
         result = s.send(step("COMMIT"), step("ROLLBACK"))[0]
         c.check(("result" in result) == commits and (commits or result["code"].startswith("SQLITE_BUSY")), "%s: %s" % (statements, result))
     agrees(c, node, "afterwards")
+
+
+def rebuilds_span_a_switch(c):
+    """Every kind of transaction conflicts with every setting. With foreign keys, the DROP would delete all children."""
+    node = started(c, "n1", "-transaction-turn-timeout", "20ms")       # A switch waits so long for the write lock.
+    proxy = Proxy(c.args.rqd, [node], node.work_dir)
+    c.nodes.append(proxy)
+    proxy.start()
+    proxy.wait_ready(LONG)
+    c.need(ask(node, "PUT", "/databases/shop", {"foreign_keys": False}).status == 201, "the database is created")
+    rebuild = ["SELECT count(*) FROM parent", "CREATE TABLE new(id INTEGER PRIMARY KEY)", "INSERT INTO new SELECT id FROM parent", "DROP TABLE parent", "ALTER TABLE new RENAME TO parent"]
+
+    # Each runs the rebuild, yields, and then yields the result of the commit.
+    def by_id(server, base, begin):
+        path = base + "/db/tx/" + document(ask(server, "POST", base + "/db/tx" + "?write" * ("IMMEDIATE" in begin), rebuild))["transaction"]
+        yield
+        yield ask(server, "POST", path + "/commit").body
+
+    def in_session(server, base, begin):
+        session = document(ask(server, "POST", base + "/db/request?session", [begin, *rebuild]))["session"]
+        yield
+        yield ask(server, "POST", base + "/db/request?session=" + session, ["COMMIT"]).body
+
+    def in_named_session(server, base, begin):
+        path = document(ask(server, "POST", base + "/session"))["path"].rstrip("/") + "/db/request"
+        document(ask(server, "POST", path, [begin, *rebuild]))
+        yield
+        yield ask(server, "POST", path, ["COMMIT"]).body
+
+    def by_hrana(server, base, begin):
+        stream = Stream(server)
+        stream.path = base + stream.path
+        for sql in (begin, *rebuild):
+            stream.rows(sql)
+        yield
+        yield stream.send(step("COMMIT"), {"type": "close"})[0]
+
+    for base in ("", "/databases/shop"):
+        execute(node, *SCHEMA, base=base)
+        ask(node, "DELETE", base + "/db/history")
+        ways = [*itertools.product((by_id, in_session, in_named_session, by_hrana), (node, proxy), ("BEGIN", "BEGIN IMMEDIATE"), ["foreign-keys"]),
+                (by_id, node, "BEGIN", "history"), (by_hrana, proxy, "BEGIN", "changes")]
+        for kind, server, begin, setting in ways:
+            transaction = kind(server, base, begin)
+            next(transaction)
+            c.need(ask(node, "PUT", base + "/db/" + setting).status == 200, "%s is switched on" % setting)
+            result = str(next(transaction))
+            c.check("database is locked" in result and query(node, "SELECT count(*) FROM child", base=base) == [(6,)],
+                    "%s, %s at %s%s, %s: %s" % (begin, kind.__name__, server.node_id, base, setting, result))
+            ask(node, "DELETE", base + "/db/" + setting)
 
 
 def loads_undo_branches_and_past(c):
@@ -346,7 +399,7 @@ def backups(c):
 
 
 TESTS = [commands, the_report_is_bounded, violations_between_check_and_switch, permissions, restarts_and_replay, a_changed_configuration, nodes_join_with_any_flag, switches_among_writes,
-         sessions_span_a_switch, transactions_span_a_switch, loads_undo_branches_and_past, backups]
+         sessions_span_a_switch, transactions_span_a_switch, rebuilds_span_a_switch, loads_undo_branches_and_past, backups]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)

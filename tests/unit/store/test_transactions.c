@@ -126,6 +126,36 @@ static void test_deferred_keys_hold_at_commit(void **state) {
         assert_values(b, VALUES("\"1\""));
 }
 
+static bool conflicts(bench *b, Rq__ForeignKeysSwitch during_steps) {
+        Rq__TransactionStep step = RQ__TRANSACTION_STEP__INIT, *steps[] = { &step };
+        Rq__Origin origin = RQ__ORIGIN__INIT;
+        Rq__SqlEntry e = RQ__SQL_ENTRY__INIT;
+        uint8_t body[128], incarnation[RQ_UUID_BYTES] = { 9 };
+        origin.incarnation = (ProtobufCBinaryData) { sizeof incarnation, incarnation };
+        origin.request_id = 1;
+        e.origin = &origin;
+        e.steps = steps;
+        e.n_steps = 1;
+        e.steps_foreign_keys = during_steps;
+        queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(body, rq__sql_entry__pack(&e, body)));
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        char *response = answers(b);
+        const bool found = strstr(response, "database is locked") != NULL;
+        free(response);
+        return found;
+}
+
+/* The switch may enter the log after the transaction's node has prepared the entry. Version 0.4 doesn't compare. */
+static void test_steps_with_other_foreign_keys(void **state) {
+        bench *b = *state;
+        b->feature_level = SQL_RULES_0_4;
+        assert_false(conflicts(b, RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_OFF));
+        b->feature_level = SQL_RULES_0_5;
+        assert_true(conflicts(b, RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_OFF));
+        assert_false(conflicts(b, RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON));
+        assert_false(conflicts(b, RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY));
+}
+
 /* Hazard 8, also where nothing else would undo it. */
 static void test_the_largest_rowid_is_undone_in_it(void **state) {
         bench *b = *state;
@@ -247,6 +277,7 @@ int main(void) {
                 APPLIED(test_savepoints),
                 APPLIED(test_or_rollback_ends_it),
                 APPLIED(test_deferred_keys_hold_at_commit),
+                APPLIED(test_steps_with_other_foreign_keys),
                 APPLIED(test_the_largest_rowid_is_undone_in_it),
                 APPLIED(test_schema_and_statistics_in_it),
                 APPLIED(test_each_group_stands_for_itself),
