@@ -1475,6 +1475,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/branch_id'}
         - {$ref: '#/components/parameters/undo_to'}
+        - {$ref: '#/components/parameters/strict'}
       responses:
         '200':
           description: How many changes were made, or why none was
@@ -1517,6 +1518,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
         - {$ref: '#/components/parameters/undo_to'}
+        - {$ref: '#/components/parameters/strict'}
         - {$ref: '#/components/parameters/tables'}
       responses:
         '200':
@@ -1536,6 +1538,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
         - {$ref: '#/components/parameters/undo_to'}
+        - {$ref: '#/components/parameters/strict'}
         - {$ref: '#/components/parameters/tables'}
         - {$ref: '#/components/parameters/Idempotency-Key'}
       responses:
@@ -2796,7 +2799,7 @@ components:
     tables:
       name: tables
       in: query
-      description: Only these tables
+      description: Only these tables. Write a comma in a name as %2C
       schema: {type: string, examples: ['users,orders']}
     from:
       name: from
@@ -2823,6 +2826,11 @@ components:
       in: query
       description: The index of a request, a time before now, or an RFC 3339 timestamp (UTC unless it has an offset). POST takes indexes only
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
+    strict:
+      name: strict
+      in: query
+      description: Revert everything or nothing
+      schema: {type: boolean, const: true}
     undo_to:
       name: to
       in: query
@@ -3054,6 +3062,8 @@ components:
         raft_index: {type: integer}
         token: {type: string}
         sequence_number: {type: integer, description: Of a queued write}
+        omitted: {type: array, items: {type: object, required: [kind, name, why]}, description: 'Of an undo: the changes other than skipped rows that it did not revert'}
+        virtual_only: {type: boolean, description: 'Of an undo: it reverted only rows of virtual tables, which are not counted'}
         transaction: {type: string, description: The name of the transaction that was begun}
         session: {type: string, description: For the next request of the session}
         warnings: {type: array, maxItems: 4, items: {type: string}, description: The same texts as the X-Rq-Warning headers}

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/list.h"
+#include "record.h"
 #include "undo/planner.h"
 
 enum { PLANS_MAX = 16 };
@@ -44,6 +45,9 @@ static plan *plan_new(change_plans *plans, database *d, const Rq__ChangesRead *m
                 .branch = branch, .first = m->from_index,
                 .last = branch != NULL && m->last_index == 0 ? change_log_span_get(branch).newest : m->last_index,
                 .branch_id = rq_bytes_of(m->branch.data, m->branch.len), .branch_base = branch_base,
+                .has_rules = branch == NULL &&
+                             (m->feature_level >= SQL_RULES_0_5 || d->state.feature_level >= SQL_RULES_0_5),
+                .is_strict = m->strict,
         });
         if (p->planner != NULL)
                 return p;

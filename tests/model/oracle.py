@@ -23,6 +23,7 @@ class Row:
         self.keyless = lacks_key(table, path + self.since)
         self.best = self.now            # The outcome if nothing is in doubt.
         self.kept = set()               # Columns that others wrote since.
+        self.overwritten = set()        # Those that no undo wrote. If they have the target's value, that is a coincidence.
         self.added = added              # Columns that were added since, which don't identify a row without a key.
         self.doubt = self.conflict = False
         self.repeated = False           # An earlier undo of some of the same requests wrote this row.
@@ -41,6 +42,8 @@ class Row:
         # A value that was changed and changed back is no conflict, but a change is never reverted twice.
         origin = next(filter(None, self.since), None)
         self.kept = {c for c, undone in writers.items() if not (overlaps(undone, positions) or (origin and last[c] == origin[c] and (undone or (self.base and not self.repeated))))}
+        if positions and self.base and not any(undone and before != after for (before, _), (after, undone) in pairwise(since)):
+            self.overwritten = self.kept
         there_and_back = self.target and self.base and any(self.target[c] == self.base[c] != version[c] for version in filter(None, self.path) for c in self.kept)
         self.doubt = bool(existence_by_undo or writers.keys() - self.kept or self.kept & set(self.table.key) or there_and_back)
         if self.now is None:
@@ -67,7 +70,7 @@ class Row:
             return True
         if self.target is None or outcome is None:
             return outcome is self.target
-        return all(outcome[c] == self.target[c] for c in self.wanted_columns())
+        return all(outcome[c] == self.target[c] for c in self.wanted_columns()) and not self.wanted_columns() & self.overwritten
 
     def may_be_absent(self):
         return self.best is None or self.now is None

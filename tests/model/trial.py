@@ -14,8 +14,8 @@ from deployment import PATIENCE
 from model import Model
 
 # A step that wrote. first, last: its log indexes. began: a time before it. model, begin, end: its part of a timeline.
-# content, image, bookmark: the model after it. kind: "rows", "schema", "vacuum", "reload", or "opaque" if the model didn't run it.
-Entry = namedtuple("Entry", "id kind first last began model begin end content image bookmark")
+# content, image, bookmark, foreign_keys: the model after it. kind: "rows", "schema", "vacuum", "reload", or "opaque" if the model didn't run it.
+Entry = namedtuple("Entry", "id kind first last began model begin end content image bookmark foreign_keys")
 DEFAULT = "default"
 
 
@@ -142,7 +142,7 @@ class Trial:
         self.verified = indexes is None
         first, self.index = indexes or (max(last.last, self.foreign_index) + 1 if last else self.index, self.index)
         begin = last.end if last and last.model is self.model else 0
-        self.history.append(Entry(step["id"], kind, first, self.index, self.began, self.model, begin, len(self.model.timeline) - 1, expected, self.model.image(), self.model.bookmark()))
+        self.history.append(Entry(step["id"], kind, first, self.index, self.began, self.model, begin, len(self.model.timeline) - 1, expected, self.model.image(), self.model.bookmark(), self.model.foreign_keys))
 
     def entry(self, step_id):
         return next((entry for entry in self.history if entry.id == step_id), None)

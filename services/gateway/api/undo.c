@@ -24,6 +24,7 @@
 
 enum {
         UNDO_MINOR     = 15,
+        STRICT_MINOR   = 18,               /* an older store would ignore it */
         ANSWER_WAIT_US = 60 * 1000 * 1000, /* all that is kept may have to be read */
         PIECES_BYTES   = 1024 * 1024,
         LOCKED_BYTES   = 256 * 1024,       /* so much of the plan may be left to send under the write lock */
@@ -166,12 +167,16 @@ static rq_err send_ask(exchange *ex, ipc_link *store) {
         m.until_us = r->until_us;
         m.form = r->form;
         m.max_bytes = PIECES_BYTES;
+        m.strict = ex->params.strict;
+        m.feature_level = m.strict ? SQL_RULES_0_5 : ex->gw->node.known ? ex->gw->node.feature_level : 0;
         return change_tables_ask(ex, store, m);
 }
 
 static void answer_sums(exchange *ex, const Rq__Changes *m, rq_bytes sums) {
         rq_buf document = {0};
         rq_err e = rq_buf_append_bytes(&document, sums);
+        if (e >= 0 && ex->params.strict) /* tells the client that no node would ignore it */
+                e = rq_buf_append_text(&document, ",\"strict\":true");
         if (e >= 0)
                 e = rq_buf_printf(&document, ",\"oldest\":%llu}\n", (unsigned long long) m->oldest_index);
         api_answer_json(ex, e, &document);
@@ -252,7 +257,8 @@ static const exchange_wait for_changes = { .on_deadline = on_deadline, .reply = 
 
 static void ask(exchange *ex) {
         ipc_link *store = ipc_connector_link(ex->gw->store);
-        const bool sent = store != NULL && ipc_link_protocol_minor(store) >= UNDO_MINOR && send_ask(ex, store) >= 0;
+        const unsigned minor = ex->params.strict ? STRICT_MINOR : UNDO_MINOR;
+        const bool sent = store != NULL && ipc_link_protocol_minor(store) >= minor && send_ask(ex, store) >= 0;
         exchange_hold(ex, sent ? &for_changes : &for_nothing, sent ? ANSWER_WAIT_US : 0);
 }
 
@@ -282,6 +288,19 @@ static void begin_plan(exchange *ex, uint64_t first_index, uint64_t last_index) 
 
 /* --- what is asked ------------------------------------------------------------------------------- */
 
+/* False: the request was refused. */
+static bool may_be_strict(exchange *ex) {
+        const node_view *node = &ex->gw->node;
+        if (!node->known)
+                refuse(ex, 503, ERROR_UNAVAILABLE, "this node does not know the versions of the others yet, try again");
+        else if (node->feature_level < SQL_RULES_0_5)
+                refuse(ex, 503, ERROR_UPGRADE_PENDING,
+                       "a strict undo needs version 0.5 on all nodes. Finish the upgrade first");
+        else
+                return true;
+        return false;
+}
+
 /* Reads from and to. False: the client was answered. */
 static bool read_span(exchange *ex, rq_bytes from, moment *ret_from, moment *ret_to) {
         const uint64_t now_us = rq_clock_wall_us();
@@ -301,7 +320,7 @@ static bool read_span(exchange *ex, rq_bytes from, moment *ret_from, moment *ret
                 api_refuse_invalid(ex, CHANGE_TABLES_TOO_MANY);
                 return false;
         }
-        return true;
+        return !ex->params.strict || may_be_strict(ex);
 }
 
 static void look(exchange *ex) {

@@ -68,6 +68,7 @@ static const struct param {
         { "vacuum", FLAG, FIELD(vacuum), -1 },
         { "compress", FLAG, FIELD(compress), -1 },
         { "only", FLAG, FIELD(only), -1 },
+        { "strict", FLAG, FIELD(strict), -1 },
 #undef FIELD
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "base/table_list.h"
 #include "base/time_text.h"
 #include "control/documents.h"
 #include "control/undo_tables.h"
@@ -14,7 +15,7 @@
 #include "show/text.h"
 #include "suggestion.h"
 
-enum { MS_PER_S = 1000, TIME_BYTES = 64, SQL_SHOWN_BYTES = 80 };
+enum { MS_PER_S = 1000, TIME_BYTES = 64, SQL_SHOWN_BYTES = 80, NAME_BYTES_MAX = 1024 };
 
 /* --- what is asked ---------------------------------------------------------------------------- */
 
@@ -53,6 +54,8 @@ static bool ask(control *c, const char *method, const char *from, const char *to
                 r = put_moment(&path, "to", to);
         if (r >= 0)
                 r = put_param(&path, "tables", c->tables);
+        if (r >= 0)
+                r = put_param(&path, "strict", c->strict ? "true" : NULL);
         if (r < 0) {
                 session_error(&c->s, "out of memory");
                 return false;
@@ -151,9 +154,7 @@ static bool is_incomplete(const json_value *root, char ret_time[static TIME_BYTE
         return document_is_true(json_member(root, "incomplete"));
 }
 
-static bool is_name(rq_bytes text, const char *name) {
-        return text.size == strlen(name) && strncasecmp((const char *) text.data, name, text.size) == 0;
-}
+static bool is_name(rq_bytes text, const char *item) { return table_list_item_is(rq_bytes_text(item), text); }
 
 /* Whether the response mentions the table, which may have been dropped or renamed since. */
 static bool is_in_history(const json_value *root, const char *name) {
@@ -168,6 +169,27 @@ static bool is_in_history(const json_value *root, const char *name) {
                         return true;
         }
         return false;
+}
+
+/* Gets the summary of a range. If the whole of c->tables, commas included, names a table that was changed there,
+ * c->tables becomes that one item, which `item` holds. NULL: the failure was reported. */
+static const json_value *ask_summary(control *c, const char *from, rq_buf *item, http_answer *answer,
+                                     answer_tree *tree) {
+        const char *list = c->tables;
+        const bool may_be_name = list != NULL && strchr(list, ',') != NULL && strlen(list) <= NAME_BYTES_MAX &&
+                                 table_list_put_item(item, list) >= 0;
+        if (may_be_name) {
+                RQ_CLEANUP(http_answer_done) http_answer probe = {0};
+                RQ_CLEANUP(answer_tree_done) answer_tree probe_tree = {0};
+                c->tables = (const char *) item->data;
+                const json_value *root = ask(c, "GET", from, c->to, &probe) ? read_answer(c, &probe, &probe_tree)
+                                                                            : NULL;
+                if (root == NULL)
+                        return NULL;
+                if (!is_in_history(root, c->tables))
+                        c->tables = list;
+        }
+        return ask(c, "GET", from, c->to, answer) ? read_answer(c, answer, tree) : NULL;
 }
 
 /* rows: the names of all tables, one in each row. */
@@ -221,12 +243,12 @@ static void warn_of_missing_tables(control *c, const json_value *root) {
 void control_history(control *c, int count, char **words) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf rows = {0}, item = {0};
         if (count > 1)
                 c->tables = words[1];
         if (!is_valid_range(c))
                 return;
-        const json_value *root = ask(c, "GET", c->from, c->to, &answer) ? read_answer(c, &answer, &tree) : NULL;
+        const json_value *root = ask_summary(c, c->from, &item, &answer, &tree);
         if (root == NULL)
                 return;
         warn_of_missing_tables(c, root);
@@ -276,6 +298,39 @@ static bool show_dropped(FILE *notes, const dropped_tables *dropped, const json_
         return true;
 }
 
+static rq_bytes text_of(const json_value *object, const char *name) {
+        const json_value *value = json_member(object, name);
+        return value != NULL && value->kind == JSON_STRING ? value->text : rq_bytes_text("");
+}
+
+/* Lists the member "omitted" of a preview or a result. */
+static void show_omitted(control *c, const json_value *root, const char *heading) {
+        const json_value *omitted = json_member(root, "omitted");
+        if (omitted == NULL)
+                return;
+        FILE *notes = session_notes(&c->s);
+        (void) fprintf(notes, "%s\n", heading);
+        for (const json_value *one = omitted->first; one != NULL; one = one->next) {
+                RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
+                (void) database_choice_put_advice(&c->s.http.database, text_of(one, "why"), &why);
+                (void) fputs("  ", notes);
+                text_put_shown(notes, text_of(one, "kind"), false);
+                (void) fputs(text_of(one, "name").size > 0 ? " " : "", notes);
+                text_put_shown(notes, text_of(one, "name"), false);
+                (void) fputs(": ", notes);
+                text_put_shown(notes, rq_buf_bytes(&why), false);
+                (void) fputc('\n', notes);
+        }
+}
+
+static bool omits_column(const json_value *root) {
+        const json_value *omitted = json_member(root, "omitted");
+        for (const json_value *one = omitted != NULL ? omitted->first : NULL; one != NULL; one = one->next)
+                if (rq_bytes_equal(text_of(one, "kind"), rq_bytes_text("column")))
+                        return true;
+        return false;
+}
+
 static void show_plan(control *c, const json_value *root, const dropped_tables *dropped) {
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
         bool has_virtual = false;
@@ -311,6 +366,7 @@ static void show_plan(control *c, const json_value *root, const dropped_tables *
                 text_put_shown(notes, rq_bytes_of(text.data, size), false);
                 (void) fputs(size < text.size ? "...\n" : "\n", notes);
         }
+        show_omitted(c, root, "These changes will not be undone:");
 }
 
 /* The node's reason may suggest a command. */
@@ -342,30 +398,49 @@ static size_t collect_left(const control *c, const json_value *result, rq_buf *r
         return count;
 }
 
+static void show_count(control *c, unsigned long long rows, bool virtual_only, bool has_restored, bool has_skipped) {
+        if (rows > 0)
+                (void) fprintf(c->s.out, "%llu row change%s %s undone.\n", rows, rows == 1 ? "" : "s",
+                               rows == 1 ? "was" : "were");
+        else if (virtual_only)
+                (void) fputs("Changes of virtual tables were undone.\n", c->s.out);
+        else if (!has_restored)
+                (void) fputs(has_skipped ? "No row was reverted.\n" : "There was nothing to undo.\n", c->s.out);
+}
+
 static void tell_outcome(control *c, const json_value *root, const dropped_tables *dropped, bool as_json) {
         RQ_CLEANUP(rq_buf_done) rq_buf left = {0};
         const json_value *results = json_member(root, "results"), *done = results != NULL ? results->first : NULL,
-                         *error = json_member(done, "error"), *code = json_member(done, "code");
+                         *code = json_member(done, "code");
+        const rq_bytes error = text_of(done, "error");
         const unsigned long long rows = number_of(done, "rows_affected");
         size_t tables = 0;
-        if (done == NULL || error != NULL) {
-                session_error_with_code(&c->s, code != NULL ? error_code_parse(code->text) : ERROR_NONE,
-                                        "nothing was undone: %.*s", error != NULL ? (int) error->text.size : 0,
-                                        error != NULL ? (const char *) error->text.data : "");
-                return;
-        }
-        const size_t left_count = collect_left(c, done->next, &left, &tables);
-        if (rows > 0 && !as_json)
-                (void) fprintf(c->s.out, "%llu row change%s %s undone.\n", rows, rows == 1 ? "" : "s",
-                               rows == 1 ? "was" : "were");
-        else if (!as_json && dropped_tables_restorable(dropped) == 0)
-                (void) fputs(left_count > 0 ? "No row was reverted.\n" : "There was nothing to undo.\n", c->s.out);
+        const size_t left_count = collect_left(c, done != NULL ? done->next : NULL, &left, &tables);
+        const bool is_refused = done == NULL || error.size > 0, has_skipped = left_count > 0 || omits_column(root),
+                   virtual_only = document_is_true(json_member(root, "virtual_only"));
+        if (!is_refused && !as_json)
+                show_count(c, rows, virtual_only, dropped_tables_restorable(dropped) > 0, has_skipped);
         if (left_count > 0 && !as_json) {
-                (void) fputs("These rows were left unchanged:\n", session_notes(&c->s));
+                (void) fputs(is_refused ? "These rows cannot be reverted:\n" : "These rows were left unchanged:\n",
+                             session_notes(&c->s));
                 table_show(c, "[\"table\",\"row\",\"why\"]", rq_buf_bytes(&left));
         }
-        if (tables > 0)
+        if (!as_json)
+                show_omitted(c, root,
+                             is_refused ? "These changes cannot be undone:" : "These changes were not undone:");
+        if (is_refused)
+                session_error_with_code(&c->s, code != NULL ? error_code_parse(code->text) : ERROR_NONE,
+                                        "nothing was undone: %.*s", (int) error.size, (const char *) error.data);
+        else if (tables > 0)
                 session_error(&c->s, "the undo is incomplete for %zu table%s", tables, tables == 1 ? "" : "s");
+        else if (has_skipped && rows == 0 && !virtual_only && dropped->count == 0)
+                session_error_with_code(&c->s, ERROR_CONFLICT,
+                                        "none of the rows could be reverted. Resolve the listed conflicts, and repeat "
+                                        "the undo");
+}
+
+static bool is_request_number(const char *text) {
+        return text != NULL && text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
 }
 
 /* named: the argument of undo, or NULL. */
@@ -373,7 +448,7 @@ static void report_no_changes(control *c, const char *named) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *status = NULL;
-        const bool is_index = named != NULL && named[strspn(named, "0123456789")] == '\0';
+        const bool is_index = is_request_number(named);
         if (is_index)
                 (void) document_ask(&c->s.http, "GET", "status", &answer, &tree, &status);
         const unsigned long long first = is_index ? strtoull(named, NULL, 10) : 0,
@@ -396,28 +471,46 @@ static bool is_possible(control *c, const char *named, const json_value *root, c
         if (is_incomplete(root, since)) {
                 session_error_with_code(&c->s, ERROR_GONE,
                                         "nothing was undone: this node has changes only since %s. Ask another node, or "
-                                        "restore a backup. --from %llu undoes only those that it has",
+                                        "restore a backup. --from %llu --to -0s undoes only those that it has",
                                         since, number_of(root, "oldest"));
                 return false;
         }
         if (has_rows || dropped->count > 0)
                 return true;
-        if (number_of(root, "schema_changes") == 0) {
+        if (number_of(root, "schema_changes") == 0 && json_member(root, "omitted") == NULL) {
                 report_no_changes(c, named);
                 return false;
         }
         show_plan(c, root, dropped);
         session_error(&c->s,
-                      "nothing was undone: an undo does not revert schema changes or the load of another database. "
-                      "rqctl backup FILE --as-of %llu saves the database as it was",
+                      "nothing was undone: an undo does not revert schema changes or the load of another database, "
+                      "nor anything else outside tables. rqctl backup FILE --as-of %llu saves the database as it was",
                       number_of(root, "from") - 1);
         return false;
+}
+
+/* False: the undo would not be atomic, which was reported. */
+static bool may_be_strict(control *c, const json_value *root, const dropped_tables *dropped) {
+        if (!document_is_true(json_member(root, "strict"))) {
+                session_error_with_code(&c->s, ERROR_UPGRADE_PENDING,
+                                        "nothing was undone: --strict needs version 0.5 on all nodes");
+                return false;
+        }
+        for (const dropped_table *t = dropped->v; t < dropped->v + dropped->count; t++)
+                if (!t->is_taken) {
+                        session_error_with_code(&c->s, ERROR_CONFLICT,
+                                                "nothing was undone: restoring the dropped table %s takes a separate "
+                                                "transaction. Repeat the undo without --strict", t->name);
+                        return false;
+                }
+        return true;
 }
 
 void control_undo(control *c, int count, char **words) {
         RQ_CLEANUP(http_answer_done) http_answer plan = {0}, answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree plan_tree = {0}, tree = {0};
         RQ_CLEANUP(dropped_tables_done) dropped_tables dropped = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf item = {0};
         char from[TIME_BYTES], to[TIME_BYTES];
         const bool as_json = c->s.style.form == ROWS_JSON;
         const bool is_named = count > 1;
@@ -426,26 +519,25 @@ void control_undo(control *c, int count, char **words) {
                                                : "pass a request or --from: rqctl history lists the largest requests");
                 return;
         }
-        if (c->strict) {
-                session_error(&c->s, "nothing was undone: this node does not support --strict");
-                return;
-        }
         if (!is_valid_range(c) || (is_named && !moment_check(&c->s, "undo", words[1])))
                 return;
-        const json_value *root = ask(c, "GET", is_named ? words[1] : c->from, c->to, &plan)
-                                         ? read_answer(c, &plan, &plan_tree)
-                                         : NULL;
+        const json_value *root = ask_summary(c, is_named ? words[1] : c->from, &item, &plan, &plan_tree);
         if (root == NULL)
                 return;
         const json_value *tables = json_member(root, "tables");
         const bool has_rows = tables != NULL && tables->first != NULL;
         warn_of_missing_tables(c, root);
         if (!dropped_tables_find(c, json_member(root, "schema"), &dropped) ||
-            !is_possible(c, is_named ? words[1] : NULL, root, &dropped, has_rows))
+            !is_possible(c, is_named ? words[1] : NULL, root, &dropped, has_rows) ||
+            (c->strict && !may_be_strict(c, root, &dropped)))
                 return;
         if (!as_json)
                 show_plan(c, root, &dropped);
-        if (!control_agreed(c, "undo", "Undo this? Rows that were changed again since then are left unchanged.")) {
+        if (!as_json && c->to == NULL && is_request_number(c->from))
+                (void) fprintf(session_notes(&c->s),
+                               "This is only request %s. Add --to -0s to include all later requests.\n", c->from);
+        if (!control_agreed(c, "undo", c->strict ? "Undo this? Nothing changes unless all of it can be reverted."
+                            : "Undo this? Rows that were changed again since then are left unchanged.")) {
                 c->s.failed = true;
                 return;
         }

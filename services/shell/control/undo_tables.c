@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "base/table_list.h"
 #include "core/statements.h"
 #include "node_sql.h"
 #include "show/text.h"
@@ -53,11 +54,11 @@ static char *find_table(control *c, unsigned long long index, rq_bytes name, uns
 static bool is_wanted(const control *c, const char *name) {
         for (const char *at = c->tables; at != NULL && *at != '\0'; at += strspn(at, ",")) {
                 const size_t size = strcspn(at, ",");
-                if (size == strlen(name) && strncasecmp(at, name, size) == 0)
+                if (table_list_item_is(rq_bytes_of(at, size), rq_bytes_text(name)))
                         return true;
                 at += size;
         }
-        return c->tables == NULL && strchr(name, ',') == NULL; /* a list of tables can't have that name */
+        return c->tables == NULL;
 }
 
 static bool has_prefix(rq_bytes text, const char *prefix) {
@@ -203,7 +204,10 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
         rq_err r = file == NULL ? rq_err_from_errno(errno)
                                 : rq_buf_printf(&path, "db/backup?fmt=sql&only&as_of=%llu&tables=", tables->seen);
         for (size_t i = 0; i < count && r >= 0; i++) {
-                r = rq_url_escape(&path, rq_bytes_text(tables[i].name));
+                RQ_CLEANUP(rq_buf_done) rq_buf item = {0};
+                r = table_list_put_item(&item, tables[i].name);
+                if (r >= 0)
+                        r = rq_url_escape(&path, rq_buf_bytes(&item));
                 if (r >= 0)
                         r = rq_buf_append_text(&path, ",");
         }
@@ -242,6 +246,13 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
         return error.size == 0;
 }
 
+/* A node of version 0.4 doesn't decode names, and dumps nothing for one with a comma. */
+static bool is_back(control *c, const char *name) {
+        unsigned long long ignored;
+        RQ_CLEANUP(rq_freep) char *found = find_table(c, 0, rq_bytes_text(name), &ignored);
+        return found != NULL;
+}
+
 /* The last ones first: tables that were dropped earlier may refer to them. */
 bool dropped_tables_load(control *c, const dropped_tables *all) {
         dropped_tables restorable = {0}; /* borrows the names */
@@ -255,6 +266,8 @@ bool dropped_tables_load(control *c, const dropped_tables *all) {
                 if (!load(c, &d->v[first], end - first))
                         return false;
                 for (size_t i = first; i < end; i++) {
+                        if (!is_back(c, d->v[i].name)) /* the result of the undo names it */
+                                continue;
                         (void) fputs("The table ", session_notes(&c->s));
                         text_put_shown(session_notes(&c->s), rq_bytes_text(d->v[i].name), false);
                         (void) fputs(" is back.\n", session_notes(&c->s));

@@ -454,6 +454,15 @@ static uint32_t level_of(const record *rec, const store_state *state) {
         return rec->header.feature_level > state->feature_level ? rec->header.feature_level : state->feature_level;
 }
 
+static void switch_foreign_keys(applier *a, const record *rec, batch *b, bool on) {
+        if (a->changes.capture != NULL && on != enforces_foreign_keys(a, &b->next))
+                capture_state(a->changes.capture, OMITTED_SETTING, "foreign_keys",
+                              on ? "foreign-keys off" : "foreign-keys on");
+        foreign_keys_switch(&b->next.foreign_keys, files_foreign_keys(a->files), on);
+        atomic_store(&a->entry.schema_index, rec->header.index);
+        b->switches_keys = true;
+}
+
 /* Applies one record inside the transaction at hand, or, if alone, with transactions of its own.
  * Keeps its result. RQ_ECANCELED: a statement has ended the transaction, so the record must run alone. */
 static rq_err apply_record(applier *a, const record *rec, batch *b) {
@@ -466,8 +475,10 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 say(a, rec, "is left out, on all nodes, since none can apply it");
         }
         obstacle_try(&a->obstacle, rec->header.index);
-        if (a->changes.capture != NULL)
+        if (a->changes.capture != NULL) {
                 capture_entry(a->changes.capture, rec->header.index, rec->header.clock_us);
+                capture_enable_state(a->changes.capture, a->entry.level >= SQL_RULES_0_5);
+        }
         if (r >= 0 && a->entry.level >= SQL_RULES_0_3 && b->next.feature_level < SQL_RULES_0_3 &&
             a->options.new_keeps_history)
                 r = applier_look_if_new(a, &b->next.history);
@@ -494,12 +505,8 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                         return r;
                 }
         }
-        if (outcome.foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY) {
-                foreign_keys_switch(&b->next.foreign_keys, files_foreign_keys(a->files),
-                                    outcome.foreign_keys == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON);
-                atomic_store(&a->entry.schema_index, rec->header.index);
-                b->switches_keys = true;
-        }
+        if (outcome.foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
+                switch_foreign_keys(a, rec, b, outcome.foreign_keys == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON);
         advance(a, b, rec, &outcome);
         return RQ_OK;
 }

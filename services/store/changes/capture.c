@@ -1,5 +1,6 @@
 #include "changes/capture.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,7 +37,7 @@ struct capture {
         sqlite3 *db;
         row_hook hook;
         rq_err error;
-        bool skips_rows, has_skipped;
+        bool skips_rows, has_skipped, records_state;
         uint64_t index, clock_us, sequence;
         change_origin origin;   /* of that entry */
         uint64_t first_index, last_index; /* the first and the last entry that the piece has changes of */
@@ -112,7 +113,7 @@ static void put_origin(capture *c) {
 /* Names the entry, if the piece doesn't yet. False: nothing can be recorded. */
 static bool begin_change(capture *c) {
         if (c->piece.size >= PIECE_BYTES)
-                (void) capture_write(c, c->sequence > 0);
+                (void) capture_write(c, c->sequence > 0 || c->last_index == c->index);
         if (c->error >= 0 && c->entry_at == SIZE_MAX) {
                 if (c->piece.size == 0)
                         c->first_index = c->index;
@@ -349,11 +350,40 @@ static void put_row(capture *c, const known_table *t, get_value get, bool after_
         }
 }
 
+/* The hook sees statements that write to sqlite_sequence, but not what AUTOINCREMENT and DROP TABLE do there. */
+static void put_sequence(capture *c, int op) {
+        const get_value get = op == SQLITE_INSERT ? sqlite3_preupdate_new : sqlite3_preupdate_old;
+        sqlite3_value *table = NULL, *counter = NULL;
+        char before[24] = "absent";
+        int code = get(c->db, 0, &table);
+        if (code == SQLITE_OK)
+                code = get(c->db, 1, &counter);
+        if (code != SQLITE_OK) { /* in a loaded file, the table may lack columns */
+                note(c, code == SQLITE_RANGE ? RQ_OK : code == SQLITE_NOMEM ? RQ_ENOMEM : RQ_EIO);
+                return;
+        }
+        if (op != SQLITE_INSERT)
+                (void) snprintf(before, sizeof before, "%lld", sqlite3_value_int64(counter));
+        const char *name = sqlite3_value_type(table) == SQLITE_TEXT ? (const char *) sqlite3_value_text(table) : NULL;
+        capture_state(c, OMITTED_SEQUENCE, name != NULL ? name : "?", before);
+}
+
+static void on_system_change(capture *c, int op, const char *table) {
+        if (c->records_state && strcmp(table, "sqlite_sequence") == 0)
+                put_sequence(c, op);
+        else if (strncmp(table, "sqlite_stat", strlen("sqlite_stat")) == 0)
+                capture_state(c, OMITTED_STATISTICS, table, "");
+}
+
 static void on_change(void *arg, sqlite3 *db, int op, const char *schema, const char *name, sqlite3_int64 old_id,
                       sqlite3_int64 new_id) {
         capture *c = arg;
-        if (c->error < 0 || strcmp(schema, "main") != 0 || sqlite3_strnicmp(name, "sqlite_", 7) == 0)
+        if (c->error < 0 || strcmp(schema, "main") != 0)
                 return;
+        if (sqlite3_strnicmp(name, "sqlite_", 7) == 0) {
+                on_system_change(c, op, name);
+                return;
+        }
         if (sqlite3_preupdate_blobwrite(db) >= 0) { /* a function writes to a value in place: nobody tells what */
                 capture_reload(c, name);
                 return;
@@ -414,6 +444,15 @@ static void put_text(capture *c, change_kind kind, const char *text) {
 
 void capture_schema(capture *c, const char *sql) { put_text(c, CHANGE_SCHEMA, sql); }
 void capture_reload(capture *c, const char *table) { put_text(c, CHANGE_RELOAD, table); }
+
+void capture_enable_state(capture *c, bool enabled) { c->records_state = enabled; }
+
+void capture_state(capture *c, omission_kind kind, const char *name, const char *detail) {
+        if (!c->records_state || !begin_change(c))
+                return;
+        note(c, change_put_kind(&c->piece, CHANGE_STATE));
+        note(c, change_put_state(&c->piece, rq_bytes_text(name), (change_state) { kind, rq_bytes_text(detail) }));
+}
 
 /* A query of the rows with their ids: by the name that no column has taken. *ret_stmt NULL: all are taken. */
 static int prepare_rows(sqlite3 *db, const char *table, sqlite3_stmt **ret_stmt) {

@@ -33,6 +33,9 @@ void capture_origin(capture *c, const change_origin *origin);
 void capture_schema(capture *c, const char *sql);
 /* The rows of this table are others now, and nothing tells which; "": of all tables. */
 void capture_reload(capture *c, const char *table);
+/* Records a CHANGE_STATE, if they are enabled. Version 0.4 can't read them. */
+void capture_state(capture *c, omission_kind kind, const char *name, const char *detail);
+void capture_enable_state(capture *c, bool enabled);
 /* Records the rows of a table as inserted. */
 void capture_rows(capture *c, const char *table);
 

@@ -1,5 +1,6 @@
 #include "changes/capture_schema.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -54,14 +55,34 @@ static void record_new_table(capture *c, sqlite3 *db, const char *sql) {
         (void) sqlite3_finalize(stmt);
 }
 
-int64_t capture_schema_number(sqlite3 *db) {
+static int64_t read_number(sqlite3 *db, const char *pragma) {
         sqlite3_stmt *stmt = NULL;
         int64_t number = -1;
-        if (sqlite3_prepare_v2(db, "PRAGMA main.schema_version", -1, &stmt, NULL) == SQLITE_OK &&
+        if (sqlite3_prepare_v2(db, pragma, -1, &stmt, NULL) == SQLITE_OK &&
             sqlite3_step(stmt) == SQLITE_ROW)
                 number = sqlite3_column_int64(stmt, 0);
         (void) sqlite3_finalize(stmt);
         return number;
+}
+
+int64_t capture_schema_number(sqlite3 *db) { return read_number(db, "PRAGMA main.schema_version"); }
+
+header_values capture_header_values(sqlite3 *db) {
+        return (header_values) { read_number(db, "PRAGMA main.user_version"),
+                                 read_number(db, "PRAGMA main.application_id") };
+}
+
+static void record_pragma(capture *c, const char *name, int64_t before, int64_t now) {
+        char text[24];
+        (void) snprintf(text, sizeof text, "%lld", (long long) before);
+        if (now != before)
+                capture_state(c, OMITTED_PRAGMA, name, text);
+}
+
+void capture_header(capture *c, sqlite3 *db, header_values before) {
+        const header_values now = capture_header_values(db);
+        record_pragma(c, "user_version", before.user_version, now.user_version);
+        record_pragma(c, "application_id", before.application_id, now.application_id);
 }
 
 void capture_statement(capture *c, sqlite3_stmt *done, int64_t before) {

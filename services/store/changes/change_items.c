@@ -37,3 +37,10 @@ rq_err change_put_bytes(rq_buf *buf, rq_bytes bytes) {
         buf->size += bytes.size;
         return RQ_OK;
 }
+
+rq_err change_put_state(rq_buf *buf, rq_bytes name, change_state state) {
+        rq_err r = change_put_number(buf, state.kind);
+        if (r >= 0)
+                r = change_put_bytes(buf, name);
+        return r < 0 ? r : change_put_bytes(buf, state.detail);
+}

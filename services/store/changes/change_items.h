@@ -17,7 +17,26 @@ typedef enum change_kind {
         CHANGE_SCHEMA = 6, /* SQL that has changed the schema */
         CHANGE_RELOAD = 7, /* the rows are others now, and aren't told: of one table, or of all */
         CHANGE_ORIGIN = 8, /* after CHANGE_ENTRY: the entry is an undo, or applies a branch */
+        CHANGE_STATE  = 9, /* something outside tables and the schema. It has no place in the entry's sequence, and the
+                            * change stream skips it. From SQL_RULES_0_5 on */
 } change_kind;
+
+/* What an undo doesn't revert (omissions.h), with its name and detail. Numbers are never reused. */
+typedef enum omission_kind {
+        /* Recorded as CHANGE_STATE: */
+        OMITTED_PRAGMA        = 0, /* user_version or application_id; the old value */
+        OMITTED_SEQUENCE      = 1, /* a table whose row in sqlite_sequence a statement wrote; the old value */
+        OMITTED_STATISTICS    = 2, /* sqlite_stat1 or the like */
+        OMITTED_SETTING       = 3, /* its name; the arguments of rqctl that restore it */
+        /* Derived from other changes: */
+        OMITTED_TABLE         = 4, /* a table that is not selected */
+        OMITTED_COLUMN        = 5, /* table.column, dropped since; the last index before the requests */
+        OMITTED_SCHEMA        = 6, /* the statement */
+        OMITTED_AUTOINCREMENT = 7, /* a table whose counter the undone inserts may have raised */
+        OMISSION_KINDS,
+} omission_kind;
+
+typedef struct change_state { omission_kind kind; rq_bytes detail; } change_state;
 
 /* What an entry undoes or applies. {0}: it is an ordinary write. */
 typedef struct change_origin {
@@ -42,6 +61,7 @@ rq_err change_put_kind(rq_buf *buf, change_kind kind);
 rq_err change_put_number(rq_buf *buf, uint64_t value);
 rq_err change_put_signed(rq_buf *buf, int64_t value);
 rq_err change_put_bytes(rq_buf *buf, rq_bytes bytes); /* with its size before it */
+rq_err change_put_state(rq_buf *buf, rq_bytes name, change_state state);
 
 /* Reading. at moves on. False: the bytes end too soon, or aren't a number. */
 typedef struct change_reader {
@@ -89,6 +109,14 @@ static inline bool change_get_bytes(change_reader *r, rq_bytes *ret_bytes) {
         *ret_bytes = rq_bytes_of(r->bytes.data + r->at, (size_t) size);
         r->at += (size_t) size;
         return true;
+}
+
+static inline bool change_get_state(change_reader *r, rq_bytes *ret_name, change_state *ret_state) {
+        uint8_t kind;
+        if (!change_get_byte(r, &kind) || kind >= OMISSION_KINDS)
+                return false;
+        ret_state->kind = (omission_kind) kind;
+        return change_get_bytes(r, ret_name) && change_get_bytes(r, &ret_state->detail);
 }
 
 #endif

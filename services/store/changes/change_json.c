@@ -7,6 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "base/table_list.h"
 #include "base/utf8.h"
 #include "changes/change_items.h"
 #include "changes/sqlite_rows.h"
@@ -323,8 +324,7 @@ bool change_filter_has(const change_filter *filter, rq_bytes name) {
         if (!may_read(filter, name))
                 return false;
         for (size_t i = 0; i < filter->table_count && !found; i++)
-                found = filter->tables[i].size == name.size &&
-                        strncasecmp((const char *) filter->tables[i].data, (const char *) name.data, name.size) == 0;
+                found = table_list_item_is(filter->tables[i], name);
         return found;
 }
 
@@ -490,6 +490,10 @@ rq_err change_json_write(rq_bytes piece, bool goes_on, const change_filter *filt
                 }
                 if (kind == CHANGE_ORIGIN) {
                         check(&w, change_get_origin(&w.in, &(change_origin) {0}));
+                        continue;
+                }
+                if (kind == CHANGE_STATE) {
+                        check(&w, change_get_state(&w.in, &(rq_bytes) {0}, &(change_state) {0}));
                         continue;
                 }
                 if (kind == CHANGE_TABLE) {

@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "changes/change_walk.h"
+#include "changes/omissions.h"
 #include "changes/sqlite_rows.h"
 #include "core/sql_text.h"
 
@@ -43,6 +44,7 @@ struct change_sums {
         size_t largest_count;
         rq_buf schemas;            /* JSON */
         size_t schema_count, drop_count;
+        omissions omitted;
 };
 
 change_sums *change_sums_new(void) { return calloc(1, sizeof(change_sums)); }
@@ -58,6 +60,7 @@ change_sums *change_sums_free(change_sums *s) {
         rq_buf_done(&s->numbers);
         rq_buf_done(&s->touched);
         rq_buf_done(&s->schemas);
+        omissions_done(&s->omitted);
         free(s);
         return NULL;
 }
@@ -202,6 +205,21 @@ static rq_err add_schema(change_sums *s, const change_item *item) {
         return r < 0 ? r : rq_buf_append_text(&s->schemas, "}");
 }
 
+/* Notes what an undo would omit. Only its execution can tell that of a virtual table. False: the filter excludes it. */
+static bool select_change(change_sums *s, const change_walk *walk, const change_item *item,
+                          const change_filter *filter) {
+        if (item->kind > CHANGE_DELETE) {
+                omissions_visit_other(&s->omitted, item, filter);
+                return item->kind == CHANGE_SCHEMA || item->text.size == 0 || change_filter_has(filter, item->text);
+        }
+        const change_table *t = change_walk_table(walk, item->table);
+        const bool is_wanted = change_filter_has(filter, t->name);
+        omissions_visit(&s->omitted, item->index, is_wanted);
+        if (!is_wanted && (t->flags & SQLITE_TABLE_SHADOW) == 0)
+                omissions_add(&s->omitted, (omission) { .kind = OMITTED_TABLE, .index = item->index, .name = t->name });
+        return is_wanted;
+}
+
 rq_err change_sums_add(change_sums *s, rq_bytes piece, bool goes_on, const change_filter *filter,
                        change_cursor *cursor) {
         RQ_CLEANUP(change_walk_done) change_walk walk = { .in = { .bytes = piece } };
@@ -213,13 +231,11 @@ rq_err change_sums_add(change_sums *s, rq_bytes piece, bool goes_on, const chang
                     (filter->last_index > 0 && item.index > filter->last_index) || item.clock_us < filter->from_us ||
                     (filter->until_us > 0 && item.clock_us > filter->until_us))
                         continue;
-                const bool is_row = item.kind <= CHANGE_DELETE, has_table = is_row || item.text.size > 0;
-                const rq_bytes table = is_row ? change_walk_table(&walk, item.table)->name : item.text;
-                if (item.kind != CHANGE_SCHEMA && has_table && !change_filter_has(filter, table))
+                if (!select_change(s, &walk, &item, filter))
                         continue;
                 r = begin_entry(s, &item);
-                if (r >= 0)
-                        r = is_row ? add_row(s, &walk, &item) : add_schema(s, &item);
+                if (r >= 0 && item.kind != CHANGE_STATE)
+                        r = item.kind <= CHANGE_DELETE ? add_row(s, &walk, &item) : add_schema(s, &item);
         }
         if (r != RQ_EAGAIN)
                 return r;
@@ -257,5 +273,6 @@ rq_err change_sums_write(change_sums *s, rq_buf *out) {
         if (r >= 0)
                 r = rq_buf_printf(out, "],\"schema_changes\":%zu,\"schema\":[%.*s]", s->schema_count,
                                   (int) s->schemas.size, s->schemas.size > 0 ? (const char *) s->schemas.data : "");
-        return r;
+        omissions_end(&s->omitted);
+        return r < 0 ? r : omissions_write(&s->omitted, out);
 }

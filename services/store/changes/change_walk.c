@@ -90,11 +90,14 @@ rq_err change_walk_next(change_walk *w, change_item *ret_item) {
                 case CHANGE_RELOAD:
                         r = change_get_bytes(&w->in, &ret_item->text) ? RQ_OK : RQ_ECORRUPT;
                         break;
+                case CHANGE_STATE:
+                        r = change_get_state(&w->in, &ret_item->text, &ret_item->state) ? RQ_OK : RQ_ECORRUPT;
+                        break;
                 default:
                         r = RQ_ECORRUPT;
                 }
                 ret_item->end = w->in.at;
-                w->sequence++;
+                w->sequence += kind != CHANGE_STATE;
                 return r;
         }
 }

@@ -14,7 +14,7 @@ typedef struct change_table {
 } change_table;
 
 typedef struct change_item {
-        change_kind kind;    /* CHANGE_INSERT to CHANGE_RELOAD */
+        change_kind kind;    /* CHANGE_INSERT to CHANGE_RELOAD, or CHANGE_STATE */
         size_t at, end;
         uint64_t index, clock_us, sequence; /* sequence: its place in the entry */
         change_origin origin; /* of the entry */
@@ -23,7 +23,8 @@ typedef struct change_item {
         int64_t old_id, new_id;
         size_t old_at, new_at; /* where the values of the old and of the new row begin */
         bool inverted;       /* change_item_invert() */
-        rq_bytes text;       /* of CHANGE_SCHEMA and CHANGE_RELOAD */
+        rq_bytes text;       /* of CHANGE_SCHEMA and CHANGE_RELOAD; the name of a CHANGE_STATE */
+        change_state state;
 } change_item;
 
 /* in.bytes: the piece. All else is {0} at first. */

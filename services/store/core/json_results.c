@@ -232,6 +232,8 @@ void json_put_session(json_writer *w, const char *notes) {
         put_member(w, "\"session\"", notes);
 }
 
+void json_put_members(json_writer *w, const char *members) { put(w, members); }
+
 void json_put_as_of(json_writer *w, uint64_t index, const char *time, bool is_complete) {
         char text[160], incomplete[32] = "";
         if (!is_complete)

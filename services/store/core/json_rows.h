@@ -96,6 +96,8 @@ void json_end(json_writer *w, const char *error);
 
 /* Behind that: what the session of the request remembers. */
 void json_put_session(json_writer *w, const char *notes);
+/* Likewise: members that are JSON already, each after a comma. */
+void json_put_members(json_writer *w, const char *members);
 
 /* Likewise: which past state was read, and whether it has every change up to the requested point. */
 void json_put_as_of(json_writer *w, uint64_t index, const char *time, bool is_complete);

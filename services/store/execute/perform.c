@@ -337,6 +337,8 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         entry_context *c = r->c;
         const bool recorded = c->capture != NULL && st->changes_schema && !st->writes_temporary;
         const int64_t schema = recorded ? capture_schema_number(c->db) : 0;
+        const bool records_header = st->sets_header && c->capture != NULL;
+        const header_values header = records_header ? capture_header_values(c->db) : (header_values) {0};
         vector_guard_begin(&c->vectors, vector_watch_of(st));
         step(r, st, last, result);
         judge_vectors(r, result);
@@ -347,6 +349,8 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
                 statements_ran(c->statements, st, result->elapsed_ns / 1000, r->schema_index);
         if (recorded && done)
                 capture_statement(c->capture, st->stmt, schema);
+        if (records_header && done)
+                capture_header(c->capture, c->db, header);
         if (st->changes_schema && done)
                 unenforced_keys_look(c, sqlite3_sql(st->stmt));
         note_changes(r, st, result);

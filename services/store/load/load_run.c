@@ -30,6 +30,8 @@ static void run_prepared(load_run *run, statement *st) {
         int code;
         const bool recorded = c->capture != NULL && st->changes_schema && !st->writes_temporary;
         const int64_t schema = recorded ? capture_schema_number(c->db) : 0;
+        const bool records_header = st->sets_header && c->capture != NULL;
+        const header_values header = records_header ? capture_header_values(c->db) : (header_values) {0};
         c->functions.steps = 0; /* each statement has the whole budget */
         vector_guard_begin(&c->vectors, vector_watch_of(st));
         writer_functions_begin_statement(&c->functions, st->stmt, st->uses_changes);
@@ -40,6 +42,8 @@ static void run_prepared(load_run *run, statement *st) {
         judge_vectors(run, code == SQLITE_DONE);
         if (recorded && code == SQLITE_DONE)
                 capture_statement(c->capture, st->stmt, schema);
+        if (records_header && code == SQLITE_DONE)
+                capture_header(c->capture, c->db, header);
         if (st->changes_schema && code == SQLITE_DONE)
                 unenforced_keys_look(c, sqlite3_sql(st->stmt));
         if (code != SQLITE_DONE && c->functions.budget_exhausted)

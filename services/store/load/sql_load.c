@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/checksum.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "load/load_problem.h"
 #include "load/rows_load.h"
@@ -105,11 +106,10 @@ static void answer_rows(const rows_load_outcome *rows, json_writer *answer, uint
         json_rows_end(answer, elapsed_ns);
 }
 
-/* Answers how many changes were taken back, and lists the rows that stayed. */
-static void answer_undo(const undo_outcome *undo, json_writer *answer, uint64_t elapsed_ns) {
+/* Lists the rows that an undo has skipped. */
+static void answer_skipped(const undo_outcome *undo, json_writer *answer, uint64_t elapsed_ns) {
         static const json_column columns[] = { { .name = "table", .type = "text" }, { .name = "row", .type = "text" },
                                                { .name = "why", .type = "text" } };
-        json_write_result(answer, false, 0, (int64_t) undo->done, elapsed_ns);
         if (undo->left_count == 0)
                 return;
         json_rows_begin(answer, columns, 3, (const char *const[]) { "text", "text", "text" });
@@ -135,26 +135,48 @@ static void answer_undo(const undo_outcome *undo, json_writer *answer, uint64_t 
         json_rows_end(answer, elapsed_ns);
 }
 
-static void answer_result(const sql_load *l, json_writer *answer, uint64_t started_ns) {
+static rq_err answer_undo(const undo_outcome *undo, json_writer *answer, uint64_t elapsed_ns) {
+        RQ_CLEANUP(rq_buf_done) rq_buf members = {0};
+        const bool is_uncounted = undo->wrote_virtual && undo->done == 0 && !undo->is_incomplete;
+        rq_err r = omissions_write(&undo->omitted, &members);
+        if (r >= 0)
+                r = rq_buf_printf(&members, "%s", is_uncounted ? ",\"virtual_only\":true" : "");
+        if (r < 0)
+                return r;
+        if (undo->is_incomplete) {
+                json_note_code(answer, ERROR_CONFLICT);
+                json_error_result(answer, undo->problem, false);
+        } else {
+                json_write_result(answer, false, 0, (int64_t) undo->done, elapsed_ns);
+        }
+        answer_skipped(undo, answer, elapsed_ns);
+        json_end(answer, NULL);
+        json_put_members(answer, (const char *) members.data);
+        return RQ_OK;
+}
+
+static rq_err answer_result(const sql_load *l, json_writer *answer, uint64_t started_ns) {
         static const json_options plain = { .codes = true };
         json_begin(answer, &plain);
         json_note_code(answer, sql_error_code(l->problem.code));
+        if (l->is_undo && (l->problem.text[0] == '\0' || l->undo.is_incomplete))
+                return answer_undo(&l->undo, answer, rq_clock_mono_ns() - started_ns);
         if (l->problem.text[0] != '\0')
                 json_error_result(answer, l->problem.text, false);
-        else if (l->is_undo)
-                answer_undo(&l->undo, answer, rq_clock_mono_ns() - started_ns);
         else if (l->rows.loaded + l->rows.left_out_count > 0)
                 answer_rows(&l->rows, answer, rq_clock_mono_ns() - started_ns);
         else if (!l->text.has_comments_only)
                 json_write_result(answer, l->text.inserted, l->text.last_id, l->text.changes,
                                   rq_clock_mono_ns() - started_ns);
         json_end(answer, NULL);
+        return RQ_OK;
 }
 
 static void take_changes_back(sql_load *l, int fd) {
         entry_context *c = l->c;
         const patch_input input = { .functions = &c->functions, .capture = c->capture, .io = c->io, .fd = fd,
-                                    .last_write = l->last_write, .foreign_keys = entry_foreign_keys(c) };
+                                    .last_write = l->last_write, .foreign_keys = entry_foreign_keys(c),
+                                    .knows_rules = c->level >= SQL_RULES_0_5 };
         if (c->level < SQL_RULES_0_4)
                 undo_run(c->db, &c->functions, c->io, fd, entry_foreign_keys(c), &l->undo);
         else if (plan_file_is_plan(c->io, fd))
@@ -243,14 +265,15 @@ rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint6
         if (l.problem.error >= 0)
                 l.problem.error = entry_end_temporary(c);
         if (l.problem.error >= 0 && answer != NULL)
-                answer_result(&l, answer, started_ns);
+                l.problem.error = answer_result(&l, answer, started_ns);
         free(l.rows.left_out);
         free(l.undo.left);
+        omissions_done(&l.undo.omitted);
         if (l.problem.error < 0)
                 return l.problem.error;
         (void) strcpy(ret_outcome->problem, l.problem.text);
         ret_outcome->is_transient = l.undo.is_transient;
-        ret_outcome->is_of_file = l.problem.is_of_file;
+        ret_outcome->is_of_file = l.problem.is_of_file && !l.undo.is_incomplete; /* its response has the lists */
         const uint64_t hash = l.is_undo    ? rq_hash_mix(l.undo.done, l.undo.left_count)
                               : l.has_rows ? l.rows.hash
                                            : l.text.hash;

@@ -73,7 +73,8 @@ static rq_err find_change(change_log *log, uint64_t from_index, history_commit *
                 RQ_CLEANUP(change_walk_done) change_walk walk = { .in = { .bytes = rq_buf_bytes(&piece) } };
                 do
                         r = change_walk_next(&walk, &item);
-                while (r == RQ_OK && item.index < from_index);
+                while (r == RQ_OK &&
+                       (item.index < from_index || (item.kind == CHANGE_STATE && item.state.kind == OMITTED_SETTING)));
                 if (r == RQ_OK)
                         *ret_entry = (history_commit) { .index = item.index, .clock_us = item.clock_us };
                 if (r != RQ_EAGAIN)
@@ -81,7 +82,7 @@ static rq_err find_change(change_log *log, uint64_t from_index, history_commit *
         }
 }
 
-/* The change log doesn't record PRAGMA user_version and application_id, so they are compared with the next commit's. */
+/* Version 0.4 doesn't record PRAGMA user_version and application_id, so they are compared with the next commit's. */
 static bool keeps_header_fields(files *f, past *p) {
         past *next = NULL;
         const uint8_t *before, *after;

@@ -108,6 +108,7 @@ static int on_pragma(authorizer *a, const char *name, const char *value, const c
         case PRAGMA_RUN:
                 if (!reads && value != NULL && is_temp(schema) && pragma_first(name) == FIRST_STORES)
                         return on_temporary(a, true);
+                a->seen.sets_header = value != NULL && pragma_first(name) == FIRST_STORES;
                 a->seen.asks_journal_mode = value == NULL && strcasecmp(name, "journal_mode") == 0;
                 return SQLITE_OK;
         case PRAGMA_DENY:

@@ -23,6 +23,7 @@ typedef struct statement_traits {
         bool lengthy; /* it calls a function that isn't brief */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
         bool asks_pragma, finds_tables;
+        bool sets_header;   /* user_version or application_id */
         bool reads_answers; /* it reads the idempotency records */
         bool asks_journal_mode; /* it asks for the journal mode, and sets none */
         control_kind control;

@@ -416,6 +416,7 @@ static statement describe(const cached_statement *c) {
         st.makes_temporary = traits->makes_temporary && !st.readonly;
         st.finds_tables = traits->finds_tables;
         st.analyzes = traits->analyzes;
+        st.sets_header = traits->sets_header;
         st.changes_schema = traits->ddl;
         st.changes_rows = traits->changes && !traits->ddl && !st.readonly;
         st.inserts = traits->inserts && !traits->ddl;

@@ -63,6 +63,7 @@ typedef struct statement {
         bool finds_tables;    /* it looks tables up while it runs, as pragma_table_info() does */
         bool analyzes;        /* ANALYZE */
         bool changes_schema;  /* DDL, ANALYZE, REINDEX */
+        bool sets_header;     /* PRAGMA user_version or application_id, with a value */
         bool makes_vector_index; /* CREATE INDEX with libsql_vector_idx(), not the form that the schema stores */
         bool writes_temporary; /* it changes the schema temp (tables, triggers...) or rows there, */
         bool makes_temporary; /* and creates something there */

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "base/table_list.h"
 #include "base/utf8.h"
 #include "core/real_digits.h"
 #include "core/sql_ddl.h"
@@ -365,8 +366,7 @@ static void put_rows(dump *d, const char *table) {
 static bool is_asked_for(const dump *d, const char *table) {
         const db_dump_ask *ask = d->ask;
         for (size_t i = 0; i < ask->table_count; i++)
-                if (ask->tables[i].size == strlen(table) &&
-                    strncasecmp(table, (const char *) ask->tables[i].data, ask->tables[i].size) == 0)
+                if (table_list_item_is(ask->tables[i], rq_bytes_text(table)))
                         return true;
         return ask->table_count == 0;
 }

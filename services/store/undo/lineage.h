@@ -9,7 +9,7 @@
 #ifndef RQ_STORE_LINEAGE_H
 #define RQ_STORE_LINEAGE_H
 
-#include "changes/change_json.h"
+#include "changes/omissions.h"
 #include "undo/row_identity.h"
 
 typedef struct lineage lineage;
@@ -48,9 +48,15 @@ const row_layout *lineage_layout(const lineage_version *v);
 /* The last entry that has LINEAGE_RESTORED changes, or 0. */
 uint64_t lineage_last_restore(const lineage *l);
 
-/* For each change of the patch, after row_change_read(): notes a problem if it has a value for a column that is gone,
- * and that value may be wanted. */
-void lineage_check_values(const lineage *l, lineage_version *v, change_kind kind);
+/* Whether this schema change, counted from 1, dropped a table that has been restored. */
+bool lineage_is_reverted(const lineage *l, uint64_t statement);
+
+/* For each row change in the range of the patch: visits it, and adds its table if that is not selected. */
+void lineage_check_selection(const lineage_version *v, uint64_t index, omissions *omitted);
+
+/* For each change of the patch, after row_change_read(): adds the columns that it has values for and that are gone.
+ * If a new column may have their values, that is also a problem of the table. */
+void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted);
 
 /* Iteration over all tables, from *cursor = 0 on. False: the end. The results are borrowed. */
 typedef struct lineage_result {

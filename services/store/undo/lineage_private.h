@@ -12,6 +12,7 @@ typedef struct column {
         bool vanished; /* it is gone without a DROP COLUMN: a rebuild has dropped or renamed it */
         bool is_new;   /* the patch has added it */
         bool may_be_moved; /* it was dropped after another was added, which may have its values */
+        bool is_omitted;   /* lineage_check_values() has reported it */
 } column;
 
 /* An entry, and whether it is in the patch. Index 0: it has not happened. */

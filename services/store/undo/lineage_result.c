@@ -1,5 +1,6 @@
 /* Resolves the followed tables against the current catalog: row layouts, the role of each change, and problems. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/cleanup.h"
@@ -164,17 +165,43 @@ uint64_t lineage_last_restore(const lineage *l) {
         return last;
 }
 
-void lineage_check_values(const lineage *l, lineage_version *v, change_kind kind) {
+bool lineage_is_reverted(const lineage *l, uint64_t statement) {
+        for (size_t i = 0; i < track_count(l); i++)
+                if (track_at(l, i)->dropped.statement == statement && track_at(l, i)->restored.index != 0)
+                        return true;
+        return false;
+}
+
+void lineage_check_selection(const lineage_version *v, uint64_t index, omissions *omitted) {
+        const track *t = v->track;
+        omissions_visit(omitted, index, t->is_wanted);
+        if (t->is_wanted || t->is_copy)
+                return;
+        const char *suffix = t->is_shadow ? strrchr(t->name, '_') : NULL;
+        const rq_bytes name = rq_bytes_of(t->name, suffix != NULL ? (size_t) (suffix - t->name) : strlen(t->name));
+        omissions_add(omitted, (omission) { .kind = OMITTED_TABLE, .index = index, .name = name });
+}
+
+static void omit_column(const lineage *l, const track *t, column *c, uint64_t index, omissions *omitted) {
+        char name[2 * OMISSION_TEXT_BYTES], before[24];
+        (void) snprintf(name, sizeof name, "%s.%s", t->name, c->name);
+        (void) snprintf(before, sizeof before, "%" PRIu64, l->before);
+        omissions_add(omitted, (omission) { OMITTED_COLUMN, index, rq_bytes_text(name), rq_bytes_text(before) });
+        c->is_omitted = true;
+}
+
+void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted) {
         const bool is_undo = l->before != 0;
-        for (uint32_t i = 0; i < v->layout.count && v->track->problem[0] == '\0'; i++) {
-                const column *c = v->layout.positions[i] < 0 ? column_at(v->track, v->columns[i]) : NULL;
-                if (c == NULL || (is_undo && !c->may_be_moved) || !row_layout_gives_value(&v->layout, kind, is_undo, i))
+        for (uint32_t i = 0; i < v->layout.count; i++) {
+                column *c = v->layout.positions[i] < 0 ? column_at(v->track, v->columns[i]) : NULL;
+                if (c == NULL || c->is_omitted || !row_layout_gives_value(&v->layout, item->kind, is_undo, i))
                         continue;
-                if (is_undo)
+                omit_column(l, v->track, c, item->index, omitted);
+                if (is_undo && c->may_be_moved)
                         track_set_problem(v->track, "its column %.40s was dropped since. If the values were moved to "
                                                     "a new column, they are not reverted there. rqsql --as-of "
                                                     "%" PRIu64 " has them", c->name, l->before);
-                else
+                else if (!is_undo)
                         track_set_problem(v->track, "its column %.100s was dropped since", c->name);
         }
 }

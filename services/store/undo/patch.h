@@ -31,7 +31,7 @@ enum { WRITTEN_BITS = 1 << 26 };
 
 /* What the execution knows about a table of the catalog. */
 typedef struct patch_subject {
-        bool in_patch, has_deletes, only_deletes; /* by the recorded changes */
+        bool in_patch, has_inserts, has_deletes, only_deletes; /* by the recorded changes */
         /* During one attempt: */
         bool is_written;
         bool lacks_rows;      /* a whole row was left out */
@@ -52,6 +52,7 @@ typedef struct patch {
         writer_functions *functions;
         change_origin origin;
         bool foreign_keys;       /* they are enforced, so the end result is checked */
+        bool has_rules, is_strict; /* PLAN_RULES */
         catalog catalog;
         patch_subject *subjects; /* one for each table of the catalog */
         facts planned;           /* from the plan, and those that outlast an attempt */

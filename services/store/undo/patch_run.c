@@ -26,6 +26,7 @@ typedef struct run {
         patch patch;
         plan_file file;
         pass pass;
+        bool knows_rules;
         rq_table tables;  /* patch_table, by the hash of its description */
         rq_buf items;     /* change_item: of the current section */
         rq_buf numbered;  /* patch_table *: by their numbers in it */
@@ -95,6 +96,7 @@ static pass pass_of(const patch *p, const catalog_table *t) {
 static void survey_row(patch *p, const catalog_table *t, change_kind kind) {
         patch_subject *subject = patch_subject_of(p, t);
         subject->only_deletes = (subject->only_deletes || !subject->in_patch) && kind == CHANGE_DELETE;
+        subject->has_inserts |= kind == CHANGE_INSERT;
         subject->has_deletes |= kind == CHANGE_DELETE;
         subject->in_patch = true;
         if (t->owner != NULL)
@@ -168,6 +170,24 @@ static void take_note(patch *p, rq_bytes section) {
         free(text);
 }
 
+static void take_rules(patch *p, change_reader *in) {
+        uint64_t flags = 0;
+        patch_check(p, change_get_number(in, &flags) && flags <= PLAN_STRICT ? RQ_OK : RQ_EPROTO);
+        p->has_rules = true;
+        p->is_strict = flags == PLAN_STRICT;
+}
+
+static void take_omission(patch *p, change_reader *in) {
+        uint64_t index;
+        rq_bytes name;
+        change_state state;
+        if (change_get_number(in, &index) && change_get_state(in, &name, &state))
+                omissions_add(&p->outcome->omitted, (omission) { state.kind, index, name, state.detail });
+        else
+                patch_check(p, RQ_EPROTO);
+        patch_check(p, p->outcome->omitted.error);
+}
+
 static void take_section(run *r, plan_section kind, rq_bytes section) {
         patch *p = &r->patch;
         change_reader in = { .bytes = section };
@@ -179,6 +199,10 @@ static void take_section(run *r, plan_section kind, rq_bytes section) {
                 take_facts(p, section);
         else if (kind == PLAN_NOTE)
                 take_note(p, section);
+        else if (kind == PLAN_RULES && r->knows_rules)
+                take_rules(p, &in);
+        else if (kind == PLAN_OMISSION && r->knows_rules)
+                take_omission(p, &in);
         else if (kind != PLAN_END && (kind != PLAN_ORIGIN || !change_get_origin(&in, &p->origin)))
                 patch_check(p, RQ_EPROTO);
 }
@@ -220,7 +244,7 @@ static void reset_subjects(patch *p, bool exact_ones) {
                         memset(s->updated, 0, t->column_count * sizeof *s->updated);
                 *s = (patch_subject) { .in_patch = s->in_patch, .has_deletes = s->has_deletes,
                                        .only_deletes = s->only_deletes, .is_exact = s->is_exact,
-                                       .updated = s->updated };
+                                       .has_inserts = s->has_inserts, .updated = s->updated };
         }
 }
 
@@ -290,6 +314,31 @@ static void refuse_conflicts(patch *p) {
                      others);
 }
 
+static void refuse_incomplete(patch *p) {
+        p->outcome->is_incomplete = p->outcome->left_count > 0 || omissions_count(&p->outcome->omitted) > 0;
+        if (p->outcome->is_incomplete)
+                patch_refuse(p, "the listed changes cannot be reverted, and the undo is strict. Resolve them, or "
+                                "repeat the undo without strict");
+}
+
+/* AUTOINCREMENT promises never to reuse an id, so even a strict undo keeps its counters. */
+static void name_counters(patch *p) {
+        for (uint32_t i = 0; i < p->catalog.table_count; i++) {
+                const catalog_table *t = &p->catalog.tables[i];
+                int counts = 0;
+                if (!p->subjects[i].has_inserts || !p->subjects[i].is_written || !t->rowid_is_key || t->owner != NULL)
+                        continue;
+                for (const catalog_column *c = t->columns; c < t->columns + t->column_count; c++)
+                        if (c->in_key)
+                                patch_check_sqlite(p, sqlite3_table_column_metadata(p->db, "main", t->name, c->name,
+                                                                                    NULL, NULL, NULL, NULL, &counts));
+                if (counts != 0)
+                        omissions_add(&p->outcome->omitted,
+                                      (omission) { .kind = OMITTED_AUTOINCREMENT, .name = rq_bytes_text(t->name) });
+        }
+        patch_check(p, p->outcome->omitted.error);
+}
+
 static void survey_foreign_keys(patch *p, rq_buf *violations) {
         RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
         for (uint32_t i = 0; i < p->catalog.table_count; i++)
@@ -354,7 +403,7 @@ void patch_run(const patch_input *input, undo_outcome *ret_outcome) {
         RQ_CLEANUP(run_done) run r = {
                 .patch = { .db = input->functions->db, .functions = input->functions, .outcome = ret_outcome,
                            .foreign_keys = input->foreign_keys },
-                .file = { .io = input->io, .fd = input->fd },
+                .file = { .io = input->io, .fd = input->fd }, .knows_rules = input->knows_rules,
         };
         RQ_CLEANUP(rq_buf_done) rq_buf old_violations = {0};
         patch *p = &r.patch;
@@ -371,6 +420,10 @@ void patch_run(const patch_input *input, undo_outcome *ret_outcome) {
                 write_rows(&r, input);
         if (patch_continues(p) && patch_is_branch(p))
                 refuse_conflicts(p);
+        if (patch_continues(p) && p->is_strict)
+                refuse_incomplete(p);
+        if (patch_continues(p) && p->has_rules)
+                name_counters(p);
         if (patch_continues(p) && p->foreign_keys)
                 check_foreign_keys(p, &old_violations);
 }

@@ -19,6 +19,7 @@ typedef struct patch_input {
         int fd;
         uint64_t last_write;         /* the last entry that may have changed the database */
         bool foreign_keys;           /* check them at the end */
+        bool knows_rules;            /* the entry runs at SQL_RULES_0_5 or later */
 } patch_input;
 
 void patch_run(const patch_input *input, undo_outcome *ret_outcome);

@@ -287,6 +287,14 @@ static bool is_same_row(const step *s) {
         return true;
 }
 
+/* A later write may produce the old value by chance, as a counter does that goes down and up. The mistake is still in
+ * effect then. */
+static bool is_reverted_already(const step *s, uint32_t column) {
+        const bool is_overwritten = (fact(s, FACT_OVERWRITTEN, &s->change->from) & fact_column_bit(column)) != 0;
+        return !patch_is_branch(s->p) && !(s->p->has_rules && is_overwritten) &&
+               patch_table_has(s->table, column, &s->change->to.cells[column]);
+}
+
 /* Moves the columns that others have changed from s->wanted to s->conflicts. True: one must be reported. */
 static bool find_conflicts(step *s) {
         const row_change *c = s->change;
@@ -299,7 +307,7 @@ static bool find_conflicts(step *s) {
                         continue;
                 s->wanted[i] = false;
                 s->conflicts[i] = true;
-                if (must_report || (!patch_is_branch(s->p) && patch_table_has(s->table, i, &c->to.cells[i])))
+                if (must_report || is_reverted_already(s, i))
                         continue;
                 (void) snprintf(s->why, sizeof s->why, "%.100s was changed since", s->schema->columns[i].name);
                 must_report = true;

@@ -197,8 +197,10 @@ static void finish_table(patch *p, const catalog_table *t) {
         if (is_text && d.content != NULL && d.content[0] != '\0') {
                 if (patch_fact(p, FACT_INDEX_STALE, t->hash) == INDEX_RESTORED || is_outdated(p, &d, subject))
                         rebuild(p, t);
+                omissions_remove(&p->outcome->omitted, OMITTED_TABLE, rq_bytes_text(t->name)); /* it has no own rows */
                 return;
         }
+        p->outcome->wrote_virtual |= p->has_rules && subject->is_written;
         if (has_own_rows && is_inexact && subject->is_written)
                 rebuild(p, t);
         if ((is_inexact && !has_own_rows) || lags_behind_triggers(p, t))

@@ -11,10 +11,14 @@ typedef enum plan_section {
         PLAN_FACTS  = 3, /* pairs of u64: key and value (facts.h). A later pair replaces an earlier one */
         PLAN_NOTE   = 4, /* the name of a table, and why its result is incomplete */
         PLAN_END    = 5, /* the index up to which the facts are complete */
+        /* From SQL_RULES_0_5 on, in an undo: */
+        PLAN_RULES  = 6, /* flags: PLAN_STRICT. A plan without this section is executed as by version 0.4 */
+        PLAN_OMISSION = 7, /* an index, and the body of a CHANGE_STATE (changes/omissions.h) */
 } plan_section;
 
 enum {
         PLAN_FACT_BYTES = 16,
+        PLAN_STRICT = 1,
         /* A column reference is a number: 0 if the column no longer exists, otherwise (its current position + 1) * 2,
          * plus PLAN_COLUMN_STABLE. */
         PLAN_COLUMN_STABLE = 1,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "core/sql_start.h"
 #include "load_changes.h"
 #include "log/log.h"
 #include "undo/later_changes.h"
@@ -46,6 +47,8 @@ struct planner {
         lineage *lineage;
         catalog now;
         later_changes *later;
+        const change_filter *filter; /* during a step */
+        omissions omitted;
 };
 
 static bool is_branch(const planner *p) { return p->request.branch != NULL; }
@@ -104,6 +107,7 @@ planner *planner_free(planner *p) {
                 return NULL;
         (void) later_changes_free(p->later);
         (void) lineage_free(p->lineage);
+        omissions_done(&p->omitted);
         catalog_clear(&p->now);
         rq_buf_done(&p->piece);
         rq_buf_done(&p->tables);
@@ -195,6 +199,19 @@ static void put_notes(planner *p, rq_buf *out) {
         }
 }
 
+static void put_rules(planner *p, rq_buf *out) {
+        put_numbers(p, PLAN_RULES, (const uint64_t[]) { p->request.is_strict ? PLAN_STRICT : 0 }, 1, out);
+        omissions_end(&p->omitted);
+        note(p, p->omitted.error);
+        for (size_t i = 0; i < omissions_count(&p->omitted); i++) {
+                const omission one = omissions_at(&p->omitted, i);
+                const size_t start = begin_section(p, PLAN_OMISSION, out);
+                note(p, change_put_number(out, one.index));
+                note(p, change_put_state(out, one.name, (change_state) { one.kind, one.detail }));
+                end_section(p, start, out);
+        }
+}
+
 /* --- changes ---------------------------------------------------------------------------------- */
 
 static bool is_surveying(const planner *p) { return p->phase == SURVEY_PATCH || p->phase == SURVEY_LATER; }
@@ -211,6 +228,18 @@ static void take_statement(planner *p, const change_item *item) {
                                : lineage_add_reload(p->lineage, item, of_patch));
         else if (is_sql && !of_patch && item->index > p->surveyed)
                 fail(p, PLANNER_RETRY, item->index);
+}
+
+/* A change that is not of a row. */
+static void take_other(planner *p, const change_item *item) {
+        if (item->kind != CHANGE_STATE)
+                take_statement(p, item);
+        if (p->phase != COPY_PATCH || !in_patch(p, item->index))
+                return;
+        omissions_visit_other(&p->omitted, item, p->filter);
+        if (item->kind == CHANGE_SCHEMA && !lineage_is_reverted(p->lineage, p->statements))
+                omissions_add(&p->omitted, (omission) { .kind = OMITTED_SCHEMA, .index = item->index,
+                                                        .name = sql_start(item->text) });
 }
 
 /* NULL: a failure. */
@@ -245,6 +274,8 @@ static void take_row(planner *p, const change_walk *walk, const change_item *ite
         }
         const lineage_role role = lineage_role_of(t->version, item->index, of_patch);
         const row_layout *layout = lineage_layout(t->version);
+        if (p->phase == COPY_PATCH && of_patch)
+                lineage_check_selection(t->version, item->index, &p->omitted);
         if (layout->table == NULL)
                 return;
         const bool is_restored = role == LINEAGE_RESTORED && item->kind == CHANGE_INSERT && layout->table->is_linked;
@@ -261,7 +292,7 @@ static void take_row(planner *p, const change_walk *walk, const change_item *ite
         if (p->phase == COPY_PATCH)
                 later_changes_watch(p->later, item, &change);
         if (role == LINEAGE_PATCH) {
-                lineage_check_values(p->lineage, t->version, item->kind);
+                lineage_check_values(p->lineage, t->version, item, &p->omitted);
                 put_row(p, walk, item, item->kind, t, out);
         } else if (role == LINEAGE_KEEP) {
                 note(p, later_changes_add(p->later, item, &change));
@@ -286,8 +317,8 @@ static bool take_piece(planner *p, rq_buf *out) {
                item.index <= p->last) {
                 if (item.index < p->position)
                         continue;
-                if (item.kind == CHANGE_SCHEMA || item.kind == CHANGE_RELOAD)
-                        take_statement(p, &item);
+                if (item.kind > CHANGE_DELETE)
+                        take_other(p, &item);
                 else
                         take_row(p, &walk, &item, out);
         }
@@ -339,11 +370,11 @@ static void read_catalog(planner *p) {
 }
 
 /* The catalog may be newer than the survey. The last pass then meets the schema change, and fails. */
-static void end_survey(planner *p, const change_filter *filter, rq_buf *out) {
+static void end_survey(planner *p, rq_buf *out) {
         p->surveyed = p->last;
         read_catalog(p);
         if (p->failure == PLANNER_WORKING)
-                note(p, lineage_resolve(p->lineage, &p->now, filter));
+                note(p, lineage_resolve(p->lineage, &p->now, p->filter));
         if (p->failure != PLANNER_WORKING)
                 return;
         p->later = later_changes_new(&p->now, &p->origin, p->patch_rows);
@@ -368,6 +399,7 @@ static planner_state put_facts(planner *p, bool finish, rq_buf *out) {
 
 planner_state planner_step(planner *p, const change_filter *filter, bool finish, rq_buf *out) {
         planner_state state = PLANNER_WORKING;
+        p->filter = filter;
         if (p->phase == CONDENSE && p->position > p->last)
                 p->last = change_log_span_get(p->log).newest;
         for (size_t bytes = 0; p->failure == PLANNER_WORKING && state == PLANNER_WORKING && bytes < STEP_READ_BYTES &&
@@ -379,9 +411,11 @@ planner_state planner_step(planner *p, const change_filter *filter, bool finish,
                         continue;
                 }
                 if (p->phase == SURVEY_LATER)
-                        end_survey(p, filter, out);
+                        end_survey(p, out);
                 else if (p->phase == COPY_PATCH)
                         put_notes(p, out);
+                if (p->phase == COPY_PATCH && p->request.has_rules)
+                        put_rules(p, out);
                 begin_phase(p, (phase) (p->phase + 1));
         }
         return p->failure != PLANNER_WORKING ? p->failure : state;

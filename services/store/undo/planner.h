@@ -21,6 +21,8 @@ typedef struct planner_request {
         uint64_t first, last; /* the entries to undo, or the writes of the branch to apply */
         rq_bytes branch_id;
         uint64_t branch_base; /* the last entry of the database that the branch contains */
+        bool has_rules;       /* an undo that may use PLAN_RULES and PLAN_OMISSION */
+        bool is_strict;       /* needs has_rules */
 } planner_request;
 
 planner *planner_new(const planner_request *request); /* NULL: out of memory */

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "changes/omissions.h"
 
 enum {
         UNDO_LISTED_MAX    = 100,
@@ -26,9 +27,12 @@ typedef struct undo_outcome {
         uint64_t left_count;
         undo_left *left;     /* the caller frees it */
         uint32_t listed;     /* entries in `left`: at most UNDO_LISTED_MAX */
+        omissions omitted;   /* the caller frees it */
+        bool wrote_virtual;  /* it has reverted rows of a virtual table, which `done` doesn't count */
         /* If one of these is set, the caller rolls back. */
         char problem[UNDO_PROBLEM_BYTES]; /* why the operation is refused, or "" */
         bool is_transient;   /* the problem may not occur on a retry */
+        bool is_incomplete;  /* the problem is that a strict undo would leave out what is listed */
         int code;            /* SQLite's code of a failure other than a conflict; its message is in `problem` */
         rq_err error;        /* RQ_EIO, RQ_ENOMEM */
 } undo_outcome;

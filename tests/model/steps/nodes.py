@@ -81,7 +81,7 @@ def join(trial, step):
         return "skipped"
 
     def truncated():
-        trial.request(trial.node(), "POST", "/db/execute", ["PRAGMA user_version = 0 /* %s */" % ("x" * 300000)])
+        trial.request(trial.node(), "POST", "/db/execute", ["PRAGMA user_version = %d /* %s */" % (*trial.model.db.execute("PRAGMA user_version").fetchone(), "x" * 300000)])
         trial.request(trial.node(), "POST", "/snapshot")
         return int(state_of(trial.node(), PATIENCE)["first_log_index"]) > 2
     wait_for("a truncated log", PATIENCE, truncated, 0.05)

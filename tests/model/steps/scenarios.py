@@ -2,6 +2,7 @@
 
 import generate_migrations
 import generate_sql
+import omissions
 from content import literal, quoted
 from steps import generator
 
@@ -80,3 +81,25 @@ def row_is_replaced_before_undo(rng, trial):
     mistake = "UPDATE %s SET %s = %s" % (writer.name, writer.column(c), literal(value := writer.value(c)))
     key = {k: last[k] if rng.random() < 0.5 else writer.value(k) for k in writer.table.key}
     return [write(mistake), write(deletion(writer, {k: last[k] for k in key}), writer.insert(given={**key, c: value})), {"do": "undo", "from": next_id(trial)}]
+
+
+@generator(1.5)
+def value_returns_or_column_goes_before_undo(rng, trial):
+    tables = [table for table in trial.model.tables.values() if table.kind == "table" and table.key and table.rows]
+    writer = tables and generate_sql.Writer(rng, trial.model, rng.choice(tables))
+    if not writer or not writer.free or trial.setup.get("sizes"):
+        return None
+    c = rng.choice(writer.free)
+    mistake, later = ("UPDATE %s SET %s = %s" % (writer.name, writer.column(c), literal(value)) for value in (writer.value(c), rng.choice(list(writer.table.rows.values()))[c]))
+    if trial.setup.get("migrations") and not trial.expected().objects and rng.random() < 0.5:
+        later = "ALTER TABLE %s DROP COLUMN %s" % (writer.name, writer.column(c))
+    return [write(mistake), write(later), {"do": "undo", "from": next_id(trial), "by_rqctl": True}]
+
+
+@generator(1)
+def mistake_reaches_outside_tables(rng, trial):
+    if trial.expected().sequences and rng.random() < 0.5:
+        statements = ["DELETE FROM sqlite_sequence WHERE seq > 0"]
+    else:
+        statements = [*(generate_sql.writes(rng, trial.model) or ()), "PRAGMA %s = %d" % (rng.choice(omissions.PRAGMAS), rng.randrange(1, 1 << 30))]
+    return [write(*statements), {"do": "undo", "from": next_id(trial), "strict": rng.random() < 0.3}]

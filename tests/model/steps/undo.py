@@ -1,15 +1,21 @@
 """Undo, with POST /db/undo and with rqctl."""
 
 import datetime
+import json
 import re
+from collections import namedtuple
+from itertools import pairwise
 
 import content
 import generate_sql
+import omissions
 from content import Fault, plain, quoted
 from oracle import Plan, claim, holder, parent_table
 from steps import action, generator
 
 LISTED_AT_MOST = 100
+# refusal: why nothing was done, or None. named: (table, row, why) of skipped rows. omitted: (kind, name).
+Result = namedtuple("Result", "refusal named omitted", defaults=[(), ()])
 
 
 def make_plan(trial, first, last, only=None):
@@ -50,6 +56,11 @@ def require_named(plan, outcome, named):
             by_key = not row.keyless and serial not in plan.unfollowed and not plan.ambiguous
             if not any(not by_key or any(all(mentions(text, part) for part in key) for key in keys) for text in texts):
                 raise Fault("undo: a row is left out and not named", "%s; named: %s" % (row.describe(), named))
+    require_cause(plan, named)
+    return bool(incomplete or plan.lost)
+
+
+def require_cause(plan, named):
     by_undo = plan.written_by_undos()
     written = plan.changed_rows() + [row for rows in plan.rows.values() for row in rows if row.serial in by_undo]
     undisturbed = plan.is_clean() and all(version == row.base for row in written for version in row.since)
@@ -57,16 +68,17 @@ def require_named(plan, outcome, named):
     succeeded = [plan.names_of(serial) for serial in plan.written if any(table.name in plan.names_of(serial) and s not in plan.path[0].tables for s, table in plan.present.tables.items() if s != serial)]
     if any(not any(row[0] in names for names in succeeded) for row in named) and undisturbed and not any(state.migrated or state.tables.keys() != plan.path[0].tables.keys() for state in plan.path[1:]):
         raise Fault("undo: names a row without cause", str(named))
-    return bool(incomplete or plan.lost)
 
 
 def mentions(text, value):
     return any(re.search(r"(?<!\w)%s(?!\w)" % re.escape(form), text.lower()) for form in (str(plain(value)), str(plain(value)).replace("'", "''")))
 
 
-def judge(trial, step, first, last, only, refusal, named):
+def judge(trial, step, first, last, only, result):
     """Compares the database after an undo with what the oracle allows. Returns the outcome."""
     node, actual = trial.node(step), trial.observe()
+    refusal, named, omitted = result
+    is_partial = named or any(kind != "autoincrement" for kind, _ in omitted)
     if any(entry.kind == "reload" and entry.first >= first.first for entry in trial.history):
         content.require_same("undo across a load", trial.expected(), actual)
         if not refusal and any(entry.begin != entry.end and entry.content != before.content for before, entry in zip(trial.history, trial.history[1:]) if first.first <= entry.first <= last.first):
@@ -75,17 +87,26 @@ def judge(trial, step, first, last, only, refusal, named):
     plan = make_plan(trial, first, last, only)
     if refusal:
         content.require_same("refused undo", trial.expected(), actual)
+    if refusal and not (step.get("strict") and is_partial):
         reason = reason_to_refuse(trial, node, plan, first, last)
         if not reason:
             raise Fault("undo: refused without cause", refusal)
         return "refused: " + reason
-    content.require_same_schema("undo", trial.expected(), actual)
-    outcome = plan.match("undo", actual)
+    steps = [(before, entry) for before, entry in pairwise(trial.history) if first.first <= entry.first <= last.first]
+    omissions.check(plan, steps, omitted, {table for table, row, _ in named if row is None})
     # The model has no table for a full-text index over external content, which the requests may have created.
     indexes = {name for entry in trial.history if entry.kind == "schema" and first.first <= entry.first <= last.first for name, table in entry.content.tables.items() if not table.columns}
     named = [row for row in named if not (row[0] in indexes and "dropped this table" in row[2])]
     opaque = any(entry.kind == "opaque" for entry in trial.history if first.first <= entry.first <= last.first)
-    left_out = require_named(plan, outcome, [row for row in named if not opaque or any(row[0] in plan.names_of(serial) for serial in plan.written)])
+    named = [row for row in named if not opaque or any(row[0] in plan.names_of(serial) for serial in plan.written)]
+    if refusal:
+        require_cause(plan, named)
+        return "refused: strict"
+    if step.get("strict") and is_partial:
+        raise Fault("undo: a strict undo is partial", str(result))
+    content.require_same_schema("undo", trial.expected(), actual)
+    outcome = plan.match("undo", actual)
+    left_out = require_named(plan, outcome, named)
     changes = any(rows != trial.model.tables[serial].rows for serial, rows in outcome.items())
     adopt(trial, step, plan, outcome, actual)
     return "rows left out" if left_out else "exact" if changes else "nothing to do"
@@ -109,9 +130,31 @@ def rows_named_by_rqctl(output):
     return [line for line in lines[lines.index(header) + 1:] if len(line) == 3] if header in lines else []
 
 
+def result_of(document):
+    done, *skipped = document["results"]
+    return Result(done.get("error"), skipped[0]["values"] if skipped else [], [(one["kind"], one["name"]) for one in document.get("omitted", [])])
+
+
+def undo_by_rqctl(trial, step, *words):
+    """Also checks the exit status."""
+    options = ["--table", ",".join(step["tables"])] if step.get("tables") else []
+    status, output, errors = trial.run("rqctl", trial.node(step), "undo", "--yes", "--json", *words, *options, *(["--strict"] if step.get("strict") else []))
+    if status and not output:
+        return Result(errors)
+    document = json.loads(output)
+    result = result_of(document)
+    has_reverted = document["results"][0].get("rows_affected") or document.get("virtual_only")
+    if not has_reverted:
+        content.require_same("undo that reports no change", trial.expected(), trial.observe())
+    has_skipped = result.named or any(kind == "column" for kind, _ in result.omitted)
+    if status != bool(result.refusal or any(table and row is None for table, row, _ in result.named) or (has_skipped and not has_reverted)):
+        raise Fault("undo: wrong exit status", "%d: %s" % (status, output))
+    return result
+
+
 @action("undo")
 def undo(trial, step):
-    """from, to: ids of steps. tables: only these. by_time: rqctl undoes everything since the time when step `from` began."""
+    """from, to: ids of steps. tables: only these. strict. by_rqctl. by_time: rqctl undoes everything since the time when step `from` began."""
     first, last = trial.entry(step["from"]), trial.history[-1] if step.get("by_time") else trial.entry(step.get("to", step["from"]))
     if not first or not last or first.first > last.last or first.first < trial.identity_known_from or (step.get("by_time") and not trial.setup.get("timed")):
         return "skipped"
@@ -124,14 +167,13 @@ def undo(trial, step):
         if any(entry.kind in ("schema", "opaque") for entry in trial.history if entry.first >= first.first):
             return "skipped"
         since = datetime.datetime.fromtimestamp(first.began, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-        status, output, errors = trial.run("rqctl", node, "undo", "--yes", "--from", since, *(["--table", ",".join(names)] if names else []))
-        named = rows_named_by_rqctl(output)
-        return judge(trial, step, first, last, only, errors if status and not named else None, named)
-    reply = trial.deployment.bounded("undo", node, lambda: trial.request(node, "POST", "/db/undo", from_=first.first, to=last.last, tables=names and ",".join(names)))
+        return judge(trial, step, first, last, only, undo_by_rqctl(trial, step, "--from", since))
+    if step.get("by_rqctl") and not names and all(entry.kind == "rows" for entry in trial.history if first.first <= entry.first <= last.first):
+        return judge(trial, step, first, last, only, undo_by_rqctl(trial, step, "--from", str(first.first), "--to", str(last.last)))
+    reply = trial.deployment.bounded("undo", node, lambda: trial.request(node, "POST", "/db/undo", from_=first.first, to=last.last, tables=names and ",".join(name.replace(",", "%2C") for name in names), strict=step.get("strict")))
     if reply.status >= 500:
         raise Fault("undo: server error", reply.error())
-    named = [] if reply.error() else [row for result in reply.json()["results"][1:2] for row in result.get("values", [])]
-    return judge(trial, step, first, last, only, reply.error(), named)
+    return judge(trial, step, first, last, only, result_of(reply.json()) if reply.status == 200 else Result(reply.error()))
 
 
 def recent(rng, entries):
@@ -151,7 +193,7 @@ def undo_requests(rng, trial):
         step["to"] = rng.choice([entry for entry in entries if entry.first >= first.first][:4]).id
     if trial.model.tables and rng.random() < 0.1:
         step["tables"] = [rng.choice(list(trial.model.tables.values())).name]
-    return step
+    return {**step, **{option: True for option in ("strict", "by_rqctl") if rng.random() < 0.2}}
 
 
 @generator(5, needs="timed")

@@ -494,6 +494,24 @@ def rows_of(node, table, names=DATABASES):
     return [query(node, "SELECT * FROM %s ORDER BY 1" % table, "linearizable", base="/databases/" + name) for name in names]
 
 
+def undo_and_switch_among_0_4(node, tally):
+    """At a new node, an undo keeps the rules of version 0.4, and a transaction conflicts with a switch on all nodes."""
+    execute(node, "CREATE TABLE counter(id INTEGER PRIMARY KEY, n)", "INSERT INTO counter VALUES(1, 2)")
+    index = written(node, "UPDATE counter SET n = 1; PRAGMA user_version = 1")
+    execute(node, "UPDATE counter SET n = 2")
+    said = ask(node, "POST", "/db/undo?strict&from=%d" % index)
+    tally.check(said.get("X-Rq-Error") == "UPGRADE_PENDING", "a strict undo: %r" % said.body)
+    said = wait_for("an undo", 60.0, lambda: (r := ask(node, "POST", "/db/undo?from=%d" % index)).status != 503 and r)
+    tally.check(json.loads(said.body) == {"results": [{}]}, "an undo: %r" % said.body)
+    name = statement_codes.post(node, "/db/tx", ["SELECT 1"])["transaction"]
+    statement_codes.post(node, "/db/tx/" + name, ["INSERT INTO old VALUES('conflict')"])
+    ask(node, "PUT", "/db/foreign-keys")
+    said = ask(node, "POST", "/db/tx/%s/commit" % name)
+    tally.check(b"database is locked" in said.body, "a commit after a switch: %r" % said.body)
+    ask(node, "DELETE", "/db/foreign-keys")
+    execute(node, "DROP TABLE counter")
+
+
 def from_0_4(old, args, tally):
     """Named databases stay available, and the entries of feature level 5 keep their outcome."""
     cluster = Cluster(os.path.join(old, "rqd"), 3, args.dir)
@@ -520,6 +538,7 @@ def from_0_4(old, args, tally):
         for node in order[:-1]:
             tally.check(upgrade(node, args.rqd, clients) == 0, "%s doesn't stop" % node.node_id)
             manage(node, "POST", "shop/fork/" + node.node_id)
+            undo_and_switch_among_0_4(node, tally)
             for one in cluster:
                 tally.check(joins_records(one) == [True, True], "after %s is new, %s refuses the join" % (node.node_id, one.node_id))
                 keyed_failures(one, node.node_id)

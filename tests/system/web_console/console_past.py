@@ -129,7 +129,7 @@ def undo_of_a_request(c):
     quoted = '"%s"' % name.replace('"', '""')
     write(node, "CREATE TABLE %s(k TEXT PRIMARY KEY, v)" % quoted, "CREATE TABLE other(id INTEGER PRIMARY KEY, v)")
     first = write(node, ["INSERT INTO %s VALUES('x', 1), ('y', 2), (?, 3)" % quoted, MARKUP], "INSERT INTO other VALUES(1, 'right')")
-    mistake = write(node, "DELETE FROM " + quoted, "UPDATE other SET v = 'wrong'", "CREATE INDEX stays ON other(v)")
+    mistake = write(node, "DELETE FROM " + quoted, "UPDATE other SET v = 'wrong'", "CREATE INDEX stays ON other(v)", "PRAGMA user_version = 2")
     write(node, ["INSERT INTO %s VALUES(?, 'later')" % quoted, MARKUP])
     console, proxy = console_below(c, node, "/rq")
     b, view = console.browser, Rows(console)
@@ -144,11 +144,12 @@ def undo_of_a_request(c):
     b.press(".tools button", "History")
     type_time(b, "From", str(first), "1 changed, 2 deleted")
     preview = undo("Cancel")
-    c.check(all(part in preview for part in (name + " 3 0 0", "other 0 1 0", "CREATE INDEX stays")), "the preview has all tables: %s" % preview)
+    c.check(all(part in preview for part in (name + " 3 0 0", "other 0 1 0", "CREATE INDEX stays", "user_version")), "the preview has all tables: %s" % preview)
     c.check(query(node, "SELECT v FROM other") == [("wrong",)], "Cancel undoes nothing")
     undo("Undo")
     outcome = b.one("dialog", "partly undone").text
     c.check("3 row changes reverted" in outcome and MARKUP in b.text("dialog td:nth-child(2)") and not b.all("img"), "the row that was left out: %s" % outcome)
+    c.check("CREATE INDEX stays" in outcome and "user_version it was 0" in outcome, "what else was left out: %s" % outcome)
     c.check(query(node, "SELECT v FROM %s UNION ALL SELECT v FROM other ORDER BY 1" % quoted) == [(1,), (2,), ("later",), ("right",)], "the later write stays")
     b.press("dialog button", "Close")
     b.one(".timeline [role=status]", "1 changed, 0 deleted, 0 added")    # though the restored rows have other rowids

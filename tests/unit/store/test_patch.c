@@ -1,13 +1,15 @@
 /* Undo after other writes and migrations: plans are made and executed on one store. */
 #include "undo_bench.h"
 
+#include "changes/change_walk.h"
 #include "seed.h"
 #include "undo/planner.h"
 
 enum { STEPS_MAX = 14 };
 
 /* A step is SQL, run as one request; "UNDO first[ last[ table]]" with the numbers of earlier steps, from 0;
- * "LEFT text", which the last undo's response must contain, or "LEFT" alone: it names nothing; or "query => rows". */
+ * "LEFT text", which the last undo's response must contain, or "LEFT" alone: it skips no row; "NOT text", which it
+ * must not contain; or "query => rows". */
 typedef struct scenario {
         const char *name;
         const char *steps[STEPS_MAX];
@@ -70,6 +72,23 @@ static const scenario scenarios[] = {
                 JARS, "UPDATE jar SET price = 0",
                 "ALTER TABLE jar ADD cost; UPDATE jar SET cost = price; ALTER TABLE jar DROP price", "UNDO 1",
                 "LEFT its column price was dropped" } },
+        { "columns that were dropped since", {
+                JARS "; ALTER TABLE jar ADD a; ALTER TABLE jar ADD b", "UPDATE jar SET price = 0, b = 1",
+                "ALTER TABLE jar DROP a; ALTER TABLE jar DROP b", REBUILD("jar", "label TEXT PRIMARY KEY", "label"),
+                "UNDO 1", "LEFT \"jar.price\"", "LEFT \"jar.b\"", "NOT jar.a" } },
+        { "a counter that has its old value again", {
+                JARS, "UPDATE jar SET price = price - 1", "UPDATE jar SET price = price + 1 WHERE label = 'a'",
+                "UNDO 1", "LEFT [\"jar\",\"'a'\",\"price was changed since\"]" } },
+        { "virtual tables that are not selected", {
+                JARS "; " NOTES "; CREATE VIRTUAL TABLE own USING fts5(a)",
+                "DELETE FROM jar; INSERT INTO own VALUES('x')", "UNDO 1 1 jar", "LEFT \"name\":\"own\"", "NOT \"f\"",
+                CHECK_NOTES } },
+        { "changes outside tables", {
+                "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES(5)",
+                "UPDATE sqlite_sequence SET seq = 1; ANALYZE; PRAGMA user_version = 2; DELETE FROM sqlite_sequence; "
+                "INSERT INTO sqlite_sequence VALUES(NULL, 'x'); DELETE FROM t",
+                "UNDO 1", "LEFT was 5", "LEFT was absent", "LEFT sqlite_stat1", "LEFT user_version",
+                "SELECT * FROM t => 5" } },
         { "a rebuild that changes types", {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b TEXT); INSERT INTO t VALUES(1, 1, '1'), (2, 2, '2')",
                 "UPDATE t SET a = 7, b = '7'; DELETE FROM t WHERE id = 2",
@@ -198,7 +217,8 @@ static rq_buf make_plan(bench *b, uint64_t first, uint64_t last, const char *tab
         const rq_bytes name = rq_bytes_text(table);
         const change_filter filter = { .tables = &name, .table_count = name.size > 0, .bytes_max = 4096 };
         planner *p = planner_new(&(planner_request) { .files = b->files, .database = applier_changes(b->applier),
-                                                      .first = first, .last = last });
+                                                      .first = first, .last = last,
+                                                      .has_rules = b->feature_level >= SQL_RULES_0_5 });
         planner_state state = PLANNER_WORKING;
         rq_buf plan = {0}, part = {0};
         assert_int_equal(rq_buf_append(&plan, LOAD_PLAN_MAGIC, LOAD_CHANGES_MAGIC_BYTES), RQ_OK);
@@ -256,7 +276,11 @@ static void test_scenario(void **state) {
                 if (arrow != NULL) {
                         check_rows(b, step, arrow);
                 } else if (strncmp(step, "LEFT", 4) == 0) {
-                        if (step[4] == '\0' ? strstr(response, "values") != NULL : strstr(response, step + 5) == NULL)
+                        if (step[4] == '\0' ? strstr(response, "\"values\"") != NULL
+                                            : strstr(response, step + 5) == NULL)
+                                fail_msg("step %zu, %s: %s", i, step, response);
+                } else if (strncmp(step, "NOT ", 4) == 0) {
+                        if (strstr(response, step + 4) != NULL)
                                 fail_msg("step %zu, %s: %s", i, step, response);
                 } else {
                         free(response);
@@ -332,18 +356,22 @@ static void test_damage(void **state) {
         bench_free(b);
 }
 
-/* Plans are in the log, so later versions must execute this one with the same outcome. */
-static void test_golden_plan(void **state) {
-        static const char path[] = RQ_GOLDEN_DIR "/plan-v1.bin";
-        uint64_t index;
-        bench *b = with_a_mistake(&index);
-        rq_buf plan = {0};
-        (void) state;
+static rq_buf read_sample(const char *path) {
+        rq_buf sample = {0};
         FILE *file = fopen(path, "rb");
         assert_non_null(file);
-        assert_int_equal(rq_buf_reserve(&plan, 4096), RQ_OK);
-        plan.size = fread(plan.data, 1, 4096, file);
+        assert_int_equal(rq_buf_reserve(&sample, 4096), RQ_OK);
+        sample.size = fread(sample.data, 1, 4096, file);
         assert_int_equal(fclose(file), 0);
+        return sample;
+}
+
+/* Plans are in the log, so later versions must execute this one with the same outcome. */
+static void test_golden_plan(void **state) {
+        uint64_t index;
+        bench *b = with_a_mistake(&index);
+        rq_buf plan = read_sample(RQ_GOLDEN_DIR "/plan-v1.bin");
+        (void) state;
         load(b, &plan);
         assert_answers(b, "J{\"results\":[{\"rows_affected\":8},{\"columns\":[\"table\",\"row\",\"why\"],"
                           "\"types\":[\"text\",\"text\",\"text\"],\"values\":[[\"bill\",\"1\",\"its parent in customer "
@@ -353,13 +381,63 @@ static void test_golden_plan(void **state) {
         bench_free(b);
 }
 
+static void test_golden_strict_plan(void **state) {
+        uint64_t index;
+        bench *b = with_a_mistake(&index);
+        rq_buf plan = read_sample(RQ_GOLDEN_DIR "/plan-v1-strict.bin");
+        const char *step = "SELECT count(*) FROM bill => 0";
+        (void) state;
+        load(b, &plan);
+        char *response = respond(b);
+        assert_non_null(strstr(response, "\"code\":\"CONFLICT\"},{\"columns\""));
+        assert_non_null(strstr(response, "],\"omitted\":[{\"kind\":\"pragma\",\"name\":\"user_version\",\"index\":3,"
+                                         "\"why\":\"it was 7 before. Set it with PRAGMA\"}]"));
+        check_rows(b, step, strstr(step, " => "));
+        free(response);
+        rq_buf_done(&plan);
+        bench_free(b);
+}
+
+static void test_golden_state(void **state) {
+        rq_buf piece = read_sample(RQ_GOLDEN_DIR "/changes-v1-state.bin");
+        change_walk walk = { .in = { .bytes = rq_buf_bytes(&piece) } };
+        change_item item;
+        (void) state;
+        assert_int_equal(change_walk_next(&walk, &item), RQ_OK);
+        assert_true(item.kind == CHANGE_STATE && item.state.kind == OMITTED_PRAGMA);
+        assert_true(rq_bytes_equal(item.text, rq_bytes_text("user_version")));
+        assert_true(rq_bytes_equal(item.state.detail, rq_bytes_text("7")));
+        assert_int_equal(change_walk_next(&walk, &item), RQ_OK);
+        assert_true(item.kind == CHANGE_SCHEMA && item.sequence == 0);
+        change_walk_done(&walk);
+        rq_buf_done(&piece);
+}
+
+/* Nodes of version 0.4 must reach the same outcomes. */
+static void test_rules_of_version_0_4(void **state) {
+        bench *b = started_at(SQL_RULES_0_4);
+        (void) state;
+        entry(b, JARS);
+        const uint64_t index = b->next_index;
+        entry(b, "UPDATE jar SET price = price - 1", "CREATE VIEW v AS SELECT 1");
+        entry(b, "UPDATE jar SET price = 1 WHERE label = 'a'");
+        run(b);
+        char *response = undo(b, index, index, "");
+        assert_string_equal(response, "J{\"results\":[{\"rows_affected\":2}]\n");
+        free(response);
+        bench_free(b);
+}
+
 int main(void) {
         enum { COUNT = sizeof scenarios / sizeof scenarios[0] };
-        struct CMUnitTest tests[COUNT + 4] = {
+        struct CMUnitTest tests[COUNT + 7] = {
                 [COUNT] = cmocka_unit_test(test_a_write_after_the_plan),
                 cmocka_unit_test(test_changes_of_version_0_3_are_refused),
                 cmocka_unit_test(test_damage),
                 cmocka_unit_test(test_golden_plan),
+                cmocka_unit_test(test_golden_strict_plan),
+                cmocka_unit_test(test_golden_state),
+                cmocka_unit_test(test_rules_of_version_0_4),
         };
         for (size_t i = 0; i < COUNT; i++)
                 tests[i] = (struct CMUnitTest) { .name = scenarios[i].name, .test_func = test_scenario,

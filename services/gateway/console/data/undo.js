@@ -11,7 +11,8 @@ import { localText } from "./time_field.js";
  * Parts of the response to GET /db/undo.
  * @typedef {{table: string, within_virtual?: boolean, inserted?: number, updated?: number, deleted?: number}} TableChanges
  * @typedef {{index: number, commit_timestamp: number, tables: TableChanges[]}} WriteRequest
- * @typedef {{requests: number, tables: TableChanges[], largest: WriteRequest[], schema: {sql?: string}[]}} Summary
+ * @typedef {{kind: string, name: string | null, why: string}} Omission
+ * @typedef {{requests: number, tables: TableChanges[], largest: WriteRequest[], schema: {sql?: string}[], omitted?: Omission[]}} Summary
  */
 
 const KINDS = /** @type {const} */ (["inserted", "updated", "deleted"]);
@@ -27,15 +28,22 @@ function describe(changes) {
   return `${visible(changes.table)}: ${KINDS.filter((kind) => changes[kind]).map((kind) => `${count(changes[kind] ?? 0)} ${kind}`).join(", ")}`;
 }
 
+/** @param {string} heading @param {Omission[]} omitted */
+function listOmitted(heading, omitted) {
+  if (omitted.length === 0) return [];
+  return [h("p", {}, heading), tableOf(["Kind", "Name", "Reason"], omitted.map(({ kind, name, why }) => [kind, visible(name ?? ""), withDatabase(why)]))];
+}
+
 /** Shows what the undo would do in all tables, and asks. @param {number} index */
 async function confirmUndo(index) {
   /** @type {Summary} */
-  const { tables, schema } = await json(`/db/undo?from=${index}`);
+  const { tables, schema, omitted = [] } = await json(`/db/undo?from=${index}`);
   const rows = tables.filter((t) => !t.within_virtual).map((t) => [visible(t.table), ...[t.deleted, t.updated, t.inserted].map((n) => count(n ?? 0))]);
   const statements = schema.flatMap(({ sql }) => sql ?? []);
   const content = h("div.undo", {}, tableOf(["Table", "Rows to restore", "Rows to revert", "Rows to delete"], rows),
     tables.some((t) => t.within_virtual) ? h("p", {}, "Virtual tables, such as full-text indexes, are reverted too, or listed afterwards.") : null,
     statements.length > 0 ? [h("p", {}, "These schema changes are not reverted. To restore a dropped table, run ", h("code", {}, withDatabase(`rqctl undo ${index}`)), " instead."), h("pre.value", {}, statements.join(";\n"))] : null,
+    listOmitted("These changes will not be undone:", omitted),
     h("p.quiet", {}, "The undo is one transaction. It doesn't overwrite later writes: such rows are left out and listed."));
   return await show(`Undo request ${index}?`, [content], [h("button", { value: "", autofocus: true }, "Cancel"), h("button.danger", { value: "yes" }, "Undo")]) === "yes";
 }
@@ -43,16 +51,15 @@ async function confirmUndo(index) {
 /** Runs the undo. @param {number} index @returns {Promise<{title: string, content: any[]}>} its outcome */
 async function runUndo(index) {
   try {
-    const { results: [done, leftOut] = [], error } = await json(`/db/undo?from=${index}`, { method: "POST", headers: { "Content-Type": FILE_TYPE, "Idempotency-Key": newKey() } });
+    const { results: [done, leftOut] = [], error, omitted = [], virtual_only: virtualOnly } = await json(`/db/undo?from=${index}`, { method: "POST", headers: { "Content-Type": FILE_TYPE, "Idempotency-Key": newKey() } });
     if (error || done.error) return { title: "Nothing was undone", content: [h("p.error", {}, error || done.error)] };
-    const reverted = h("p", {}, `${counted(done.rows_affected ?? 0, "row change")} reverted.`);
-    if (!leftOut?.values?.length) return { title: `Request ${index} was undone`, content: [reverted] };
+    const reverted = h("p", {}, virtualOnly ? "Changes of virtual tables reverted." : `${counted(done.rows_affected ?? 0, "row change")} reverted.`);
     /** @type {[string | null, string | null, string][]} */
-    const values = leftOut.values, rows = values.map(([table, row, why]) => (table === null ? ["", "", withDatabase(why)] : [visible(table), row ?? "(whole table)", withDatabase(why)]));
-    return {
-      title: `Request ${index} was ${done.rows_affected ? "partly" : "not"} undone`,
-      content: [reverted, h("p", {}, "These were left out. You can resolve the conflicts and undo the request again."), tableOf(["Table", "Row", "Reason"], rows)],
-    };
+    const values = leftOut?.values ?? [], rows = values.map(([table, row, why]) => (table === null ? ["", "", withDatabase(why)] : [visible(table), row ?? "(whole table)", withDatabase(why)]));
+    const skipped = rows.length > 0 ? [h("p", {}, "These were left out. You can resolve the conflicts and undo the request again."), tableOf(["Table", "Row", "Reason"], rows)] : [];
+    const isComplete = rows.length === 0 && omitted.every((/** @type {Omission} */ { kind }) => kind === "autoincrement");
+    const extent = done.rows_affected || virtualOnly ? "partly undone" : "not undone";
+    return { title: `Request ${index} was ${isComplete ? "undone" : extent}`, content: [reverted, ...skipped, ...listOmitted("These changes were not undone:", omitted)] };
   } catch (error) {
     const isRefused = error instanceof ApiError && (error.status === 503 || (error.status >= 400 && error.status < 500));
     return {
@@ -79,13 +86,12 @@ export class Requests {
   /** Lists the requests after index `from`, up to `to`. @param {string} table @param {number} from @param {number} to @param {AbortSignal} signal */
   async read(table, from, to, signal) {
     if (from >= to) return;
-    // The parameter is a comma-separated list, so it can't name a table with a comma.
-    const query = new URLSearchParams({ from: String(from + 1), to: String(to), ...(table.includes(",") ? {} : { tables: table }) });
+    const query = new URLSearchParams({ from: String(from + 1), to: String(to), tables: table.replace(/[,%]/g, encodeURIComponent) });
     try {
       /** @type {Summary} */
       const { requests, largest } = await json(`/db/undo?${query}`, { signal });
       const more = requests > largest.length ? `. These are the ${largest.length} largest: narrow the period to see others` : "";
-      this.title.textContent = `${counted(requests, "request")} changed ${query.has("tables") ? "this table" : "the database"}${more}`;
+      this.title.textContent = `${counted(requests, "request")} changed this table${more}`;
       fill(this.list, h("table", { "aria-label": "Requests" }, h("tbody", {}, largest.toSorted((a, b) => b.index - a.index).map((request) => this.row(request)))));
       this.element.hidden = requests === 0;
     } catch (error) {
