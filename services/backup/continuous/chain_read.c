@@ -65,7 +65,7 @@ rq_err chain_read_segment(const chain_source *source, const chain_name *name, co
         object_meta meta;
         const char *why = NULL;
         rq_err r = chain_segment_key(source->key, name, &key);
-        records->size = 0;
+        rq_buf_done(records);
         if (r >= 0)
                 r = sealed_get(source->store, source->key_file, (const char *) key.data, &meta, on_file_piece, &file,
                                cause, problem);
