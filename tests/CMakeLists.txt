@@ -65,7 +65,7 @@ set_target_properties(broken PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 foreach(service store gateway proxy discovery cdc launch doctor shell)
   rq_unit_tests(${service} ${service} rq_${service}_parts)
 endforeach()
-foreach(folder objects config upload restore continuous)
+foreach(folder location objects config upload restore continuous)
   rq_unit_tests(backup/${folder} backup rq_backup_parts)
 endforeach()
 # What takes longest is begun first, so that no core waits for it in the end.

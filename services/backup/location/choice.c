@@ -150,6 +150,22 @@ static rq_err skip_empty(choosing *x, backup_choice *c) {
 
 /* --- messages --------------------------------------------------------------------------------- */
 
+/* Whether the operator may have meant another cluster. One that began after the target is no alternative. */
+static bool has_alternative(const choosing *x, const stored_cluster *chosen) {
+        const inventory *v = x->v;
+        const moment_target *target = &x->request->target;
+        if (v->cluster_count == 1)
+                return false;
+        if (target->kind == MOMENT_LATEST || chosen != &v->clusters[0])
+                return true;
+        if (target->kind == MOMENT_TIME)
+                return v->clusters[1].first_us <= target->time_us;
+        for (size_t i = 0; i < v->base_count; i++)
+                if (!chain_id_is_of(v->bases[i].chain, chosen->id) && v->bases[i].last <= target->index)
+                        return true;
+        return false;
+}
+
 static void warn_of_others(const choosing *x, const stored_cluster *chosen, rq_buf *warning) {
         char when[UTC_TEXT_BYTES];
         size_t named = 0;
@@ -207,7 +223,7 @@ rq_err backup_choose(const inventory *v, const choice_request *request, backup_c
         if (c.cluster == NULL && request->target.kind == MOMENT_LATEST)
                 return tell_none(&x);
         /* A cluster named in a file may be left over from an earlier restore, so it doesn't silence the warning. */
-        if (c.cluster != NULL && v->cluster_count > 1 && (x.only == NULL || request->is_automatic))
+        if (c.cluster != NULL && (x.only == NULL || request->is_automatic) && has_alternative(&x, c.cluster))
                 warn_of_others(&x, c.cluster, warning);
         if (request->is_automatic && c.uses_full)
                 r = warn_of_log(&x, &c, warning);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "continuous/folder_maker.h"
 #include "location/inventory.h"
 
 enum { NOON_S = 1767268800 }; /* 2026-01-01 12:00:00 */
@@ -36,7 +37,7 @@ static void expect(const object_place *place, const char *wanted) {
 }
 
 static void the_newest(void **state) {
-        char folder[] = "/tmp/rq-test-newest-XXXXXX", command[64];
+        char folder[] = "/tmp/rq-test-newest-XXXXXX";
         (void) state;
         assert_non_null(mkdtemp(folder));
         const object_place place = { .kind = OBJECT_FILE, .dir = folder };
@@ -53,8 +54,7 @@ static void the_newest(void **state) {
         expect(&place, "db");
         put(folder, "20260101130000_db.kept", NOON_S + 9999);
         expect(&place, "db");
-        (void) snprintf(command, sizeof command, "rm -r %s", folder);
-        assert_int_equal(system(command), 0);
+        folder_maker_remove(folder);
 }
 
 static void put_owned(const char *folder, int second, const char *owner) {
@@ -73,7 +73,7 @@ static void sampling_finds_each_change_of_cluster(void **state) {
         enum { COUNT = 650 };
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         RQ_CLEANUP(inventory_done) inventory all = {0};
-        char folder[] = "/tmp/rq-test-inventory-XXXXXX", command[64];
+        char folder[] = "/tmp/rq-test-inventory-XXXXXX";
         const object_place place = { .kind = OBJECT_FILE, .dir = mkdtemp(folder) };
         fetch_source source = { .place = &place, .key = "db" };
         const stored_cluster *found = NULL;
@@ -90,8 +90,7 @@ static void sampling_finds_each_change_of_cluster(void **state) {
         assert_int_equal(inventory_find(&all, "AA-2", &found, &problem), RQ_OK);
         assert_ptr_equal(found, &all.clusters[1]);
         assert_null(object_store_free(source.store));
-        (void) snprintf(command, sizeof command, "rm -r %s", folder);
-        assert_int_equal(system(command), 0);
+        folder_maker_remove(folder);
 }
 
 int main(void) {
