@@ -73,6 +73,8 @@ static const rq_flag flags[] = {
         TEXT("http-unix-group", "GROUP", "", GATEWAY,
              "group of the unix sockets in -http-addr (default: the process's)", IN(HTTP)),
         TEXT("http-allow-origin", "ORIGIN", "", GATEWAY, "value of Access-Control-Allow-Origin", IN(HTTP)),
+        TEXT("http-database-domain", "DOMAIN", "", GATEWAY,
+             "route requests for the host NAME.DOMAIN to the database NAME", IN(HTTP)),
         SWITCH("http-console", "true", GATEWAY, "serve the web console at /console/", IN(HTTP)),
         DURATION("http-idle-timeout", "2m", GATEWAY,
                  "close a connection that is idle for this long", IN(HTTP), .min = MS),

@@ -24,7 +24,7 @@ typedef struct http_request {
         rq_bytes accept;           /* empty: none; only the beginning, if it is long */
         rq_bytes idempotency_key;  /* empty: none; HTTP_KEY_BYTES_MAX + 1 bytes, if it is longer than allowed */
         rq_bytes attempt, deadline; /* X-Rq-Attempt and X-Rq-Deadline, unchecked; empty: none */
-        rq_bytes namespaces;       /* the values of all X-Namespace fields, each after a comma; empty: none */
+        rq_bytes namespaces;       /* the names in X-Namespace and X-Namespace-Bin, each after a comma; empty: none */
         rq_bytes last_event_id;    /* of an event stream that goes on; empty: none */
         rq_bytes request_id;       /* X-Request-Id, which the answer has, too; empty: none, or not fit to be shown */
         rq_bytes authorization;    /* only with http_limits.credentials; empty: none, or too long to be valid */
@@ -61,6 +61,11 @@ const http_request *http_conn_request(const http_conn *conn);
 /* With http_limits.relays: its method as sent, and all its header fields as "Name: value\r\n". */
 const char *http_conn_method(const http_conn *conn);
 rq_bytes http_conn_header_lines(const http_conn *conn);
+
+/* Each adds a name to the request's namespaces: this one, unless it is empty; NAME, if Host or X-Forwarded-Host is
+ * NAME.domain. Errors: RQ_ENOMEM. */
+rq_err http_conn_add_namespace(http_conn *conn, rq_bytes name);
+rq_err http_conn_add_host_namespace(http_conn *conn, const char *domain);
 
 /* on_answer is to be called for the request in work. what: for http_conn_watched(), copied; called again, it is
  * appended. */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "server/http_encoding.h"
+#include "server/namespace.h"
 #include "server/request_line.h"
 
 /* --- the head --------------------------------------------------------------- */
@@ -14,7 +15,7 @@ static http_conn *conn_of(llhttp_t *parser) { return parser->data; }
 
 /* Fields that take no memory where they don't come. Of a longer value only the beginning counts. */
 enum { RARE_KEY, RARE_EVENT_ID, RARE_REQUEST_ID, RARE_WEBSOCKET_KEY, RARE_WEBSOCKET_PROTOCOLS, RARE_FETCH_SITE,
-       RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_NAMESPACE, RARE_COUNT };
+       RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_NAMESPACE, RARE_NAMESPACE_BIN, RARE_COUNT };
 
 enum { HOST_BYTES_MAX = 300 }; /* more than a scheme, the longest DNS name and a port */
 
@@ -31,6 +32,7 @@ static const struct { const char *name; uint8_t name_size; uint16_t room; bool i
         [RARE_ATTEMPT] = { NAME("x-rq-attempt"), 24, true },
         [RARE_DEADLINE] = { NAME("x-rq-deadline"), 24, true },
         [RARE_NAMESPACE] = { NAME("x-namespace"), 128, true }, /* the request would reach another database */
+        [RARE_NAMESPACE_BIN] = { NAME("x-namespace-bin"), 256, true },
 };
 #undef NAME
 
@@ -138,7 +140,7 @@ static bool keep_rare(http_conn *conn, const char *at, size_t size, bool begins)
         if (conn->in.rare == NULL && (conn->in.rare = calloc(RARE_COUNT, sizeof *conn->in.rare)) == NULL)
                 return !rare_fields[i].is_needed;
         rq_buf *value = &conn->in.rare[i];
-        if (begins && i != RARE_NAMESPACE)
+        if (begins && i != RARE_NAMESPACE && i != RARE_NAMESPACE_BIN)
                 value->size = 0;
         else if (begins && value->size < rare_fields[i].room && rq_buf_append(value, ",", 1) < 0)
                 return false;
@@ -238,6 +240,24 @@ static rq_bytes request_id_of(const http_conn *conn) {
         return id.size <= HTTP_REQUEST_ID_BYTES_MAX ? id : (rq_bytes) {0};
 }
 
+rq_err http_conn_add_namespace(http_conn *conn, rq_bytes name) {
+        if (name.size == 0)
+                return RQ_OK;
+        if (conn->in.rare == NULL && (conn->in.rare = calloc(RARE_COUNT, sizeof *conn->in.rare)) == NULL)
+                return RQ_ENOMEM;
+        const rq_err r = namespace_add(&conn->in.rare[RARE_NAMESPACE], name, true);
+        conn->request.namespaces = rare_of(conn, RARE_NAMESPACE);
+        return r;
+}
+
+rq_err http_conn_add_host_namespace(http_conn *conn, const char *domain) {
+        if (domain[0] == '\0')
+                return RQ_OK;
+        const origin_fields *page = &conn->request.page;
+        const rq_err r = http_conn_add_namespace(conn, namespace_of_host(page->host, domain));
+        return r < 0 ? r : http_conn_add_namespace(conn, namespace_of_host(page->forwarded_host, domain));
+}
+
 static int on_headers_complete(llhttp_t *parser) {
         http_conn *conn = conn_of(parser);
         bool has_length = (parser->flags & F_CONTENT_LENGTH) != 0;
@@ -248,6 +268,9 @@ static int on_headers_complete(llhttp_t *parser) {
         unsigned ambiguity = ambiguity_of(conn, parser);
         if (ambiguity != 0)
                 return refuse(conn, ambiguity);
+        const rq_bytes encoded = rare_of(conn, RARE_NAMESPACE_BIN);
+        if (encoded.size > 0 && namespace_add_encoded(&conn->in.rare[RARE_NAMESPACE], encoded) < 0)
+                return refuse(conn, 431);
         parser->upgrade = 0; /* offers of another protocol are ignored */
         conn->keep_alive = llhttp_should_keep_alive(parser) != 0 && !conn->server->stopping;
         conn->chunked = parser->http_minor >= 1;

@@ -14,10 +14,10 @@ _rq_proxy() {
   -unix-group) how=(-g) ;;
   -log-level) how=(-W 'debug info warn error') ;;
   -log-format) how=(-W 'plain json') ;;
-  -nodes | -listen | -user | -server-name | -database | -cluster-id | -timeout | -probe-timeout | -unix-mode) how=(-W '') ;;
+  -nodes | -listen | -user | -server-name | -database | -database-domain | -cluster-id | -timeout | -probe-timeout | -unix-mode) how=(-W '') ;;
   *)
     how=(-W '-nodes -listen -user -password-file -ca-cert -server-name -node-cert -node-key -cert -key -cluster-id -timeout
-      -database -probe-timeout -buffer-dir -unix-mode -unix-group -log-level -log-format --check-config --version --help') ;;
+      -database -database-domain -probe-timeout -buffer-dir -unix-mode -unix-group -log-level -log-format --check-config --version --help') ;;
   esac
   if [[ ${how[0]} == -[fd] ]]; then compopt -o filenames 2>/dev/null; fi
   mapfile -t COMPREPLY < <(compgen "${how[@]}" -- "$cur")

@@ -12,6 +12,7 @@ complete -c rq-proxy -o node-key -r -F -d 'private key of the client certificate
 complete -c rq-proxy -o cert -r -F -d 'serve HTTPS with this certificate'
 complete -c rq-proxy -o key -r -F -d 'private key for HTTPS'
 complete -c rq-proxy -o database -x -d 'serve only this database'
+complete -c rq-proxy -o database-domain -x -d 'route NAME.DOMAIN to the database NAME'
 complete -c rq-proxy -o cluster-id -x -d 'use only this cluster'
 complete -c rq-proxy -o timeout -x -d 'how long to retry a request'
 complete -c rq-proxy -o probe-timeout -x -d 'time limit of a health check'

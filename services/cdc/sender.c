@@ -49,6 +49,7 @@ struct sender {
         rq_timer tick;        /* tells the view, and marks the place when that is due */
         uint64_t mark_due_us;
         uint64_t database;    /* its number */
+        uint64_t took_name_index; /* as in CatalogEntry: the receiver may have earlier changes of another database */
         bool knows_database;  /* that number is current */
         bool missed_database; /* the name had no database for a while, or another one */
         request asked;        /* of the node; one at a time */
@@ -159,7 +160,7 @@ static void begin(sender *s, const noted_place *noted) {
         s->cluster = *cluster;
         s->noted = *noted;
         s->noted.place = place;
-        if (RQ_TAKE(s->missed_database, false) && place.index == 0)
+        if ((RQ_TAKE(s->missed_database, false) || s->took_name_index != 0) && place.index == 0)
                 s->noted.is_others = true; /* it may have had writes before its changes were switched on */
         s->handover_until_us = s->handovers = 0;
         s->from = s->view.delivered = place;
@@ -199,6 +200,7 @@ static bool use_database(sender *s, const node_answer *answer) {
         if (is_read && found.count > 0) {
                 s->missed_database |= s->database != 0 && s->database != found.entries[0].number;
                 s->database = found.entries[0].number;
+                s->took_name_index = found.entries[0].took_name_index;
                 s->knows_database = true;
                 s->view.problem[0] = '\0';
                 node_requests_use(s->node, s->database);
@@ -317,11 +319,13 @@ static bool hand_over(sender *s) {
  * changes that one had delivered. */
 static bool begins_anew(const sender *s) { return s->noted.is_others && s->from.index == 0; }
 
+static bool follows_other_database(const sender *s) { return s->from.index > 0 && s->from.index <= s->took_name_index; }
+
 /* Tells the receiver which changes are gone, in their place. */
 static rq_err tell_gap(sender *s, uint64_t oldest) {
         RQ_CLEANUP(rq_buf_done) rq_buf line = {0};
         const uint64_t first = s->from.index, last = oldest > first ? oldest - 1 : first;
-        if (begins_anew(s) && s->database != 0)
+        if ((begins_anew(s) && s->database != 0) || follows_other_database(s))
                 rq_log_event(LOG_ERR, RQ_MSG_CDC_GAP, "The database \"%s\" was created or restored, and its earlier "
                                                       "changes cannot be sent: read the tables anew",
                              s->o.config->database);
@@ -527,6 +531,11 @@ static void step(sender *s) {
         }
         if (!s->view.sends) {
                 ask_place(s);
+                return;
+        }
+        if (follows_other_database(s) && tell_gap(s, s->took_name_index + 1) < 0) {
+                stop_sending(s);
+                rq_timer_set(&s->again, AGAIN_US);
                 return;
         }
         if (!has_enough(s))

@@ -8,6 +8,7 @@
 #include "api/drain.h"
 #include "api/endpoints.h"
 #include "api/hrana_socket.h"
+#include "api/misplaced_name.h"
 #include "api/past_request.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -227,8 +228,10 @@ static void on_database_known(exchange *ex, const failure_answer *refusal) {
 }
 
 /* Nothing of the body is read until the database is known. */
-static void begin(exchange *ex) {
+static void begin(exchange *ex, rq_bytes path) {
         http_conn *conn = ex->conn;
+        if (!misplaced_name_check(ex, path))
+                return;
         if (ex->params.database_name.size == 0) {
                 begin_endpoint(ex);
                 return;
@@ -306,7 +309,7 @@ static void go_on(exchange *ex) {
         }
         http_conn_set_data(conn, ex);
         ex->conn = conn;
-        begin(ex);
+        begin(ex, path);
 }
 
 /* "*" may keep `status` when access control is enabled, but that must not show it anything of a database. */
@@ -420,7 +423,7 @@ static void admit(gateway *gw, http_conn *conn, const endpoint *e, const params 
                 audit_begin(gw, conn, e, answer.identity, p->database_name, path);
                 if (!answer_at_once(gw, conn, e, path) && new_exchange(gw, conn, e, p, target, &ex)) {
                         permit_admit(ex, &answer, user_of(gw, conn, &answer), asked.rule);
-                        begin(ex);
+                        begin(ex, path);
                 }
         }
 }
@@ -481,6 +484,10 @@ static void on_headers(void *arg, http_conn *conn) {
                 return;
         }
         p.path_bytes = (uint32_t) (path + path_size - request->target);
+        if (http_conn_add_host_namespace(conn, gw->config->database_domain) < 0) {
+                refuse_inflight(gw, conn);
+                return;
+        }
         if (database_request_is_possible(request, path, path_size) &&
             !database_request_take(conn, &path, &path_size, &p, &location))
                 return;

@@ -5,8 +5,10 @@
 #include "alarms/alarm_watch.h"
 #include "api/drain.h"
 #include "base/cleanup.h"
+#include "catalog_names.h"
 #include "cluster/access_refresh.h"
 #include "cluster/backend.h"
+#include "cluster/database_names.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
 #include "cluster/queue.h"
@@ -14,6 +16,12 @@
 #include "cluster/turn.h"
 #include "consensus.pb-c.h"
 #include "core/basic_auth.h"
+
+static rq_err on_access_state(void *arg, ipc_link *link, const ipc_frame *frame) {
+        gateway *gw = arg;
+        const rq_err r = database_names_announce(gw->names, frame->payload);
+        return r < 0 ? r : access_refresh_on_state(gw, link, frame);
+}
 
 static void node_changed(gateway *gw) {
         const bool leader_found = leader_note(gw);
@@ -245,7 +253,7 @@ static const ipc_rule store_rules[] = {
         { IPC_REQUEST_FAILED, IPC_STORE, SMALL_BODY, 0, on_request_failed },
         { IPC_STATUS, IPC_STORE, 0, STATUS_BYTES_MAX, on_store_status },
         { IPC_CHANGES, IPC_STORE, SMALL_BODY, IPC_PAYLOAD_BYTES_MAX, on_reply },
-        { IPC_ACCESS_STATE, IPC_STORE, SMALL_BODY, 0, access_refresh_on_state },
+        { IPC_ACCESS_STATE, IPC_STORE, SMALL_BODY, CATALOG_NAMES_BYTES_MAX, on_access_state },
 };
 
 static const ipc_rule backup_rules[] = { { IPC_STATUS, IPC_BACKUP, 0, STATUS_BYTES_MAX, on_reply } };

@@ -13,6 +13,26 @@ static bool is_probe(const http_conn *conn) {
         return rq_bytes_equal(agent, rq_bytes_text(FETCH_USER_AGENT));
 }
 
+/* False: the request was refused. */
+static bool select_database(proxy *p, http_conn *conn, const traffic *t) {
+        const char *only = p->config->database;
+        const traffic_reach reach = only[0] != '\0' ? traffic_reach_of(t, only) : REACH_OWN;
+        char text[256];
+        if (reach != REACH_OWN) {
+                const bool is_other = reach == REACH_OTHER;
+                (void) snprintf(text, sizeof text, "nothing was done: this rq-proxy serves only the database \"%s\" "
+                                "(-database), and the request concerns others. Send it to a node", only);
+                http_refuse(conn, is_other ? 400 : 404, is_other ? ERROR_INVALID_REQUEST : ERROR_NOT_FOUND, text);
+                return false;
+        }
+        rq_err r = http_conn_add_namespace(conn, rq_bytes_text(only));
+        if (r >= 0)
+                r = http_conn_add_host_namespace(conn, p->config->database_domain);
+        if (r < 0)
+                exchange_refuse(p, conn, r);
+        return r >= 0;
+}
+
 static void on_headers(void *arg, http_conn *conn) {
         proxy *p = arg;
         const http_request *request = http_conn_request(conn);
@@ -20,6 +40,8 @@ static void on_headers(void *arg, http_conn *conn) {
                                   hrana_socket_protocol(request->websocket_protocols) != NULL;
         const traffic t = traffic_classify(request->method, rq_bytes_of(request->target, request->target_size),
                                            offers_hrana);
+        if (!select_database(p, conn, &t))
+                return;
         switch (t.kind) {
         case TRAFFIC_HRANA_PIPELINE:
         case TRAFFIC_HRANA_CURSOR:
@@ -35,8 +57,8 @@ static void on_headers(void *arg, http_conn *conn) {
         case TRAFFIC_ONE_NODE:
                 http_refuse(conn, 400, ERROR_UNSUPPORTED,
                             "nothing was done: this request concerns one node, and this address is an rq-proxy, which "
-                            "switches between nodes. Send it to the node's own address (rqctl -H ADDRESS); /nodes "
-                            "lists the addresses");
+                            "switches between nodes. Send it to the node's own address (rqctl -H ADDRESS); rqctl "
+                            "status lists the addresses");
                 return;
         case TRAFFIC_CHANGES:
                 if (changes_begin(p, conn, &t))

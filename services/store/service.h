@@ -37,6 +37,7 @@ typedef struct store {
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
+        uint64_t told_names;          /* catalog_names_version() of its payload */
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;
         horizon *horizon;

@@ -98,7 +98,7 @@ class Client:
             body = body.encode("utf-8")
         headers = dict(headers or {})
         deadline = time.monotonic() + (timeout or self.timeout)
-        lines = ["%s %s HTTP/1.1" % (method, target), "Host: %s:%d" % (self.host, self.port)]
+        lines = ["%s %s HTTP/1.1" % (method, target), "Host: " + headers.pop("Host", "%s:%d" % (self.host, self.port))]
         if body is not None and not any(h.lower() == "transfer-encoding" for h in headers):
             lines.append("Content-Length: %d" % len(body))
         lines += ["%s: %s" % item for item in headers.items()]

@@ -148,6 +148,13 @@ static void refuse_user(exchange *ex, failure_answer *why) {
 
 /* --- batches -------------------------------------------------------------------------- */
 
+/* Whether the position may come from the stream of another database, which had this one's name at that time. The
+ * store itself refuses a position from before the database's creation. */
+static bool is_foreign(const exchange *ex, uint64_t index) {
+        const uint64_t lost = ex->op->lost_name_index;
+        return lost != 0 && index > lost && index <= ex->op->took_name_index && !ex->params.has_branch;
+}
+
 /* A client that has a part of an entry, which this node doesn't have yet, must not fall back behind that part: a line
  * of NDJSON has no words for its place, and there is none. */
 static void tell_alive(exchange *ex, uint64_t next_index, uint64_t next_sequence) {
@@ -195,9 +202,10 @@ static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
                 await_next_part(ex);
                 return;
         }
+        /* A new consumer needs a position that it can resume from, also before the first write after an undrop. */
+        r->next_index = r->newest && is_foreign(ex, m->next_index) ? ex->op->took_name_index + 1 : m->next_index;
         if (lines.size == 0 && !(at_once && more_there) && !ex->params.once)
-                tell_alive(ex, m->next_index, m->next_sequence);
-        r->next_index = m->next_index;
+                tell_alive(ex, r->next_index, m->next_sequence);
         r->next_sequence = m->next_sequence;
         r->newest = m->next_index == 0; /* the store was closing its files, and has told nothing */
         if ((ex->params.once && lines.size == 0) || is_over(ex))
@@ -426,6 +434,11 @@ static void read_changes(exchange *ex) {
         }
         if (!change_tables_fit(ex->params.tables)) {
                 api_refuse_invalid(ex, CHANGE_TABLES_TOO_MANY);
+                return;
+        }
+        if (is_foreign(ex, r->next_index)) {
+                refuse(ex, dropped, "another database had this name at that position: reread the tables, and start a "
+                                    "new stream", ex->op->took_name_index + 1);
                 return;
         }
         if (ex->gw->changes_readers >= READERS_MAX && r->events) {

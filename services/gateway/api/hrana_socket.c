@@ -11,6 +11,7 @@
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
+#include "server/namespace.h"
 #include "server/websocket_conn.h"
 
 extern const endpoint_functions hrana_socket_endpoint;
@@ -329,17 +330,6 @@ static void upgrade(exchange *ex) {
         websocket_upgrade(ex->conn, protocol);
 }
 
-/* The first segment of the handshake's path. False: it cannot be a database's name. */
-static bool read_first_segment(const http_request *request, database_name *ret_name) {
-        const char *at = request->target, *end = at + request->target_size;
-        while (at < end && *at == '/')
-                at++;
-        const char *stop = at;
-        while (stop < end && *stop != '/' && *stop != '?')
-                stop++;
-        return database_name_read(rq_bytes_of(at, (size_t) (stop - at)), ret_name);
-}
-
 static void refuse_path(exchange *ex) {
         api_refuse(ex, 404, ERROR_NOT_FOUND,
                    "the path of a WebSocket must begin with /databases/NAME/ to name a database");
@@ -357,9 +347,10 @@ static void on_segment_looked_up(exchange *ex, const failure_answer *refusal, co
 /* Any path reaches the default database, as in version 0.3, unless it is evidently meant for a named one. */
 static void complete(exchange *ex) {
         const http_request *request = http_conn_request(ex->conn);
+        const rq_bytes segment = namespace_of_socket_path(rq_bytes_of(request->target, ex->params.path_bytes));
         database_name first;
         if (ex->params.database_name.size > 0 || ex->params.named.size > 0 || request->namespaces.size > 0 ||
-            !hrana_socket_is_offered(request) || !read_first_segment(request, &first) ||
+            !hrana_socket_is_offered(request) || !database_name_read(segment, &first) ||
             strcmp(first.text, DEFAULT_DATABASE_NAME) == 0)
                 upgrade(ex);
         else if (strcmp(first.text, "database") == 0)

@@ -114,6 +114,10 @@ static void complete(exchange *ex) {
                 return;
         }
         const char *problem = has_valid_names ? check_params(&ex->params, room) : DATABASE_NAME_RULE;
+        const rq_bytes selected = ex->params.database_name;
+        const database_name *subject = order.operation == OPERATION(FORK) ? &order.source : &order.name;
+        if (problem == NULL && selected.size > 0 && !rq_bytes_equal(selected, rq_bytes_text(subject->text)))
+                problem = DATABASE_NAMES_DIFFER;
         if (problem == NULL)
                 problem = read_options(rq_buf_bytes(&ex->body), &order, room);
         if (problem != NULL)

@@ -19,6 +19,7 @@ typedef struct cached {
 struct database_names {
         rq_hash_key key;
         rq_table by_hash; /* of two names with one hash, only the later one is cached */
+        rq_buf announced;
 };
 
 database_names *database_names_new(void) {
@@ -38,11 +39,20 @@ static void clear(database_names *names) {
 }
 
 database_names *database_names_free(database_names *names) {
-        if (names != NULL)
+        if (names != NULL) {
                 clear(names);
+                rq_buf_done(&names->announced);
+        }
         free(names);
         return NULL;
 }
+
+rq_err database_names_announce(database_names *names, rq_bytes announced) {
+        names->announced.size = 0;
+        return rq_buf_append_bytes(&names->announced, announced);
+}
+
+rq_bytes database_names_announced(const database_names *names) { return rq_buf_bytes(&names->announced); }
 
 static uint64_t hash_of(const database_names *names, const database_name *name) {
         return rq_keyed_hash(&names->key, rq_bytes_text(name->text)).low;
@@ -79,6 +89,8 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
                 ex->params.database = entry->number;
                 ex->op->size_limit = entry->size_limit;
                 ex->op->is_above_limit = entry->size_limit != 0 && entry->bytes > entry->size_limit;
+                ex->op->lost_name_index = entry->lost_name_index;
+                ex->op->took_name_index = entry->took_name_index;
                 remember(ex->gw->names, name, entry->number);
         } else if (refusal == NULL) {
                 free(rq_table_remove(&ex->gw->names->by_hash, hash_of(ex->gw->names, name)));

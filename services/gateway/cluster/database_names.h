@@ -13,6 +13,10 @@ typedef struct database_names database_names;
 database_names *database_names_new(void);                   /* NULL: out of memory */
 database_names *database_names_free(database_names *names); /* accepts NULL, returns it */
 
+/* The names in this node's catalog, as its store has last announced them (catalog_names.h). Errors: RQ_ENOMEM. */
+rq_err database_names_announce(database_names *names, rq_bytes announced);
+rq_bytes database_names_announced(const database_names *names);
+
 /* refusal: NULL if params.database is set. The call may come before the starting function returns. */
 typedef void database_resolved(exchange *ex, const failure_answer *refusal);
 

@@ -78,6 +78,7 @@ struct operation {
         /* Starts it again when its database's name has got another number. NULL: it is only sent again. */
         void (*restart)(exchange *ex);
         uint64_t size_limit;    /* of its database, if the catalog was read for this request; 0: none */
+        uint64_t lost_name_index, took_name_index; /* likewise, as in CatalogEntry */
 
         /* A result that is a file, not JSON. */
         bool is_file;

@@ -45,8 +45,12 @@ const char *database_path_read(rq_bytes path, rq_bytes namespaces, bool is_socke
         rq_bytes rest = path;
         if (namespaces.size > 0) {
                 found.name = value_of(namespaces);
+                if (memchr(found.name.data, ',', found.name.size) != NULL)
+                        return "X-Namespace must name one database: it is repeated, or " DATABASE_OTHER_SELECTORS
+                               " names another one";
                 if (!database_name_read(found.name, &checked))
-                        return "X-Namespace must name one database: " DATABASE_NAME_RULE;
+                        return "X-Namespace must name one database: " DATABASE_NAME_RULE
+                               ". The same applies to a host name, and to X-Namespace-Bin, which is in base64";
         }
         if (begins_with(path, DATABASES_PATH)) {
                 rest = skip(path, strlen(DATABASES_PATH));
@@ -54,7 +58,7 @@ const char *database_path_read(rq_bytes path, rq_bytes namespaces, bool is_socke
                 if (!database_name_read(name, &checked))
                         return DATABASE_NAME_RULE;
                 if (found.name.size > 0 && !rq_bytes_equal(found.name, name))
-                        return "the path and X-Namespace name different databases";
+                        return DATABASE_NAMES_DIFFER;
                 found.name = name;
                 found.is_catalog = !is_socket && is_about_database(rest);
                 while (begins_with(rest, "//")) /* some clients add a slash to the base URL */

@@ -10,6 +10,9 @@
 #define DATABASES_PATH "/databases/"
 #define DATABASE_NAME_RULE \
         "a database name has 1 to 63 of the characters a-z, 0-9, - and _, and begins with a letter or digit"
+#define DATABASE_OTHER_SELECTORS "X-Namespace-Bin, the host name or rq-proxy -database"
+#define DATABASE_NAMES_DIFFER \
+        "the path and X-Namespace name different databases (" DATABASE_OTHER_SELECTORS " may stand for X-Namespace)"
 #define DATABASE_TOKEN_IS_FOREIGN(what) \
         "this " what " belongs to another database, or to one that was dropped. Nothing was done"
 

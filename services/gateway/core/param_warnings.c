@@ -11,8 +11,6 @@ enum { SHOWN_BYTES_MAX = 32, ESCAPED_BYTES = 3 * SHOWN_BYTES_MAX + 4, HINT_BYTES
 static const char *const without_effect[] = { "bypass",     "chunk_kb", "errors", "noparse",
                                               "norwrandom", "norwtime", NULL };
 
-static const char *const database_names[] = { "database", "db", NULL };
-
 /* A parameter whose unknown values are ignored. */
 typedef struct choice {
         const char *name, *instead;
@@ -106,8 +104,7 @@ static void check_name(rq_bytes name, const listener *l) {
                 consider(&s, params_name_at(i));
         (void) snprintf(text, sizeof text, "unknown parameter '%s'%s%s", escape(name, shown),
                         l->refuses ? "" : " was ignored",
-                        is_among(name, database_names, true) ? "; use the base URL /databases/NAME/"
-                                                             : hint_of(&s, hint));
+                        params_key_means_database(name) ? "; use the base URL /databases/NAME/" : hint_of(&s, hint));
         l->warn(l->arg, text);
 }
 

@@ -4,7 +4,9 @@
 #include <strings.h>
 
 #include "base/duration.h"
+#include "core/database_path.h"
 #include "core/percent.h"
+#include "server/fields.h"
 
 typedef enum kind { FLAG, TEXT, DURATION, INTEGER, INDEX } kind;
 
@@ -93,6 +95,15 @@ const char *params_find_other(const params *p, const char *const *names) {
         return NULL;
 }
 
+bool params_key_means_database(rq_bytes key) {
+        static const char *const keys[] = { "database", "database_name", "database-name", "databasename", "db",
+                                            "db_name", "db-name", "dbname", "namespace", "x-namespace", "ns" };
+        for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+                if (field_equals_ignoring_case(key, rq_bytes_text(keys[i])))
+                        return true;
+        return false;
+}
+
 static size_t find_param(rq_bytes name) {
         size_t i = 0;
         while (i < TABLE_COUNT && !rq_bytes_equal(name, rq_bytes_text(table[i].name)))
@@ -116,6 +127,8 @@ static void take_pair(rq_bytes key, rq_bytes value, rq_bytes values[static TABLE
         if (i == TABLE_COUNT) {
                 if (out->unknown_count < PARAMS_UNKNOWN_MAX)
                         out->unknown[out->unknown_count++] = key;
+                if (value.size > 0 && params_key_means_database(key) && !database_name_is_default(value))
+                        out->misplaced_name = value;
         } else if ((*seen & UINT64_C(1) << i) == 0) {
                 *seen |= UINT64_C(1) << i;
                 values[i] = value;

@@ -36,12 +36,16 @@ typedef struct params {
         uint32_t path_bytes;                 /* the same up to the end of the path, which was decoded in place */
         rq_bytes unknown[PARAMS_UNKNOWN_MAX]; /* the first keys that are not known */
         size_t unknown_count;
+        rq_bytes misplaced_name;             /* the value of a key such as "database", unless it is "default" */
         const char *repeated;                /* a parameter that has different values; NULL: none */
         const char *denied_flag;             /* a flag that changes a write, with a value like "false"; NULL: none */
 } params;
 
 /* The names of all parameters; NULL after the last. */
 const char *params_name_at(size_t index);
+
+/* Whether a client may expect this unknown key to select a database. */
+bool params_key_means_database(rq_bytes key);
 
 /* A known parameter that is given and is not among these names, which end with NULL. NULL: there is none. */
 const char *params_find_other(const params *p, const char *const *names);

@@ -6,6 +6,7 @@
 
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "server/namespace.h"
 #include "users/users.h"
 
 enum {
@@ -87,6 +88,7 @@ rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) 
                 .join_as = rq_config_string(config, "join-as"),
                 .http_adv_addr = rq_config_http_adv_addr(config),
                 .http_allow_origin = rq_config_string(config, "http-allow-origin"),
+                .database_domain = rq_config_string(config, "http-database-domain"),
                 .raft_adv_addr = rq_config_raft_adv_addr(config),
                 .node_id = rq_config_node_id(config),
                 .extensions_path = rq_config_string(config, "extensions-path"),
@@ -115,6 +117,9 @@ rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) 
                 rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "-http-allow-origin and -http-adv-addr must be one line");
                 return RQ_ECONFIG;
         }
+        if (!namespace_domain_is_valid(c.database_domain))
+                return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG,
+                                          "-http-database-domain \"%s\" " NAMESPACE_DOMAIN_RULE, c.database_domain);
         *ret_config = c;
         return RQ_OK;
 }

@@ -16,6 +16,7 @@ typedef struct gateway_config {
         const char *self_url;    /* where clients reach this very node; "": not known */
         const char *auth_file;   /* "": no users */
         uint64_t access_staleness_us;
+        const char *database_domain; /* the host NAME.DOMAIN selects a database; "": no host does */
         const char *join_as;     /* one of the users; "": nobody */
         const char *http_adv_addr, *http_allow_origin, *raft_adv_addr, *node_id, *extensions_path;
         uint64_t http_idle_timeout_us, max_body_bytes, write_step_budget, turn_us;

@@ -53,6 +53,7 @@ static const struct route {
         { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT },
         { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
         { "/nodes",                GET,        TRAFFIC_LOOKUP,         NODES },
+        { "/leader",               GET,        TRAFFIC_LOOKUP,         NODES | EXACT },
         { "/v1/namespaces/",       POST | DELETE, TRAFFIC_CATALOG,     0 },
         { "/proxy/status",         GET | METHOD_HEAD, TRAFFIC_PROXY_STATUS, EXACT },
         { "/proxy/readyz",         GET | METHOD_HEAD, TRAFFIC_PROXY_READY,  EXACT },
@@ -172,6 +173,20 @@ static void take_session_url(traffic *t, rq_bytes *path) {
         (void) set_state(t, STATE_SESSION_URL, rq_bytes_of(name.data, name.size - rest.size), plain);
         t->is_session_url = true;
         *path = rest;
+}
+
+traffic_reach traffic_reach_of(const traffic *t, const char *database) {
+        rq_bytes path, query;
+        query_split(t->target, &path, &query);
+        take_session_url(&(traffic) {0}, &path);
+        if (query_take_prefix(&path, "/databases/") || query_take_prefix(&path, "/v1/namespaces/")) {
+                const bool is_own = query_take_prefix(&path, database) &&
+                                    (path.size == 0 || query_take_prefix(&path, "/"));
+                return is_own && !query_take_prefix(&path, "fork/") ? REACH_OWN : REACH_OTHER;
+        }
+        if (query_equals(path, "/access/me") || t->kind == TRAFFIC_HRANA_SOCKET)
+                return REACH_OWN;
+        return query_equals(path, "/databases") || query_take_prefix(&path, "/access") ? REACH_ALL : REACH_OWN;
 }
 
 uint64_t traffic_session_url_key(rq_bytes prefix) {

@@ -52,7 +52,7 @@ typedef struct traffic {
         bool is_protobuf;
         bool is_session_url;  /* the state is on one node: use sessions_node() and pin the call */
         bool has_session;     /* the parameter */
-        bool lists_nodes;     /* /nodes */
+        bool lists_nodes;     /* /nodes, /leader */
         bool is_data;         /* the node accepts min_index */
         traffic_errors errors; /* of requests that hrana/ does not handle */
         traffic_state state;
@@ -67,6 +67,10 @@ traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana);
  * database. 0: none, because the request changes or shows only the catalog's metadata.
  * namespace: the value of X-Namespace; empty: none. */
 uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes namespace);
+
+/* Whether the path concerns at most this database, names or creates another one, or concerns all of them. */
+typedef enum traffic_reach { REACH_OWN, REACH_OTHER, REACH_ALL } traffic_reach;
+traffic_reach traffic_reach_of(const traffic *t, const char *database);
 
 /* The key of the state with this decoded name; never 0. */
 uint64_t traffic_state_key(traffic_state state, rq_bytes name);

@@ -326,6 +326,6 @@ void pipeline_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
                 .call = { .hrana = h, .scope = &p->scope, .done = on_done, .arg = p },
         };
         http_conn_set_data(conn, &p->ex);
-        if (scope_init(&p->scope, h->proxy, conn, t) < 0)
+        if (scope_init(&p->scope, conn, t) < 0)
                 refuse_unbuffered(p, RQ_ENOMEM);
 }

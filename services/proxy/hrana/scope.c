@@ -3,12 +3,12 @@
 #include "core/header_lines.h"
 #include "relay/exchange.h"
 
-rq_err scope_init(stream_scope *scope, const proxy *p, const http_conn *conn, const traffic *t) {
+rq_err scope_init(stream_scope *scope, const http_conn *conn, const traffic *t) {
         *scope = (stream_scope) { .is_session_url = t->is_session_url, .timeout_us = t->timeout_us };
         rq_err r = rq_buf_append_bytes(&scope->prefix, t->prefix);
         if (r >= 0)
                 r = rq_buf_append_bytes(&scope->query, t->query);
-        return r < 0 ? r : exchange_fields(p, conn, &scope->fields);
+        return r < 0 ? r : exchange_fields(conn, &scope->fields);
 }
 
 void scope_done(stream_scope *scope) {

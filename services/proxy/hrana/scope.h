@@ -14,7 +14,7 @@ typedef struct stream_scope {
 } stream_scope;
 
 /* Copies all of it from a request. Call scope_done() even after an error. Errors: RQ_ENOMEM. */
-rq_err scope_init(stream_scope *scope, const proxy *p, const http_conn *conn, const traffic *t);
+rq_err scope_init(stream_scope *scope, const http_conn *conn, const traffic *t);
 void scope_done(stream_scope *scope);
 
 /* Identifies the credentials, the base path and the namespace. A stream continues only while these stay the same. */

@@ -8,6 +8,7 @@
 #include "hrana/node_response.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
+#include "server/namespace.h"
 #include "server/websocket_conn.h"
 
 enum { TOKEN_BYTES_MAX = 4000 }; /* a node accepts no longer JWT */
@@ -270,18 +271,18 @@ static void remove_handshake_fields(client_socket *s) {
 /* As on a node, any path reaches the default database unless it is evidently meant for a named one.
  * Errors: RQ_EINVAL if it begins with /database, RQ_ENOMEM. */
 static rq_err read_suspect(client_socket *s, const traffic *t) {
-        char name[DATABASE_NAME_BYTES_MAX + 1];
+        char name[DATABASE_NAME_BYTES_MAX + 1] = "";
         rq_bytes path, query;
         if (t->prefix.size > 0 || header_value(rq_buf_bytes(&s->scope.fields), "x-namespace").size > 0)
                 return RQ_OK;
         query_split(t->target, &path, &query);
-        while (query_take_prefix(&path, "/"))
-                continue;
-        const uint8_t *slash = path.size > 0 ? memchr(path.data, '/', path.size) : NULL;
-        if (slash != NULL)
-                path.size = (size_t) (slash - path.data);
-        if (query_decode(path, name, sizeof name).size == 0 || !database_name_is_valid(name) ||
-            strcmp(name, DEFAULT_DATABASE_NAME) == 0)
+        RQ_CLEANUP(rq_freep) char *plain = malloc(path.size + 1);
+        if (plain == NULL)
+                return RQ_ENOMEM;
+        const rq_bytes segment = namespace_of_socket_path(query_decode(path, plain, path.size + 1));
+        if (segment.size > 0 && segment.size < sizeof name)
+                memcpy(name, segment.data, segment.size);
+        if (!database_name_is_valid(name) || strcmp(name, DEFAULT_DATABASE_NAME) == 0)
                 return RQ_OK;
         return strcmp(name, "database") == 0 ? RQ_EINVAL : rq_buf_printf(&s->suspect, "/databases/%s", name);
 }
@@ -307,7 +308,7 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         };
         rq_list_init(&s->streams);
         rq_list_append(&h->sockets, &s->node);
-        rq_err r = scope_init(&s->scope, h->proxy, conn, t);
+        rq_err r = scope_init(&s->scope, conn, t);
         if (r >= 0)
                 r = read_suspect(s, t);
         if (r < 0) {

@@ -282,7 +282,7 @@ bool changes_begin(proxy *p, http_conn *conn, const traffic *t) {
         };
         rq_list_append(&p->change_streams, &s->entry);
         http_conn_set_data(conn, &s->exchange);
-        if (write_target(&s->target, t) < 0 || exchange_fields(p, conn, &s->fields) < 0 ||
+        if (write_target(&s->target, t) < 0 || exchange_fields(conn, &s->fields) < 0 ||
             rq_timer_init(&s->reconnect, p->loop, connect_to_node, s) < 0)
                 cut(s);
         return true;

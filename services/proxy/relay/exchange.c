@@ -14,25 +14,25 @@ static bool is_dropped(const header_line *line) {
                header_is(line, "content-encoding") || header_is(line, "expect") ||
                header_is(line, "sec-websocket-key") || header_is(line, "sec-websocket-protocol") ||
                header_is(line, "sec-websocket-version") || header_is(line, "sec-websocket-extensions") ||
-               header_is(line, "x-rq-attempt") || header_is(line, "x-rq-deadline");
+               header_is(line, "x-rq-attempt") || header_is(line, "x-rq-deadline") ||
+               header_is(line, "x-namespace") || header_is(line, "x-namespace-bin");
 }
 
-rq_err exchange_fields_keeping(const proxy *p, const http_conn *conn, const char *name, rq_buf *fields) {
+rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields) {
         rq_bytes lines = http_conn_header_lines(conn);
         const rq_err r = rq_buf_reserve(fields, lines.size);
         for (header_line line; r >= 0 && header_next(&lines, &line);)
                 if (!is_dropped(&line) || header_is(&line, name))
                         (void) rq_buf_append_bytes(fields, line.text);
-        /* A client that names another database gets the node's refusal of two names. */
-        const char *database = p->config->database;
-        if (r < 0 || database[0] == '\0' ||
-            rq_bytes_equal(header_value(rq_buf_bytes(fields), "x-namespace"), rq_bytes_text(database)))
+        /* Nodes of version 0.4 know only this header. They all refuse several names. */
+        const rq_bytes names = http_conn_request(conn)->namespaces;
+        if (r < 0 || names.size == 0)
                 return r;
-        return rq_buf_printf(fields, "X-Namespace: %s\r\n", database);
+        return rq_buf_printf(fields, "X-Namespace: %.*s\r\n", (int) names.size - 1, (const char *) names.data + 1);
 }
 
-rq_err exchange_fields(const proxy *p, const http_conn *conn, rq_buf *fields) {
-        return exchange_fields_keeping(p, conn, "", fields);
+rq_err exchange_fields(const http_conn *conn, rq_buf *fields) {
+        return exchange_fields_keeping(conn, "", fields);
 }
 
 /* --- large responses ---------------------------------------------------------- */

@@ -22,10 +22,10 @@ struct exchange {
 };
 
 /* Appends the request's header lines that a node must see: all but hop-by-hop fields, framing, encodings and the
- * WebSocket handshake. Adds the X-Namespace of -database. Errors: RQ_ENOMEM. */
-rq_err exchange_fields(const proxy *p, const http_conn *conn, rq_buf *fields);
+ * WebSocket handshake. One X-Namespace has all of the request's namespaces. Errors: RQ_ENOMEM. */
+rq_err exchange_fields(const http_conn *conn, rq_buf *fields);
 /* The same, but with one of the encodings, for a body that the proxy does not look into. name: in lower case. */
-rq_err exchange_fields_keeping(const proxy *p, const http_conn *conn, const char *name, rq_buf *fields);
+rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields);
 
 /* Responds with the status and fields of `response` and the given body, or with its failure. Returns false if the
  * response is complete. Returns true if it has only begun, because it is partial: continue with http_answer_piece().

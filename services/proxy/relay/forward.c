@@ -78,8 +78,8 @@ static void on_response(void *arg, const call_response *response) {
         }
         if (sessions_learn(f->p, &f->traffic, &f->request, response))
                 sessions_respond_lost(detach(f), &f->traffic);
-        else if (node_list_is_rewritten(f->p, &f->traffic) && response->status == 200)
-                node_list_respond(f->p, detach(f), response);
+        else if (node_list_is_rewritten(f->p, f->conn, &f->traffic) && response->status == 200)
+                node_list_respond(f->p, detach(f), &f->traffic, response);
         else if (sessions_rewrite(&f->traffic, response, &rewritten))
                 (void) exchange_respond(f->p, detach(f), response, rq_buf_bytes(&rewritten), (rq_bytes) {0});
         else
@@ -163,9 +163,9 @@ void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
         *f = (forward) { .exchange = { &events }, .p = p, .conn = conn, .traffic = *t, .request = plans[t->kind],
                          .body = { .budget = &p->buffers } };
         http_conn_set_data(conn, &f->exchange);
-        const bool is_read = sessions_read_response(t) || node_list_is_rewritten(p, t);
+        const bool is_read = sessions_read_response(t) || node_list_is_rewritten(p, conn, t);
         /* The server inflates a buffered body. An upload, and a response that nobody reads here, stay compressed. */
-        rq_err r = exchange_fields_keeping(p, conn, is_upload ? "content-encoding" : is_read ? "" : "accept-encoding",
+        rq_err r = exchange_fields_keeping(conn, is_upload ? "content-encoding" : is_read ? "" : "accept-encoding",
                                            &f->fields);
         if (r >= 0 && !is_upload && request->content_length > SPOOL_BYTES_MAX)
                 r = RQ_ETOOBIG;

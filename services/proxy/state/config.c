@@ -12,6 +12,7 @@
 #include "core/lineage.h"
 #include "core/query.h"
 #include "server/fields.h"
+#include "server/namespace.h"
 
 enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
 
@@ -19,6 +20,7 @@ enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
         X(NODES, "nodes", "URL,...", "", "Nodes to start from; the proxy discovers the others (required)")             \
         X(LISTEN, "listen", "ADDRESS,...", "localhost:4000", "Where clients connect: host:port or unix:/path")         \
         X(DATABASE, "database", "NAME", "", "Serve only this database, for clients that cannot use a base URL")        \
+        X(DATABASE_DOMAIN, "database-domain", "DOMAIN", "", "Route the host NAME.DOMAIN to the database NAME")         \
         X(USER, "user", "NAME", "", "The proxy's own user, with the permissions ready and status")                     \
         X(PASSWORD_FILE, "password-file", "FILE", "", "That user's password; or set RQ_PROXY_PASSWORD")                \
         X(CA_CERT, "ca-cert", "FILE", "", "CA of the nodes' certificates, instead of the system's CAs")                \
@@ -308,6 +310,9 @@ static rq_err read_values(reader *in) {
         c->database = v[FLAG_DATABASE];
         if (is_given(in, FLAG_DATABASE) && !database_name_is_valid(c->database))
                 return complain(in, "-database: \"%s\" is not a database name; GET /databases lists them", c->database);
+        c->database_domain = v[FLAG_DATABASE_DOMAIN];
+        if (!namespace_domain_is_valid(c->database_domain))
+                return complain(in, "-database-domain: \"%s\" " NAMESPACE_DOMAIN_RULE, c->database_domain);
         rq_err r = read_nodes(in);
         if (r >= 0)
                 r = read_listeners(in);

@@ -24,6 +24,7 @@ typedef struct proxy_config {
         size_t node_count;
         rq_uuid cluster_id;        /* zero: that of the listed nodes */
         const char *database;      /* the X-Namespace of all clients' requests */
+        const char *database_domain; /* the host NAME.DOMAIN selects a database; "": no host does */
         rq_tls_options node_tls;
         rq_buf authorization;      /* the header line for the proxy's own user; empty: none */
         uint64_t timeout_us, probe_timeout_us;

@@ -56,8 +56,7 @@ class Base:
         return self.ask("POST", "/v2/pipeline", {"baton": baton, "requests": requests})
 
     def socket(self):
-        header = "".join(" HTTP/1.1\r\n%s: %s\r\nX-Rest:" % item for item in self.headers.items())
-        return Socket(self.node, path=(self.prefix or "/") + header)
+        return Socket(self.node, path=self.prefix or "/", headers=self.headers)
 
     def state(self):
         """All that a request could change. Any write would show in the database's last index."""

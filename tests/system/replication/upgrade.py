@@ -55,7 +55,8 @@ STOPPING = ["INSERT INTO t VALUES(fragile(13))", "CREATE VIEW IF NOT EXISTS IF A
 def build_released(commit):
     """The programs of a released commit, or None if this clone doesn't have it."""
     cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "rq", "released-" + commit)
-    programs = ("rqd", *CORE_SERVICES, *(SIDE_SERVICES if commit not in (RELEASED["0.1"], RELEASED["0.2"]) else ()))
+    programs = ("rqd", *CORE_SERVICES, *(SIDE_SERVICES if commit not in (RELEASED["0.1"], RELEASED["0.2"]) else ()),
+                *(("rqctl",) if commit == RELEASED["0.4"] else ()))
     missing = [name for name in programs if not os.path.exists(os.path.join(cache, "bin", name))]
     if missing:
         if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"], stderr=subprocess.DEVNULL, check=False).returncode != 0:

@@ -28,9 +28,10 @@ OPEN = {"type": "open_stream", "stream_id": 1}
 class Socket:
     """A client that sends what it is told, and no more."""
 
-    def __init__(self, node, protocol="hrana3", timeout=60, wrap=lambda plain: plain, path="/"):
+    def __init__(self, node, protocol="hrana3", timeout=60, wrap=lambda plain: plain, path="/", headers=None):
+        fields = "".join("%s: %s\r\n" % field for field in {"Host": "x", **(headers or {})}.items())
         self.socket = wrap(socket.create_connection((node.host, node.http_port), timeout))
-        self.socket.sendall(("GET " + path + " HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+        self.socket.sendall(("GET " + path + " HTTP/1.1\r\n" + fields + "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
                              "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: x, %s\r\n\r\n" % protocol).encode())
         self.file = self.socket.makefile("rb")
         self.head = []

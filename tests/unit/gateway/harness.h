@@ -101,6 +101,7 @@ static inline harness *harness_new(void (*tune)(harness *h)) {
                 .http_place = { .addresses = "127.0.0.1:0", .unix_mode = 0600, .unix_group = "" },
                 .http_adv_addr = "127.0.0.1:4001",
                 .http_allow_origin = "",
+                .database_domain = "",
                 .auth_file = "",
                 .access_staleness_us = 10000000,
                 .join_as = "",

@@ -454,7 +454,7 @@ static inline void node_connect_gateway(node *n) {
                 { IPC_RESULT, IPC_STORE, 256, 1024 * 1024, node_on_result },
                 { IPC_REQUEST_FAILED, IPC_STORE, 1024, 0, node_on_failed },
                 { IPC_STATUS, IPC_STORE, 256, 1024 * 1024, node_on_status },
-                { IPC_ACCESS_STATE, IPC_STORE, 256, 0, node_on_access },
+                { IPC_ACCESS_STATE, IPC_STORE, 256, IPC_PAYLOAD_BYTES_MAX, node_on_access },
         };
         const ipc_handlers handlers = {
                 .rules = rules, .rule_count = 4, .on_up = node_nothing, .on_down = node_nothing, .arg = n

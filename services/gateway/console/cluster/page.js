@@ -77,7 +77,8 @@ class ClusterPage {
 
   async look() {
     try {
-      const [{ nodes }, status] = await Promise.all([json("/nodes?ver=2&nonvoters"), json("/status")]);
+      const direct = { headers: { "X-Rq-Addresses": "direct" } }; // rq-proxy would list its own address
+      const [{ nodes }, status] = await Promise.all([json("/nodes?ver=2&nonvoters", direct), json("/status")]);
       const told = new Map((status.store?.nodes ?? []).map((/** @type {any} */ n) => [n.id, n]));
       renew(this.members, nodes.map((/** @type {any} */ n) => this.member(n, told.get(n.id) ?? {}, nodes.length)));
       this.show(status);

@@ -1,0 +1,76 @@
+#include "api/misplaced_name.h"
+
+#include "api/endpoints.h"
+#include "catalog_names.h"
+#include "cluster/database_names.h"
+#include "server/fields.h"
+#include "server/namespace.h"
+
+extern const endpoint_functions load_endpoint, boot_endpoint, undo_endpoint, forget_endpoint, history_endpoint;
+
+/* These destroy data in bulk, so a mistyped name is refused too. */
+static bool is_destructive(const endpoint *e) {
+        const endpoint_functions *f = e->functions;
+        return f == &load_endpoint || f == &boot_endpoint || f == &undo_endpoint || f == &forget_endpoint ||
+               f == &history_endpoint;
+}
+
+/* Other values stay ignored: programs of version 0.3 may send any. "main" is SQLite's name for any database. */
+static bool is_in_parameter(const exchange *ex, rq_bytes names) {
+        const rq_bytes name = ex->params.misplaced_name;
+        return name.size > 0 && (catalog_names_have(names, name) ||
+                                 (is_destructive(ex->endpoint) && !rq_bytes_equal(name, rq_bytes_text("main"))));
+}
+
+/* As in rqlite, these endpoints ignore the rest of their path. */
+static bool is_in_path(const exchange *ex, rq_bytes names, rq_bytes path) {
+        const endpoint *e = ex->endpoint;
+        const size_t size = strlen(e->route.path);
+        if (path.size <= size || (!endpoint_takes_branch(e) && e->functions != &load_endpoint))
+                return false;
+        for (rq_bytes rest = rq_bytes_of(path.data + size, path.size - size); rest.size > 0;) {
+                const rq_bytes segment = field_take(&rest, '/');
+                if (catalog_names_have(names, segment) && !rq_bytes_equal(segment, ex->params.database_name))
+                        return true;
+        }
+        return false;
+}
+
+/* The node's own name is exempt, so that a tenant's name cannot block it. */
+static bool is_in_host(const gateway_config *config, rq_bytes names, rq_bytes host) {
+        const rq_bytes whole = namespace_host_name(host);
+        rq_bytes domain = whole;
+        const rq_bytes label = field_take(&domain, '.');
+        return domain.size > 0 && catalog_names_have_namespace(names, label) &&
+               !field_equals_ignoring_case(whole, namespace_host_name(rq_bytes_text(config->http_adv_addr))) &&
+               !field_equals_ignoring_case(whole, rq_bytes_text(config->database_domain));
+}
+
+static const char *find_problem(const exchange *ex, rq_bytes names, rq_bytes path) {
+        const http_request *request = http_conn_request(ex->conn);
+        const gateway_config *config = ex->gw->config;
+        if (is_in_parameter(ex, names))
+                return "nothing was done: a query parameter cannot select a database. Remove it, and use the base URL "
+                       "/databases/NAME/";
+        if (is_in_path(ex, names, path))
+                return "nothing was done: the end of the path cannot select a database. Use the base URL "
+                       "/databases/NAME/";
+        if (ex->params.database_name.size == 0 && request->namespaces.size == 0 &&
+            (is_in_host(config, names, request->page.host) || is_in_host(config, names, request->page.forwarded_host)))
+                return "nothing was done: the host name begins with the name of a database, but does not select it. "
+                       "Set -http-database-domain to the rest of the host name, or use the base URL /databases/NAME/ "
+                       "(/databases/default/ for the default database)";
+        return NULL;
+}
+
+bool misplaced_name_check(exchange *ex, rq_bytes path) {
+        const rq_bytes names = database_names_announced(ex->gw->names);
+        if (names.size == 0 && ex->params.misplaced_name.size == 0)
+                return true;
+        const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
+        const bool has_data = scope == SCOPE_STATEMENTS || scope == SCOPE_DATABASE;
+        const char *problem = has_data ? find_problem(ex, names, path) : NULL;
+        if (problem != NULL)
+                api_refuse_invalid(ex, problem);
+        return problem == NULL;
+}
