@@ -506,7 +506,7 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
         if (asked == NULL)
                 refuse(&ch, ERROR_INVALID_REQUEST, "malformed change of the catalog");
         rq_err r = asked != NULL ? dispatch(&ch) : RQ_OK;
-        if (r >= 0 && outcome.error == ERROR_NONE && !outcome.repeated && has_rules_0_5(&ch)) {
+        if (asked != NULL && r >= 0 && outcome.error == ERROR_NONE && !outcome.repeated && has_rules_0_5(&ch)) {
                 note_name_holder(&ch);
                 r = update_receipts(&ch);
         }

@@ -485,6 +485,17 @@ def manage(node, method, path):
         raise Refused(response.status, "%s %s: %r" % (method, path, response.body))
 
 
+def key_outlives_purge(node, cluster):
+    """For each member, whether it has skipped a repeated creation."""
+    name = "purged-" + node.node_id
+    keyed = WithHeaders(node, {"Idempotency-Key": name})
+    keyed.request("PUT", "/databases/" + name)
+    manage(node, "DELETE", name)
+    manage(node, "POST", name + "/purge")
+    keyed.request("PUT", "/databases/" + name)
+    return [ask(n, "GET", "/databases/" + name, timeout=30.0).status == 404 for n in cluster]
+
+
 def joins_records(node):
     """For each database, whether JOINS_RECORDS has run."""
     return ["error" not in json.loads(ask(node, "POST", "/databases/%s/db/execute" % name, [JOINS_RECORDS], 30.0).body)["results"][0]
@@ -548,9 +559,11 @@ def from_0_4(old, args, tally):
             tally.check(idempotency_records(node) == idempotency_records(leader), "%s has other idempotency records" % node.node_id)
             tally.check(state_of(node)["feature_level"] == 5, "the feature level of %s has risen too early" % node.node_id)
             ask(node, "POST", "/leader?wait", {"id": node.node_id}, 30.0)    # both versions lead the mixed cluster
+            tally.check(not any(key_outlives_purge(node, cluster)), "a new node keeps a receipt that the old ones lack")
         tally.check(upgrade(leader, args.rqd, clients) == 0, "the last node doesn't stop")
         wait_for("feature level 6", 30.0, lambda: all(state_of(n)["feature_level"] >= 6 for n in cluster))
         tally.check(joins_records(leader) == [False, False], "the join still runs after the upgrade")
+        tally.check(all(key_outlives_purge(leader, cluster)), "a purge still deletes keys after the upgrade")
         check_clients(clients, tally)
 
         manage(leader, "POST", "dropped/undrop")
