@@ -14,6 +14,9 @@ target_link_libraries(rq_log PUBLIC rq_base PRIVATE Threads::Threads)
 add_library(rq_gzip STATIC gzip/gzip.c)
 target_link_libraries(rq_gzip PUBLIC rq_base PRIVATE PkgConfig::ZLIB)
 
+add_library(rq_archive STATIC archive/archive.c archive/manifest.c archive/scan.c archive/tar.c)
+target_link_libraries(rq_archive PUBLIC rq_base PRIVATE PkgConfig::JANSSON)
+
 add_library(rq_loop STATIC loop/loop.c)
 target_link_libraries(rq_loop PUBLIC rq_base PkgConfig::LIBEVENT)
 

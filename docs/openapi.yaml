@@ -1667,6 +1667,32 @@ paths:
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /backup:
+    get:
+      operationId: backupAll
+      summary: Copy all databases and their settings, as a tar archive
+      security: [{basic: [backup]}, {token: [backup]}]
+      parameters:
+        - {$ref: '#/components/parameters/vacuum'}
+        - {$ref: '#/components/parameters/compress'}
+        - {$ref: '#/components/parameters/noleader'}
+        - {$ref: '#/components/parameters/timeout'}
+        - name: on-error
+          in: query
+          description: A damaged database is named in `manifest.json`, instead of aborting the download
+          schema: {type: string, enum: [skip]}
+      responses:
+        '200':
+          description: The archive. All databases are as of the log entry in `X-Rq-Index`. Without its last chunk, it is incomplete
+          content:
+            application/octet-stream: {}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /db/backup:
     get:
       operationId: backup

@@ -12,6 +12,7 @@ static bool is_known_export(const Rq__Export *e) {
         case RQ__EXPORT__CONTENT_BACKUP: return (unsigned) e->backup->format <= RQ__BACKUP__FORMAT__SQL;
         case RQ__EXPORT__CONTENT_ROWS: return (unsigned) e->rows->format <= RQ__ROWS__FORMAT__NDJSON;
         case RQ__EXPORT__CONTENT_PAGES:
+        case RQ__EXPORT__CONTENT_ARCHIVE:
         case RQ__EXPORT__CONTENT_FOREIGN_KEYS: return true;
         default: return false;
         }
@@ -31,6 +32,9 @@ bool request_is_valid(const Rq__Request *r) {
                        r->branch_operation->step >= RQ__BRANCH_OPERATION__STEP__WRITE &&
                        r->branch_operation->step <= RQ__BRANCH_OPERATION__STEP__END;
         case RQ__REQUEST__KIND__EXPORT:
+                if (request_export_content(r) == RQ__EXPORT__CONTENT_ARCHIVE &&
+                    (r->database != DEFAULT_DATABASE || r->as_of != NULL || r->branch != NULL))
+                        return false;
                 return members == 1 && r->exported != NULL && is_known_export(r->exported);
         case RQ__REQUEST__KIND__CATALOG:
                 return members == 1 && r->catalog != NULL && r->n_statements == 0 && r->database == DEFAULT_DATABASE;

@@ -32,7 +32,7 @@ static bool counts(const char *finding) {
         return true;
 }
 
-int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
+static int check(sqlite3 *db, const char *pragma, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
         RQ_CLEANUP(finalize) sqlite3_stmt *stmt = NULL;
         char sql[64];
         int findings = 1;
@@ -41,7 +41,7 @@ int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES])
                 code = count_findings(db, &findings);
         if (code != SQLITE_OK)
                 return code;
-        (void) snprintf(sql, sizeof sql, "PRAGMA integrity_check(%d)", findings);
+        (void) snprintf(sql, sizeof sql, "PRAGMA %s(%d)", pragma, findings);
         code = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
         if (code != SQLITE_OK)
                 return code;
@@ -56,4 +56,12 @@ int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES])
         }
         ret_damage[0] = '\0';
         return code == SQLITE_DONE ? SQLITE_OK : code;
+}
+
+int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
+        return check(db, "integrity_check", ret_damage);
+}
+
+int integrity_check_quickly(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
+        return check(db, "quick_check", ret_damage);
 }

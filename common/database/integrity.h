@@ -10,5 +10,7 @@ enum { INTEGRITY_DAMAGE_BYTES = 256 };
 
 /* SQLITE_OK: *ret_damage says what is damaged first; "": nothing is. Else a code of SQLite: it couldn't be checked. */
 int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
+/* The same in linear time, without comparing the entries of indexes with their rows. */
+int integrity_check_quickly(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
 
 #endif

@@ -38,6 +38,7 @@ complete -c rqctl -l expires -x -d 'token create, database create: when the toke
 complete -c rqctl -l comment -x -d 'token create: what the token is for'
 complete -c rqctl -l owner -x -d 'database create: also create a user confined to it'
 complete -c rqctl -l no-password -d 'user create, user password: only tokens'
+complete -c rqctl -l all -d 'backup, load, restore: all databases, as one archive'
 complete -c rqctl -l as-of -x -d 'backup, dump, database fork: a past state'
 complete -c rqctl -l from -x -d 'history, undo: start of the range'
 complete -c rqctl -l to -x -d 'history, undo: end of the range'

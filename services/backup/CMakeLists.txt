@@ -2,7 +2,7 @@
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} config/*.c location/*.c objects/*.c restore/*.c continuous/*.c push/*.c upload/*.c)
 add_library(rq_backup_parts STATIC ${sources} service.c)
 target_include_directories(rq_backup_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(rq_backup_parts PUBLIC rq_base rq_config rq_database rq_gzip rq_dealer rq_ipc rq_log rq_loop rq_node rq_proto rq_service rq_sqlite PkgConfig::JANSSON
+target_link_libraries(rq_backup_parts PUBLIC rq_archive rq_base rq_config rq_database rq_gzip rq_dealer rq_ipc rq_log rq_loop rq_node rq_proto rq_service rq_sqlite PkgConfig::JANSSON
                       PRIVATE rq_settings rq_http Threads::Threads PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::OPENSSL PkgConfig::SODIUM)
 
 add_executable(rq-backup main.c)

@@ -41,6 +41,8 @@ void command_dump(session *s, int count, char **words);
 void command_restore(session *s, int count, char **words);
 void command_boot(session *s, int count, char **words);
 bool node_can_import(session *s);
+/* Refuses a SQLite file whose WAL or journal has part of its database. False after a message. */
+bool load_file_is_whole(session *s, const char *name);
 /* Sends a file to path of the node, without its first rows (skip), and shows the answer. */
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done);
 

@@ -8,6 +8,7 @@
 #include "io/new_file.h"
 #include "moments.h"
 #include "node_sql.h"
+#include "other_databases.h"
 #include "show/text.h"
 #include "transaction.h"
 
@@ -40,7 +41,7 @@ static bool save(session *s, rq_bytes path, const char *name) {
 }
 
 /* Writes an answer to the output. On a terminal, control characters are shown instead of sent. */
-static void dump_here(session *s, rq_bytes path) {
+static bool dump_here(session *s, rq_bytes path) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         const http_request request = {
                 .method = "GET", .path = path, .download = s->style.terminal ? NULL : s->out, .endless = true
@@ -48,23 +49,33 @@ static void dump_here(session *s, rq_bytes path) {
         http_send(&s->http, &request, &answer);
         if (answer.status != 200) {
                 session_refused(s, &answer, false);
-                return;
+                return false;
         }
         text_put_shown(s->out, rq_buf_bytes(&answer.body), true);
         moment_check_copy(s, &answer);
+        return true;
+}
+
+/* name: NULL for the output. */
+static bool copy_to(session *s, rq_bytes path, const char *name, const char *kind) {
+        if (name == NULL)
+                return dump_here(s, path);
+        if (!save(s, path, name))
+                return false;
+        (void) fprintf(session_notes(s), "%s file written successfully\n", kind);
+        return true;
 }
 
 /* sqlite3 takes the name of the database before that of the file. */
 void command_backup(session *s, int count, char **words) {
         const bool is_named = count == 3 && strcasecmp(words[1], "main") == 0;
+        const char *name = strcmp(words[count - 1], "-") != 0 ? words[count - 1] : NULL;
         if (count > 2 && !is_named)
                 session_error(s, "usage: .backup FILE. A name with blanks stands in quotes");
-        else if (strcmp(words[is_named ? 2 : 1], "-") == 0 && s->style.terminal)
+        else if (name == NULL && s->style.terminal)
                 session_error(s, "a database isn't written to a terminal: name a file, or a program as |gzip");
-        else if (strcmp(words[is_named ? 2 : 1], "-") == 0)
-                dump_here(s, rq_bytes_text("db/backup"));
-        else if (save(s, rq_bytes_text("db/backup"), words[is_named ? 2 : 1]))
-                (void) fputs("backup file written successfully\n", session_notes(s));
+        else if (copy_to(s, rq_bytes_text("db/backup"), name, "backup"))
+                warn_of_other_databases(s);
 }
 
 static bool has_table(const json_value *result, rq_bytes name) {
@@ -132,10 +143,8 @@ void command_dump(session *s, int count, char **words) {
                 r = rq_url_escape(&path, rq_buf_bytes(&tables));
         if (r < 0)
                 session_error(s, "%s", rq_err_text(r));
-        else if (!to_file)
-                dump_here(s, rq_buf_bytes(&path));
-        else if (save(s, rq_buf_bytes(&path), words[1]))
-                (void) fputs("SQL text file written successfully\n", session_notes(s));
+        else if (copy_to(s, rq_buf_bytes(&path), to_file ? words[1] : NULL, "SQL text") && tables.size == 0)
+                warn_of_other_databases(s);
 }
 
 /* Lists the rows that on-error=skip passed over, with line and error. */
@@ -151,8 +160,7 @@ static void say_left_out(const char *name, const json_value *rows) {
         }
 }
 
-/* Refuses a SQLite file that isn't all of its database. */
-static bool is_whole(session *s, const char *name) {
+bool load_file_is_whole(session *s, const char *name) {
         const char *lacks = database_file_lacks(name);
         if (lacks == NULL)
                 return true;
@@ -169,7 +177,7 @@ void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, 
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         RQ_CLEANUP(filep_close) FILE *file = skip > 0 ? first_lines_skip(name, skip) : fopen(name, "re");
         const json_value *root = NULL, *results, *error = NULL, *rows = NULL;
-        if (!s->as_rqlite && (!transaction_lets_load(s) || !is_whole(s, name)))
+        if (!s->as_rqlite && (!transaction_lets_load(s) || !load_file_is_whole(s, name)))
                 return;
         if (file == NULL) {
                 session_error(s, "%s: %s", name,

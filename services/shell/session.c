@@ -49,6 +49,21 @@ void session_usage_error(const session *s, const char *format, ...) {
                 put_error(prefix, text);
 }
 
+void session_warning(const session *s, const char *format, ...) {
+        RQ_CLEANUP(rq_freep) char *text = NULL;
+        RQ_CLEANUP(rq_buf_done) rq_buf quoted = {0};
+        va_list args;
+        va_start(args, format);
+        if (vasprintf(&text, format, args) < 0)
+                text = NULL;
+        va_end(args);
+        (void) fflush(s->out);
+        if (s->json_errors && text != NULL && json_text_append(&quoted, rq_bytes_text(text)) >= 0)
+                (void) fprintf(stderr, "{\"warning\":%.*s}\n", (int) quoted.size, (const char *) quoted.data);
+        else
+                put_error("Warning:", text);
+}
+
 /* Returns a copy to free, or NULL. */
 static char *with_database(const session *s, const char *text) {
         RQ_CLEANUP(rq_buf_done) rq_buf advice = {0};

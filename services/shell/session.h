@@ -86,6 +86,9 @@ typedef struct session {
 void session_error_with_code(session *s, error_code code, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 
+/* Prints a line on stderr, as JSON if errors are. It does not change the exit status. */
+void session_warning(const session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* Prints text that suggests a command. As in errors, the command gets the option for the session's database. */
 void session_advise(const session *s, FILE *to, const char *text);
 

@@ -10,6 +10,7 @@
 #include "disk/wanted.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "transfer/cuts.h"
 #include "wire.h"
 
 enum { FULL_MINOR = 17, ACCESS_MINOR = 18, NUMBERS_FIELD = 1 };
@@ -23,7 +24,8 @@ static void on_output(void *arg, apply_output *out) {
 
 static void on_digest(void *arg, digest_result *take_result) { store_digested(arg, take_result); }
 
-_Static_assert((int) TRANSACTION_DATABASES_MAX < (int) REGISTRY_OPEN_MAX, "transactions never keep all slots");
+_Static_assert(TRANSACTION_DATABASES_MAX + CUTS_MAX * (CUT_KEPT_OPEN_MAX + 1) < REGISTRY_OPEN_MAX,
+               "transactions and backups never keep all slots");
 
 static void share_transactions(store *s) {
         atomic_store(&s->transaction_budget.is_shared, router_catalog(s->router)->count > 0);

@@ -16,6 +16,7 @@
 #include "messages.h"
 #include "request.h"
 #include "read/read_job.h"
+#include "registry/archive_source.h"
 
 enum {
         REQUESTS_MAX       = 16384,
@@ -36,6 +37,9 @@ typedef struct read_request {
         wait_item wait;
         read_job job;
         database_use use;         /* of a named database */
+        archive_source *archive;  /* of an archive that has begun: the request runs once for each of its databases */
+        rq_list archive_node;
+        uint64_t timeout_us;      /* for each of those */
         reads *reads;
         rq_arena *arena;
         uint64_t index;
@@ -59,6 +63,7 @@ struct reads {
         const char *refusal;         /* why no read is served; NULL: they are served */
         uint32_t running, running_named; /* the number of reads at the pool; and those of named databases among them */
         router *router;
+        rq_list archives;
 
         uint64_t last_number, last_database;
         bool last_awaits_horizon;
@@ -83,6 +88,10 @@ static void request_free(reads *r, read_request *q) {
         request_remove(&q->base);
         if (q->asks_router)
                 registry_release(&q->use);
+        if (q->archive != NULL) {
+                rq_list_remove(&q->archive_node);
+                (void) archive_source_free(q->archive);
+        }
         r->stats.count--;
         if (r->spare_count < SPARES_MAX) {
                 rq_arena_reset(q->arena);
@@ -218,6 +227,8 @@ static void run_now(reads *r, read_request *q) {
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STALE_RIGHTS, ACCESS_STALE_TEXT);
                 return;
         }
+        if (q->archive != NULL)
+                q->job.archive = archive_source_job(q->archive, q->job.database);
         if (run_here(r, q)) {
                 r->stats.started++;
                 request_free(r, q);
@@ -261,6 +272,16 @@ static bool may_pass(const reads *r, const read_request *q) {
         return r->disk_full && !q->ordered && r->alone_at_us != UINT64_MAX;
 }
 
+/* Sends a document of bounded size without waiting for credit. */
+static void send_whole(reads *r, const read_request *q, uint64_t index, rq_bytes bytes, bool is_last) {
+        while (bytes.size > READ_PIECE_BYTES_MAX) {
+                send_piece(r, q, &(result_header) { .index = index }, rq_bytes_of(bytes.data, READ_PIECE_BYTES_MAX));
+                bytes = rq_bytes_of(bytes.data + READ_PIECE_BYTES_MAX, bytes.size - READ_PIECE_BYTES_MAX);
+        }
+        if (bytes.size > 0 || is_last)
+                send_piece(r, q, &(result_header) { .index = index, .last = is_last }, bytes);
+}
+
 static void answer_catalog(reads *r, read_request *q) {
         RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
         const database_catalog *c = router_catalog(r->router);
@@ -268,12 +289,7 @@ static void answer_catalog(reads *r, read_request *q) {
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
                 return;
         }
-        result_header header = { .index = c->index };
-        for (size_t at = 0; !header.last; at += READ_PIECE_BYTES_MAX) {
-                header.last = packed.size - at <= READ_PIECE_BYTES_MAX;
-                send_piece(r, q, &header,
-                           rq_bytes_of(packed.data + at, header.last ? packed.size - at : READ_PIECE_BYTES_MAX));
-        }
+        send_whole(r, q, c->index, rq_buf_bytes(&packed), true);
         r->stats.started++;
         request_free(r, q);
 }
@@ -281,6 +297,59 @@ static void answer_catalog(reads *r, read_request *q) {
 static const char damaged_text[] = "this node cannot use the database: see the log of rq-store";
 
 static bool advance(reads *r, read_request *q, uint64_t deadline_us);
+
+static bool exports_archive(const Rq__Request *query) {
+        return request_export_content(query) == RQ__EXPORT__CONTENT_ARCHIVE;
+}
+
+static uint64_t database_of(const read_request *q) {
+        return q->archive != NULL ? archive_source_entry(q->archive)->number : q->job.query->database;
+}
+
+/* True: it waits. */
+static bool begin_archive(reads *r, read_request *q, uint64_t deadline_us) {
+        const rq_err e = archive_source_new(r->router, q->job.database->options.applier.cuts,
+                                            q->job.query->exported->archive, &q->archive);
+        if (e < 0) {
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
+                                e == RQ_EFULL ? "too many backups of all databases are under way" : "out of memory");
+                return false;
+        }
+        rq_list_append(&r->archives, &q->archive_node);
+        q->index = archive_source_index(q->archive);
+        q->waits_for = RQ__REQUEST__WAIT__COMMITTED;
+        return advance(r, q, deadline_us);
+}
+
+/* Continues with the next database. unusable: as for archive_source_next(). */
+static void continue_archive(reads *r, read_request *q, const char *unusable) {
+        RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
+        registry_release(&q->use);
+        const rq_err e = archive_source_next(q->archive, unusable, &out);
+        if (e < 0) {
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED,
+                                e == RQ_ECORRUPT ? (const char *) out.data : "out of memory");
+                return;
+        }
+        const bool is_complete = archive_source_entry(q->archive) == NULL;
+        send_whole(r, q, q->index, rq_buf_bytes(&out), is_complete);
+        if (is_complete)
+                request_free(r, q);
+        else if (r->stopping)
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STOPPING, stopping_text);
+        else if (r->refusal != NULL)
+                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, r->refusal);
+        else if (advance(r, q, rq_clock_mono_us() + q->timeout_us))
+                set_deadlines(r);
+}
+
+/* For a reason that concerns only the request's database. */
+static void refuse_database(reads *r, read_request *q, Rq__RequestFailed__Reason reason, const char *text) {
+        if (q->archive != NULL)
+                continue_archive(r, q, text);
+        else
+                refuse_and_free(r, q, reason, text);
+}
 
 static void on_use_event(database_use *use, use_event event) {
         read_request *q = RQ_LIST_ENTRY(use, read_request, use);
@@ -296,25 +365,26 @@ static void on_use_event(database_use *use, use_event event) {
                 return;
         wait_applied_remove(q->wait.in, &q->wait);
         if (event == USE_FAILED)
-                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
+                refuse_database(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
         else
                 (void) advance(r, q, q->wait.deadline_us);
 }
 
 /* False: it was refused. */
 static bool begin_use(reads *r, read_request *q) {
-        const catalog_entry *entry = catalog_find(router_catalog(r->router), q->job.query->database);
+        const catalog_entry *entry = q->archive != NULL ? archive_source_entry(q->archive)
+                                                        : catalog_find(router_catalog(r->router), database_of(q));
         q->reads = r;
         q->use.on_event = on_use_event;
         const rq_err e = entry != NULL && entry->state == DATABASE_LIVE
-                                 ? registry_use(router_registry(r->router), entry->number, &q->use)
+                                 ? registry_use_entry(router_registry(r->router), entry, &q->use)
                                  : RQ_ENOENT;
         if (e == RQ_ENOENT)
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__NO_DATABASE, "no such database");
         else if (e == RQ_EIO)
-                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
+                refuse_database(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
         else if (e < 0)
-                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
+                refuse_database(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
                                 "too many reads of this database are under way");
         return e >= 0;
 }
@@ -328,12 +398,12 @@ static bool advance_named(reads *r, read_request *q, uint64_t index, uint64_t de
         const bool is_applied = registry_is_applied(&q->use, index);
         database *d = is_applied ? registry_enter(&q->use) : NULL;
         if (!is_applied && r->disk_full) {
-                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__DISK_FULL, full_text);
+                refuse_database(r, q, RQ__REQUEST_FAILED__REASON__DISK_FULL, full_text);
                 return false;
         }
         if (d == NULL && registry_blocked_by(&q->use) != RQ_OK) {
                 const bool is_full = registry_blocked_by(&q->use) == RQ_ENOSPC;
-                refuse_and_free(r, q,
+                refuse_database(r, q,
                                 is_full ? RQ__REQUEST_FAILED__REASON__DISK_FULL
                                         : RQ__REQUEST_FAILED__REASON__STORE_FAILED,
                                 "this node cannot copy or open the database yet: see the log of rq-store");
@@ -376,7 +446,9 @@ static bool advance(reads *r, read_request *q, uint64_t deadline_us) {
         if (q->asks_router) {
                 if (waits_for_router(r, q, index, deadline_us))
                         return true;
-                if (q->job.query->database != DEFAULT_DATABASE)
+                if (q->archive == NULL && exports_archive(q->job.query))
+                        return begin_archive(r, q, deadline_us);
+                if (database_of(q) != DEFAULT_DATABASE)
                         return advance_named(r, q, index, deadline_us);
                 if (q->job.query->kind == RQ__REQUEST__KIND__CATALOG) {
                         answer_catalog(r, q);
@@ -413,7 +485,7 @@ static void refuse_unapplied(reads *r, read_request *q) {
         if (running != 0)
                 (void) snprintf(text + size, sizeof text - size, ": the write at index %llu is still running",
                                 (unsigned long long) running);
-        refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__TIMEOUT, text);
+        refuse_database(r, q, RQ__REQUEST_FAILED__REASON__TIMEOUT, text);
 }
 
 static void refuse_late(reads *r, wait_applied *list, uint64_t now_us) {
@@ -423,7 +495,7 @@ static void refuse_late(reads *r, wait_applied *list, uint64_t now_us) {
                 (void) snprintf(text, sizeof text, "timed out waiting until %s",
                                 q->use.slot != NULL ? registry_waits_for(&q->use)
                                                     : "this node has applied what the read asks for");
-                refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__TIMEOUT, text);
+                refuse_database(r, q, RQ__REQUEST_FAILED__REASON__TIMEOUT, text);
         }
 }
 
@@ -498,7 +570,8 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
         q->job.database = ask->default_database;
         q->job.query = query;
         q->asks_router = query->database != DEFAULT_DATABASE || query->kind == RQ__REQUEST__KIND__CATALOG ||
-                         query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE || request_rights(query).size > 0;
+                         query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE || request_rights(query).size > 0 ||
+                         exports_archive(query);
         if (query->database == DEFAULT_DATABASE)
                 transactions_note_arrival(q->job.database->transactions, query);
         q->job.credit = query->credit_bytes > 0 ? query->credit_bytes : FIRST_CREDIT_BYTES;
@@ -510,7 +583,8 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
         q->job.asked_us = rq_clock_mono_us();
         r->last_database = query->database;
         r->last_awaits_horizon = may_be_lowered(q);
-        if (advance(r, q, q->job.asked_us + (timeout_us > WAIT_US_MAX ? WAIT_US_MAX : timeout_us)))
+        q->timeout_us = timeout_us > WAIT_US_MAX ? WAIT_US_MAX : timeout_us;
+        if (advance(r, q, q->job.asked_us + q->timeout_us))
                 set_deadlines(r);
         else
                 r->last_awaits_horizon = false;
@@ -703,9 +777,13 @@ static void on_events(void *arg) {
         for (read_event *e = read_pool_take(r->pool), *next; e != NULL; e = next) {
                 next = e->next;
                 read_request *q = RQ_LIST_ENTRY(e->job, read_request, job);
-                if (q->base.gateway != NULL)
+                const bool continues = q->archive != NULL && e->kind == READ_LAST && q->base.gateway != NULL;
+                if (q->base.gateway != NULL && !continues)
                         answer(r, q, e);
-                if (e->kind != READ_PIECE) {
+                if (continues) {
+                        leave_pool(r, q);
+                        continue_archive(r, q, NULL);
+                } else if (e->kind != READ_PIECE) {
                         rq_histogram_add(&r->took, 1000 * (rq_clock_mono_us() - q->job.asked_us));
                         leave_pool(r, q);
                         request_free(r, q);
@@ -729,6 +807,7 @@ rq_err reads_new(rq_loop *loop, database *d, router *named, uint32_t threads_max
         rq_random_bytes(&r->last_number, sizeof r->last_number);
         r->last_number >>= 1; /* it never wraps */
         r->router = named;
+        rq_list_init(&r->archives);
         r->delivered_index = applier_lo(d->applier);
         rq_err e = rq_wake_init(&r->wake, loop, on_events, r);
         if (e >= 0)
@@ -792,6 +871,14 @@ void reads_pause(reads *r) { r->paused = true; }
 uint32_t reads_running(const reads *r) { return r->running - r->running_named; }
 
 void reads_end_running(reads *r) {
+        for (rq_list *node = r->archives.next, *next = NULL; node != &r->archives; node = next) {
+                read_request *q = RQ_LIST_ENTRY(node, read_request, archive_node);
+                next = node->next;
+                if (q->base.gateway == NULL)
+                        continue;
+                refuse(r, q->base.gateway, q->base.id, RQ__REQUEST_FAILED__REASON__STOPPING, replaced_text);
+                reads_cancel(r, &q->base);
+        }
         read_pool_interrupt(r->pool);
         while (r->running > 0 && read_pool_settle(r->pool))
                 on_events(r);

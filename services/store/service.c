@@ -24,6 +24,7 @@
 #include "record.h"
 #include "snapshots.h"
 #include "sqlite/sqlite_memory.h"
+#include "transfer/cuts.h"
 
 enum {
         STREAM_WINDOW_BYTES = 16 * 1024 * 1024, /* proto/README.md */
@@ -683,6 +684,7 @@ static database_options options_of_database(store *s) {
                              .figures = s->figures,
                              .skip_index = s->config.skip_index,
                              .temporaries = s->temporaries,
+                             .cuts = s->cuts,
                              .changes_bytes_max = s->config.changes_bytes_max,
                              .history_changes_bytes_max = s->config.history_changes_bytes_max,
                              .history_share = &s->named_history.budget.share,
@@ -758,6 +760,7 @@ static void store_free(void *state) {
         s->figures = statement_figures_free(s->figures);
         s->temporaries = temporaries_free(s->temporaries);
         database_close(&s->db);
+        s->cuts = cuts_free(s->cuts);
         s->extensions = extensions_free(s->extensions);
         free(s);
 }
@@ -777,7 +780,8 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         store_config_read(rq_service_config(service), rq_service_folder_fd(service), &s->config);
         sqlite_memory_reads_max(s->config.read_memory_bytes, s->config.read_memory_bytes / 2);
         s->temporaries = temporaries_new();
-        rq_err r = s->temporaries != NULL ? RQ_OK : RQ_ENOMEM;
+        s->cuts = cuts_new();
+        rq_err r = s->temporaries != NULL && s->cuts != NULL ? RQ_OK : RQ_ENOMEM;
         if (r >= 0)
                 r = statement_figures_new(s->config.slow_us, s->config.slow_values, &s->figures);
         if (r >= 0)

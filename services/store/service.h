@@ -47,6 +47,7 @@ typedef struct store {
         gateways gateways;
         statement_figures *figures;
         temporaries *temporaries;
+        struct cuts *cuts;
         ipc_listener *listener;
         rq_wake applied;         /* signalled when the writer's thread has news */
         rq_timer tick, refetch, tell;

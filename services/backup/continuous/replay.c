@@ -1,6 +1,7 @@
 #include "continuous/replay.h"
 
 #include <fcntl.h>
+#include <jansson.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 
 #include "base/cleanup.h"
 #include "base/whole_io.h"
+#include "catalog.h"
 #include "continuous/folder_maker.h"
 #include "service/service.h"
 #include "upload/node_link.h"
@@ -30,7 +32,7 @@ typedef struct replay {
         node_link *node;
         node_copy wanted;          /* the catalog, then a named database's settings, then the file */
         rq_buf document;           /* of the first two */
-        database_settings settings;
+        archive_database settings;
         bool copying, written, finished;
         unsigned retries;
         rq_err result;
@@ -171,24 +173,33 @@ static void on_changed(void *arg, uint64_t changed_index, uint64_t applied_index
 
 static rq_err choose_database(replay *x) {
         RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
-        size_t count = 0, position;
+        const archive_database *chosen = NULL;
         rq_err r = catalog_unpack(rq_buf_bytes(&x->document), &catalog);
-        RQ_CLEANUP(rq_freep) database_settings *live = calloc(catalog.count + 1, sizeof *live);
-        if (r < 0 || live == NULL)
+        RQ_CLEANUP(archive_done) archive live = { .databases = calloc(catalog.count + 1, sizeof *chosen) };
+        if (r < 0 || live.databases == NULL)
                 return r < 0 ? r : RQ_ENOMEM;
+        live.databases[live.count++] = (archive_database) { .name = DEFAULT_DATABASE_NAME };
         for (size_t i = 0; i < catalog.count; i++) {
                 if (catalog.entries[i].state != DATABASE_LIVE)
                         continue;
-                memcpy(live[count].name, catalog.entries[i].name, sizeof live->name);
-                live[count++].size_limit = catalog.entries[i].size_limit;
+                memcpy(live.databases[live.count].name, catalog.entries[i].name, sizeof chosen->name);
+                live.databases[live.count++].size_limit = catalog.entries[i].size_limit;
         }
-        r = database_settings_choose(live, count, x->plan->database, &position, x->problem);
+        r = archive_choose(&live, x->plan->database, &chosen, x->problem);
         if (r < 0)
                 return r;
-        x->settings = live[position];
-        x->wanted.content = position < count ? COPY_FOREIGN_KEYS : COPY_FILE;
-        x->wanted.database = position < count ? catalog_find_live(&catalog, x->settings.name)->number : 0;
+        const catalog_entry *named = catalog_find_live(&catalog, chosen->name);
+        x->settings = *chosen;
+        x->wanted.content = named != NULL ? COPY_FOREIGN_KEYS : COPY_FILE;
+        x->wanted.database = named != NULL ? named->number : DEFAULT_DATABASE;
         return RQ_OK;
+}
+
+static rq_err read_foreign_keys(replay *x) {
+        json_auto_t *report = json_loadb((const char *) x->document.data, x->document.size, 0, NULL);
+        const json_t *enforced = json_object_get(report, "enforced");
+        x->settings.foreign_keys = archive_setting_of(json_is_true(enforced));
+        return json_is_boolean(enforced) ? RQ_OK : RQ_EPROTO;
 }
 
 static void take_document(replay *x, rq_bytes piece, bool last) {
@@ -198,7 +209,7 @@ static void take_document(replay *x, rq_bytes piece, bool last) {
         if (r >= 0 && x->wanted.content == COPY_CATALOG) {
                 r = choose_database(x);
         } else if (r >= 0) {
-                r = database_settings_read_keys(&x->settings, rq_buf_bytes(&x->document));
+                r = read_foreign_keys(x);
                 x->wanted.content = COPY_FILE;
         }
         x->document.size = 0;
@@ -210,7 +221,7 @@ static void take_document(replay *x, rq_bytes piece, bool last) {
 static void on_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
         replay *x = arg;
         (void) index;
-        if (x->wanted.content != COPY_FILE) {
+        if (x->wanted.content != COPY_FILE && x->wanted.content != COPY_ARCHIVE) {
                 take_document(x, piece, last);
                 return;
         }
@@ -224,19 +235,20 @@ static void on_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
                 node_link_credit(x->node, piece.size);
 }
 
-static void on_copy_failed(void *arg, const char *why, bool is_gone) {
+static void on_copy_failed(void *arg, const char *why, bool is_of_database) {
         replay *x = arg;
-        (void) is_gone;
+        (void) is_of_database;
         x->document.size = 0;
         x->copying = false;
         if (x->written || ++x->retries == COPY_RETRIES_MAX)
                 finish(x, RQ_EIO, "cannot copy the restored database", why);
 }
 
-rq_err replay_to_file(const replay_plan *plan, database_settings *ret_settings, rq_buf *problem) {
+rq_err replay_to_file(const replay_plan *plan, archive_database *ret_settings, rq_buf *problem) {
         RQ_CLEANUP(replay_done) replay x = {
                 .plan = plan, .problem = problem, .run_dir_fd = -1,
-                .wanted = { .content = COPY_CATALOG, .ahead_bytes = CREDIT_BYTES },
+                .wanted = { .content = plan->all ? COPY_ARCHIVE : COPY_CATALOG, .skips_failed = true,
+                            .ahead_bytes = CREDIT_BYTES },
         };
         const node_link_events events = {
                 .on_state = on_state, .on_changed = on_changed, .on_piece = on_piece, .on_copy_failed = on_copy_failed,

@@ -11,6 +11,8 @@
 #include "base/clock.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "restore/archive_file.h"
+#include "restore/database_settings.h"
 #include "restore/fetch_thread.h"
 #include "restore/load_sender.h"
 #include "restore/restore_time.h"
@@ -41,6 +43,7 @@ typedef enum step {
         PURGING,     /* a staged database of an earlier attempt */
         CREATING,
         PUBLISHING,
+        SWITCHING,   /* the settings of a published database; of the default one, before its load */
         LIMITING,    /* last, since a database above its size limit takes no load */
         CLEARING,    /* what an earlier load has left */
         LOADING,
@@ -52,7 +55,7 @@ typedef enum step {
 static const char *const step_names[] = {
         [LOOKING] = "waiting", [ASKING] = "waiting", [FETCHING] = "fetching", [CLEARING] = "loading",
         [LOADING] = "loading", [LISTING] = "waiting", [PURGING] = "loading", [CREATING] = "loading",
-        [PUBLISHING] = "loading", [LIMITING] = "loading",
+        [PUBLISHING] = "loading", [SWITCHING] = "loading", [LIMITING] = "loading",
         [GIVING_UP] = "loading", [SETTLING] = "deciding", [DECIDED] = "decided",
 };
 
@@ -68,7 +71,7 @@ struct auto_restore {
         int fd;                    /* of the fetched file; -1: none */
         fetched fetched;
         archive all;               /* the databases in it */
-        size_t position;           /* of the named one that is next */
+        size_t position;           /* of the one that is next, counted from the first named one */
         uint64_t number;           /* of that one, once it is created */
         size_t restored_count;     /* of live named databases, as the catalog said last */
         char key[NAME_MAX + 1];    /* of the object that it is; for people */
@@ -181,7 +184,7 @@ static void on_fetched(void *arg, const fetch_result *result) {
         (void) snprintf(a->warning, sizeof a->warning, "%s", result->warning);
         if (result->error < 0)
                 fail(a, result->problem);
-        else if (a->fd < 0 || archive_read(a->fd, &a->all, &cause) < 0)
+        else if (a->fd < 0 || archive_read(a->fd, false, &a->all, &cause) < 0)
                 fail(a, "its copy can't be read");
         else
                 look_later(a, 0); /* somebody else may lead by now */
@@ -205,6 +208,11 @@ static void fetch(auto_restore *a) {
 
 /* --- loading ----------------------------------------------------------------------- */
 
+static bool is_at_named(const auto_restore *a) { return a->position + 1 < a->all.count; }
+static archive_database *current(const auto_restore *a) {
+        return &a->all.databases[is_at_named(a) ? a->position + 1 : 0];
+}
+
 static void give_load_up(auto_restore *a) {
         a->step = GIVING_UP;
         if (load_sender_clear(a->node) < 0)
@@ -219,22 +227,23 @@ static void send_piece(auto_restore *a) {
                 give_load_up(a);
 }
 
-static void load(auto_restore *a, uint64_t database, archive_member member) {
+static void load(auto_restore *a, uint64_t database) {
         node_requests_use(a->node, database);
         load_sender_done(&a->sender);
         a->step = CLEARING;
-        if (load_sender_init(&a->sender, a->node, a->fd, member) < 0 ||
+        if (load_sender_init(&a->sender, a->node, a->fd, current(a)) < 0 ||
             load_sender_clear(a->node) < 0)
                 look_later(a, PAUSE_MIN_MS);
 }
 
 static void change_catalog(auto_restore *a, step next, Rq__CatalogChange__Operation operation) {
-        database_settings *settings = &a->all.settings[a->position];
+        archive_database *settings = current(a);
         Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
         change.operation = operation;
         change.name = settings->name;
         if (next == CREATING) {
-                change.foreign_keys = settings->foreign_keys;
+                change.foreign_keys = settings->foreign_keys == SETTING_ON;
+                change.is_namespace = settings->is_namespace;
                 change.staged = true;
                 change.key = RESTORE_KEY;
         }
@@ -245,19 +254,47 @@ static void change_catalog(auto_restore *a, step next, Rq__CatalogChange__Operat
                 look_later(a, PAUSE_MIN_MS);
 }
 
+static void after_settings(auto_restore *a) {
+        if (is_at_named(a))
+                change_catalog(a, LIMITING, RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT);
+        else
+                load(a, DEFAULT_DATABASE);
+}
+
+static void switch_settings(auto_restore *a, uint64_t database) {
+        database_settings settings;
+        node_requests_use(a->node, database);
+        a->step = SWITCHING;
+        if (!database_settings_fill(&settings, current(a)))
+                after_settings(a);
+        else if (node_requests_entry(a->node, &settings.entry) < 0)
+                look_later(a, PAUSE_MIN_MS);
+}
+
+/* The entry has no result while the feature level is too low. */
+static void on_switched(auto_restore *a, const node_answer *answer) {
+        if (answer->outcome == NODE_ANSWERED && answer->error == ERROR_NONE &&
+            memmem(answer->data.data, answer->data.size, "[{", 2) != NULL)
+                after_settings(a);
+        else
+                look_later(a, PAUSE_MIN_MS);
+}
+
 static void load_next(auto_restore *a) {
-        if (a->position < a->all.count)
+        if (is_at_named(a))
                 change_catalog(a, PURGING, RQ__CATALOG_CHANGE__OPERATION__PURGE);
         else
-                load(a, DEFAULT_DATABASE, a->all.main);
+                switch_settings(a, DEFAULT_DATABASE);
 }
 
 static void on_created(auto_restore *a, const Rq__CatalogEntry *entry) {
         a->number = entry->number;
-        if (entry->state == RQ__CATALOG_ENTRY__STATE__LIVE) /* an earlier attempt has completed it */
-                change_catalog(a, LIMITING, RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT);
-        else
-                load(a, a->number, a->all.members[a->position]);
+        if (entry->state != RQ__CATALOG_ENTRY__STATE__LIVE)
+                load(a, a->number);
+        else if (entry->size_limit == 0) /* an earlier attempt has loaded it, */
+                switch_settings(a, a->number);
+        else /* or completed it */
+                after_settings(a);
 }
 
 /* PURGE is refused if nothing was left. */
@@ -269,13 +306,13 @@ static void on_catalog_changed(auto_restore *a, const node_answer *answer) {
                 change_catalog(a, CREATING, RQ__CATALOG_CHANGE__OPERATION__CREATE);
         } else if (result == NULL || result->error[0] != '\0' || result->database == NULL) {
                 (void) snprintf(a->problem, sizeof a->problem, "cannot restore the database \"%s\": %s",
-                                a->all.settings[a->position].name, result != NULL ? result->error : answer->text);
+                                current(a)->name, result != NULL ? result->error : answer->text);
                 rq_log_notice("Automatic restore: %s. Trying again", a->problem);
                 look_later(a, PAUSE_MIN_MS);
         } else if (a->step == CREATING) {
                 on_created(a, result->database);
         } else if (a->step == PUBLISHING) {
-                change_catalog(a, LIMITING, RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT);
+                switch_settings(a, a->number);
         } else {
                 a->position++;
                 a->refusals = 0;
@@ -299,7 +336,7 @@ static void on_piece_answered(auto_restore *a, const node_answer *answer) {
         case LOAD_STEP_NEXT: send_piece(a); return;
         case LOAD_STEP_LATER: rq_timer_set(&a->timer, CHECK_MS * MS_US); return;
         case LOAD_STEP_DONE:
-                if (a->position < a->all.count) {
+                if (is_at_named(a)) {
                         change_catalog(a, PUBLISHING, RQ__CATALOG_CHANGE__OPERATION__PUBLISH);
                         return;
                 }
@@ -400,6 +437,7 @@ static void on_answer(void *arg, const node_answer *answer) {
         case CREATING:
         case PUBLISHING:
         case LIMITING: on_catalog_changed(a, answer); return;
+        case SWITCHING: on_switched(a, answer); return;
         case CLEARING: on_cleared(a, answer); return;
         case LOADING: on_piece_answered(a, answer); return;
         case GIVING_UP:
@@ -438,6 +476,7 @@ static void on_timer(void *arg) {
         case PURGING:
         case CREATING:
         case PUBLISHING:
+        case SWITCHING:
         case LIMITING:
         case FETCHING:
         case CLEARING:

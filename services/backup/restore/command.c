@@ -16,7 +16,7 @@
 #include "continuous/replay.h"
 #include "location/choice.h"
 #include "location/listing.h"
-#include "restore/archive.h"
+#include "restore/archive_file.h"
 #include "restore/leftovers.h"
 #include "restore/node_folder.h"
 #include "restore/options.h"
@@ -72,11 +72,11 @@ static void say(const char *what, const full_source *source, const fetched *f, c
 
 /* --- a database file ------------------------------------------------------------- */
 
-static void say_settings(const database_settings *settings) {
-        if (settings->name[0] != '\0')
+static void say_settings(const archive_database *d) {
+        if (d->foreign_keys != SETTING_UNKNOWN)
                 (void) printf("The database \"%s\" had these settings, which are not in the file: "
                               "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64 "}\n",
-                              settings->name, settings->foreign_keys ? "true" : "false", settings->size_limit);
+                              d->name, d->foreign_keys == SETTING_ON ? "true" : "false", d->size_limit);
 }
 
 /* A new file beside what is to be made, so that there is the room for it. */
@@ -115,20 +115,19 @@ static rq_err publish(const char *part, const char *to, rq_buf *problem) {
 static rq_err keep_chosen(const char *part, const char *wanted, rq_buf *problem) {
         RQ_CLEANUP(archive_done) archive all = {0};
         RQ_CLEANUP(rq_closep) int fd = open(part, O_RDONLY | O_CLOEXEC);
-        size_t at = 0;
-        rq_err r = fd < 0 ? rq_err_from_errno(errno) : archive_read(fd, &all, problem);
+        const archive_database *chosen = NULL;
+        rq_err r = fd < 0 ? rq_err_from_errno(errno) : archive_read(fd, false, &all, problem);
         if (r >= 0)
-                r = database_settings_choose(all.settings, all.count, wanted, &at, problem);
-        if (r < 0 || all.main.offset == 0)
+                r = archive_choose(&all, wanted, &chosen, problem);
+        if (r < 0 || archive_is_plain(&all))
                 return r;
         (void) unlink(part);
         RQ_CLEANUP(rq_closep) int to_fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        r = to_fd < 0 ? rq_err_from_errno(errno)
-                      : archive_extract(fd, at < all.count ? all.members[at] : all.main, to_fd);
+        r = to_fd < 0 ? rq_err_from_errno(errno) : archive_extract(fd, chosen, to_fd);
         if (r >= 0 && fsync(to_fd) < 0)
                 r = rq_err_from_errno(errno);
-        if (r >= 0 && at < all.count)
-                say_settings(&all.settings[at]);
+        if (r >= 0)
+                say_settings(chosen);
         return r;
 }
 
@@ -141,7 +140,7 @@ static rq_err make_file(const full_source *source, const restore_options *o, rq_
                 r = make_part(to, strlen(to), part, problem);
         if (r >= 0)
                 r = fetch_database(&source->object, part, NULL, &f, problem);
-        if (r >= 0 && (r = keep_chosen(part, o->database, problem)) < 0)
+        if (r >= 0 && !o->all && (r = keep_chosen(part, o->database, problem)) < 0)
                 (void) unlink(part);
         if (r >= 0)
                 r = publish(part, to, problem);
@@ -155,7 +154,7 @@ static rq_err replay_into(const fetch_source *source, const moment_target *targe
                           const char *part, moment_found *ret_found, rq_buf *problem) {
         char data_dir[PATH_MAX + 2];
         database_facts facts;
-        database_settings settings = {0};
+        archive_database settings = {0};
         RQ_CLEANUP(rq_closep) int fd = open(part, O_WRONLY | O_CLOEXEC);
         if (fd < 0)
                 return rq_err_from_errno(errno);
@@ -163,11 +162,11 @@ static rq_err replay_into(const fetch_source *source, const moment_target *targe
         rq_err r = moment_restore(source->store, source->key, source->key_file, target, data_dir, ret_found, problem);
         if (r >= 0) {
                 const replay_plan plan = { .data_dir = data_dir, .index = ret_found->index, .extensions = o->extensions,
-                                           .database = o->database, .fd = fd };
+                                           .database = o->database, .all = o->all, .fd = fd };
                 r = replay_to_file(&plan, &settings, problem);
         }
         folder_maker_remove(data_dir);
-        if (r >= 0)
+        if (r >= 0 && !o->all) /* the store has checked each database of an archive */
                 r = database_check(part, NULL, &facts, problem);
         if (r >= 0)
                 say_settings(&settings);
@@ -187,6 +186,20 @@ static rq_err make_moment_file(const restore_options *o, const fetch_source *sou
                 return publish(part, o->to, problem);
         (void) unlink(part);
         return r;
+}
+
+/* An archive that lacks a database is kept, but the command fails. */
+static rq_err check_archive_is_whole(const char *path, rq_buf *problem) {
+        RQ_CLEANUP(archive_done) archive all = {0};
+        RQ_CLEANUP(rq_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+        const rq_err r = fd < 0 ? rq_err_from_errno(errno) : archive_read(fd, false, &all, problem);
+        if (r < 0 || archive_first_failed(&all) == NULL)
+                return r;
+        (void) rq_buf_printf(problem, "%s is incomplete. rqctl load --all loads all databases but these:", path);
+        for (const archive_database *d = all.databases; d < all.databases + all.count; d++)
+                if (d->error[0] != '\0')
+                        (void) rq_buf_printf(problem, "\n  \"%s\": %s", d->name, d->error);
+        return RQ_ECORRUPT;
 }
 
 /* --- the folder of a node ---------------------------------------------------------- */
@@ -344,6 +357,8 @@ static rq_err make_scratch(job *j, rq_buf *problem) {
 static rq_err run_full(const job *j, const char *key, rq_buf *problem) {
         full_source source = { j->source, j->source.key };
         source.object.key = key;
+        source.object.only_database = j->o->database;
+        source.object.allows_partial = j->o->all;
         return j->o->verify       ? verify_full(&source, j->scratch, problem)
                : j->o->to != NULL ? make_file(&source, j->o, problem)
                                   : make_folder(&source, j->data_dir, problem);
@@ -376,6 +391,21 @@ static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_
         return make_moment(j->o, &j->source, &target, j->data_dir, problem);
 }
 
+/* No restore chooses that object by itself. */
+static void warn_of_partial(const inventory *all) {
+        RQ_CLEANUP(rq_buf_done) rq_buf key = {0}, ignored = {0}, warning = {0};
+        char when[UTC_TEXT_BYTES];
+        object_meta meta;
+        if (rq_buf_printf(&key, "%s" PARTIAL_BACKUP_SUFFIX, all->source.key) < 0 ||
+            object_head(all->source.store, (const char *) key.data, &meta, &ignored) < 0)
+                return;
+        const uint64_t made_us = full_backup_time_us(all->source.key, (const char *) key.data, &meta);
+        if (all->full_count == 0 || made_us >= all->fulls[all->full_count - 1].made_us)
+                (void) rq_buf_printf(&warning, "the newest full backup, of %s, lacks a damaged database. It is used "
+                                     "only if you pass --object %s", utc_text(made_us, when), (const char *) key.data);
+        warn((const char *) warning.data);
+}
+
 static rq_err run_on_location(job *j, rq_buf *problem) {
         RQ_CLEANUP(inventory_done) inventory all = {0};
         moment_target target = {0};
@@ -389,6 +419,7 @@ static rq_err run_on_location(job *j, rq_buf *problem) {
                                      (const char *) all.list_problem.data);
                 return all.list_error;
         }
+        warn_of_partial(&all);
         return j->o->list ? listing_print(&all, j->o->cluster, j->scratch, problem)
                           : run_chosen(j, &all, target, problem);
 }
@@ -461,10 +492,14 @@ int restore_command(int argc, char **argv) {
         }
         watch_leftovers(&o);
         r = o.replace ? run_replacing(&o, &problem) : run(&o, o.data_dir, &problem);
+        if (r >= 0 && o.all)
+                r = check_archive_is_whole(o.to, &problem);
         if (r < 0)
                 return tell(command, r, &problem);
         if (o.verify)
                 (void) puts("Verification passed");
+        if (o.all)
+                (void) printf("Next: rqctl load --all %s\n", o.to);
         if (o.data_dir != NULL)
                 say_next(o.data_dir, o.replace);
         return RQ_EXIT_OK;

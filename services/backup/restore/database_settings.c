@@ -1,35 +1,15 @@
 #include "restore/database_settings.h"
 
-#include <jansson.h>
-
-enum { LISTED_MAX = 20 };
-
-rq_err database_settings_read_keys(database_settings *settings, rq_bytes report) {
-        json_auto_t *document = json_loadb((const char *) report.data, report.size, 0, NULL);
-        const json_t *enforced = json_object_get(document, "enforced");
-        if (!json_is_boolean(enforced))
-                return RQ_EPROTO;
-        settings->foreign_keys = json_is_true(enforced);
-        return RQ_OK;
-}
-
-rq_err database_settings_choose(const database_settings *all, size_t count, const char *wanted, size_t *ret_position,
-                                rq_buf *problem) {
-        size_t at = 0;
-        while (at < count && (wanted == NULL || strcmp(all[at].name, wanted) != 0))
-                at++;
-        if (at < count || (wanted == NULL ? count == 0 : strcmp(wanted, DEFAULT_DATABASE_NAME) == 0)) {
-                *ret_position = at;
-                return RQ_OK;
-        }
-        if (wanted == NULL)
-                (void) rq_buf_printf(problem, "a file holds only one database: choose it with --database");
-        else
-                (void) rq_buf_printf(problem, "the database \"%s\" did not exist at that point in time", wanted);
-        (void) rq_buf_printf(problem, ". The backup has: " DEFAULT_DATABASE_NAME);
-        for (size_t i = 0; i < count && i < LISTED_MAX; i++)
-                (void) rq_buf_printf(problem, ", %s", all[i].name);
-        if (count > LISTED_MAX)
-                (void) rq_buf_printf(problem, ", and %zu more", count - LISTED_MAX);
-        return wanted == NULL ? RQ_ECONFIG : RQ_ENOENT;
+bool database_settings_fill(database_settings *s, const archive_database *d) {
+        rq__sql_entry__init(&s->entry);
+        rq__changes_switch__init(&s->changes);
+        s->entry.mode = RQ__SQL_MODE__SQL_REQUEST;
+        s->entry.foreign_keys = d->foreign_keys == SETTING_ON ? RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON
+                                                              : RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_OFF;
+        if (d->history != SETTING_UNKNOWN)
+                s->entry.history = d->history == SETTING_ON ? RQ__HISTORY_SWITCH__HISTORY_ON
+                                                            : RQ__HISTORY_SWITCH__HISTORY_OFF;
+        s->changes.on = true;
+        s->entry.changes = d->changes == SETTING_ON ? &s->changes : NULL;
+        return d->foreign_keys != SETTING_UNKNOWN;
 }

@@ -7,7 +7,7 @@
 
 #include "base/cleanup.h"
 #include "objects/sealed.h"
-#include "restore/archive.h"
+#include "restore/archive_file.h"
 
 enum { SPARED_BYTES = 64 * 1024 * 1024 }; /* of the disk are left to the node */
 
@@ -51,14 +51,14 @@ static rq_err check_room(int fd, uint64_t bytes, rq_buf *cause) {
 }
 
 /* SQLite needs a file of its own. */
-static rq_err check_member(int fd, archive_member member, const char *path, const atomic_bool *stop,
+static rq_err check_member(int fd, const archive_database *member, const char *path, const atomic_bool *stop,
                            database_facts *ret_facts, rq_buf *cause) {
         char own[4096];
         if ((size_t) snprintf(own, sizeof own, "%s.member", path) >= sizeof own)
                 return RQ_ETOOBIG;
         (void) unlink(own); /* of a run that was killed */
         RQ_CLEANUP(rq_closep) int own_fd = open(own, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        rq_err r = own_fd < 0 ? rq_err_from_errno(errno) : check_room(fd, member.bytes, cause);
+        rq_err r = own_fd < 0 ? rq_err_from_errno(errno) : check_room(fd, member->bytes, cause);
         if (r >= 0)
                 r = archive_extract(fd, member, own_fd);
         if (r >= 0)
@@ -67,24 +67,44 @@ static rq_err check_member(int fd, archive_member member, const char *path, cons
         return r;
 }
 
-static rq_err check_all(int fd, const char *path, const atomic_bool *stop, fetched *f, rq_buf *cause) {
+static rq_err refuse_partial(const archive_database *d, rq_buf *cause) {
+        (void) rq_buf_printf(cause, "the database \"%s\" was not backed up (%s). To restore the others, pass --to FILE "
+                             "with --all or --database NAME", d->name, d->error);
+        return RQ_ECORRUPT;
+}
+
+static rq_err check_database(int fd, const archive_database *d, const char *path, const atomic_bool *stop, fetched *f,
+                             rq_buf *cause) {
+        database_facts facts = {0};
+        if (d->error[0] != '\0')
+                return refuse_partial(d, cause);
+        const rq_err r = stop != NULL && atomic_load(stop) ? RQ_ECANCELED
+                                                           : check_member(fd, d, path, stop, &facts, cause);
+        if (r < 0 && cause->size > 0)
+                (void) rq_buf_printf(cause, " (in the database \"%s\")", d->name);
+        if (facts.missing[0] != '\0')
+                memcpy(f->database.missing, facts.missing, sizeof facts.missing);
+        f->database.tables += facts.tables;
+        f->database.has_foreign_keys |= facts.has_foreign_keys && d->foreign_keys == SETTING_UNKNOWN;
+        return r;
+}
+
+/* A sealed backup has a digest, which was compared already. */
+static rq_err check_all(const fetch_source *source, int fd, const char *path, const atomic_bool *stop, fetched *f,
+                        rq_buf *cause) {
         RQ_CLEANUP(archive_done) archive all = {0};
-        rq_err r = archive_read(fd, &all, cause);
-        if (r < 0 || all.main.offset == 0)
+        rq_err r = archive_read(fd, !f->content.sealed, &all, cause);
+        if (r < 0 || archive_is_plain(&all))
                 return r < 0 ? r : database_check(path, stop, &f->database, cause);
-        r = check_member(fd, all.main, path, stop, &f->database, cause);
-        for (size_t i = 0; i < all.count && r >= 0; i++) {
-                database_facts facts = {0};
-                r = stop != NULL && atomic_load(stop) ? RQ_ECANCELED
-                                                      : check_member(fd, all.members[i], path, stop, &facts, cause);
-                if (r < 0 && cause->size > 0)
-                        (void) rq_buf_printf(cause, " (in the database \"%s\")", all.settings[i].name);
-                if (facts.missing[0] != '\0')
-                        memcpy(f->database.missing, facts.missing, sizeof facts.missing);
-                f->database.tables += facts.tables;
-                database_names_add(&f->names, all.settings[i].name);
+        for (const archive_database *d = all.databases; d < all.databases + all.count && r >= 0; d++) {
+                if (d > all.databases && d->error[0] == '\0')
+                        database_names_add(&f->names, d->name);
+                if (d->error[0] != '\0' && source->allows_partial)
+                        continue;
+                if (source->only_database == NULL || strcmp(source->only_database, d->name) == 0)
+                        r = check_database(fd, d, path, stop, f, cause);
         }
-        f->named_count = all.count;
+        f->named_count = all.count - 1;
         return r;
 }
 
@@ -121,7 +141,7 @@ rq_err fetch_database(const fetch_source *source, const char *path, const atomic
         }
         rq_err r = receive(source, fd, &f, &cause, problem);
         if (r >= 0)
-                r = check_all(fd, path, stop, &f, &cause);
+                r = check_all(source, fd, path, stop, &f, &cause);
         if (r >= 0 && !source->scratch)
                 r = sync_with_folder(fd, path);
         if (r < 0) {

@@ -17,13 +17,16 @@ typedef struct fetch_source {
         const char *key_file;      /* of an encrypted one; NULL: none */
         atomic_uint_fast64_t *came; /* counts the bytes as they come; or NULL */
         bool scratch;              /* the file is deleted soon: it needn't be durable (unpack.h) */
+        bool allows_partial;       /* an archive may say that a database was not backed up */
+        const char *only_database; /* the others of an archive may be unusable; or NULL */
 } fetch_source;
 
 typedef struct fetched {
         object_meta meta;
         unpacked content;
-        database_facts database; /* tables are those of all databases; has_foreign_keys is the default one's */
-        size_t named_count;      /* of the databases in an archive (archive.h) */
+        /* tables are those of all databases. has_foreign_keys: the default one has some, and its setting is unknown. */
+        database_facts database;
+        size_t named_count;      /* of the databases in an archive */
         database_names names;
 } fetched;
 

@@ -11,8 +11,8 @@
 #define GROUP UINT64_C(0x65726f7473657271)
 
 
-rq_err load_sender_init(load_sender *l, node_requests *node, int fd, archive_member member) {
-        *l = (load_sender) { .node = node, .fd = fd, .offset = member.offset, .bytes = member.bytes };
+rq_err load_sender_init(load_sender *l, node_requests *node, int fd, const archive_database *member) {
+        *l = (load_sender) { .node = node, .fd = fd, .offset = member->offset, .bytes = member->bytes };
         l->piece = malloc(LOAD_CHUNK_DATA_BYTES);
         return l->piece != NULL ? RQ_OK : RQ_ENOMEM;
 }

@@ -3,8 +3,8 @@
 #ifndef RQ_BACKUP_LOAD_SENDER_H
 #define RQ_BACKUP_LOAD_SENDER_H
 
+#include "archive/archive.h"
 #include "asking/node_requests.h"
-#include "restore/archive.h"
 
 typedef struct load_sender {
         node_requests *node;
@@ -25,7 +25,7 @@ typedef enum load_step {
         LOAD_STEP_FAILED,        /* as far as is known nothing was loaded */
 } load_step;
 
-rq_err load_sender_init(load_sender *l, node_requests *node, int fd, archive_member member);
+rq_err load_sender_init(load_sender *l, node_requests *node, int fd, const archive_database *member);
 void load_sender_done(load_sender *l);
 
 /* Gives up, on all nodes, the load of an earlier sender that was killed, maybe on another node. To be

@@ -9,10 +9,12 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/whole_io.h"
+#include "catalog.h"
 #include "continuous/folder_maker.h"
 #include "load_chunk.h"
 #include "record.h"
-#include "restore/archive.h"
+#include "restore/archive_file.h"
+#include "restore/database_settings.h"
 
 enum { HEAD_BYTES = 40, END_BYTES = 12 }; /* of what rq-consensus restore is told: membership/restored.h there */
 
@@ -21,7 +23,7 @@ typedef struct writing {
         int fd;                /* of the backup */
         archive all;
         uint64_t database;     /* these three are of the one that is being loaded */
-        archive_member member;
+        const archive_database *member;
         uint64_t sent;
         record_header header;  /* of the last record */
         load_chunk chunk;
@@ -46,32 +48,35 @@ static rq_err write_record(writing *w, record_kind kind, rq_bytes body) {
         return r < 0 ? r : told_write(&w->told, body);
 }
 
+static rq_err write_for_database(writing *w, record_kind kind, rq_bytes body) {
+        if (w->database == DEFAULT_DATABASE)
+                return write_record(w, kind, body);
+        RQ_CLEANUP(rq_buf_done) rq_buf wrapped = {0};
+        const rq_err r = database_record_encode(&(database_record) { w->database, (uint8_t) kind, body }, &wrapped);
+        return r < 0 ? r : write_record(w, RECORD_DATABASE, rq_buf_bytes(&wrapped));
+}
+
 /* The last piece is empty. */
 static rq_err write_piece(writing *w) {
-        const uint64_t left = w->member.bytes - w->sent;
+        const uint64_t left = w->member->bytes - w->sent;
         const size_t size = left < LOAD_CHUNK_DATA_BYTES ? (size_t) left : LOAD_CHUNK_DATA_BYTES;
         uint8_t *data = w->body + LOAD_CHUNK_HEADER_BYTES;
-        if (rq_read_whole_at(w->fd, data, size, w->member.offset + w->sent) < 0)
+        if (rq_read_whole_at(w->fd, data, size, w->member->offset + w->sent) < 0)
                 return RQ_EIO;
         w->crc = rq_crc32c(w->crc, data, size);
         w->sent += size;
         w->chunk.last = size == 0;
         w->chunk.hash = size == 0 ? w->crc : 0;
-        w->chunk.bytes = size == 0 || w->chunk.number == 0 ? w->member.bytes : 0;
+        w->chunk.bytes = size == 0 || w->chunk.number == 0 ? w->member->bytes : 0;
         load_chunk_encode(w->body, &w->chunk);
         w->header.chunk_group = w->chunk.group;
         w->header.chunk_number = w->chunk.number++;
         w->header.chunk_last = w->chunk.last;
         w->header.chunk_hash = w->chunk.hash;
-        const rq_bytes body = rq_bytes_of(w->body, LOAD_CHUNK_HEADER_BYTES + size);
-        if (w->database == DEFAULT_DATABASE)
-                return write_record(w, RECORD_LOAD_CHUNK, body);
-        RQ_CLEANUP(rq_buf_done) rq_buf wrapped = {0};
-        const rq_err r = database_record_encode(&(database_record) { w->database, RECORD_LOAD_CHUNK, body }, &wrapped);
-        return r < 0 ? r : write_record(w, RECORD_DATABASE, rq_buf_bytes(&wrapped));
+        return write_for_database(w, RECORD_LOAD_CHUNK, rq_bytes_of(w->body, LOAD_CHUNK_HEADER_BYTES + size));
 }
 
-static rq_err write_load(writing *w, uint64_t database, archive_member member) {
+static rq_err write_load(writing *w, uint64_t database, const archive_database *member) {
         const rq_uuid group = rq_uuid_random();
         rq_err r = RQ_OK;
         w->database = database;
@@ -83,18 +88,33 @@ static rq_err write_load(writing *w, uint64_t database, archive_member member) {
         return r;
 }
 
-static rq_err write_named(writing *w, database_settings *settings, archive_member member) {
-        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
-        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
-        change.name = settings->name;
-        change.foreign_keys = settings->foreign_keys;
-        change.size_limit = settings->size_limit;
-        w->header.feature_level = record_kind_level(RECORD_CATALOG);
+/* The next record is no part of a load. */
+static void raise_level(writing *w, uint32_t level) {
+        if (w->header.feature_level < level)
+                w->header.feature_level = level;
         w->header.chunk_group = w->header.chunk_hash = w->header.chunk_number = 0;
         w->header.chunk_last = false;
+}
+
+static rq_err write_database(writing *w, uint64_t database, const archive_database *d) {
+        database_settings settings;
+        const rq_err r = write_load(w, database, d);
+        if (r < 0 || !database_settings_fill(&settings, d))
+                return r;
+        raise_level(w, SQL_RULES_0_4);
+        return write_for_database(w, RECORD_SQL, rq_bytes_of(w->body, rq__sql_entry__pack(&settings.entry, w->body)));
+}
+
+static rq_err write_named(writing *w, archive_database *d) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
+        change.name = d->name;
+        change.size_limit = d->size_limit;
+        change.is_namespace = d->is_namespace;
+        raise_level(w, d->is_namespace ? CATALOG_RULES_0_5 : DATABASES_LEVEL);
         const size_t size = rq__catalog_change__pack(&change, w->body);
         const rq_err r = write_record(w, RECORD_CATALOG, rq_bytes_of(w->body, size));
-        return r < 0 ? r : write_load(w, w->header.index, member);
+        return r < 0 ? r : write_database(w, w->header.index, d);
 }
 
 static rq_err write_log(writing *w) {
@@ -103,9 +123,9 @@ static rq_err write_log(writing *w) {
         /* Behind nothing: index, term and clock are 0. */
         rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
         if (r >= 0)
-                r = write_load(w, DEFAULT_DATABASE, w->all.main);
-        for (size_t i = 0; i < w->all.count && r >= 0; i++)
-                r = write_named(w, &w->all.settings[i], w->all.members[i]);
+                r = write_database(w, DEFAULT_DATABASE, &w->all.databases[0]);
+        for (size_t i = 1; i < w->all.count && r >= 0; i++)
+                r = write_named(w, &w->all.databases[i]);
         rq_put_u64(end + 4, w->header.index);
         return r < 0 ? r : told_write(&w->told, rq_bytes_of(end, sizeof end));
 }
@@ -128,7 +148,7 @@ rq_err node_folder_make(const char *database, const char *data_dir, rq_buf *prob
         };
         if (w.body == NULL)
                 return RQ_ENOMEM;
-        rq_err r = w.fd < 0 ? rq_err_from_errno(errno) : archive_read(w.fd, &w.all, problem);
+        rq_err r = w.fd < 0 ? rq_err_from_errno(errno) : archive_read(w.fd, false, &w.all, problem);
         if (r >= 0)
                 r = folder_maker_open(data_dir, &maker, problem);
         if (r >= 0)

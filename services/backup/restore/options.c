@@ -5,9 +5,10 @@
 const char restore_usage[] =
         "Usage: rqd restore --from CONFIG [BACKUP] [--replace] DATA_DIR\n"
         "       rqd restore --from CONFIG [BACKUP] [--database NAME] --to FILE.db\n"
+        "       rqd restore --from CONFIG [BACKUP] --all --to FILE.tar\n"
         "       rqd restore --from CONFIG --list\n"
         "\n"
-        "Restores a backup to the data directory of a stopped node, or to a SQLite file.\n"
+        "Restores a backup to the data directory of a stopped node, or to a file.\n"
         "\n"
         "  --from CONFIG    the configuration file of -auto-backup or -auto-restore\n"
         "  --list           show each cluster that has backups there, with its time\n"
@@ -19,6 +20,7 @@ const char restore_usage[] =
         "  --to FILE.db     write a new SQLite file instead of a data directory\n"
         "  --database NAME  with --to: the database that had this name at that point in\n"
         "                   time. A data directory gets all databases\n"
+        "  --all            with --to: an archive of all databases, for rqctl load --all\n"
         "  --extensions-path PATHS\n"
         "                   with --to: the cluster's SQLite extensions, which are needed\n"
         "                   to replay a continuous backup\n"
@@ -80,6 +82,10 @@ static rq_err read_flag(int argc, char **argv, int *at, restore_options *o, rq_b
                 o->list = true;
                 return RQ_OK;
         }
+        if (strcmp(name, "all") == 0) {
+                o->all = true;
+                return RQ_OK;
+        }
         if (strcmp(name, "replace") == 0) {
                 o->replace = true;
                 return RQ_OK;
@@ -110,6 +116,8 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
                 return complain(problem, "--extensions-path requires --to. For a data directory, pass it to the node");
         if (o->database != NULL && o->to == NULL)
                 return complain(problem, "--database requires --to. A data directory gets all databases");
+        if (o->all && (o->to == NULL || o->database != NULL))
+                return complain(problem, "--all requires --to, and excludes --database");
         if (o->verify)
                 return o->to_time == NULL && o->to_index == NULL && o->to == NULL && o->data_dir == NULL && !o->replace
                                ? RQ_OK

@@ -16,6 +16,7 @@ typedef struct restore_options {
         bool list;               /* show the backups, and restore nothing */
         const char *to;          /* a database file to make */
         const char *database;    /* which one goes into that file */
+        bool all;                /* or all of them, as an archive */
         const char *data_dir;    /* or the folder of a node */
         const char *to_time, *to_index; /* a moment of a continuous backup */
         const char *extensions;  /* for replaying it into a file; may be "" */

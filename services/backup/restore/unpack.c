@@ -5,8 +5,8 @@
 #include <sys/statvfs.h>
 #include <zlib.h>
 
+#include "archive/archive.h"
 #include "base/whole_io.h"
-#include "restore/archive.h"
 #include "restore/seal.h"
 
 enum {

@@ -8,7 +8,7 @@
 #include "compat_0_3.h"
 #include "consensus.pb-c.h"
 #include "ipc/ipc_dealer.h"
-#include "store.pb-c.h"
+#include "request.h"
 
 enum {
         SMALL_BODY_BYTES  = 2048,
@@ -16,7 +16,6 @@ enum {
         PIECE_BYTES_MAX   = 4 * 1024 * 1024,
         INDEX_WAIT_US     = 30 * 1000 * 1000,
         STATE_MINOR       = 14, /* of a rq-consensus that wants to hear of backups */
-        DATABASES_MINOR   = 17,
         KEEP_BYTES        = 4096,
         CREDIT_BATCHES    = 4,  /* per ahead_bytes: each message wakes three threads */
 };
@@ -35,11 +34,11 @@ struct node_link {
         char cluster[RQ_UUID_TEXT_BYTES];
 };
 
-static void copy_failed(node_link *n, const char *why, bool is_gone) {
+static void copy_failed(node_link *n, const char *why, bool is_of_database) {
         if (n->copy_id == 0)
                 return;
         n->copy_id = 0;
-        n->events.on_copy_failed(n->events.arg, why, is_gone);
+        n->events.on_copy_failed(n->events.arg, why, is_of_database);
 }
 
 static void cancel_copy(const node_link *n) {
@@ -86,7 +85,7 @@ static rq_err on_failed(void *arg, const ipc_frame *frame) {
                 return RQ_EPROTO;
         if (frame->request_id != 0 && frame->request_id == n->copy_id)
                 copy_failed(n, m->text[0] != '\0' ? m->text : "the node refused to copy its database",
-                            m->reason == RQ__REQUEST_FAILED__REASON__NO_DATABASE);
+                            m->reason == RQ__REQUEST_FAILED__REASON__STORE_FAILED);
         rq__request_failed__free_unpacked(m, NULL);
         return RQ_OK;
 }
@@ -174,7 +173,9 @@ uint64_t node_link_database_bytes(const node_link *n) { return n->database_bytes
 
 bool node_link_has_catalog(const node_link *n) { return n->has_catalog; }
 
-bool node_link_knows_databases(const node_link *n) { return ipc_dealer_protocol_minor(n->store) >= DATABASES_MINOR; }
+bool node_link_knows_archives(const node_link *n) {
+        return ipc_dealer_protocol_minor(n->store) >= REQUEST_ARCHIVE_MINOR;
+}
 
 const char *node_link_store_fault(const node_link *n) { return n->store_fault; }
 
@@ -189,20 +190,27 @@ bool node_link_ask_changed(node_link *n) {
 bool node_link_copy(node_link *n, const node_copy *what) {
         uint8_t body[64], payload[64];
         Rq__Backup backup = RQ__BACKUP__INIT;
+        Rq__Archive archive = RQ__ARCHIVE__INIT;
         Rq__ForeignKeys keys = RQ__FOREIGN_KEYS__INIT;
         Rq__CatalogQuery catalog = RQ__CATALOG_QUERY__INIT;
         Rq__Export export = RQ__EXPORT__INIT;
         Rq__Request query = RQ__REQUEST__INIT;
         Rq__Read read = RQ__READ__INIT;
-        const bool needs_catalog = what->database != DEFAULT_DATABASE || what->content == COPY_CATALOG;
-        if (!node_link_is_up(n) || (needs_catalog && !node_link_knows_databases(n)))
+        const bool is_simple = what->database == DEFAULT_DATABASE && what->content == COPY_FILE;
+        if (!node_link_is_up(n) || (!is_simple && !node_link_knows_archives(n)))
                 return false;
-        backup.format = what->content == COPY_VACUUMED ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__DELETE;
+        backup.format = what->vacuum ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__DELETE;
         export.content_case = RQ__EXPORT__CONTENT_BACKUP;
         export.backup = &backup;
         if (what->content == COPY_FOREIGN_KEYS) {
                 export.content_case = RQ__EXPORT__CONTENT_FOREIGN_KEYS;
                 export.foreign_keys = &keys;
+        } else if (what->content == COPY_ARCHIVE || what->content == COPY_BACKUP) {
+                archive.vacuum = what->vacuum;
+                archive.skips_failed = what->skips_failed;
+                archive.plain_if_alone = what->content == COPY_BACKUP;
+                export.content_case = RQ__EXPORT__CONTENT_ARCHIVE;
+                export.archive = &archive;
         }
         query.kind = what->content == COPY_CATALOG ? RQ__REQUEST__KIND__CATALOG : RQ__REQUEST__KIND__EXPORT;
         query.exported = what->content == COPY_CATALOG ? NULL : &export;

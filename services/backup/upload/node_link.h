@@ -16,8 +16,8 @@ typedef struct node_link_events {
         void (*on_changed)(void *arg, uint64_t changed_index, uint64_t applied_index);
         /* Of the copy that was asked for last. index: of the state that all of it is of. The piece is borrowed. */
         void (*on_piece)(void *arg, uint64_t index, rq_bytes piece, bool last);
-        /* on_piece isn't called any more. is_gone: the named database doesn't exist. */
-        void (*on_copy_failed)(void *arg, const char *why, bool is_gone);
+        /* on_piece isn't called any more. is_of_database: the store cannot copy one of the databases. */
+        void (*on_copy_failed)(void *arg, const char *why, bool is_of_database);
         void *arg;
 } node_link_events;
 
@@ -48,16 +48,18 @@ const char *node_link_store_fault(const node_link *link);
 typedef struct node_copy {
         enum {
                 COPY_FILE,
-                COPY_VACUUMED,
+                COPY_ARCHIVE,      /* of all databases */
+                COPY_BACKUP,       /* the same, or the default database's file if there is no other */
                 COPY_FOREIGN_KEYS, /* the JSON report */
                 COPY_CATALOG,      /* a Catalog message; of no one database */
         } content;
         uint64_t database;
+        bool vacuum, skips_failed; /* as in store.proto's Archive */
         uint64_t ahead_bytes;      /* at most so many come before node_link_credit() */
 } node_copy;
 
-/* Whether rq-store understands COPY_CATALOG. False also until it has sent something on this connection. */
-bool node_link_knows_databases(const node_link *link);
+/* Whether rq-store makes archives. False also until it has sent something on this connection. */
+bool node_link_knows_archives(const node_link *link);
 /* One at a time. False: a service isn't there. */
 bool node_link_copy(node_link *link, const node_copy *what);
 void node_link_credit(node_link *link, uint64_t bytes);

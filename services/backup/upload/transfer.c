@@ -9,6 +9,7 @@
 #include "gzip/gzip.h"
 #include "objects/object_store.h"
 #include "objects/sealed.h"
+#include "restore/archive_file.h"
 #include "restore/seal.h"
 #include "upload/byte_pipe.h"
 #include "upload/found_names.h"
@@ -193,8 +194,9 @@ static rq_err begin_put(const transfer *t, object_store *store, const char *name
 static rq_err upload(transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
         RQ_CLEANUP(put_freep) sealed_put *put = NULL;
-        rq_err r = keep_others(t, store, result, problem);
-        if (r >= 0)
+        rq_err r = t->job.is_partial ? rq_buf_printf(&name, "%s" PARTIAL_BACKUP_SUFFIX, t->config->target.key)
+                                     : keep_others(t, store, result, problem);
+        if (r >= 0 && !t->job.is_partial)
                 r = t->config->timestamp ? stamped_name(t->config->target.key, rq_clock_wall_us(), &name)
                                          : rq_buf_printf(&name, "%s", t->config->target.key);
         if (r >= 0)

@@ -55,6 +55,7 @@ static void end_run(uploader *u) {
         rq_timer_cancel(&u->again);
         u->step = STEP_IDLE;
         u->forced = false;
+        u->omitted[0] = '\0';
         if (u->waiter_count > 0)
                 u->schedule.due_us = now_us();
         set_due(u);
@@ -122,7 +123,7 @@ static void stop_worker(uploader *u) {
 static void lost_task(uploader *u) {
         if (u->step == STEP_IDLE || u->step == STEP_STOPPING || u->forced)
                 return;
-        full_copy_end(&u->copy);
+        node_link_give_up(u->node);
         if (u->step == STEP_LOOKING || u->step == STEP_SENDING) {
                 stop_worker(u);
                 return;
@@ -150,7 +151,11 @@ static void copy(uploader *u) {
         u->begun_us = now_us();
         u->begun_wall_us = rq_clock_wall_us();
         transfer_prepare(u->transfer);
-        if (!full_copy_begin(&u->copy)) {
+        u->database_failed = false;
+        u->copies_all = node_link_knows_archives(u->node);
+        const node_copy what = { .content = u->copies_all ? COPY_BACKUP : COPY_FILE, .vacuum = u->o.config->vacuum,
+                                 .skips_failed = u->omitted[0] != '\0', .ahead_bytes = WINDOW_BYTES };
+        if (!node_link_copy(u->node, &what)) {
                 failed(u, "rq-consensus or rq-store isn't there");
                 return;
         }
@@ -160,6 +165,24 @@ static void copy(uploader *u) {
         else
                 rq_timer_set(&u->again, COPY_WAIT_US);
         u->o.on_activity(u->o.arg, "making a backup");
+}
+
+/* One database must not prevent the backup of the others. Failures are retried more often than that is repeated. */
+static void fail_or_copy_others(uploader *u, const char *why) {
+        if (!u->database_failed || u->omitted[0] != '\0' || (!u->forced && now_us() < u->partial_due_us)) {
+                failed(u, why);
+                return;
+        }
+        (void) snprintf(u->omitted, sizeof u->omitted, "%s", why);
+        copy(u);
+}
+
+/* It counts as a failure, so the alarm is raised and retention deletes nothing. */
+static void stored_partial(uploader *u, const transfer_result *result) {
+        char why[TRANSFER_PROBLEM_BYTES];
+        u->partial_due_us = now_us() + u->o.config->interval_us;
+        (void) snprintf(why, sizeof why, "%.300s. The sound databases were saved as %.250s", u->omitted, result->name);
+        failed(u, why);
 }
 
 static bool has_all(const uploader *u) { return u->has_newest && u->newest_id == u->changed_index; }
@@ -211,25 +234,25 @@ static void looked(uploader *u, const transfer_result *result) {
         }
 }
 
-/* The id is rqlite's: the last change that the copy has. */
+/* The id is rqlite's: the last change that the copy has. An archive begins only when the status covers its index, but
+ * a damaged database may hold applied_index below that. */
 static void date(uploader *u) {
-        if (u->applied_index < u->copy_index) {
+        if (!u->copies_all && u->applied_index < u->copy_index) {
                 rq_timer_set(&u->again, DATE_AGAIN_US);
                 return;
         }
-        if (node_link_has_catalog(u->node) && u->copy.catalog_reads == 0) {
-                full_copy_end(&u->copy);
-                failed(u, "rq-store restarted, so the named databases were not listed");
+        if (node_link_has_catalog(u->node) && !u->copies_all) {
+                node_link_give_up(u->node);
+                failed(u, "rq-store has just started or runs an older version, and cannot copy all databases");
                 return;
         }
         rq_timer_set(&u->again, KEEP_US);
         /* One behind the copy: then nobody asks which was the one before it. */
         u->copy_id = u->changed_index <= u->copy_index ? u->changed_index : u->copy_index;
-        if (node_link_has_catalog(u->node) && u->copy.catalog_index < u->copy_id)
-                u->copy_id = u->copy.catalog_index; /* a database may have been created since */
         u->step = STEP_SENDING;
         begin_job(u, (transfer_job) { .kind = TRANSFER_UPLOAD, .id = u->copy_id, .index = u->copy_index,
-                                      .bytes = node_link_database_bytes(u->node), .forced = u->forced });
+                                      .bytes = node_link_database_bytes(u->node), .forced = u->forced,
+                                      .is_partial = u->omitted[0] != '\0' });
 }
 
 /* --- events --------------------------------------------------------------------------------- */
@@ -249,23 +272,19 @@ static void copy_broke_off(uploader *u, const char *why) {
         (void) snprintf(u->copy_problem, sizeof u->copy_problem, "%s", why);
         transfer_feed_end(u->transfer, RQ_EPIPE);
         if (u->step != STEP_SENDING && u->step != STEP_STOPPING)
-                failed(u, why);
+                fail_or_copy_others(u, why);
 }
 
-static void on_copy_failed(void *arg, const char *why) { copy_broke_off(arg, why); }
-
-static void on_node_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
-        full_copy_on_piece(&((uploader *) arg)->copy, index, piece, last);
-}
-
-static void on_node_failed(void *arg, const char *why, bool is_gone) {
-        full_copy_on_failed(&((uploader *) arg)->copy, why, is_gone);
+static void on_copy_failed(void *arg, const char *why, bool is_of_database) {
+        uploader *u = arg;
+        u->database_failed = is_of_database && node_link_has_catalog(u->node);
+        copy_broke_off(u, why);
 }
 
 static void on_piece(void *arg, uint64_t index, rq_bytes piece, bool last) {
         uploader *u = arg;
         if (transfer_feed(u->transfer, piece) < 0) {
-                full_copy_end(&u->copy);
+                node_link_give_up(u->node);
                 copy_broke_off(u, rq_err_text(RQ_ENOMEM));
                 return;
         }
@@ -285,7 +304,7 @@ static void on_transfer(void *arg) {
         transfer_result result;
         const uint64_t taken = transfer_taken(u->transfer);
         if (taken > 0)
-                full_copy_credit(&u->copy, taken);
+                node_link_credit(u->node, taken);
         if (!transfer_ended(u->transfer, &result))
                 return;
         if (result.kept[0] != '\0')
@@ -295,11 +314,13 @@ static void on_transfer(void *arg) {
                 end_run(u);
         } else if (result.kind == TRANSFER_LOOK) {
                 looked(u, &result);
+        } else if (result.err >= 0 && u->omitted[0] != '\0') {
+                stored_partial(u, &result);
         } else if (result.err >= 0) {
                 succeeded(u, &result);
         } else {
-                full_copy_end(&u->copy);
-                failed(u, u->copy_problem[0] != '\0' ? u->copy_problem : result.problem);
+                node_link_give_up(u->node);
+                fail_or_copy_others(u, u->copy_problem[0] != '\0' ? u->copy_problem : result.problem);
         }
 }
 
@@ -316,7 +337,7 @@ static void on_again(void *arg) {
                 node_link_keep(u->node);
                 return;
         }
-        full_copy_end(&u->copy);
+        node_link_give_up(u->node);
         failed(u, u->step == STEP_COMPARING ? "rq-store doesn't answer" : "rq-store sends no copy of the database");
 }
 
@@ -402,7 +423,6 @@ uploader *uploader_free(uploader *u) {
                 u->waiters[i].done(u->waiters[i].arg, u->waiters[i].waiter,
                                    "rq-backup was told to stop, or to read its configuration again", u->destination, 0);
         (void) transfer_free(u->transfer);
-        full_copy_end(&u->copy);
         (void) node_link_free(u->node);
         if (u->wake.event != NULL)
                 rq_wake_done(&u->wake);
@@ -421,8 +441,8 @@ rq_err uploader_new(const uploader_options *options, uploader **ret_uploader) {
         u->o = *options;
         u->schedule = schedule_begin(options->config->interval_us, now_us());
         const node_link_events events = {
-                .on_state = on_state, .on_changed = on_changed, .on_piece = on_node_piece,
-                .on_copy_failed = on_node_failed, .arg = u,
+                .on_state = on_state, .on_changed = on_changed, .on_piece = on_piece,
+                .on_copy_failed = on_copy_failed, .arg = u,
         };
         rq_err r = describe(u, options->config->target.key, u->destination);
         if (r >= 0)
@@ -439,8 +459,6 @@ rq_err uploader_new(const uploader_options *options, uploader **ret_uploader) {
                 (void) uploader_free(u);
                 return r;
         }
-        u->copy = (full_copy) { .node = u->node, .events = { on_piece, on_copy_failed, u },
-                                .vacuum = options->config->vacuum, .ahead_bytes = WINDOW_BYTES };
         set_due(u);
         *ret_uploader = u;
         return RQ_OK;

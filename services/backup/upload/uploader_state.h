@@ -2,7 +2,6 @@
 #ifndef RQ_BACKUP_UPLOADER_STATE_H
 #define RQ_BACKUP_UPLOADER_STATE_H
 
-#include "upload/full_copy.h"
 #include "upload/node_link.h"
 #include "upload/schedule.h"
 #include "upload/transfer.h"
@@ -27,7 +26,6 @@ typedef struct upload_figures {
 struct uploader {
         uploader_options o;
         node_link *node;
-        full_copy copy;
         transfer *transfer;
         rq_wake wake;
         rq_timer due, again;       /* again: patience, or a question that is asked once more */
@@ -48,6 +46,10 @@ struct uploader {
         uint64_t begun_us, begun_wall_us;
         uint64_t copy_index, copy_id, copied_bytes;
         char copy_problem[TRANSFER_PROBLEM_BYTES]; /* why the copy broke off; "": it didn't */
+        bool copies_all;           /* else the store is too old, and copies only the default database */
+        bool database_failed;      /* that is why the copy broke off */
+        char omitted[TRANSFER_PROBLEM_BYTES]; /* why this run makes a partial backup; "": it doesn't */
+        uint64_t partial_due_us;   /* no other one is made before */
 
         struct { uploader_done *done; void *arg; uint64_t waiter; bool begun; } waiters[NOW_WAITERS_MAX];
         size_t waiter_count;

@@ -100,6 +100,8 @@
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_ANY,  NOTHING)         \
         ROW(backup,                  "/db/backup",            PREFIX, GET,                          \
             MAY(BACKUP),                 DB(P(BACKUP)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(archive,                 "/backup",               EXACT,  GET,                          \
+            MAY(BACKUP),                 CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
         ROW(pages,                   "/db/pages",             EXACT,  POST,                         \
             MAY(BACKUP),                 DB(P(BACKUP)),           TEXT, PAGE_SUMS, NOTHING)         \
         ROW(load,                    "/db/load",              PREFIX, POST | PUT,                   \

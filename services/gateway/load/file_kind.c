@@ -31,6 +31,7 @@ static const struct mark {
         MARK(0, "PK\x05\x06", "the file is an empty zip archive"),
         MARK(0, "7z\xbc\xaf\x27\x1c", "the file is a 7z archive: unpack it first"),
         MARK(0, "Rar!\x1a", "the file is a RAR archive: unpack it first"),
+        MARK(0, "default.sqlite\0", "the file is a tar archive of all databases: load it with rqctl load --all FILE"),
         MARK(TAR_MARK_AT, "ustar\0",
              "the file is a tar archive: unpack it first"), /* the zero byte too: mustard is text */
         MARK(TAR_MARK_AT, "ustar  \0", "the file is a tar archive: unpack it first"),

@@ -27,7 +27,7 @@ static const struct { const char *word, *advice; } others[] = {
         { "reload", "send SIGHUP to rqd to reload users, certificates and the log level" },
         { "join", "rqd -join HOST:PORT DATA_DIR joins a cluster" },
         { "remove", "use rqctl node remove NODE" },
-        { "backup", "use rqd backup-now for an automatic backup, or rqctl backup FILE for a copy" },
+        { "backup", "use rqd backup-now for an automatic backup, or rqctl backup --all FILE for a copy" },
         { "shell", "use rqsql" },
         { "check", "rqd --check-config, or rqd doctor" },
         { "check-config", "rqd --check-config" }, { "print-config", "rqd --print-config" },

@@ -40,6 +40,7 @@ typedef struct control {
         bool watch;             /* --watch */
         bool help;              /* --help */
         bool is_misused;        /* a task has reported wrong usage */
+        bool all;               /* --all */
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
@@ -121,6 +122,9 @@ void control_foreign_keys(control *c, int count, char **words);
 void control_foreign_keys_on(control *c, int count, char **words);
 void control_foreign_keys_off(control *c, int count, char **words);
 void control_foreign_keys_check(control *c, int count, char **words);
+/* backup_all.c, load_all.c */
+void control_backup_all(control *c, int count, char **words);
+void control_load_all(control *c, int count, char **words);
 /* history.c */
 void control_history_on(control *c, int count, char **words);
 void control_history_off(control *c, int count, char **words);

@@ -87,7 +87,7 @@ void control_restore(control *c, int count, char **words) {
                 { "--extensions-path", c->restore.extensions },
         };
         enum { VALUE_COUNT = sizeof values / sizeof values[0] };
-        const char *restore[2 * VALUE_COUNT + 5] = { "restore" }, **next = restore + 1;
+        const char *restore[2 * VALUE_COUNT + 6] = { "restore" }, **next = restore + 1;
         for (size_t i = 0; i < VALUE_COUNT; i++)
                 if (values[i][1] != NULL) {
                         *next++ = values[i][0];
@@ -97,6 +97,8 @@ void control_restore(control *c, int count, char **words) {
                 *next++ = "--list";
         if (c->restore.latest)
                 *next++ = "--latest";
+        if (c->all)
+                *next++ = "--all";
         if (c->replace)
                 *next = "--replace";
         become(c, "rqd", restore, count, words);

@@ -15,7 +15,7 @@
 #include "suggestion.h"
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
-       READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT,
+       READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
        LIST, CLUSTER,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
        ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD };
@@ -25,6 +25,7 @@ typedef struct control_task {
         const char *arguments, *help;
         control_run run;
         void (*shell)(session *s, int count, char **words); /* or a command of rqsql does it */
+        control_run run_all;    /* does it with --all, and asks its own question; NULL: there is no such option */
         int least, most;        /* arguments; most < 0: any number */
         const char *question;   /* asked before something is lost: %s is the first argument */
         const char *question_for_one; /* replaces it if a database was chosen; NULL: the same */
@@ -125,15 +126,16 @@ static const control_task all[] = {
         { "foreign-keys check", "", "list violations; exits with 1 if there are any",
           .run = control_foreign_keys_check },
 
-        { "backup", "FILE", "copy the database to a SQLite file (- for stdout)", .shell = command_backup, .least = 1,
-          .most = 1, .group = "Backup and restore" },
+        { "backup", "FILE", "copy one database to a SQLite file (- for stdout)", .shell = command_backup, .least = 1,
+          .most = 1, .run_all = control_backup_all, .group = "Backup and restore" },
         { "dump", "FILE [TABLE,...]", "write the database as SQL (- for stdout)", .shell = command_dump, .least = 1,
           .most = 2 },
         { "load", "FILE", "replace the database with a SQLite file, or run a SQL dump atomically",
-          .shell = command_restore, .least = 1, .most = 1,
+          .shell = command_restore, .run_all = control_load_all, .least = 1, .most = 1,
           .question = "Load %s? If it is a SQLite file, it replaces the whole database." },
         { "restore", "[DATA_DIR]", "restore an automatic backup or a point in time; rqctl help restore has all options",
-          .run = control_restore, .most = -1, .no_json = "its only results are files and the exit status" },
+          .run = control_restore, .run_all = control_restore, .most = -1,
+          .no_json = "its only results are files and the exit status" },
         { "snapshot", "", "write a checkpoint", .shell = command_snapshot, .done = "The checkpoint is written." },
 
         { "history", "[TABLE]", "list the requests of the last hour that changed the most rows",
@@ -184,6 +186,7 @@ static const struct {
         { { "jwt-key add" }, "--claims NAME,...", "other claims that its JWTs may have" },
         { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
         { { "backup", "dump", "database fork" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
+        { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
         { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
         { { "restore" }, "--replace", "replace the node in DATA_DIR, and keep the old one" },
@@ -304,7 +307,7 @@ static void print_help_of(const control_task *task) {
 static const struct option flags[] = {
         { "json", no_argument, NULL, 'j' },      { "watch", no_argument, NULL, WATCH },
         { "yes", no_argument, NULL, YES },       { "dir", required_argument, NULL, DIR_FLAG },
-        { "pod", no_argument, NULL, POD },
+        { "pod", no_argument, NULL, POD },       { "all", no_argument, NULL, ALL },
         { "from", required_argument, NULL, FROM },
         { "to", required_argument, NULL, TO },   { "strict", no_argument, NULL, STRICT },
         { "table", required_argument, NULL, TABLE }, { "as-of", required_argument, NULL, AS_OF },
@@ -398,6 +401,7 @@ static rq_err take(void *arg, int flag) {
         case 'j': c->s.style.form = ROWS_JSON; return RQ_OK;
         case WATCH: c->watch = true; return RQ_OK;
         case YES: c->yes = true; return RQ_OK;
+        case ALL: c->all = true; return RQ_OK;
         case POD: c->pod = true; return RQ_OK;
         case FROM: c->from = optarg; return RQ_OK;
         case TO: c->to = optarg; return RQ_OK;
@@ -543,6 +547,12 @@ static bool is_chosen(const restore_choice *r) {
 /* Returns the message for an option that the task would ignore, or NULL. */
 static const char *misplaced_option(const control *c, const control_task *task) {
         const bool forks = task->run == control_database_fork, creates = task->run == control_database_create;
+        if (c->all && task->run_all == NULL)
+                return "--all applies only to backup, load and restore";
+        if (c->all && c->as_of != NULL)
+                return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
+        if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
+                return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
         if (c->as_of != NULL && task->shell != command_backup && task->shell != command_dump && !forks)
                 return "--as-of applies only to backup and dump, and to database fork";
         if (is_chosen(&c->restore) && task->run != control_restore)
@@ -603,7 +613,10 @@ int main(int argc, char **argv) {
                 session_usage_error(&c.s, "%s", misplaced);
                 return EXIT_OPTIONS;
         }
-        if (c.s.http.database.name[0] != '\0' && !takes_database(task)) {
+        const control_task of_all = { .name = task->name, .run = task->run_all };
+        if (c.all)
+                task = &of_all;
+        if (c.s.http.database.name[0] != '\0' && (c.all || !takes_database(task))) {
                 if (!c.s.database_is_implied) {
                         session_usage_error(&c.s, "%s takes neither --database nor a URL with /databases/%s",
                                             task->name, c.s.http.database.name);

@@ -28,12 +28,17 @@ rq_bytes database_choice_take_from_path(rq_bytes *path) {
         return rq_bytes_of(path->data + start, end - start);
 }
 
+static bool is_for_all(rq_bytes text, size_t at) {
+        static const char option[] = " --all";
+        return text.size - at >= strlen(option) && memcmp(text.data + at, option, strlen(option)) == 0;
+}
+
 static bool begins_with_command(rq_bytes text) {
         static const char *const commands[] = { "rqctl backup", "rqctl dump", "rqctl foreign-keys", "rqctl history",
                                                 "rqctl load",   "rqctl undo", "rqsql --as-of",      "rqsql --branch" };
         for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
                 if (text.size >= strlen(commands[i]) && memcmp(text.data, commands[i], strlen(commands[i])) == 0)
-                        return true;
+                        return !is_for_all(text, strlen(commands[i]));
         return false;
 }
 

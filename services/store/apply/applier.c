@@ -815,17 +815,6 @@ static bool still_lacks_room(const applier *a, uint64_t next) {
                rq_clock_mono_us() < a->large.again_us;
 }
 
-/* A transaction begins with the first page that it reads. */
-static sqlite3 *open_snapshot(applier *a) {
-        sqlite3 *db;
-        if (files_open_reader(a->files, &db) < 0)
-                return NULL;
-        if (sqlite3_exec(db, "BEGIN; PRAGMA schema_version", NULL, NULL, NULL) == SQLITE_OK)
-                return db;
-        (void) sqlite3_close(db);
-        return NULL;
-}
-
 rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wanted_arg,
                    apply_output *out, size_t *ret_applied, size_t *ret_bytes) {
         rq_err r;
@@ -868,7 +857,7 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
                                a->digest);
         out->forks = b.forks;
         if (b.forks)
-                out->fork_reader = open_snapshot(a);
+                (void) files_open_snapshot(a->files, &out->fork_reader);
         if (a->options.named && !files_swapped(a->files))
                 measure(a);
         a->counters.batches++;

@@ -37,6 +37,8 @@ typedef struct applier_options {
          * applier_run(). */
         const rq_uuid *disk_uuid;
         struct temporaries *temporaries; /* of this node's sessions (execute/temporaries.h); NULL: there are none */
+        struct cuts *cuts; /* of backups (transfer/cuts.h); NULL: there are none */
+        uint64_t number;   /* of the database, for those */
         bool named;       /* it isn't the default database: it gets only its own records, so their indexes have gaps */
         bool after_crash; /* another database's notes say that the last run crashed */
 } applier_options;

@@ -11,6 +11,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "record.h"
+#include "transfer/cuts.h"
 
 /* For views of views, and for triggers; memory is used only for what is touched. */
 enum { STACK_BYTES = 256 * 1024 * 1024 };
@@ -217,7 +218,8 @@ static rq_err apply_some(apply_thread *t, batch *b) {
         size_t applied = 0, bytes = 0;
         t->young = rq_clock_wall_us() < b->newest_clock_us + YOUNG_US;
         t->disk_uuid = b->disk_uuid;
-        const rq_bytes records = rest_of(b);
+        const rq_bytes records =
+                cuts_before_write(t->options.cuts, t->options.number, t->files, applier_state(t->applier), rest_of(b));
         t->next_index = record_peek_index(records.data);
         const uint64_t began_ns = rq_clock_mono_ns();
         rq_err r = applier_run(t->applier, records, wanted, t, out, &applied, &bytes);

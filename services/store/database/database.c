@@ -11,6 +11,7 @@
 #include "log/log_fields.h"
 #include "record.h"
 #include "sqlite/schema_needs.h"
+#include "transfer/cuts.h"
 
 /* --- quarantine ------------------------------------------------------------------------------- */
 
@@ -115,7 +116,12 @@ rq_err database_check_extensions(const database *d, bool declared_none) {
         return RQ_OK;
 }
 
-void database_close(database *d) { d->files = files_free(d->files); }
+/* The default database closes on the loop. */
+void database_close(database *d) {
+        if (d->files != NULL)
+                cuts_before_close(d->options.applier.cuts, d->options.number, d->files, d->options.applier.named);
+        d->files = files_free(d->files);
+}
 
 /* --- running ---------------------------------------------------------------------------------- */
 

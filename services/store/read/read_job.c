@@ -1,6 +1,7 @@
 #include "read/read_job.h"
 
 #include "base/clock.h"
+#include "read/archive_job.h"
 #include "read/past_job.h"
 #include "request.h"
 
@@ -118,6 +119,8 @@ static read_event *run_past(read_worker *w, read_job *job) {
 read_event *read_job_run(read_worker *w, read_job *job) {
         if (job->query->kind == RQ__REQUEST__KIND__TRANSACTION_STEP)
                 return run_step(w, job);
+        if (job->archive != NULL)
+                return archive_job_run(w, job);
         /* A branch operation, or a read or an export of another state than the current one. */
         if (job->query->as_of != NULL || job->query->branch != NULL)
                 return run_past(w, job);

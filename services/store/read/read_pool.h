@@ -37,6 +37,7 @@ typedef struct read_job {
         database *database;     /* it runs until the job has ended */
         reader_cache *readers;  /* of a named database; else NULL */
         const Rq__Request *query; /* borrowed until then */
+        struct archive_job *archive; /* if the query exports an archive; else NULL */
         uint64_t credit;        /* bytes that may be sent; read_pool_credit() adds to them */
         uint64_t credited;      /* how often it has */
         uint64_t asked_us;      /* when the request came */

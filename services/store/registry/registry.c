@@ -15,6 +15,7 @@
 #include "load/load_staging.h"
 #include "registry/slot.h"
 #include "storage/checkpoint.h"
+#include "transfer/cuts.h"
 
 enum {
         CHECKPOINT_THREADS = 8,
@@ -40,7 +41,8 @@ static bool is_gone(const slot *s) {
 /* Whether closing it would lose something. Nobody can reach the transactions and branches of one that is gone. */
 static bool is_pinned(const slot *s) {
         transactions_stats stats;
-        if (s->use_count > 0 || s->fork_count > 0 || applier_is_loading(s->db.applier))
+        if (s->use_count > 0 || s->fork_count > 0 || applier_is_loading(s->db.applier) ||
+            cuts_keep_open(s->db.options.applier.cuts, s->entry.number))
                 return true;
         transactions_stats_get(s->db.transactions, &stats);
         return (stats.open > 0 || branches_count(s->db.branches) > 0) && !is_gone(s);

@@ -44,7 +44,7 @@ static void set_phase(slot *s, slot_phase phase) {
 static database_options options_of(slot *s) {
         const registry *r = s->registry;
         database_options o = r->options.main->options;
-        o.number = s->entry.number;
+        o.number = o.applier.number = s->entry.number;
         o.folder_fd = -1;
         o.folder_path = s->path;
         o.applied = &s->wake;

@@ -347,6 +347,15 @@ rq_err files_open_reader(files *f, sqlite3 **ret_db) {
         return RQ_OK;
 }
 
+rq_err files_open_snapshot(files *f, sqlite3 **ret_db) {
+        RQ_CLEANUP(close_connection) sqlite3 *db = NULL;
+        rq_err r = files_open_reader(f, &db);
+        if (r >= 0)
+                r = connection_error(sqlite3_exec(db, "BEGIN; PRAGMA schema_version", NULL, NULL, NULL));
+        *ret_db = r >= 0 ? RQ_TAKE(db, NULL) : NULL;
+        return r;
+}
+
 const extensions *files_extensions(const files *f) { return f->extensions; }
 
 void files_set_entry_clock(files *f, uint64_t clock_us) {

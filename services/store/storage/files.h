@@ -77,6 +77,8 @@ void files_adopt_thread(files *f);
  * Errors: RQ_ENOMEM, RQ_EIO, RQ_ENOSPC, RQ_ECORRUPT: the old connection stays. */
 rq_err files_renew_writer(files *f, sqlite3 **ret_db);
 rq_err files_open_reader(files *f, sqlite3 **ret_db);
+/* The same, with an open read transaction on the last commit. *ret_db is NULL after an error. */
+rq_err files_open_snapshot(files *f, sqlite3 **ret_db);
 const struct extensions *files_extensions(const files *f);
 
 /* Sets the clock that date functions on the writer's connection see, in microseconds since 1970.

@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "disk/files_io.h"
 #include "disk/image.h"
+#include "disk/pin.h"
 #include "sqlite/connection.h"
 #include "sqlite/extensions.h"
 #include "sqlite/wipe.h"
@@ -331,17 +332,19 @@ static void mark_journal(uint8_t *piece, size_t size, uint64_t at, db_journal jo
 }
 
 typedef struct source {
-        int fd;       /* if it is neither of these */
+        int fd;       /* if it is none of these */
         image *image;
         past_db *past;
+        const pin *pin;
         uint64_t bytes;
 } source;
 
 static rq_err read_source(const source *from, uint64_t at, void *data, size_t size, size_t *ret_size) {
-        if (from->past != NULL) {
-                *ret_size = from->bytes - at < size ? (size_t) (from->bytes - at) : size;
+        *ret_size = from->bytes - at < size ? (size_t) (from->bytes - at) : size;
+        if (from->past != NULL)
                 return past_db_read(from->past, at, data, *ret_size);
-        }
+        if (from->pin != NULL)
+                return pin_read(from->pin, at, data, *ret_size);
         if (from->image == NULL)
                 return files_io_read_at(&files_io_kernel, from->fd, data, size, at, ret_size);
         rq_err r = image_read(from->image, at, data, size, ret_size);
@@ -379,6 +382,10 @@ rq_err db_copy_send_file(int fd, db_journal journal, const db_copy_taker *taker)
 
 rq_err db_copy_send_image(image *from, db_journal journal, const db_copy_taker *taker) {
         return send_source(&(source) { .fd = -1, .image = from, .bytes = image_facts_of(from)->bytes }, journal, taker);
+}
+
+rq_err db_copy_send_pin(const pin *from, db_journal journal, const db_copy_taker *taker) {
+        return send_source(&(source) { .fd = -1, .pin = from, .bytes = pin_bytes(from) }, journal, taker);
 }
 
 rq_err db_copy_send_past(past_db *from, db_journal journal, const db_copy_taker *taker) {

@@ -51,6 +51,10 @@ rq_err db_copy_send_file(int fd, db_journal journal, const db_copy_taker *taker)
 struct image;
 rq_err db_copy_send_image(struct image *from, db_journal journal, const db_copy_taker *taker);
 
+/* The same with a pinned state (disk/pin.h). */
+struct pin;
+rq_err db_copy_send_pin(const struct pin *from, db_journal journal, const db_copy_taker *taker);
+
 /* The same with a past state (storage/past_db.h). Errors: also past_db_read()'s. */
 struct past_db;
 rq_err db_copy_send_past(struct past_db *from, db_journal journal, const db_copy_taker *taker);

@@ -19,5 +19,5 @@ export const storageKey = (key) => (databaseName === "" ? key : `${databaseName}
 
 /** Adds the database to the commands that a text suggests. @param {string} text */
 export function withDatabase(text) {
-  return databaseName === "" ? text : text.replace(/\b(rqctl|rqsql) (?=backup|dump|foreign-keys|history|load|undo|--as-of)/g, `$1 --database ${databaseName} `);
+  return databaseName === "" ? text : text.replace(/\b(rqctl|rqsql) (?!\w+ --all)(?=backup|dump|foreign-keys|history|load|undo|--as-of)/g, `$1 --database ${databaseName} `);
 }

@@ -20,7 +20,9 @@ export class Backup {
     this.packed = h("input", { type: "checkbox" });
     this.button = h("button.primary", { onclick: () => this.start() }, "Back up");
     this.progress = new Progress();
-    this.element = h("section", {}, h("h2", {}, "Backup"), h("fieldset", {}, h("legend.hidden", {}, "Format"), this.forms),
+    this.element = h("section", {}, h("h2", {}, "Backup"),
+      h("p", {}, `Saves only the database ${databaseName || "default"}. To save all databases, run `, h("code", {}, "rqctl backup --all FILE"), "."),
+      h("fieldset", {}, h("legend.hidden", {}, "Format"), this.forms),
       h("label.check", {}, this.packed, "Compress with gzip"), h("div.choice", {}, this.button), this.progress.element);
   }
 

@@ -1,4 +1,4 @@
-/* restore/archive: the golden sample, and that no truncated archive is taken for a whole one. */
+/* Archives of databases: the golden samples, and that no truncated or altered archive is taken for a whole one. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,74 +9,118 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "archive/scan.h"
+#include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/whole_io.h"
-#include "restore/archive.h"
+#include "restore/archive_file.h"
 
-#define GOLDEN_PATH RQ_GOLDEN_DIR "/archive.v1.tar"
+enum { COUNT = 3 };
 
-static const database_settings named[] = { { "shop", true, UINT64_MAX }, { "b-2", false, 0 } };
-static const char *const contents[] = { "default pages", "shop pages", "" };
+static const char *const contents[COUNT] = { "default pages", "shop pages", "" };
+static const archive_database of_0_4[COUNT] = {
+        { .name = "default" },
+        { .name = "shop", .foreign_keys = SETTING_ON, .size_limit = UINT64_MAX },
+        { .name = "b-2", .foreign_keys = SETTING_OFF },
+};
+static const archive_database of_0_5[COUNT] = {
+        { .name = "default", .foreign_keys = SETTING_ON, .history = SETTING_OFF, .changes = SETTING_ON },
+        { .name = "shop", .foreign_keys = SETTING_OFF, .history = SETTING_ON, .changes = SETTING_OFF,
+          .is_namespace = true, .size_limit = UINT64_MAX },
+        { .name = "b-2", .error = "it is \"damaged\"" },
+};
 
-static void write_archive(int fd) {
-        RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
-        for (size_t i = 0; i < 3; i++) {
-                const char *name = i == 0 ? DEFAULT_DATABASE_NAME : named[i - 1].name;
-                assert_int_equal(archive_begin_member(name, strlen(contents[i]), &out), RQ_OK);
+static rq_buf make_archive(void) {
+        rq_buf out = {0};
+        archive_database all[COUNT];
+        for (size_t i = 0; i < COUNT; i++) {
+                all[i] = of_0_5[i];
+                all[i].bytes = strlen(contents[i]);
+                all[i].checksum = rq_crc32c(0, contents[i], strlen(contents[i]));
+                assert_int_equal(archive_begin_member(&all[i], &out), RQ_OK);
                 assert_int_equal(rq_buf_append_text(&out, contents[i]), RQ_OK);
-                assert_int_equal(archive_end_member(strlen(contents[i]), &out), RQ_OK);
+                assert_int_equal(archive_end_member(&all[i], &out), RQ_OK);
         }
-        assert_int_equal(archive_end(named, 2, &out), RQ_OK);
-        assert_int_equal(rq_write_whole_at(fd, rq_buf_bytes(&out), 0), RQ_OK);
+        assert_int_equal(archive_end(&(archive) { .databases = all, .count = COUNT, .index = 42 }, &out), RQ_OK);
+        return out;
 }
 
-static void check_archive(int fd) {
+static void check_archive(int fd, bool verifies, const archive_database *wanted) {
         RQ_CLEANUP(archive_done) archive a = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        assert_int_equal(archive_read(fd, &a, &problem), RQ_OK);
-        assert_int_equal(a.count, 2);
-        for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(archive_read(fd, verifies, &a, &problem), RQ_OK);
+        assert_int_equal(a.count, COUNT);
+        for (size_t i = 0; i < COUNT; i++) {
+                const archive_database *d = &a.databases[i];
                 char content[32] = {0};
                 RQ_CLEANUP(rq_closep) int member_fd = memfd_create("member", MFD_CLOEXEC);
-                assert_int_equal(archive_extract(fd, i == 0 ? a.main : a.members[i - 1], member_fd), RQ_OK);
+                assert_int_equal(archive_extract(fd, d, member_fd), RQ_OK);
                 assert_int_equal(pread(member_fd, content, sizeof content - 1, 0), strlen(contents[i]));
                 assert_string_equal(content, contents[i]);
-        }
-        for (size_t i = 0; i < 2; i++) {
-                assert_string_equal(a.settings[i].name, named[i].name);
-                assert_int_equal(a.settings[i].foreign_keys, named[i].foreign_keys);
-                assert_true(a.settings[i].size_limit == named[i].size_limit);
+                assert_string_equal(d->name, wanted[i].name);
+                assert_string_equal(d->error, wanted[i].error);
+                assert_int_equal(d->foreign_keys, wanted[i].foreign_keys);
+                assert_int_equal(d->history, wanted[i].history);
+                assert_int_equal(d->changes, wanted[i].changes);
+                assert_int_equal(d->is_namespace, wanted[i].is_namespace);
+                assert_true(d->size_limit == wanted[i].size_limit);
         }
 }
 
-static void test_the_golden_sample_stays_readable(void **state) {
+static void test_the_golden_samples_stay_readable(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf made = make_archive();
         const bool writes = getenv("RQ_WRITE_GOLDEN") != NULL;
-        RQ_CLEANUP(rq_closep) int fd = open(GOLDEN_PATH, O_CLOEXEC | (writes ? O_RDWR | O_CREAT : O_RDONLY), 0644);
+        RQ_CLEANUP(rq_closep) int v1 = open(RQ_GOLDEN_DIR "/archive.v1.tar", O_CLOEXEC | O_RDONLY);
+        RQ_CLEANUP(rq_closep) int v2 = open(RQ_GOLDEN_DIR "/archive.v2.tar",
+                                            O_CLOEXEC | (writes ? O_RDWR | O_CREAT : O_RDONLY), 0644);
         (void) state;
-        assert_true(fd >= 0);
         if (writes)
-                write_archive(fd);
-        check_archive(fd);
+                assert_int_equal(rq_write_whole_at(v2, rq_buf_bytes(&made), 0), RQ_OK);
+        for (int verifies = 0; verifies < 2; verifies++) {
+                check_archive(v1, verifies, of_0_4);
+                check_archive(v2, verifies, of_0_5);
+        }
 }
 
-static void test_an_archive_without_its_whole_manifest_is_refused(void **state) {
-        enum { MANIFEST_AT = 6 * 512 }; /* after four headers and two blocks of content */
+static void test_every_truncation_is_refused(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf made = make_archive();
         RQ_CLEANUP(rq_closep) int fd = memfd_create("archive", MFD_CLOEXEC);
         (void) state;
-        write_archive(fd);
-        check_archive(fd);
-        for (off_t size = MANIFEST_AT + 100; size >= (off_t) sizeof ARCHIVE_FIRST_MEMBER; size--) {
+        assert_int_equal(rq_write_whole_at(fd, rq_buf_bytes(&made), 0), RQ_OK);
+        check_archive(fd, true, of_0_5);
+        for (off_t size = (off_t) made.size - 1; size >= 0; size--) {
                 RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
                 archive a = {0};
                 assert_int_equal(ftruncate(fd, size), 0);
-                assert_int_equal(archive_read(fd, &a, &problem), RQ_ECORRUPT);
+                assert_int_equal(archive_read(fd, size % TAR_BLOCK_BYTES < 2, &a, &problem), RQ_ECORRUPT);
+        }
+}
+
+static rq_err scan_in_chunks(const rq_buf *bytes, size_t size) {
+        RQ_CLEANUP(archive_scan_done) archive_scan scan = {0};
+        rq_err r = RQ_OK;
+        for (size_t at = 0; at < bytes->size && r >= 0; at += size)
+                r = archive_scan_add(&scan,
+                                     rq_bytes_of(bytes->data + at, bytes->size - at < size ? bytes->size - at : size));
+        return r < 0 ? r : archive_scan_end(&scan);
+}
+
+static void test_an_altered_member_is_refused_with_chunks_of_any_size(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf made = make_archive();
+        (void) state;
+        for (size_t at = 0; at < TAR_BLOCK_BYTES + strlen(contents[0]); at++) {
+                assert_int_equal(scan_in_chunks(&made, at + 1), RQ_OK);
+                made.data[at] ^= 0x31;
+                assert_int_equal(scan_in_chunks(&made, at + 1), RQ_ECORRUPT);
+                made.data[at] ^= 0x31;
         }
 }
 
 int main(void) {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_the_golden_sample_stays_readable),
-                cmocka_unit_test(test_an_archive_without_its_whole_manifest_is_refused),
+                cmocka_unit_test(test_the_golden_samples_stay_readable),
+                cmocka_unit_test(test_every_truncation_is_refused),
+                cmocka_unit_test(test_an_altered_member_is_refused_with_chunks_of_any_size),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,61 @@
+/* GET /backup: an archive of all databases as of one log entry, passed on as the store makes it. */
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "cluster/backend.h"
+#include "core/param_warnings.h"
+#include "gzip/gzip.h"
+#include "request.h"
+#include "request/endpoint.h"
+
+#define PATIENCE_US (UINT64_C(3600) * 1000 * 1000) /* without `timeout`: for each database's earlier writes */
+
+static bool skips_failed(const params *p) { return rq_bytes_equal(p->on_error, rq_bytes_text("skip")); }
+
+/* An ignored parameter would give another backup than was meant. */
+static const char *find_problem(const params *p, char text[static PARAM_WARNING_BYTES]) {
+        static const char *const allowed[] = { "compress", "vacuum", "on-error", "noleader", "min_index", "timeout",
+                                               NULL };
+        const char *other = params_find_other(p, allowed);
+        if (p->on_error.size > 0 && !skips_failed(p) && !rq_bytes_equal(p->on_error, rq_bytes_text("stop")))
+                return "on-error must be stop or skip";
+        if (other != NULL)
+                (void) snprintf(text, PARAM_WARNING_BYTES, "this request does not take the parameter '%s'", other);
+        return other != NULL || param_warnings_refuse(p, false, text) ? text : NULL;
+}
+
+static void start(exchange *ex) {
+        const params *p = &ex->params;
+        Rq__Archive archive = RQ__ARCHIVE__INIT;
+        archive.vacuum = p->vacuum;
+        archive.skips_failed = skips_failed(p);
+        if (message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_ARCHIVE, &archive.base) < 0 ||
+            (p->compress && gzip_new(GZIP_DEFLATE, &ex->op->gzip) < 0)) {
+                api_refuse_busy(ex);
+                return;
+        }
+        ex->gw->metrics.http.backups++;
+        ex->op->way = p->noleader ? WAY_QUERY : WAY_READ;
+        ex->op->level = p->noleader ? READ_WEAK : READ_LINEARIZABLE;
+        ex->op->is_file = true;
+        ex->op->file_type = "application/octet-stream";
+        if (!p->has_timeout)
+                ex->deadline_us = ex->started_ns / 1000 + PATIENCE_US;
+        backend_start(ex);
+}
+
+static void complete(exchange *ex) {
+        char text[PARAM_WARNING_BYTES];
+        const ipc_link *store = ipc_connector_link(ex->gw->store);
+        const char *problem = find_problem(&ex->params, text);
+        if (problem != NULL)
+                api_refuse_invalid(ex, problem);
+        else if (store != NULL && ipc_link_protocol_minor(store) < REQUEST_ARCHIVE_MINOR)
+                api_refuse(ex, 501, ERROR_UPGRADE_PENDING, "rq-store runs an older version: restart it");
+        else
+                start(ex);
+}
+
+static void sent(exchange *ex) { ex->gw->last_backup_wall_us = rq_clock_wall_us(); }
+
+const endpoint_functions archive_endpoint = { .complete = complete, .sent = sent };

@@ -1,0 +1,65 @@
+#include "other_databases.h"
+
+#include "base/cleanup.h"
+#include "core/answer_tree.h"
+
+enum { LISTED_MAX = 10, NAME_BYTES_MAX = 64 };
+
+#define REMEDY "To save all databases, run rqctl backup --all FILE"
+
+void name_list_add(name_list *list, rq_bytes name) {
+        char *end = list->text + list->listed_bytes;
+        const size_t space = sizeof list->text - list->listed_bytes;
+        if (++list->count > LISTED_MAX)
+                (void) snprintf(end, space, " and %zu more", list->count - LISTED_MAX);
+        else
+                list->listed_bytes += (size_t) snprintf(end, space, "%s%.*s", list->count > 1 ? ", " : "",
+                                                        name.size < NAME_BYTES_MAX ? (int) name.size : NAME_BYTES_MAX,
+                                                        (const char *) name.data);
+}
+
+/* NULL: the node has no such document. */
+static const json_value *get(session *s, const char *path, http_answer *answer, answer_tree *tree) {
+        const json_value *root = NULL;
+        http_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text(path) }, answer);
+        return answer->status == 200 && answer_tree_read(tree, &answer->body, JSON_NO_BLOBS, &root) >= 0 ? root : NULL;
+}
+
+static bool is(const json_value *value, const char *text) {
+        return value != NULL && rq_bytes_equal(value->text, rq_bytes_text(text));
+}
+
+bool user_lacks_permission(session *s, const char *permission, bool of_file) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *me = get(s, "access/me", &answer, &tree);
+        const json_value *permissions = json_member(me, "permissions"), *source = json_member(me, "source");
+        if (permissions == NULL || (of_file && !is(source, "file") && !is(source, "anonymous")))
+                return false;
+        for (const json_value *p = permissions->first; p != NULL; p = p->next)
+                if (is(p, permission) || is(p, "all"))
+                        return false;
+        return true;
+}
+
+/* rqlite, rq 0.3 and a proxy for one database have no list. */
+void warn_of_other_databases(session *s) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        name_list others = {0};
+        if (s->http.database.name[0] != '\0')
+                return;
+        const json_value *live = user_lacks_permission(s, "query", true)
+                                         ? NULL
+                                         : json_member(get(s, "databases?level=none", &answer, &tree), "databases");
+        for (const json_value *d = live != NULL ? live->first : NULL; d != NULL; d = d->next) {
+                const json_value *name = json_member(d, "name");
+                if (name != NULL && !is(name, "default"))
+                        name_list_add(&others, name->text);
+        }
+        if (others.count > 0)
+                session_warning(s, "this copy has only the default database. It leaves out %zu named database%s: %s. "
+                                REMEDY, others.count, others.count > 1 ? "s" : "", others.text);
+        else if (answer.status == 0 || answer.status == 401 || answer.status >= 500)
+                session_warning(s, "this copy has only one database, and any others could not be listed. " REMEDY);
+}

@@ -1,0 +1,22 @@
+/* Tells the user about the databases that a command leaves out. */
+#ifndef RQ_SHELL_OTHER_DATABASES_H
+#define RQ_SHELL_OTHER_DATABASES_H
+
+#include "session.h"
+
+/* "a, b and 3 more". {0} is empty. */
+typedef struct name_list {
+        size_t count, listed_bytes;
+        char text[800];
+} name_list;
+
+void name_list_add(name_list *list, rq_bytes name);
+
+/* Whether the node says that the user lacks this cluster permission. Asking leaves no denial in the node's audit log.
+ * of_file: only a user of the -auth file needs it. */
+bool user_lacks_permission(session *s, const char *permission, bool of_file);
+
+/* After a backup or dump for which no database was chosen: warns if the cluster has named databases. */
+void warn_of_other_databases(session *s);
+
+#endif
