@@ -200,6 +200,8 @@ class Model:
         for _, sql in triggers:
             self.db.execute(sql)
         content.rebuild_indexes(self.db)
+        for name in content.read(self.db).sequences.keys() - counters.keys():       # A statement had deleted its counter.
+            self.db.execute("DELETE FROM main.sqlite_sequence WHERE name = ?", (name,))
         for name, value in sequences.items():
             if not self.db.execute("UPDATE main.sqlite_sequence SET seq = ? WHERE name = ?", (max(value, counters.get(name, 0)), name)).rowcount:
                 self.db.execute("INSERT INTO main.sqlite_sequence VALUES(?, ?)", (name, value))
