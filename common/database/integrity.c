@@ -32,17 +32,19 @@ static bool counts(const char *finding) {
         return true;
 }
 
-static int check(sqlite3 *db, const char *pragma, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
+typedef struct checking {
+        sqlite3 *db;
+        const char *pragma;
+        char *damage;
+        bool expression_failed; /* the last statement has ended at a value that cannot be computed */
+} checking;
+
+/* Takes the SQL, which is NULL if memory is out. */
+static int run(checking *c, char *take_sql) {
         RQ_CLEANUP(finalize) sqlite3_stmt *stmt = NULL;
-        char sql[64];
-        int findings = 1;
-        int code = sqlite3_exec(db, "PRAGMA ignore_check_constraints=ON", NULL, NULL, NULL);
-        if (code == SQLITE_OK)
-                code = count_findings(db, &findings);
-        if (code != SQLITE_OK)
-                return code;
-        (void) snprintf(sql, sizeof sql, "PRAGMA %s(%d)", pragma, findings);
-        code = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
+        int code = take_sql != NULL ? sqlite3_prepare_v2(c->db, take_sql, -1, &stmt, NULL) : SQLITE_NOMEM;
+        sqlite3_free(take_sql);
+        c->expression_failed = false;
         if (code != SQLITE_OK)
                 return code;
         while ((code = sqlite3_step(stmt)) == SQLITE_ROW) {
@@ -50,18 +52,55 @@ static int check(sqlite3 *db, const char *pragma, char ret_damage[static INTEGRI
                 if (finding == NULL)
                         return SQLITE_NOMEM;
                 if (counts(finding)) {
-                        (void) snprintf(ret_damage, INTEGRITY_DAMAGE_BYTES, "%s", finding);
+                        (void) snprintf(c->damage, INTEGRITY_DAMAGE_BYTES, "%s", finding);
                         return SQLITE_OK;
                 }
         }
-        ret_damage[0] = '\0';
+        c->expression_failed = (code & 0xff) == SQLITE_ERROR || (code & 0xff) == SQLITE_TOOBIG;
         return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
+static int check_all(checking *c) {
+        int findings = 1;
+        int code = sqlite3_exec(c->db, "PRAGMA ignore_check_constraints=ON", NULL, NULL, NULL);
+        c->damage[0] = '\0';
+        if (code == SQLITE_OK)
+                code = count_findings(c->db, &findings);
+        return code != SQLITE_OK ? code : run(c, sqlite3_mprintf("PRAGMA %s(%d)", c->pragma, findings));
+}
+
+/* Excuses a failed expression in a table that has a virtual generated column. */
+static int check_each_table(checking *c) {
+        RQ_CLEANUP(finalize) sqlite3_stmt *tables = NULL;
+        static const char sql[] = "SELECT s.name, CASE WHEN s.rootpage > 0 THEN EXISTS (SELECT 1 FROM "
+                                  "pragma_table_xinfo(s.name) WHERE hidden = 2) END FROM sqlite_schema s "
+                                  "WHERE s.type = 'table'";
+        int code = sqlite3_prepare_v2(c->db, sql, -1, &tables, NULL);
+        while (code == SQLITE_OK && c->damage[0] == '\0' && (code = sqlite3_step(tables)) == SQLITE_ROW) {
+                code = run(c, sqlite3_mprintf("PRAGMA %s(%Q)", c->pragma, sqlite3_column_text(tables, 0)));
+                if (c->expression_failed && sqlite3_column_int(tables, 1) != 0)
+                        code = SQLITE_OK;
+        }
+        return code == SQLITE_DONE ? SQLITE_OK : code;
+}
+
+/* SQLite has checked all pages before it computes any value. */
+static int check_stored(checking *c) {
+        int code = check_all(c);
+        if (!c->expression_failed)
+                return code;
+        code = check_each_table(c);
+        return code == SQLITE_ERROR ? check_all(c) : code; /* leaves its message in the connection */
+}
+
 int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
-        return check(db, "integrity_check", ret_damage);
+        return check_all(&(checking) { .db = db, .pragma = "integrity_check", .damage = ret_damage });
+}
+
+int integrity_check_stored(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
+        return check_stored(&(checking) { .db = db, .pragma = "integrity_check", .damage = ret_damage });
 }
 
 int integrity_check_quickly(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
-        return check(db, "quick_check", ret_damage);
+        return check_stored(&(checking) { .db = db, .pragma = "quick_check", .damage = ret_damage });
 }

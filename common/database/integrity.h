@@ -10,7 +10,10 @@ enum { INTEGRITY_DAMAGE_BYTES = 256 };
 
 /* SQLITE_OK: *ret_damage says what is damaged first; "": nothing is. Else a code of SQLite: it couldn't be checked. */
 int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
-/* The same in linear time, without comparing the entries of indexes with their rows. */
+/* The same, but it accepts a virtual generated column that fails for some row, as ALTER TABLE does. Of such a table,
+ * only the pages are checked. */
+int integrity_check_stored(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
+/* Like that one, in linear time, without comparing the entries of indexes with their rows. */
 int integrity_check_quickly(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
 
 #endif

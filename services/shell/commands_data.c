@@ -17,8 +17,10 @@ static void filep_close(FILE **file) {
                 (void) fclose(*file);
 }
 
-/* Saves an answer as a file. Returns whether the file is there, complete. */
-static bool save(session *s, rq_bytes path, const char *name) {
+/* Saves an answer as a file. Returns whether the file is there, complete and not damaged. */
+static bool save(session *s, rq_bytes path, const char *name, bool is_sql) {
+        RQ_CLEANUP(rq_buf_done) rq_buf finding = {0};
+        char other_name[PATH_MAX];
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         new_file f;
         if (!new_file_open(&f, name)) {
@@ -34,9 +36,18 @@ static bool save(session *s, rq_bytes path, const char *name) {
                 moment_check_copy(s, &answer);
         else
                 session_refused(s, &answer, false);
-        if (new_file_close(&f, came))
+        const bool is_damaged = came && !is_sql && s->is_damaged != NULL && f.part != NULL && fflush(f.file) == 0 &&
+                                s->is_damaged(f.part, &finding);
+        if (is_damaged)
+                new_file_spare_old(&f, other_name);
+        if (!new_file_close(&f, came))
+                session_error(s, "%s: %s", name, strerror(errno));
+        else if (is_damaged)
+                session_error(s, "the node's database is damaged, and so is its copy %s. Repeat the backup on another "
+                              "node, or load an earlier one. SQLite reports: %.*s", f.name, (int) finding.size,
+                              finding.size > 0 ? (const char *) finding.data : "");
+        else
                 return came;
-        session_error(s, "%s: %s", name, strerror(errno));
         return false;
 }
 
@@ -57,12 +68,12 @@ static bool dump_here(session *s, rq_bytes path) {
 }
 
 /* name: NULL for the output. */
-static bool copy_to(session *s, rq_bytes path, const char *name, const char *kind) {
+static bool copy_to(session *s, rq_bytes path, const char *name, bool is_sql) {
         if (name == NULL)
                 return dump_here(s, path);
-        if (!save(s, path, name))
+        if (!save(s, path, name, is_sql))
                 return false;
-        (void) fprintf(session_notes(s), "%s file written successfully\n", kind);
+        (void) fprintf(session_notes(s), "%s file written successfully\n", is_sql ? "SQL text" : "backup");
         return true;
 }
 
@@ -74,7 +85,7 @@ void command_backup(session *s, int count, char **words) {
                 session_error(s, "usage: .backup FILE. A name with blanks stands in quotes");
         else if (name == NULL && s->style.terminal)
                 session_error(s, "a database isn't written to a terminal: name a file, or a program as |gzip");
-        else if (copy_to(s, rq_bytes_text("db/backup"), name, "backup"))
+        else if (copy_to(s, rq_bytes_text("db/backup"), name, false))
                 warn_of_other_databases(s);
 }
 
@@ -143,7 +154,7 @@ void command_dump(session *s, int count, char **words) {
                 r = rq_url_escape(&path, rq_buf_bytes(&tables));
         if (r < 0)
                 session_error(s, "%s", rq_err_text(r));
-        else if (copy_to(s, rq_buf_bytes(&path), to_file ? words[1] : NULL, "SQL text") && tables.size == 0)
+        else if (copy_to(s, rq_buf_bytes(&path), to_file ? words[1] : NULL, true) && tables.size == 0)
                 warn_of_other_databases(s);
 }
 

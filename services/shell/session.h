@@ -77,6 +77,7 @@ typedef struct session {
         bool has_no_script;             /* rqctl: no statement follows a command */
         bool unpaged;                   /* .watch shows one result after the other */
         unsigned schema_version;        /* rises when tables may have changed */
+        bool (*is_damaged)(const char *path, rq_buf *finding); /* checks the file of a backup; NULL: nothing does */
 } session;
 
 /* Says on the terminal or in the log of a script what failed, and where; the text may come from anywhere. */

@@ -306,10 +306,19 @@ static uint64_t database_of(const read_request *q) {
         return q->archive != NULL ? archive_source_entry(q->archive)->number : q->job.query->database;
 }
 
+/* Slow downloads must not stop automatic backups, so the last cut is for those. */
+static bool may_take_cut(const reads *r, const read_request *q) {
+        size_t count = 0;
+        for (const rq_list *node = r->archives.next; node != &r->archives; node = node->next)
+                count++;
+        return count + 1 < CUTS_MAX || ipc_link_role(q->base.gateway->link) == IPC_BACKUP;
+}
+
 /* True: it waits. */
 static bool begin_archive(reads *r, read_request *q, uint64_t deadline_us) {
-        const rq_err e = archive_source_new(r->router, q->job.database->options.applier.cuts,
-                                            q->job.query->exported->archive, &q->archive);
+        const rq_err e = may_take_cut(r, q) ? archive_source_new(r->router, q->job.database->options.applier.cuts,
+                                                                 q->job.query->exported->archive, &q->archive)
+                                            : RQ_EFULL;
         if (e < 0) {
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
                                 e == RQ_EFULL ? "too many backups of all databases are under way" : "out of memory");

@@ -38,7 +38,7 @@ static rq_err put_uri(rq_buf *uri, const char *path) {
 
 static rq_err check_content(sqlite3 *db, database_facts *facts, rq_buf *problem) {
         char damage[INTEGRITY_DAMAGE_BYTES];
-        const int code = integrity_check(db, damage);
+        const int code = integrity_check_stored(db, damage);
         if ((code & 0xff) == SQLITE_ERROR) { /* the extensions of the node have it */
                 (void) snprintf(facts->missing, sizeof facts->missing, "%s", sqlite3_errmsg(db));
                 return RQ_OK;

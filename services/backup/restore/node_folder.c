@@ -85,15 +85,9 @@ static rq_err write_load(writing *w, uint64_t database, const archive_database *
         w->chunk = (load_chunk) { .group = rq_get_u64(group.bytes) };
         while (r >= 0 && !w->chunk.last)
                 r = write_piece(w);
-        return r;
-}
-
-/* The next record is no part of a load. */
-static void raise_level(writing *w, uint32_t level) {
-        if (w->header.feature_level < level)
-                w->header.feature_level = level;
         w->header.chunk_group = w->header.chunk_hash = w->header.chunk_number = 0;
         w->header.chunk_last = false;
+        return r;
 }
 
 static rq_err write_database(writing *w, uint64_t database, const archive_database *d) {
@@ -101,7 +95,6 @@ static rq_err write_database(writing *w, uint64_t database, const archive_databa
         const rq_err r = write_load(w, database, d);
         if (r < 0 || !database_settings_fill(&settings, d))
                 return r;
-        raise_level(w, SQL_RULES_0_4);
         return write_for_database(w, RECORD_SQL, rq_bytes_of(w->body, rq__sql_entry__pack(&settings.entry, w->body)));
 }
 
@@ -111,7 +104,6 @@ static rq_err write_named(writing *w, archive_database *d) {
         change.name = d->name;
         change.size_limit = d->size_limit;
         change.is_namespace = d->is_namespace;
-        raise_level(w, d->is_namespace ? CATALOG_RULES_0_5 : DATABASES_LEVEL);
         const size_t size = rq__catalog_change__pack(&change, w->body);
         const rq_err r = write_record(w, RECORD_CATALOG, rq_bytes_of(w->body, size));
         return r < 0 ? r : write_database(w, w->header.index, d);
@@ -142,8 +134,7 @@ rq_err node_folder_make(const char *database, const char *data_dir, rq_buf *prob
         RQ_CLEANUP(writing_done) writing w = {
                 .told = { .fd = -1 }, .fd = open(database, O_RDONLY | O_CLOEXEC),
                 .body = malloc(LOAD_CHUNK_HEADER_BYTES + LOAD_CHUNK_DATA_BYTES),
-                /* This level finds the database new, and so the cluster keeps a history. */
-                .header = { .kind = RECORD_LOAD_CHUNK, .flags = RECORD_CRITICAL, .feature_level = SQL_RULES_0_3,
+                .header = { .kind = RECORD_LOAD_CHUNK, .flags = RECORD_CRITICAL, .feature_level = RECORD_FEATURE_LEVEL,
                             .term = 1, .clock_us = rq_clock_wall_us(), .database_id = rq_uuid_random() },
         };
         if (w.body == NULL)

@@ -160,7 +160,7 @@ static void copy(uploader *u) {
                 return;
         }
         u->step = STEP_COPYING;
-        if (u->o.config->vacuum) /* made before the first byte comes, as long as that takes */
+        if (u->o.config->vacuum || u->copies_all) /* made or checked before the first byte, which may take long */
                 rq_timer_cancel(&u->again);
         else
                 rq_timer_set(&u->again, COPY_WAIT_US);
@@ -181,7 +181,7 @@ static void fail_or_copy_others(uploader *u, const char *why) {
 static void stored_partial(uploader *u, const transfer_result *result) {
         char why[TRANSFER_PROBLEM_BYTES];
         u->partial_due_us = now_us() + u->o.config->interval_us;
-        (void) snprintf(why, sizeof why, "%.300s. The sound databases were saved as %.250s", u->omitted, result->name);
+        (void) snprintf(why, sizeof why, "%.300s. The incomplete backup was saved as %.250s", u->omitted, result->name);
         failed(u, why);
 }
 
@@ -277,7 +277,7 @@ static void copy_broke_off(uploader *u, const char *why) {
 
 static void on_copy_failed(void *arg, const char *why, bool is_of_database) {
         uploader *u = arg;
-        u->database_failed = is_of_database && node_link_has_catalog(u->node);
+        u->database_failed = is_of_database && u->copies_all;
         copy_broke_off(u, why);
 }
 

@@ -1,6 +1,5 @@
 /* rqctl backup --all: downloads an archive of all databases, and verifies it on the way. */
 #include <inttypes.h>
-#include <unistd.h>
 
 #include "archive/scan.h"
 #include "base/cleanup.h"
@@ -99,18 +98,17 @@ static void report(control *c, const archive *a, const char *name) {
                              a->count > 1 ? "s" : "", name, a->index);
 }
 
-/* An incomplete archive never replaces a file, which may have the last good copy of a database. */
 static void save(control *c, download *d, const char *name) {
-        RQ_CLEANUP(rq_buf_done) rq_buf other_name = {0};
+        char other_name[PATH_MAX];
         new_file f;
-        if (rq_buf_printf(&other_name, "%s.partial", name) < 0 || !new_file_open(&f, name)) {
+        if (!new_file_open(&f, name)) {
                 session_error(&c->s, "%s: %s", name, strerror(errno));
                 return;
         }
         d->file = f.file;
         const bool has_come = receive(&c->s, d, name);
-        if (has_come && archive_first_failed(&d->scan.content) != NULL && f.part != NULL && access(name, F_OK) == 0)
-                f.name = (const char *) other_name.data;
+        if (has_come && archive_first_failed(&d->scan.content) != NULL)
+                new_file_spare_old(&f, other_name);
         if (!new_file_close(&f, has_come))
                 session_error(&c->s, "%s: %s", f.name, strerror(errno));
         else if (has_come)

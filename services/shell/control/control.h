@@ -125,6 +125,8 @@ void control_foreign_keys_check(control *c, int count, char **words);
 /* backup_all.c, load_all.c */
 void control_backup_all(control *c, int count, char **words);
 void control_load_all(control *c, int count, char **words);
+/* copy_check.c: for session.is_damaged. */
+bool control_copy_is_damaged(const char *path, rq_buf *finding);
 /* history.c */
 void control_history_on(control *c, int count, char **words);
 void control_history_off(control *c, int count, char **words);

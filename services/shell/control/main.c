@@ -583,6 +583,7 @@ int main(int argc, char **argv) {
         c.folder = "cluster";
         c.bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
         c.s.has_no_script = true;
+        c.s.is_damaged = control_copy_is_damaged;
         c.s.json_errors = connection_has_option(argc, argv, "jvh", flags, 'j');
         if (connection_options(argc, argv, &c.s, "jvh", flags, take, &c) < 0)
                 return EXIT_OPTIONS;

@@ -26,13 +26,21 @@ bool new_file_open(new_file *f, const char *name) {
         return f->file != NULL;
 }
 
+void new_file_spare_old(new_file *f, char space[static PATH_MAX]) {
+        if (f->part == NULL || access(f->name, F_OK) < 0)
+                return;
+        (void) snprintf(space, PATH_MAX, "%s.partial", f->name);
+        f->name = space;
+}
+
 bool new_file_close(new_file *f, bool complete) {
         const mode_t mask = umask(0);
         (void) umask(mask);
         const int fd = fileno(f->file);
         int error = 0;
-        if (complete && f->part != NULL && (fchmod(fd, 0666 & ~mask) < 0 || fflush(f->file) != 0 || fsync(fd) < 0))
-                error = errno;
+        if (complete && f->part != NULL && (fchmod(fd, 0666 & ~mask) < 0 || fflush(f->file) != 0 || fsync(fd) < 0 ||
+                                            ferror(f->file)))
+                error = errno ?: EIO;
         if (fclose(f->file) != 0 && error == 0)
                 error = errno;
         if (complete && error == 0 && f->part != NULL && rename(f->part, f->name) < 0)

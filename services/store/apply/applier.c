@@ -275,6 +275,7 @@ db_verify_rules applier_rules_of_files(applier *a) {
                                   .pulse = &a->entry.pulse,
                                   .any_function = a->entry.level >= SQL_RULES_0_2,
                                   .may_rebuild = a->entry.level >= SQL_RULES_0_2,
+                                  .any_column = a->entry.level >= SQL_RULES_0_5,
                                   .any_rowid = !a->entry.functions.rowid_max_refused };
 }
 

@@ -87,7 +87,8 @@ bool load_check_is_done(load_check *c) { return atomic_load(&c->done); }
 bool load_check_verdict(load_check *c, const db_verify_rules *rules, char ret_problem[static DB_VERIFY_PROBLEM_BYTES]) {
         const db_verify_rules *r = &c->rules;
         if (r->extensions != rules->extensions || r->any_function != rules->any_function ||
-            r->any_rowid != rules->any_rowid || r->may_rebuild != rules->may_rebuild)
+            r->any_rowid != rules->any_rowid || r->may_rebuild != rules->may_rebuild ||
+            r->any_column != rules->any_column)
                 return false;
         join(c);
         if (c->result < 0)

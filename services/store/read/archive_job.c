@@ -52,9 +52,12 @@ read_event *archive_job_run(read_worker *w, read_job *job) {
         if (a->vacuumed)
                 held_state_copy(&held, f, true, &job->stop);
         member->bytes = held.bytes;
-        if (!a->is_plain)
+        if (a->is_plain) /* first, so that a slow upload holds no read transaction */
+                held_state_check(&held, &job->stop);
+        else
                 send_frame(&s, archive_begin_member);
-        held_state_send(&held, f, a->is_plain, &(db_copy_taker) { room_for_content, send_content, &s });
+        if (!a->is_plain || held.error[0] == '\0')
+                held_state_send(&held, f, a->is_plain, &(db_copy_taker) { room_for_content, send_content, &s });
         read_worker_free_room(w);
         if (!a->is_plain) {
                 end_member(&s);

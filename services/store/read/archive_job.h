@@ -9,7 +9,7 @@ typedef struct archive_job {
         cut *cut;
         uint64_t index;           /* the cut's */
         bool vacuumed;
-        bool is_plain;            /* only the file, unchecked */
+        bool is_plain;            /* only the file, and only if it is sound */
         store_state state;        /* the database's, when the job was submitted */
         archive_database *member; /* gets the size, the checksum, the database's own settings, and an error */
 } archive_job;

@@ -40,9 +40,9 @@ static rq_err begin(archive_source *s, cuts *all, const Rq__Archive *options) {
         for (size_t i = 0; i < c->count; i++)
                 if (c->entries[i].state == DATABASE_LIVE)
                         add(s, &c->entries[i], numbers);
-        s->job = (archive_job) { .index = c->index, .vacuumed = options->vacuum,
-                                 .is_plain = options->plain_if_alone && s->content.count == 1 };
-        s->skips_failed = options->skips_failed && !s->job.is_plain;
+        const bool is_plain = options->plain_if_alone && !options->skips_failed && s->content.count == 1;
+        s->job = (archive_job) { .index = c->index, .vacuumed = options->vacuum, .is_plain = is_plain };
+        s->skips_failed = options->skips_failed;
         return cut_begin(all, c->index, numbers, s->content.count, options->vacuum, &s->job.cut);
 }
 

@@ -26,6 +26,7 @@ typedef struct verdict {
         rq_err error;  /* an error of this machine */
         bool is_wal;   /* the file was written in that mode */
         bool has_odd_index; /* an index has other values than its table */
+        bool has_unchecked_indexes;
 } verdict;
 
 __attribute__((format(printf, 2, 3)))
@@ -99,9 +100,12 @@ static bool prepare(verdict *v, sqlite3 *db, const char *sql, sqlite3_stmt **ret
 }
 
 /* Looks into indexes, too: a damaged one would make a later write stop every node's store. */
-static bool check_integrity(verdict *v, sqlite3 *db) {
+static bool check_integrity(verdict *v, sqlite3 *db, const db_verify_rules *rules) {
         char damage[INTEGRITY_DAMAGE_BYTES];
-        const int code = integrity_check(db, damage);
+        int code = integrity_check(db, damage);
+        v->has_unchecked_indexes = rules->any_column && (code == SQLITE_ERROR || code == SQLITE_TOOBIG);
+        if (v->has_unchecked_indexes)
+                code = integrity_check_stored(db, damage);
         if (code != SQLITE_OK)
                 return failed(v, db, code);
         v->has_odd_index = strstr(damage, " missing from index ") != NULL;
@@ -202,7 +206,7 @@ static bool check_content(verdict *v, const char *path, const db_verify_rules *r
                 /* Each row is looked up in each index: what leads to the leaves of 25 million rows fits into the
                  * cache. */
                 connection_set_cache(db, -10240);
-                if (!check_integrity(v, db))
+                if (!check_integrity(v, db, rules))
                         return false;
         }
         return rules->any_rowid || check_rowids(v, db);
@@ -216,7 +220,7 @@ static bool rebuild(verdict *v, const char *path, const db_verify_rules *rules) 
                                       "PRAGMA synchronous=OFF; BEGIN;";
         if (!open_database(v, path, rules, SQLITE_OPEN_READWRITE, pragmas, &db))
                 return false;
-        int code = level_rise(db);
+        int code = v->has_odd_index ? level_rise(db) : sqlite3_exec(db, "REINDEX", NULL, NULL, NULL);
         if (code == SQLITE_OK)
                 code = sqlite3_exec(db, "COMMIT", NULL, NULL, NULL);
         if (code == SQLITE_OK)
@@ -256,6 +260,8 @@ rq_err db_verify(int fd, const char *path, const db_verify_rules *rules,
                         ret_problem[0] = '\0';
                         (void) check_content(&v, path, rules);
                 }
+                if (v.error >= 0 && ret_problem[0] == '\0' && v.has_unchecked_indexes)
+                        (void) rebuild(&v, path, rules);
                 pulse_end(rules->pulse);
         }
         return v.error;

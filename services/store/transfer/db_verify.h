@@ -24,6 +24,7 @@ typedef struct db_verify_rules {
         /* Indexes on expressions may be built anew. Another version of SQLite made them, and its
          * functions gave other answers. */
         bool may_rebuild;
+        bool any_column;   /* a virtual generated column may fail for some row. All indexes are then rebuilt */
         const atomic_bool *stop; /* true ends the check soon, with RQ_ECANCELED; or NULL */
         pulse *pulse;            /* is told of the check's progress; or NULL */
 } db_verify_rules;

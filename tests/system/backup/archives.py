@@ -211,21 +211,65 @@ def a_damaged_archive_changes_nothing(c):
     c.check(rows_of(node)["default"] == [(1, "row of b")], "the automatic backup of a single database is a SQLite file")
 
 
+def backup_now(c, node, code=0, says=()):
+    done = subprocess.run([c.args.rqd, "backup-now", node.data_dir], capture_output=True, text=True, timeout=LONG, check=False)
+    c.need(done.returncode == code and all(text in done.stderr for text in says), f"backup-now exits with {done.returncode}: {done.stderr}")
+
+
+def tear(path):
+    """Damages the page that has the first row of create()."""
+    with open(path, "r+b") as file:
+        file.seek(file.read().index(b"row of ") // PAGE * PAGE)
+        file.write(b"\xff" * 64)
+
+
+def a_damaged_single_database_replaces_no_backup(c):
+    node = c.cluster(1, continuous=False)[0]
+    create(node, "default")
+    file, automatic = c.path("100% of it?.db"), Path(c.objects, "db.sqlite.gz")
+    backup_now(c, node)
+    c.rqctl(node, "backup", file)
+    node.stop()
+    good = file.read_bytes(), automatic.read_bytes()
+    tear(f"{node.data_dir}/store/db.sqlite")
+    node.start()
+    node.wait_ready()
+    backup_now(c, node, 1, ['"default"', "damaged"])
+    c.rqctl(node, "backup", file, code=1, says=["damaged", f"{file}.partial"])
+    c.check((file.read_bytes(), automatic.read_bytes()) == good, "both good backups remain")
+    c.rqctl(node, "load", "--all", "--yes", automatic)
+    c.check(query(node, ROWS) == [(1, "row of default")], "a load repairs the database")
+    backup_now(c, node)
+
+
+def a_generated_column_that_fails_is_no_damage(c):
+    node = c.cluster(1, continuous=False)[0]
+    for name, expression in (("default", "json_extract(v, '$.x')"), ("huge", "zeroblob(id * 2000000000)")):
+        create(node, name)
+        execute(node, "CREATE INDEX i ON t(v)", f"ALTER TABLE t ADD COLUMN m TEXT AS ({expression})", 'CREATE TABLE "7"(x UNIQUE)',
+                """INSERT INTO "7" VALUES('unique value')""", base=base(name))
+    wanted = state(node)
+    backup_now(c, node)
+    c.rqctl(node, "load", "--all", "--yes", Path(c.objects, "db.sqlite.gz"))
+    c.check(state(node) == wanted == state(c.restore("offline")), "it is loaded and restored")
+    file = ask(node, "GET", "/db/backup").body
+    c.rqctl(node, "load", "--all", "--yes", "-", stdin=file.replace(b"unique value", b"another text", 1), code=1, says=["damaged"])
+    c.rqctl(node, "load", "--all", "--yes", "-", stdin=file.replace(b"row of default", b"not in its key", 1))
+    c.check(query(node, "SELECT id FROM t INDEXED BY i WHERE v = 'not in its key'") == [(1,)], "an unchecked index is rebuilt")
+
+
 def a_damaged_database_is_named(c):
     node = c.cluster(1, continuous=False)[0]
     for name in ("default", "lost", "torn", "sound"):
         create(node, name)
     ids = {d["name"]: d["id"] for d in document(ask(node, "GET", "/databases"))["databases"]}
-    backup_now = [c.args.rqd, "backup-now", node.data_dir]
-    subprocess.run(backup_now, capture_output=True, timeout=LONG, check=True)
+    backup_now(c, node)
     file, automatic = c.path("all.tar"), Path(c.objects, "db.sqlite.gz")
     c.rqctl(node, "backup", "--all", file)
     node.stop()
     good = file.read_bytes(), automatic.read_bytes()
     shutil.rmtree(f"{node.data_dir}/store/databases/{ids['lost']}")
-    with open(f"{node.data_dir}/store/databases/{ids['torn']}/db.sqlite", "r+b") as torn:
-        torn.seek(PAGE)
-        torn.write(b"\xff" * 64)
+    tear(f"{node.data_dir}/store/databases/{ids['torn']}/db.sqlite")
     node.start()
     node.wait_ready()
     c.check(ask(node, "POST", "/databases/lost/db/execute?timeout=100ms", ["DELETE FROM t"]).status != 200, "a write stays unapplied")
@@ -233,8 +277,7 @@ def a_damaged_database_is_named(c):
     wanted = {name: query(node, ROWS, base=base(name)) for name in ("default", "sound")}
 
     c.rqctl(node, "backup", "--all", file, code=1, says=['"lost" was not backed up', '"torn" was not backed up: it is damaged', "all.tar.partial"])
-    done = subprocess.run(backup_now, capture_output=True, text=True, timeout=LONG, check=False)
-    c.check(done.returncode == 1 and '"lost"' in done.stderr and "db.sqlite.gz.partial" in done.stderr, done.stderr)
+    backup_now(c, node, 1, ['"lost"', "db.sqlite.gz.partial"])
     c.check((file.read_bytes(), automatic.read_bytes()) == good, "an incomplete backup replaces no complete one")
     for partial in (f"{file}.partial", f"{automatic}.partial"):
         manifest, rows = unpack(Path(partial).read_bytes())
@@ -256,6 +299,15 @@ def a_damaged_database_is_named(c):
     c.rqctl(target, "load", "--all", "--yes", f"{automatic}.partial", code=1, says=["these were not: lost, torn"])
     c.check(rows_of(target) == {**wanted, "torn": [(1, "row of torn")]}, str(rows_of(target)))
 
+    for name in ("torn", "lost"):  # the manual's way back
+        c.rqctl(node, "restore", "--from", c.config, "--database", name, "--to", c.path(name))
+    for command in ("drop", "purge", "create"):
+        c.rqctl(node, "database", command, "lost", "--yes")
+    for name in ("torn", "lost"):
+        c.rqctl(node, "--database", name, "load", "--yes", c.path(name))
+    backup_now(c, node)
+    c.check(unpack(automatic.read_bytes())[1] == {**wanted, **{name: [(1, "row of " + name)] for name in ("torn", "lost")}}, "all are back")
+
 
 @contextlib.contextmanager
 def stalled(node, parameters=""):
@@ -267,7 +319,8 @@ def stalled(node, parameters=""):
 
 def later_changes_stay_out_of_a_slow_download(c):
     """With more than 256 databases, some of those that are written must close meanwhile."""
-    node = c.started(1)[0]
+    node = c.cluster(1, continuous=False, verify=False)[0]
+    backup_now(c, node)
     written = [f"d{i}" for i in range(c.args.databases)]
     for name in ("default", "purged", "replaced", "switched", *written):
         create(node, name)
@@ -291,8 +344,9 @@ def later_changes_stay_out_of_a_slow_download(c):
             c.check(rows == wanted, f"these differ: {[name for name in wanted if rows.get(name) != wanted[name]]}")
             c.check(all(d["foreign_keys"] for d in manifest["databases"]), "the settings are of the same point in time")
     with contextlib.ExitStack() as stack:
-        statuses = [stack.enter_context(stalled(node)).status for _ in range(5)]
-        c.check(statuses == [200] * 4 + [503], f"four downloads may run at a time: {statuses}")
+        statuses = [stack.enter_context(stalled(node)).status for _ in range(4)]
+        c.check(statuses == [200] * 3 + [503], f"three downloads may run at a time: {statuses}")
+        backup_now(c, node)
         execute(node, "INSERT INTO t(v) VALUES(1)", base=base("switched"))
     wait_for("the end of abandoned downloads", LONG, lambda: ask(node, "GET", "/backup").status == 200)
     with stalled(node):
@@ -382,6 +436,7 @@ def large_databases_stream_with_progress(c):
 
 CASES = [one_node_moves_to_three_through_proxies, every_kind_of_restore_has_the_settings, a_damaged_archive_changes_nothing,
          a_damaged_database_is_named, later_changes_stay_out_of_a_slow_download, an_archive_has_exactly_the_writes_up_to_its_index,
+         a_damaged_single_database_replaces_no_backup, a_generated_column_that_fails_is_no_damage,
          plain_backups_say_what_they_leave_out, large_databases_stream_with_progress]
 
 if __name__ == "__main__":
