@@ -6,6 +6,9 @@
 #define CLASH_TEXT                                                                                                     \
         "database is locked: another write has changed what this transaction has read or written, nothing of it was "  \
         "done, try it again"
+#define SETTINGS_CLASH_TEXT                                                                                            \
+        CLASH_TEXT ". Cause: foreign keys, undo history or the change stream were switched on or off during the "      \
+                   "transaction"
 #define NOTHING_DONE_TEXT "nothing was done under this key, and nothing will be"
 
 #endif

@@ -7,6 +7,7 @@
 #include "clash.h"
 #include "messages/statement.h"
 #include "routing_hint.h"
+#include "result_outline.h"
 #include "session/cut.h"
 #include "session/savepoints.h"
 
@@ -88,7 +89,9 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.error = done->fields.error;
                 result.status = done->status;
         } else if (action == DO_REPORT && is_conflict(w, done)) {
-                result.refusal = CLASH_TEXT;
+                const rq_bytes message = result_outline_of(done->document).request.message;
+                result.refusal = rq_bytes_equal(message, rq_bytes_text(SETTINGS_CLASH_TEXT)) ? SETTINGS_CLASH_TEXT
+                                                                                             : CLASH_TEXT;
                 result.code = ERROR_SQLITE_BUSY;
                 result.error = ERROR_TRANSACTION_CONFLICT;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {

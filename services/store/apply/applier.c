@@ -120,6 +120,7 @@ static bool changes_settings(const applier *a, const store_state *next) {
 static void follow_foreign_keys(applier *a) {
         const bool enforced = enforces_foreign_keys(a, &a->state);
         entry_set_foreign_keys(&a->entry, enforced);
+        a->entry.has_switched_keys = a->state.foreign_keys.switched;
         atomic_store(&a->foreign_keys, enforced);
 }
 

@@ -26,17 +26,26 @@
 
 /* --- transactions of several requests ------------------------------------------------ */
 
-/* A foreign key action changes no statement's result, so the digests of the steps can't reveal a switch. */
+/* A foreign key action changes no statement's result, so the digests of the steps can't reveal a switch. Before
+ * the first switch, the setting is this node's -fk, which must not decide an outcome. */
 static bool has_same_foreign_keys(const request_run *r) {
         const Rq__ForeignKeysSwitch then = r->entry->steps_foreign_keys;
-        return r->c->level < SQL_RULES_0_5 || then == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY ||
+        return r->c->level < SQL_RULES_0_5 || !r->c->has_switched_keys ||
+               then == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY ||
                (then == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON) == entry_foreign_keys(r->c);
+}
+
+static const char clash[] = CLASH_TEXT, settings_clash[] = SETTINGS_CLASH_TEXT;
+
+/* A node that has seen a switch ends the transaction with a step that can't succeed (open_transaction.c). */
+static const char *conflict_text(const request_run *r) {
+        const Rq__TransactionStep *last = r->entry->steps[r->entry->n_steps - 1];
+        const bool spans_switch = (last->statements == 0 && last->answers != 0) || !has_same_foreign_keys(r);
+        return r->c->level >= SQL_RULES_0_5 && spans_switch ? settings_clash : clash;
 }
 
 /* Runs an entry that was a transaction of several requests. Its client has seen their answers. So either all steps
  * come to the same answers, or nothing of the transaction is kept. Returns a problem, or NULL. */
-static const char clash[] = CLASH_TEXT;
-
 static const char *run_steps(request_run *r, const record_header *header) {
         const entry_home *home = &r->c->home;
         bool same = has_same_foreign_keys(r), denied = false;
@@ -76,7 +85,7 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 return request_run_fail(r, ERROR_SQLITE_AUTH, r->denial);
         }
         request_run_count(r, SQLITE_BUSY, 0, 0);
-        return request_run_fail(r, ERROR_TRANSACTION_CONFLICT, clash);
+        return request_run_fail(r, ERROR_TRANSACTION_CONFLICT, conflict_text(r));
 }
 
 /* Whether the groups, or the steps, share all statements among them. If not, the entry was made so,
@@ -701,7 +710,8 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                                               : request_run_fail(&r, ERROR_INVALID_REQUEST, SESSION_NOTES_UNREADABLE);
                 /* Nothing was done, and the client may try again under its own key. All nodes leave an entry out for
                  * lack of disk, so none of them keeps that answer. */
-                const bool nothing_done = problem == clash || obstacle_is_too_large(c->obstacle, header->index),
+                const bool nothing_done = problem == clash || problem == settings_clash ||
+                                          obstacle_is_too_large(c->obstacle, header->index),
                            may_come_again = nothing_done && key.size > 0 && key.data[0] != '\0';
                 atomic_store_explicit(&c->running_index, 0, memory_order_relaxed);
                 statements_set_rights(c->statements, (rq_bytes) {0}); /* loads share the connection */

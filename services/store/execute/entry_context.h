@@ -69,6 +69,7 @@ typedef struct entry_context {
         uint64_t exhausted_index, exhausted_group, exhausted_statement;
         transaction_stack open;     /* what the request at hand has begun itself by BEGIN or SAVEPOINT */
         request_settings settings;  /* what the request at hand has set by PRAGMA */
+        bool has_switched_keys;     /* the log decides whether foreign keys are enforced, not this node's -fk */
         bool has_temporary;         /* the request at hand has temporary tables or triggers */
         const files_io *io; /* for spill files */
         size_t spill_bytes;

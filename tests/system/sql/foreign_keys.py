@@ -217,6 +217,20 @@ def nodes_join_with_any_flag(c):
     c.check(rqctl(first, "consistency")[0] == 0 and not any("another -fk:" in node.log() for node in nodes), "the nodes are said to differ")
 
 
+def the_flag_causes_no_conflict(c):
+    """Before the first switch, nodes may differ in -fk. All must still commit the same transactions."""
+    first = started(c, "n1", *PATIENT, "-fk")
+    nodes = first, started(c, "n2", *PATIENT, "-join", first.raft_address())
+    execute(first, "CREATE TABLE t(v)")
+    for node in nodes:
+        s = Stream(node)
+        for sql in ("BEGIN", "INSERT INTO t VALUES(1)", "COMMIT"):
+            s.rows(sql)
+    last = execute(first, "INSERT INTO t VALUES(2)", params="raft_index")["raft_index"]
+    for node in nodes:
+        c.check(query(node, "SELECT count(*) FROM t", "none", "min_index=%d" % last) == [(3,)], "%s has both transactions" % node.node_id)
+
+
 def switches_among_writes(c):
     """Entries before and after a switch share batches, differently on each node. One member is a witness."""
     cluster = Cluster(c.args.rqd, 3, c.args.dir, PATIENT)
@@ -339,7 +353,8 @@ def rebuilds_span_a_switch(c):
             next(transaction)
             c.need(ask(node, "PUT", base + "/db/" + setting).status == 200, "%s is switched on" % setting)
             result = str(next(transaction))
-            c.check("database is locked" in result and query(node, "SELECT count(*) FROM child", base=base) == [(6,)],
+            c.check("database is locked: another write" in result and "switched on or off" in result and
+                    query(node, "SELECT count(*) FROM child", base=base) == [(6,)],
                     "%s, %s at %s%s, %s: %s" % (begin, kind.__name__, server.node_id, base, setting, result))
             ask(node, "DELETE", base + "/db/" + setting)
 
@@ -399,7 +414,7 @@ def backups(c):
 
 
 TESTS = [commands, the_report_is_bounded, violations_between_check_and_switch, permissions, restarts_and_replay, a_changed_configuration, nodes_join_with_any_flag, switches_among_writes,
-         sessions_span_a_switch, transactions_span_a_switch, rebuilds_span_a_switch, loads_undo_branches_and_past, backups]
+         the_flag_causes_no_conflict, sessions_span_a_switch, transactions_span_a_switch, rebuilds_span_a_switch, loads_undo_branches_and_past, backups]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)

@@ -145,10 +145,19 @@ static bool conflicts(bench *b, Rq__ForeignKeysSwitch during_steps) {
         return found;
 }
 
+static void enforce_foreign_keys(bench *b) {
+        Rq__SqlEntry e = RQ__SQL_ENTRY__INIT;
+        uint8_t body[16];
+        e.foreign_keys = RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON;
+        queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(body, rq__sql_entry__pack(&e, body)));
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+}
+
 /* The switch may enter the log after the transaction's node has prepared the entry. Version 0.4 doesn't compare. */
 static void test_steps_with_other_foreign_keys(void **state) {
         bench *b = *state;
         b->feature_level = SQL_RULES_0_4;
+        enforce_foreign_keys(b);
         assert_false(conflicts(b, RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_OFF));
         b->feature_level = SQL_RULES_0_5;
         assert_true(conflicts(b, RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_OFF));
