@@ -198,7 +198,7 @@ static const struct {
         { { "restore" }, "--to-index N", "the state after this log entry" },
         { { "restore" }, "--extensions-path PATHS", "the cluster's SQLite extensions, to write a file" },
         { { "history", "undo" }, "--from TIME", "range start: a request, 16:05, or -5h (default in history: -1h)" },
-        { { "history", "undo" }, "--to TIME", "end of the range (default: now)" },
+        { { "history", "undo" }, "--to TIME", "end of the range (default: now, or its start if that is a NUMBER)" },
         { { "undo", "grant", "revoke" }, "--table TABLE,...", "only these tables" },
         { { "undo" }, "--strict", "revert everything or nothing" },
         { { "mirror" }, "--once", "exit when the file is up to date" },

@@ -192,15 +192,15 @@ static const json_value *ask_summary(control *c, const char *from, rq_buf *item,
         return ask(c, "GET", from, c->to, answer) ? read_answer(c, answer, tree) : NULL;
 }
 
-/* rows: the names of all tables, one in each row. */
-static void warn_if_missing(control *c, const json_value *rows, const char *name) {
+/* rows: the names of all tables, one in each row. With --json, stderr holds only errors. */
+static bool warn_if_missing(control *c, const json_value *rows, const char *name) {
         RQ_CLEANUP(rq_freep) char *best = NULL;
         size_t distance = 0;
         for (const json_value *row = rows != NULL ? rows->first : NULL; row != NULL; row = row->next) {
                 if (row->first == NULL || row->first->kind != JSON_STRING)
                         continue;
                 if (is_name(row->first->text, name))
-                        return;
+                        return false;
                 RQ_CLEANUP(rq_freep) char *table = strndup((const char *) row->first->text.data, row->first->text.size);
                 suggestion one = { .typed = name };
                 if (table != NULL)
@@ -211,6 +211,8 @@ static void warn_if_missing(control *c, const json_value *rows, const char *name
                         distance = one.distance;
                 }
         }
+        if (c->s.json_errors)
+                return true;
         FILE *notes = session_notes(&c->s);
         (void) fputs("The table ", notes);
         text_put_shown(notes, rq_bytes_text(name), false);
@@ -221,23 +223,32 @@ static void warn_if_missing(control *c, const json_value *rows, const char *name
                 (void) fputc('?', notes);
         }
         (void) fputc('\n', notes);
+        return true;
 }
 
-/* A misspelled table would look like one that nobody has changed. Does nothing if the user may not read the schema, or
- * with --json, where stderr holds only errors. */
-static void warn_of_missing_tables(control *c, const json_value *root) {
+/* A misspelled table would look like one that nobody has changed. That is a warning, or with --strict an error, which
+ * returns false. */
+static bool check_tables(control *c, const json_value *root) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        RQ_CLEANUP(rq_freep) char *names = c->tables != NULL && !c->s.json_errors ? strdup(c->tables) : NULL;
+        RQ_CLEANUP(rq_freep) char *names = c->tables != NULL ? strdup(c->tables) : NULL;
         if (names == NULL)
-                return;
+                return true;
         const json_value *result = node_sql_read(
                 &c->s, rq_bytes_text("SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')"), true, &answer,
                 &tree);
         char *rest = names;
-        for (const char *name; result != NULL && (name = strsep(&rest, ",")) != NULL;)
-                if (name[0] != '\0' && !is_in_history(root, name))
-                        warn_if_missing(c, json_member(result, "values"), name);
+        for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
+                if (name[0] == '\0' || is_in_history(root, name))
+                        continue;
+                const bool is_unknown = result == NULL || warn_if_missing(c, json_member(result, "values"), name);
+                if (is_unknown && c->strict) {
+                        session_error_with_code(&c->s, ERROR_NOT_FOUND, "nothing was undone: the table %s was not "
+                                                "found. Correct its name, or remove it from --table", name);
+                        return false;
+                }
+        }
+        return true;
 }
 
 void control_history(control *c, int count, char **words) {
@@ -251,7 +262,7 @@ void control_history(control *c, int count, char **words) {
         const json_value *root = ask_summary(c, c->from, &item, &answer, &tree);
         if (root == NULL)
                 return;
-        warn_of_missing_tables(c, root);
+        (void) check_tables(c, root);
         const json_value *largest = json_member(root, "largest");
         for (const json_value *r = largest != NULL ? largest->first : NULL; r != NULL; r = r->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf row = {0}, what = {0};
@@ -303,15 +314,32 @@ static rq_bytes text_of(const json_value *object, const char *name) {
         return value != NULL && value->kind == JSON_STRING ? value->text : rq_bytes_text("");
 }
 
-/* Lists the member "omitted" of a preview or a result. */
-static void show_omitted(control *c, const json_value *root, const char *heading) {
+/* Whether show_plan() has already named this omission. It may have promised to restore a dropped table instead. */
+static bool is_in_plan(const json_value *plan, const json_value *omission) {
+        RQ_CLEANUP(rq_buf_done) rq_buf table = {0};
+        const json_value *omitted = json_member(plan, "omitted"), *schema = json_member(plan, "schema");
+        const rq_bytes kind = text_of(omission, "kind"), name = text_of(omission, "name");
+        for (const json_value *one = omitted != NULL ? omitted->first : NULL; one != NULL; one = one->next)
+                if (rq_bytes_equal(text_of(one, "kind"), kind) && rq_bytes_equal(text_of(one, "name"), name))
+                        return true;
+        for (const json_value *s = schema != NULL ? schema->first : NULL; s != NULL; s = s->next)
+                if (name.size > 0 && rq_bytes_equal(text_of(s, "sql"), name))
+                        return !statement_drops_table(name, &table);
+        return false;
+}
+
+/* Lists the member "omitted" of a preview or a result. plan: the preview that was shown before, or NULL. */
+static void show_omitted(control *c, const json_value *root, const json_value *plan, const char *heading) {
         const json_value *omitted = json_member(root, "omitted");
         if (omitted == NULL)
                 return;
         FILE *notes = session_notes(&c->s);
-        (void) fprintf(notes, "%s\n", heading);
         for (const json_value *one = omitted->first; one != NULL; one = one->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
+                if (is_in_plan(plan, one))
+                        continue;
+                if (heading != NULL)
+                        (void) fprintf(notes, "%s\n", RQ_TAKE(heading, NULL));
                 (void) database_choice_put_advice(&c->s.http.database, text_of(one, "why"), &why);
                 (void) fputs("  ", notes);
                 text_put_shown(notes, text_of(one, "kind"), false);
@@ -366,7 +394,7 @@ static void show_plan(control *c, const json_value *root, const dropped_tables *
                 text_put_shown(notes, rq_bytes_of(text.data, size), false);
                 (void) fputs(size < text.size ? "...\n" : "\n", notes);
         }
-        show_omitted(c, root, "These changes will not be undone:");
+        show_omitted(c, root, NULL, "These changes will not be undone:");
 }
 
 /* The node's reason may suggest a command. */
@@ -408,7 +436,8 @@ static void show_count(control *c, unsigned long long rows, bool virtual_only, b
                 (void) fputs(has_skipped ? "No row was reverted.\n" : "There was nothing to undo.\n", c->s.out);
 }
 
-static void tell_outcome(control *c, const json_value *root, const dropped_tables *dropped, bool as_json) {
+static void tell_outcome(control *c, const json_value *root, const json_value *plan, const dropped_tables *dropped,
+                         bool as_json) {
         RQ_CLEANUP(rq_buf_done) rq_buf left = {0};
         const json_value *results = json_member(root, "results"), *done = results != NULL ? results->first : NULL,
                          *code = json_member(done, "code");
@@ -426,7 +455,7 @@ static void tell_outcome(control *c, const json_value *root, const dropped_table
                 table_show(c, "[\"table\",\"row\",\"why\"]", rq_buf_bytes(&left));
         }
         if (!as_json)
-                show_omitted(c, root,
+                show_omitted(c, root, plan,
                              is_refused ? "These changes cannot be undone:" : "These changes were not undone:");
         if (is_refused)
                 session_error_with_code(&c->s, code != NULL ? error_code_parse(code->text) : ERROR_NONE,
@@ -434,9 +463,10 @@ static void tell_outcome(control *c, const json_value *root, const dropped_table
         else if (tables > 0)
                 session_error(&c->s, "the undo is incomplete for %zu table%s", tables, tables == 1 ? "" : "s");
         else if (has_skipped && rows == 0 && !virtual_only && dropped->count == 0)
-                session_error_with_code(&c->s, ERROR_CONFLICT,
-                                        "none of the rows could be reverted. Resolve the listed conflicts, and repeat "
-                                        "the undo");
+                session_error_with_code(&c->s, ERROR_CONFLICT, "none of the rows could be reverted. %s",
+                                        left_count > 0 ? "Resolve the listed conflicts, and repeat the undo"
+                                                       : "The changed columns no longer exist: read their old values "
+                                                         "with --as-of");
 }
 
 static bool is_request_number(const char *text) {
@@ -526,8 +556,7 @@ void control_undo(control *c, int count, char **words) {
                 return;
         const json_value *tables = json_member(root, "tables");
         const bool has_rows = tables != NULL && tables->first != NULL;
-        warn_of_missing_tables(c, root);
-        if (!dropped_tables_find(c, json_member(root, "schema"), &dropped) ||
+        if (!check_tables(c, root) || !dropped_tables_find(c, json_member(root, "schema"), &dropped) ||
             !is_possible(c, is_named ? words[1] : NULL, root, &dropped, has_rows) ||
             (c->strict && !may_be_strict(c, root, &dropped)))
                 return;
@@ -549,7 +578,7 @@ void control_undo(control *c, int count, char **words) {
                 return;
         if (as_json)
                 (void) fprintf(c->s.out, "%.*s\n", (int) answer.body.size, (const char *) answer.body.data);
-        root = read_answer(c, &answer, &tree);
-        if (root != NULL)
-                tell_outcome(c, root, &dropped, as_json);
+        const json_value *outcome = read_answer(c, &answer, &tree);
+        if (outcome != NULL)
+                tell_outcome(c, outcome, root, &dropped, as_json);
 }

@@ -34,6 +34,7 @@ class Database:
     def undo(self, words, status, *texts):
         code, out, err = rqctl(self.c, self.server, *self.options, "--yes", "undo", *map(str, words))
         self.c.check(code == status and all(text in out + err for text in texts), "%s undo %s: expected %d and %s, got %d\n%s%s" % (self.base, words, status, texts, code, out, err))
+        return out + err
 
 
 def exit_status(c, db):
@@ -49,11 +50,14 @@ def exit_status(c, db):
     db.undo([deleted], 1, "No row was reverted")
     db.undo([deleted, "--json"], 1, "none of the rows")
     db.write("DELETE FROM account WHERE id = 2")
+    for form in ([], ["--json"]):
+        db.undo([deleted, "--table", "account,typo", "--strict", *form], 1, "nothing was undone: the table typo")
     db.undo([deleted, "--strict"], 0, "1 row change was undone")
     db.undo([deleted, "--strict"], 0, "nothing to undo")
     updated = db.write("UPDATE account SET balance = 0")
     db.write("ALTER TABLE account DROP balance")
-    db.undo([updated], 1, "column account.balance", "--as-of %d" % (updated - 1))
+    said = db.undo([updated], 1, "column account.balance", "--as-of %d" % (updated - 1), "columns no longer exist")
+    c.check("Resolve" not in said, "a dropped column is no conflict: " + said)
     db.write("CREATE VIRTUAL TABLE words USING fts5(word)", "INSERT INTO words VALUES('a'), ('b')")
     deleted = db.write("DELETE FROM words")
     db.write("INSERT INTO words VALUES('c')")
@@ -70,7 +74,7 @@ def other_tables(c, db):
         omitted = db.omitted(method, "from=%d&to=%d&tables=orders&strict" % (first, last))
         c.check(omitted == [("table", "parcel")] and not db.values("SELECT * FROM orders"), "%s names only what the same requests changed: %s" % (method, omitted))
     db.undo(["--from", first, "--to", last, "--table", "orders,parcel", "--strict"], 0, "4 row changes")
-    db.undo([db.write("DROP TABLE orders"), "--table", "orders"], 0, "orders is back", "were not undone:\n  table parcel")
+    db.undo([db.write("DROP TABLE orders"), "--table", "orders"], 0, "orders is back", "will not be undone:\n  table parcel")
 
 
 def outside_tables(c, db):
@@ -86,7 +90,8 @@ def outside_tables(c, db):
     lines = [json.loads(line) for line in db.ask("GET", "/db/changes?once&from=%d" % first).body.splitlines()]
     c.check([event["op"] for line in lines for event in line.get("events", [])] == ["DELETE", "SCHEMA"] and not lines[0].get("sequence"), "the change stream has none of them: %s" % lines)
     db.undo(["--from", first, "--strict"], 1, "only request %d" % first)
-    db.undo(["--from", first, "--to", "-0s"], 0, "1 row change was undone", "user_version: it was 3", "sqlite_sequence was 41", "foreign-keys on")
+    said = db.undo(["--from", first, "--to", "-0s"], 0, "1 row change was undone", "user_version: it was 3", "sqlite_sequence was 41", "foreign-keys on")
+    c.check(said.count("user_version: it was 3") == said.count("DROP VIEW v") == 1, "each omission is named once: " + said)
     db.undo([db.write("PRAGMA user_version = 5")], 1, "user_version: it was 4")
     unchanged = db.write("PRAGMA user_version = 5", "BEGIN", "PRAGMA application_id = 8", "DELETE FROM sqlite_sequence", "ROLLBACK", "INSERT INTO ticket VALUES(NULL)")
     db.undo([unchanged, "--strict"], 0, "autoincrement ticket")
