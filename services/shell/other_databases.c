@@ -42,12 +42,22 @@ bool user_lacks_permission(session *s, const char *permission, bool of_file) {
         return true;
 }
 
+/* A node refuses a path that names another database than the host name does. */
+bool is_database_selected(session *s) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        if (s->http.database.name[0] != '\0')
+                return true;
+        (void) get(s, "databases/default/v2", &answer, &tree);
+        return answer.status == 400;
+}
+
 /* rqlite, rq 0.3 and a proxy for one database have no list. */
 void warn_of_other_databases(session *s) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         name_list others = {0};
-        if (s->http.database.name[0] != '\0')
+        if (is_database_selected(s))
                 return;
         const json_value *live = user_lacks_permission(s, "query", true)
                                          ? NULL

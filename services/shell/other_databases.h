@@ -16,6 +16,9 @@ void name_list_add(name_list *list, rq_bytes name);
  * of_file: only a user of the -auth file needs it. */
 bool user_lacks_permission(session *s, const char *permission, bool of_file);
 
+/* Whether --database, the base URL, the host name or a proxy selects a database. May ask the node. */
+bool is_database_selected(session *s);
+
 /* After a backup or dump for which no database was chosen: warns if the cluster has named databases. */
 void warn_of_other_databases(session *s);
 

@@ -155,6 +155,9 @@ static bool is_foreign(const exchange *ex, uint64_t index) {
         return lost != 0 && index > lost && index <= ex->op->took_name_index && !ex->params.has_branch;
 }
 
+/* A database's number is the index of the entry that created it. from=1 asks for everything, and resumes nothing. */
+static bool predates_database(const exchange *ex, uint64_t index) { return index > 1 && index <= ex->params.database; }
+
 /* A client that has a part of an entry, which this node doesn't have yet, must not fall back behind that part: a line
  * of NDJSON has no words for its place, and there is none. */
 static void tell_alive(exchange *ex, uint64_t next_index, uint64_t next_sequence) {
@@ -263,6 +266,9 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 catch_up(ex);
         else if (m->outcome == RQ__CHANGES__OUTCOME__OFF)
                 refuse_as_off(ex);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && predates_database(ex, r->next_index))
+                refuse(ex, dropped, "this position is older than the database, so the name now belongs to another "
+                                    "database: reread the tables, and start a new stream", m->oldest_index);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE)
                 refuse(ex, dropped,
                        "these changes are not on this node any more: another one may have them, else read the tables "

@@ -69,6 +69,7 @@ bool database_status_select(const exchange *ex, json_t *store) {
                 (void) json_object_del(store, sections[i]);
         const bool is_described = named != NULL && json_object_update(store, named) == 0;
         (void) json_object_del(store, NAMED);
+        (void) json_object_set_new(store, "database_name", json_string(database_request_name(ex)));
         if (!is_described)
                 (void) json_object_set_new(store, "sqlite3", json_pack("{s:s}", "error", why));
         return is_described;

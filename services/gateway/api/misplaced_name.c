@@ -1,25 +1,57 @@
 #include "api/misplaced_name.h"
 
+#include <ctype.h>
+
 #include "api/endpoints.h"
 #include "catalog_names.h"
 #include "cluster/database_names.h"
+#include "core/param_warnings.h"
 #include "server/fields.h"
 #include "server/namespace.h"
 
-extern const endpoint_functions load_endpoint, boot_endpoint, undo_endpoint, forget_endpoint, history_endpoint;
+extern const endpoint_functions load_endpoint, boot_endpoint, undo_endpoint, undo_look_endpoint, forget_endpoint,
+        history_endpoint, pages_endpoint, changes_switch_endpoint, foreign_keys_endpoint, foreign_keys_switch_endpoint,
+        foreign_keys_check_endpoint, stats_reset_endpoint;
 
-/* These destroy data in bulk, so a mistyped name is refused too. */
-static bool is_destructive(const endpoint *e) {
-        const endpoint_functions *f = e->functions;
-        return f == &load_endpoint || f == &boot_endpoint || f == &undo_endpoint || f == &forget_endpoint ||
-               f == &history_endpoint;
+/* These replace, copy or configure a whole database, so a mistyped name is refused too. */
+static bool is_administrative(const endpoint *e) {
+        static const endpoint_functions *const all[] = {
+                &load_endpoint, &boot_endpoint, &undo_endpoint, &undo_look_endpoint, &forget_endpoint,
+                &history_endpoint, &backup_endpoint, &pages_endpoint, &changes_switch_endpoint, &foreign_keys_endpoint,
+                &foreign_keys_switch_endpoint, &foreign_keys_check_endpoint, &stats_reset_endpoint,
+        };
+        for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+                if (e->functions == all[i])
+                        return true;
+        return false;
 }
 
-/* Other values stay ignored: programs of version 0.3 may send any. "main" is SQLite's name for any database. */
+static bool is(rq_bytes text, const char *word) { return rq_bytes_equal(text, rq_bytes_text(word)); }
+
+/* "main" is SQLite's name for any database. A file name with an extension is no valid name. */
+static bool may_name_another(rq_bytes text) {
+        return database_name_read(text, &(database_name) {0}) && !database_name_is_default(text) && !is(text, "main");
+}
+
+/* Other values stay ignored: programs of version 0.3 may send any. */
 static bool is_in_parameter(const exchange *ex, rq_bytes names) {
-        const rq_bytes name = ex->params.misplaced_name;
-        return name.size > 0 && (catalog_names_have(names, name) ||
-                                 (is_destructive(ex->endpoint) && !rq_bytes_equal(name, rq_bytes_text("main"))));
+        const params *p = &ex->params;
+        if (catalog_names_have(names, p->misplaced_name))
+                return true;
+        if (p->unknown_count == 0 || !is_administrative(ex->endpoint))
+                return false;
+        for (size_t i = 0; i < p->unknown_count; i++) {
+                const rq_bytes key = p->unknown[i], value = p->unknown_values[i];
+                if (!param_is_without_effect(key) && (catalog_names_have(names, key) ||
+                    catalog_names_have(names, value) || (is(key, "name") && may_name_another(value))))
+                        return true;
+        }
+        return p->misplaced_name.size > 0 && !is(p->misplaced_name, "main");
+}
+
+/* curl -T appends the file's name to a URL that ends in a slash, also for /dev/stdin and /dev/fd/63. */
+static bool is_pipe_name(rq_bytes name) {
+        return is(name, "stdin") || (name.size <= 2 && isdigit(name.data[0]) && isdigit(name.data[name.size - 1]));
 }
 
 /* As in rqlite, these endpoints ignore the rest of their path. */
@@ -28,9 +60,13 @@ static bool is_in_path(const exchange *ex, rq_bytes names, rq_bytes path) {
         const size_t size = strlen(e->route.path);
         if (path.size <= size || (!endpoint_takes_branch(e) && e->functions != &load_endpoint))
                 return false;
+        const bool refuses_unknown = is_administrative(e) && ex->params.database_name.size == 0 &&
+                                     path.data[size] == '/';
         for (rq_bytes rest = rq_bytes_of(path.data + size, path.size - size); rest.size > 0;) {
                 const rq_bytes segment = field_take(&rest, '/');
                 if (catalog_names_have(names, segment) && !rq_bytes_equal(segment, ex->params.database_name))
+                        return true;
+                if (refuses_unknown && may_name_another(segment) && !is_pipe_name(segment))
                         return true;
         }
         return false;
@@ -54,7 +90,7 @@ static const char *find_problem(const exchange *ex, rq_bytes names, rq_bytes pat
                        "/databases/NAME/";
         if (is_in_path(ex, names, path))
                 return "nothing was done: the end of the path cannot select a database. Use the base URL "
-                       "/databases/NAME/";
+                       "/databases/NAME/. If curl -T appended a file name, remove the URL's final slash";
         if (ex->params.database_name.size == 0 && request->namespaces.size == 0 &&
             (is_in_host(config, names, request->page.host) || is_in_host(config, names, request->page.forwarded_host)))
                 return "nothing was done: the host name begins with the name of a database, but does not select it. "
@@ -65,7 +101,7 @@ static const char *find_problem(const exchange *ex, rq_bytes names, rq_bytes pat
 
 bool misplaced_name_check(exchange *ex, rq_bytes path) {
         const rq_bytes names = database_names_announced(ex->gw->names);
-        if (names.size == 0 && ex->params.misplaced_name.size == 0)
+        if (names.size == 0 && ex->params.unknown_count == 0 && path.size <= strlen(ex->endpoint->route.path))
                 return true;
         const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
         const bool has_data = scope == SCOPE_STATEMENTS || scope == SCOPE_DATABASE;

@@ -7,9 +7,12 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "cluster/documents.h"
+#include "core/database_path.h"
 #include "json/json_seconds.h"
 #include "json/json_writer.h"
 #include "request/endpoint.h"
+#include "server/fields.h"
+#include "server/namespace.h"
 
 typedef struct node_element {
         const char *id, *addr, *api_addr, *version, *error;
@@ -24,12 +27,29 @@ static void put_integer(json_writer *w, const char *key, json_int_t value) {
         writer_raw(w, key, text);
 }
 
-static void put_element(json_writer *w, const char *key, const node_element *e) {
+/* A client whose host name selects a database gets that host for every node. At a node's own address, it would reach
+ * the default database. */
+static const char *url_for_client(const exchange *ex, const char *address, char url[static GATEWAY_URL_BYTES]) {
+        const origin_fields *page = &http_conn_request(ex->conn)->page;
+        rq_bytes hosts[] = { page->forwarded_host, page->host };
+        for (size_t i = 0; i < sizeof hosts / sizeof hosts[0]; i++) {
+                const rq_bytes name = namespace_of_host(hosts[i], ex->gw->config->database_domain);
+                if (name.size == 0 || database_name_is_default(name))
+                        continue;
+                const rq_bytes host = field_trim(field_take(&hosts[i], ','));
+                (void) snprintf(url, GATEWAY_URL_BYTES, "%s://%.*s", ex->gw->tls != NULL ? "https" : "http",
+                                (int) host.size, (const char *) host.data);
+                return url;
+        }
+        return gateway_url(address, url);
+}
+
+static void put_element(json_writer *w, const exchange *ex, const char *key, const node_element *e) {
         char url[GATEWAY_URL_BYTES], seconds[JSON_SECONDS_BYTES], duration[32];
         writer_open(w, key, '{');
         writer_text(w, "id", e->id);
         if (e->api_addr[0] != '\0')
-                writer_text(w, "api_addr", gateway_url(e->api_addr, url));
+                writer_text(w, "api_addr", url_for_client(ex, e->api_addr, url));
         writer_text(w, "addr", e->addr);
         writer_text(w, "version", e->version);
         writer_bool(w, "voter", e->voter);
@@ -96,7 +116,7 @@ static void put_nodes(json_writer *w, const exchange *ex, bool list) {
         json_array_foreach(nodes, i, node) {
                 node_element e = element_of(ex, node);
                 if (e.voter || ex->params.nonvoters)
-                        put_element(w, list ? NULL : e.id, &e);
+                        put_element(w, ex, list ? NULL : e.id, &e);
         }
 }
 
@@ -122,7 +142,7 @@ const endpoint_functions nodes_endpoint = { .complete = complete };
 static void answer_leader(exchange *ex, const node_element *e) {
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         json_writer w = json_writer_of(&document, ex->params.pretty);
-        put_element(&w, NULL, e);
+        put_element(&w, ex, NULL, e);
         api_answer_json(ex, w.err, &document);
 }
 

@@ -94,10 +94,14 @@ typedef struct listener {
         bool refuses; /* the request is not served, so nothing "was ignored" */
 } listener;
 
+/* The status() call of rqlite-js sends its own options by mistake, as q[useLeader] and the like. */
+bool param_is_without_effect(rq_bytes name) {
+        return is_among(name, without_effect, false) || (name.size > 2 && memcmp(name.data, "q[", 2) == 0);
+}
+
 static void check_name(rq_bytes name, const listener *l) {
         char text[PARAM_WARNING_BYTES], shown[ESCAPED_BYTES], hint[HINT_BYTES];
-        /* The status() call of rqlite-js sends its own options by mistake, as q[useLeader] and the like. */
-        if (is_among(name, without_effect, false) || (name.size > 2 && memcmp(name.data, "q[", 2) == 0))
+        if (param_is_without_effect(name))
                 return;
         suggestion s = suggestion_for(name);
         for (size_t i = 0; params_name_at(i) != NULL; i++)

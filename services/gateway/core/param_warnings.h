@@ -15,4 +15,7 @@ void param_warnings_find(const params *p, bool is_backup, param_warn *warn, void
 /* For routes that refuse such a request: describes the first problem. False: there is none. */
 bool param_warnings_refuse(const params *p, bool is_backup, char ret_text[static PARAM_WARNING_BYTES]);
 
+/* Whether rqlite's clients send this unknown parameter. */
+bool param_is_without_effect(rq_bytes name);
+
 #endif

@@ -125,9 +125,12 @@ static void complain_escape(rq_bytes text, size_t at, char problem[static PARAMS
 static void take_pair(rq_bytes key, rq_bytes value, rq_bytes values[static TABLE_COUNT], uint64_t *seen, params *out) {
         const size_t i = find_param(key);
         if (i == TABLE_COUNT) {
-                if (out->unknown_count < PARAMS_UNKNOWN_MAX)
+                if (out->unknown_count < PARAMS_UNKNOWN_MAX) {
+                        out->unknown_values[out->unknown_count] = value;
                         out->unknown[out->unknown_count++] = key;
-                if (value.size > 0 && params_key_means_database(key) && !database_name_is_default(value))
+                }
+                if (value.size > 0 && params_key_means_database(key) && !database_name_is_default(value) &&
+                    (out->misplaced_name.size == 0 || !rq_bytes_equal(value, rq_bytes_text("main"))))
                         out->misplaced_name = value;
         } else if ((*seen & UINT64_C(1) << i) == 0) {
                 *seen |= UINT64_C(1) << i;

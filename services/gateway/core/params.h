@@ -35,6 +35,7 @@ typedef struct params {
         uint32_t base_bytes;                 /* the part of the request's target up to the end of the base URL */
         uint32_t path_bytes;                 /* the same up to the end of the path, which was decoded in place */
         rq_bytes unknown[PARAMS_UNKNOWN_MAX]; /* the first keys that are not known */
+        rq_bytes unknown_values[PARAMS_UNKNOWN_MAX];
         size_t unknown_count;
         rq_bytes misplaced_name;             /* the value of a key such as "database", unless it is "default" */
         const char *repeated;                /* a parameter that has different values; NULL: none */

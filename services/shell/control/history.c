@@ -1,6 +1,7 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
 #include "control/documents.h"
+#include "other_databases.h"
 #include "result_outline.h"
 
 static bool ask(control *c, const char *method, const char *path, const char *body) {
@@ -20,7 +21,7 @@ static const char *note_on_others(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL;
-        if (c->s.http.database.name[0] != '\0' || !document_ask(&c->s.http, "GET", "databases", &answer, &tree, &root))
+        if (is_database_selected(&c->s) || !document_ask(&c->s.http, "GET", "databases", &answer, &tree, &root))
                 return "";
         const json_value *live = json_member(root, "databases");
         return live != NULL && live->first != NULL && live->first->next != NULL

@@ -28,6 +28,8 @@ typedef struct view {
         uint64_t archived_index, archived_ms; /* the last entry in the continuous backup, and its time; 0: unknown */
         uint64_t unenforced_tables; /* tables that declare foreign keys, while these are not enforced */
         uint64_t named_count, dropped_count; /* databases, as the leader has them, or else another node */
+        char database[64];  /* the named database that the address selects; "": none */
+        bool has_indirect;  /* a reachable node could not be asked for its own status */
         disk_use disk;
 } view;
 
@@ -161,8 +163,8 @@ static void put_alarms(rq_buf *row, const json_value *status, const char *otherw
         cell_put_text(row, otherwise != NULL && text[0] == '\0' ? otherwise : text);
 }
 
-static void put_state(rq_buf *row, const json_value *status, bool all) {
-        const char *state = status == NULL                                             ? "?"
+static void put_state(rq_buf *row, const json_value *status, const char *unknown, bool all) {
+        const char *state = status == NULL                                             ? unknown
                             : document_is_true(document_find(status, "http.draining")) ? "drained"
                             : document_is_true(document_find(status, "store.ready"))   ? "ready"
                                                                                        : "not ready";
@@ -198,8 +200,10 @@ static bool is_witness_there(const json_value *node, const json_value *seen) {
                (document_is_true(json_member(node, "reachable")) || document_is_true(json_member(seen, "reachable")));
 }
 
-/* Adds a node. Programs get all that is known, people what fits a window of 80 columns. */
-static void add_row(view *v, const json_value *node, const json_value *seen, const json_value *status) {
+/* Adds a node. Programs get all that is known, people what fits a window of 80 columns. unknown: its state if status
+ * is NULL. */
+static void add_row(view *v, const json_value *node, const json_value *seen, const json_value *status,
+                    const char *unknown) {
         RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
         const bool leads = document_is_true(json_member(node, "leader")), all = v->c->s.style.form == ROWS_JSON;
         const json_value *place = address_of(node, seen),
@@ -232,7 +236,7 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
                 if (all)
                         cell_put_text(&row, "");
         } else {
-                put_state(&row, status, all);
+                put_state(&row, status, unknown, all);
         }
         if (all) {
                 cell_put(&row, document_find(status, "settings_for_restart"));
@@ -255,6 +259,24 @@ static void report_unresponsive(view *v, const json_value *node, const http_answ
                  rq_bytes_text(may_be_down ? "start it, or run rqd doctor on its machine to find the cause" : ""));
 }
 
+/* A proxy for one database, or a database's host name, is listed as the address of every node. */
+static bool is_from_another(const json_value *status, const json_value *node) {
+        const json_value *sender = document_find(status, "store.node_id"), *id = json_member(node, "id");
+        return sender != NULL && id != NULL && !rq_bytes_equal(sender->text, id->text);
+}
+
+static void note_databases(view *v, const json_value *status, bool leads) {
+        const json_value *databases = document_find(status, "store.databases");
+        if (v->database[0] == '\0')
+                keep(v->database, document_find(status, "store.database_name"));
+        if (leads && !document_is_true(document_find(status, "store.foreign_keys.enforced")))
+                v->unenforced_tables = document_number(document_find(status, "store.foreign_keys.tables"));
+        if (databases != NULL && (v->named_count == 0 || leads)) {
+                v->named_count = document_number(json_member(databases, "count"));
+                v->dropped_count = document_number(json_member(databases, "dropped"));
+        }
+}
+
 static void look_at_node(view *v, const json_value *node, const json_value *leaders_view) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
@@ -263,28 +285,25 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
         char *address = place != NULL ? strndup((const char *) place->text.data, place->text.size) : NULL;
         http_client http = http_to_node(&v->c->s.http, address != NULL ? address : "");
         http.timeout_ms = NODE_WAIT_MS;
-        const bool known = address != NULL && address[0] != '\0' &&
-                           document_ask(&http, "GET", "status", &answer, &tree, &status);
+        const bool responds = address != NULL && address[0] != '\0' &&
+                              document_ask(&http, "GET", "status", &answer, &tree, &status),
+                   known = responds && !is_from_another(status, node),
+                   is_indirect = responds && !known && document_is_true(json_member(node, "reachable"));
         v->led = v->led || document_is_true(json_member(node, "leader"));
+        v->has_indirect = v->has_indirect || is_indirect;
         note_common(v, status);
-        if (document_is_true(json_member(node, "leader")) &&
-            !document_is_true(document_find(status, "store.foreign_keys.enforced")))
-                v->unenforced_tables = document_number(document_find(status, "store.foreign_keys.tables"));
-        const json_value *databases = document_find(status, "store.databases");
-        if (databases != NULL && (v->named_count == 0 || document_is_true(json_member(node, "leader")))) {
-                v->named_count = document_number(json_member(databases, "count"));
-                v->dropped_count = document_number(json_member(databases, "dropped"));
-        }
+        note_databases(v, status, document_is_true(json_member(node, "leader")));
         if (known && json_member(node, "id") != NULL)
                 disk_use_note(&v->disk, json_member(node, "id")->text, status);
-        add_row(v, node, seen, known ? status : NULL);
+        add_row(v, node, seen, known ? status : NULL, is_indirect ? "reachable" : "?");
         if (document_is(json_member(seen, "outcomes"), "different"))
                 complain(v, &v->critical, node, rq_bytes_text("its database differs from the other nodes' databases"),
                          rq_bytes_text("see \"When nodes differ\" in the manual"));
         if (known)
                 look_for_problems(v, node, status);
-        else if (!is_witness_there(node, seen) && !is_reported_away(leaders_view, node)) /* a witness has no HTTP */
-                report_unresponsive(v, node, &answer);
+        else if (!is_indirect && !is_witness_there(node, seen) && /* a witness has no HTTP */
+                 !is_reported_away(leaders_view, node))
+                report_unresponsive(v, node, responds ? &(http_answer) {0} : &answer);
 }
 
 /* Shows the worst trouble as the first line. */
@@ -317,14 +336,20 @@ static void show_restorable(const view *v) {
 
 static void show_databases(const view *v) {
         FILE *out = v->c->s.out;
-        if (v->named_count + v->dropped_count > 0)
+        const bool is_named = v->database[0] != '\0', has_others = !is_named && v->named_count > 0;
+        if (v->has_indirect)
+                (void) fputs("Nodes shown as reachable were not checked: another node responds at their listed "
+                             "address. Use -H with a node's own address.\n", out);
+        if (is_named)
+                (void) fprintf(out, "The table shows the size of the database %s.\n", v->database);
+        else if (v->named_count + v->dropped_count > 0)
                 (void) fprintf(out, "Named databases: %llu, and %llu dropped (rqctl database list). The table shows "
                                     "the size of the default database.\n",
                                (unsigned long long) v->named_count, (unsigned long long) v->dropped_count);
         if (v->unenforced_tables > 0)
                 (void) fprintf(out, "Foreign keys are declared but not enforced%s. To enforce them, run rqctl %s"
-                                    "foreign-keys on.\n", v->named_count > 0 ? " in the default database" : "",
-                               v->named_count > 0 ? "--database default " : "");
+                                    "foreign-keys on.\n", has_others ? " in the default database" : "",
+                               has_others ? "--database default " : "");
 }
 
 static void show(view *v) {
@@ -371,7 +396,8 @@ static const json_value *ask_leader(control *c, const json_value *nodes, http_an
                 RQ_CLEANUP(rq_freep) char *address = strndup((const char *) place->text.data, place->text.size);
                 http_client http = http_to_node(&c->s.http, address != NULL ? address : "");
                 http.timeout_ms = NODE_WAIT_MS;
-                return document_ask(&http, "GET", "status", answer, tree, &status) ? status : NULL;
+                const bool responds = document_ask(&http, "GET", "status", answer, tree, &status);
+                return responds && !is_from_another(status, n) ? status : NULL;
         }
         return NULL;
 }

@@ -40,6 +40,9 @@ func run(address string, nodes int) {
 	peers, err := conn.Peers()
 	good(err, "peers")
 	check(len(peers) >= 1 && len(peers) <= nodes, "peers: %v", peers)
+	if nodes == 1 {
+		check(leader == address, "discovery led from %s to %s", address, leader)
+	}
 
 	_, err = conn.WriteOne("DROP TABLE IF EXISTS go_items")
 	good(err, "drop")

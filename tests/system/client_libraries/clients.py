@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from cluster_nodes import Cluster, wait_for
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
+from rqproxy import Proxy
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCES = os.path.join(HERE, "../../clients")
@@ -140,6 +141,17 @@ def check_shell(tally, shell, node):
         tally.check(wanted in done.stdout, "shell: %s: no %r in %s" % (line, wanted, done.stdout[-3000:]))
 
 
+def check_discovery(tally, args, node, command):
+    """gorqlite connects to the addresses in /nodes. Its scenario fails if they lead away from the proxy."""
+    proxy = Proxy(args.rqd, [node], node.work_dir)
+    try:
+        proxy.start()
+        proxy.wait_ready(RUN_SECONDS)
+        check_scenario(tally, "through rq-proxy", "go", command, [proxy.url.removeprefix("http://")])
+    finally:
+        proxy.stop()
+
+
 def one_node(tally, args, ready):
     node = Node(args.rqd)
     try:
@@ -147,6 +159,8 @@ def one_node(tally, args, ready):
         node.wait_ready()
         for name, command in ready:
             check_scenario(tally, "one node", name, command, [node.address()])
+            if name == "go":
+                check_discovery(tally, args, node, command)
         if args.shell:
             check_shell(tally, args.shell, node)
     finally:

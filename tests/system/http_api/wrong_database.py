@@ -60,10 +60,11 @@ def names_in_parameters_and_paths(c):
     node = started(c)
     root = Base(node)
     c.check(refusal(root.ask("POST", "/db/load?database=shop", WRITE)) == INVALID, "a load before the database exists")
+    c.check(refusal(root.ask("PUT", "/db/load/shop", WRITE)) == INVALID, "the same with the name in the path")
     shop = made(node, "shop")
     before = root.state(), shop.state()
     for at in (node, proxy_for(c, node)):
-        for query in ("database=shop", "DB=Shop", "dbname=shop", "databaseName=shop", "namespace=sh%6fp", "db=shop&db=default",
+        for query in ("database=shop", "DB=Shop", "dbname=shop", "databaseName=shop", "namespace=sh%6fp", "db=shop&db=default", "db=shop&db=main",
                       "a&b&c&d&e&f&g&h&i&db=shop"):
             expect(c, None, at, "", "?" + query)
         expect(c, None, at, "", "?db=shop", X_Namespace="default")
@@ -72,12 +73,18 @@ def names_in_parameters_and_paths(c):
         for request in ("POST /db/load?database=shop", "POST /db/load?database=shpo", "POST /boot?db=shpo", "GET /db/backup?db=shop",
                         "POST /db/history/forget?db=shpo", "DELETE /db/history?db=shpo", "PUT /db/changes?db=shop", "GET /db/changes?db=shop",
                         "PUT /db/foreign-keys?db=shop", "POST /db/tx?db=shop", "POST /session?db=shop", "POST /db/undo?db=shop&from=1",
+                        "PUT /db/load/shpo", "PUT /db/load/shpo/x.db", "POST /db/load?name=shop", "POST /db/load?name=shpo", "POST /db/load?shop",
+                        "POST /boot?into=shop", "GET /db/backup?database=shpo", "GET /db/backup/shpo", "PUT /db/foreign-keys?database=shpo",
+                        "GET /db/foreign-keys?db=shpo", "DELETE /db/changes?db=shpo", "PUT /db/history?shop",
                         "POST /db/load/shop", "POST /db/execute/databases/shop/", "GET /db/backup/shop"):
             response = Base(at).ask(*request.split(), WRITE if request.startswith("POST") else None)
             c.check(refusal(response) == INVALID and b"/databases/NAME/" in response.body, f"{request}: {response.body[:200]}")
         c.check(Base(at).ask("POST", "/db/query/other", [READ]).status == 200, "any other end of the path is ignored")
         c.check(Base(at).ask("GET", "/console/?database=shop").status == 200, "the console has this parameter")
     c.check((root.state(), shop.state()) == before, "a refused request changed a database")
+    for path in ("/db/load/", "/db/load/x.db", "/db/load/shop.db", "/db/load/stdin", "/db/load/63", "/db/load/default", "/db/load?name=x.db&other",
+                 "/databases/shop/db/load/dump", "/databases/default/db/load/dump"):
+        c.check(node.client().request("PUT", path, WRITE).status == 200, f"curl -T to {path}")
 
 
 def selectors_must_agree(c):
@@ -179,6 +186,7 @@ def positions_belong_to_one_database(c):
     made(node, "shop").json("PUT", "/db/changes")
     of_second = write(node, "second")
     c.check((resumed(of_first), resumed(of_second)) == ({410}, {200}), "a new database")
+    c.check(all(b"belongs to another database" in b.ask("GET", f"/db/changes?once&from={of_first}").body for b in servers), "the cause is named")
     second = put_back(node, first)
     again = write(node, "first again")
     c.check((resumed(of_first), resumed(of_second), resumed(again)) == ({200}, {410}, {200}), "the earlier database")
@@ -242,40 +250,74 @@ def a_proxy_for_one_database(c):
     c.check(names(Base(node)) == ["default", "shop", "shop2"], "the databases are unchanged")
 
 
+def addresses(b, **headers):
+    by_id, listed, leader = (json.loads(b.ask("GET", path, **headers).body) for path in ("/nodes", "/nodes?ver=2&pretty", "/leader"))
+    return {n["api_addr"] for n in (*by_id.values(), *listed["nodes"], leader) if n["reachable"]}
+
+
 def discovery_stays_with_the_proxy(c):
     node = started(c)
     proxy, bound = proxy_for(c, node), proxy_for(c, node, "-database", "default")
-
-    def addresses(b, **headers):
-        by_id, listed, leader = (json.loads(b.ask("GET", path, **headers).body) for path in ("/nodes", "/nodes?ver=2&pretty", "/leader"))
-        return {n["api_addr"] for n in (*by_id.values(), *listed["nodes"], leader)}
-
     c.check(addresses(Base(proxy)) == addresses(Base(proxy, "default")) == {proxy.url}, "clients get the proxy's address")
     for headers in ({"X_Rq_Addresses": "direct"}, {"User_Agent": "rqsql/0.4.0"}):
         c.check(addresses(Base(proxy), **headers) == addresses(Base(node)), f"the real addresses with {headers}")
         c.check(addresses(Base(bound), **headers) == {bound.url}, "never with -database")
 
 
+def rqctl(c, url, *words):
+    return subprocess.run([os.path.join(c.args.tools, "rqctl"), "-H", url, *words], capture_output=True, text=True, timeout=HANG, check=False)
+
+
+def one_address_for_all_nodes(c):
+    """libcurl resolves NAME.localhost to the loopback address by itself."""
+    cluster = c.started(3, ["-http-database-domain", "localhost"])
+    leader = cluster.leader()
+    follower, victim = (node for node in cluster if node is not leader)
+    made(leader, "shop")
+    host = f"shop.localhost:{follower.http_port}"
+    expect(c, "shop", follower, Host=host)
+    for headers in ({"Host": host}, {"X_Forwarded_Host": host + ", lb.test"}):
+        c.check(addresses(Base(follower), **headers) == {"http://" + host}, f"discovery keeps the host name of {headers}")
+    c.check("http://" + leader.address() in addresses(Base(follower)), "other clients get the real addresses")
+    moved = Base(follower).ask("POST", "/db/execute?redirect", [WRITE], Host=host)
+    c.check(moved.status == 301 and "/databases/shop/db/execute" in str(moved.headers), f"a redirect keeps the database: {moved.headers}")
+    urls = "http://" + host, rqproxy.started(c, cluster, "-probe-timeout", "10s", "-database", "shop").url
+    for i, url in enumerate(urls):
+        result = rqctl(c, url, "backup", os.path.join(leader.work_dir, f"copy{i}.db"))
+        c.check(result.returncode == 0 and "this copy has only" not in result.stderr, f"a backup of shop: {result}")
+    result = rqctl(c, urls[0], "--yes", "history", "off")
+    c.check(result.returncode == 0 and "default database" not in result.stdout + result.stderr, f"a setting of shop: {result}")
+    victim.kill_tree()
+    for url in urls:
+        result = rqctl(c, url, "status")
+        c.check("size of the database shop" in result.stdout and "default database" not in result.stdout, f"the size is labeled: {result}")
+
+        def shows_the_loss(url=url):
+            result = rqctl(c, url, "status", "--json")
+            states = {row["node"]: row["state"] for row in json.loads(result.stdout)}
+            c.need(states[victim.node_id] != "ready", f"a killed node is ready: {result}")
+            return result.returncode != 0 and states.pop(victim.node_id) == "?" and sorted(states.values()) == ["reachable", "ready"]
+
+        wait_for("rqctl status reports the killed node", HANG, shows_the_loss)
+
+
 def rqctl_finds_the_nodes(c):
     cluster = c.started(3)
     proxy = rqproxy.started(c, cluster, "-probe-timeout", "10s")
 
-    def rqctl(*words):
-        return subprocess.run([os.path.join(c.args.tools, "rqctl"), "-H", proxy.url, *words], capture_output=True, text=True, timeout=HANG, check=False)
-
     def shows_all():
-        result = rqctl("status", "--json")
+        result = rqctl(c, proxy.url, "status", "--json")
         return result.returncode == 0 and all(node.address() in result.stdout for node in cluster)
 
     wait_for("rqctl status shows each node at its own address", HANG, shows_all)
     follower = next(node for node in cluster if node is not cluster.leader())
-    result = rqctl("node", "drain", follower.node_id)
+    result = rqctl(c, proxy.url, "node", "drain", follower.node_id)
     c.check(result.returncode == 0 and Base(follower).json("GET", "/status")["http"]["draining"], f"rqctl drains one node: {result}")
 
 
 TESTS = [names_in_parameters_and_paths, selectors_must_agree, hosts_that_name_a_tenant, retries_spare_the_successor,
          positions_belong_to_one_database, a_webhook_hears_of_another_database, a_proxy_for_one_database,
-         discovery_stays_with_the_proxy, rqctl_finds_the_nodes]
+         discovery_stays_with_the_proxy, one_address_for_all_nodes, rqctl_finds_the_nodes]
 
 
 def main():
