@@ -43,7 +43,7 @@ rq_err settings_warning(const settings *s, char **ret_warning) {
                 r = rq_buf_printf(&text, " variables that aren't set, so that nothing stands in their place: %s%s",
                                   (const char *) s->unset.data, s->unknown.size > 0 ? ";" : "");
         if (r >= 0 && s->unknown.size > 0)
-                r = rq_buf_printf(&text, " keys that have no meaning: %s", (const char *) s->unknown.data);
+                r = rq_buf_printf(&text, " unknown keys: %s", (const char *) s->unknown.data);
         if (r >= 0)
                 *ret_warning = (char *) RQ_TAKE(text, (rq_buf) {0}).data;
         return r;

@@ -141,7 +141,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A backup of {{ $labels.instance }} isn't good"
-          description: "Make another one with `rqd backup-now`, and look for what changes objects in the store."
+          description: "See `journalctl -t rq-backup -p err`. If a database is damaged, restore it; otherwise run `rqd backup-now`."
 
       - alert: RqChangesLate
         expr: rq_cdc_lag_seconds > 300

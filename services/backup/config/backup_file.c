@@ -150,7 +150,7 @@ static rq_err make_warning(settings *s, const values *v, backup_target *t) {
         const rq_err r = values_unknown(v);
         const char *unknown = s->unknown.size > 0 ? (const char *) s->unknown.data : "";
         if (r >= 0 && (strcasestr(unknown, "crypt") != NULL || strcasestr(unknown, "key_file") != NULL))
-                return complain(s->problem, "%s: keys that have no meaning: %s; for encryption write "
+                return complain(s->problem, "%s: unknown keys: %s; for encryption write "
                                             "\"encryption_key_file\", beside \"sub\"", s->file, unknown);
         return r < 0 ? r : settings_warning(s, &t->warning);
 }

@@ -118,7 +118,7 @@ static const char *unknown_keys(const char *file, json_t *list, rq_buf *warning)
                         if (strcmp(key, "id") == 0 || strcmp(key, "address") == 0 || strcmp(key, "non_voter") == 0)
                                 continue;
                         if (warning->size == 0)
-                                (void) rq_buf_printf(warning, "%s: keys that have no meaning: %.64s", file, key);
+                                (void) rq_buf_printf(warning, "%s: unknown keys: %.64s", file, key);
                         else
                                 (void) rq_buf_printf(warning, ", %.64s", key);
                 }

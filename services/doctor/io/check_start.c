@@ -36,7 +36,7 @@ static const char *starts_without(const rq_config *config, const char *line) {
 static void note_unknown_keys(findings *f, const char *line) {
         static const char mark[] = " warning: ";
         const char *text = strstr(line, mark);
-        if (text != NULL && strstr(text, "keys that have no meaning") != NULL)
+        if (text != NULL && strstr(text, "unknown keys") != NULL)
                 finding_remedy(findings_add(f, "config", FINDING_OK, "%s", text + strlen(mark)),
                                "rq ignores these keys: correct their spelling, or remove them");
 }

@@ -395,7 +395,7 @@ static const row rows[] = {
           "see journalctl -t rq-backup -p warning on the node responsible for backups", .judge = backups_late,
           .of_cluster = true },
         { "backup_unproven", "the last automatic backup failed verification",
-          "run rqd backup-now, and find out what modifies objects in the object store",
+          "see journalctl -t rq-backup -p err. If a database is damaged, restore it; otherwise run rqd backup-now",
           .judge = backup_unproven },
         { "not_ready", "this node is not ready",
           "see journalctl -p warning -t rq-consensus -t rq-store -t rq-gateway", .judge = not_ready },

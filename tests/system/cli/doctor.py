@@ -467,7 +467,7 @@ def check_discovery(t, d, parent):
     nowhere = "127.0.0.1:%d" % free_port()
     result = look("etcd-kv", '{"endpoints": ["%s"], "user": "me"}' % nowhere)
     d.expect(result, "discovery", "WARNING", nowhere)
-    d.expect(result, "discovery", "WARNING", "keys that have no meaning: user")
+    d.expect(result, "discovery", "WARNING", "unknown keys: user")
 
 
 def check_unknown_keys(t, d, parent):
@@ -486,7 +486,7 @@ def check_unknown_keys(t, d, parent):
     done = subprocess.run([d.rqd, "--check-config", *words], capture_output=True, text=True, check=False)
     result = d.run("--quick", *words)
     for name, keys in (("backup", "sub.pth, continous"), ("restore", "timeot"), ("cdc", "tls.ca"), ("disco", "usr"), ("peers", "nonvoter")):
-        text = "%s.json: keys that have no meaning: %s" % (name, keys)
+        text = "%s.json: unknown keys: %s" % (name, keys)
         t.check(done.returncode == 0 and text in done.stderr, "--check-config says %r: %s" % (text, done))
         d.expect(result, "config", "OK", text)
     users = written("users.json", [{"username": "a", "password": "b", "prems": []}])

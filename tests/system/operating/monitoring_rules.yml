@@ -162,7 +162,7 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "A backup of a isn't good"
-              description: "Make another one with `rqd backup-now`, and look for what changes objects in the store."
+              description: "See `journalctl -t rq-backup -p err`. If a database is damaged, restore it; otherwise run `rqd backup-now`."
       - {eval_time: 8m, alertname: RqChangesLate, exp_alerts: []}
       - eval_time: 15m
         alertname: RqChangesLate

@@ -79,7 +79,7 @@ static void servers(void **state) {
         refused("etcd-kv", "{\"endpoints\": [1]}", "endpoints");
         loads("etcd-kv", "{\"user\": \"$DISCO_NONE\", \"tls_config\": {\"ca_fil\": \"/ca.pem\"}}");
         assert_string_equal(read->warning, "-disco-config: variables that aren't set, so that nothing stands in their "
-                                           "place: DISCO_NONE; keys that have no meaning: tls_config.ca_fil, user");
+                                           "place: DISCO_NONE; unknown keys: tls_config.ca_fil, user");
 }
 
 /* As editors and people write them. */

@@ -106,7 +106,7 @@ static void test_additions(void **state) {
         assert_string_equal(c->target.encryption_key_file, "/k");
         assert_int_equal(c->keep_count, 7);
         assert_int_equal(c->keep_age_us, UINT64_C(30) * 86400 * 1000000);
-        assert_non_null(strstr(c->target.warning, "no meaning: sub.buckt, retention.weeks, interva1"));
+        assert_non_null(strstr(c->target.warning, "unknown keys: sub.buckt, retention.weeks, interva1"));
         assert_null(backup_config_free(c));
 }
 
