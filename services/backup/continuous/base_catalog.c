@@ -40,6 +40,8 @@ static rq_err take_piece(base_catalog *b) {
         if (!image_piece_decode(b->held.data, &b->piece) || b->piece.offset != b->offset)
                 return RQ_ECORRUPT;
         b->offset += b->piece.raw_bytes;
+        if (b->catalog_bytes == 0 && b->offset > b->largest_bytes)
+                b->largest_bytes = b->offset;
         b->skipped_bytes = b->catalog_bytes == 0 ? b->piece.size : 0;
         b->phase = b->catalog_bytes == 0 ? BASE_AT_BOUNDARY : BASE_AT_CONTENT;
         return RQ_OK;

@@ -15,6 +15,7 @@ typedef struct base_catalog {
         uint64_t skipped_bytes; /* that come before it */
         uint64_t offset;        /* of the next piece of the current part */
         uint64_t catalog_bytes; /* 0: the current part is a database */
+        uint64_t largest_bytes; /* of any database of a set so far */
         image_piece piece;
         rq_buf file;
 } base_catalog;

@@ -30,9 +30,7 @@ static bool is_over(const scan *s) { return s->reached || (s->stops_at_data && s
 static rq_err on_base_piece(void *arg, rq_bytes piece) {
         scan *s = arg;
         const rq_err r = base_catalog_put(&s->base, piece);
-        const bool is_in_database = s->base.catalog_bytes == 0;
-        s->has_data |= s->base.facts.bytes > EMPTY_DATABASE_BYTES ||
-                       (is_in_database && s->base.offset > EMPTY_DATABASE_BYTES);
+        s->has_data |= s->base.facts.bytes > EMPTY_DATABASE_BYTES || s->base.largest_bytes > EMPTY_DATABASE_BYTES;
         return r >= 0 && (is_over(s) || s->base.phase == BASE_AT_END) ? RQ_ECANCELED : r;
 }
 
@@ -46,9 +44,7 @@ static rq_err scan_base(scan *s, const chain_name *base, rq_buf *problem) {
         if (r < 0 && s->base.phase != BASE_AT_END)
                 return r;
         problem->size = 0;
-        r = base_catalog_get(&s->base, &s->catalog);
-        s->has_data |= s->catalog.count > 0;
-        return r;
+        return base_catalog_get(&s->base, &s->catalog);
 }
 
 /* Setting up a cluster includes such entries, for example rqctl foreign-keys on. */
@@ -66,8 +62,10 @@ static bool only_changes_setting(rq_bytes sql_entry) {
 static bool writes_data(const uint8_t *record) {
         const record_kind kind = record_peek_kind(record);
         const rq_bytes body = { record + RECORD_HEADER_BYTES, record_peek_bytes(record) - RECORD_HEADER_BYTES };
-        return kind == RECORD_SQL ? !only_changes_setting(body)
-                                  : kind == RECORD_LOAD_CHUNK || kind == RECORD_DATABASE;
+        database_record inner = { DEFAULT_DATABASE, (uint8_t) kind, body };
+        if (kind == RECORD_DATABASE && database_record_decode(body, &inner) < 0)
+                return true;
+        return inner.kind == RECORD_SQL ? !only_changes_setting(inner.body) : inner.kind == RECORD_LOAD_CHUNK;
 }
 
 static rq_err scan_records(scan *s, rq_bytes records) {
@@ -79,9 +77,7 @@ static rq_err scan_records(scan *s, rq_bytes records) {
                         break;
                 s->has_data |= writes_data(record);
         }
-        const rq_err r = newest_access_follow(&s->catalog, rq_bytes_of(records.data, at));
-        s->has_data |= s->catalog.count > 0;
-        return r;
+        return newest_access_follow(&s->catalog, rq_bytes_of(records.data, at));
 }
 
 static rq_err scan_chain(scan *s, const chain_name *base, rq_buf *problem) {

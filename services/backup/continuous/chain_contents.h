@@ -6,7 +6,7 @@
 
 typedef struct backup_contents {
         database_names names;
-        bool is_empty; /* no database was created or written to */
+        bool is_empty; /* no database was written to */
 } backup_contents;
 
 /* As of the end of the log that follows `base`. Errors, with a sentence: RQ_ECORRUPT, those of sealed_get(). */

@@ -13,6 +13,17 @@
 #include "record.h"
 #include "restored_extensions.h"
 
+/* The results of the attempts with later base copies. */
+typedef struct attempts {
+        chain_name unusable; /* this copy and later ones are skipped; no time: none */
+        uint64_t ceiling;    /* of the last copy whose databases don't agree at the target; 0: none */
+        rq_buf damage;       /* describes the newest copy with a damaged database */
+        uint64_t index;      /* the entry that the restore of that copy has reached */
+        bool skips_check;
+} attempts;
+
+static void attempts_done(attempts *a) { rq_buf_done(&a->damage); }
+
 typedef struct restoring {
         object_store *store;
         const char *key, *key_file;
@@ -25,6 +36,7 @@ typedef struct restoring {
         const chain_name *unusable; /* this copy and later ones are passed over; NULL: none */
         uint8_t tail[IMAGE_CEILING_BYTES]; /* the last bytes of the base copy */
         bool has_base;
+        bool needs_earlier;      /* this base copy is unusable, but an earlier one may do */
         chain_name base;
         chain_name first;        /* the oldest copy, or for MOMENT_INDEX that of the lowest index; no time: none */
         uint64_t next_base;      /* where the first one beyond the time stands, of the same cluster; 0: there is none */
@@ -277,9 +289,22 @@ static rq_err write_extensions(restoring *x) {
                                                              rq_buf_bytes(&content), x->problem);
 }
 
-/* The databases of a set were copied one after the other, so only a log that reaches its ceiling makes them agree.
- * *ret_ceiling is set, and nothing is restored, if the log or the target ends before that. */
-static rq_err restore_from_base(restoring *x, const char *data_dir, uint64_t *ret_ceiling) {
+static rq_err check_base(restoring *x, attempts *a) {
+        if (x->index < a->index)
+                return tell_gap(x, a->index + 1);
+        const rq_err r = base_check(x->maker.stage_path, x->base.last, &x->catalog, &x->target->check, x->problem);
+        if (r != RQ_ECORRUPT || x->target->check.verifies)
+                return r;
+        if (a->damage.size == 0 && rq_buf_append_bytes(&a->damage, rq_buf_bytes(x->problem)) < 0)
+                return RQ_ENOMEM;
+        a->index = x->index;
+        x->problem->size = 0;
+        x->needs_earlier = true;
+        return r;
+}
+
+/* The databases of a set were copied one after the other, so only a log that reaches its ceiling makes them agree. */
+static rq_err restore_from_base(restoring *x, const char *data_dir, attempts *a) {
         rq_err r = find_base(x);
         if (r >= 0)
                 r = folder_maker_open(data_dir, &x->maker, x->problem);
@@ -288,9 +313,12 @@ static rq_err restore_from_base(restoring *x, const char *data_dir, uint64_t *re
         if (r >= 0)
                 r = write_log(x);
         if (r >= 0 && is_below_ceiling(x)) {
-                *ret_ceiling = rq_get_u64(x->tail);
+                a->ceiling = rq_get_u64(x->tail);
+                x->needs_earlier = true;
                 return RQ_EAGAIN;
         }
+        if (r >= 0 && !a->skips_check)
+                r = check_base(x, a);
         if (r >= 0)
                 r = write_extensions(x);
         return r < 0 ? r : folder_maker_finish(&x->maker, x->problem);
@@ -303,29 +331,43 @@ static rq_err tell_too_early(const moment_target *target, uint64_t ceiling, rq_b
         return target->kind == MOMENT_LATEST ? RQ_ECORRUPT : RQ_ENOENT;
 }
 
-rq_err moment_restore(object_store *store, const char *key, const char *key_file, const moment_target *target,
-                      const char *data_dir, moment_found *ret_found, rq_buf *problem) {
-        chain_name unusable = {0};
-        for (uint64_t last_ceiling = 0;;) {
+static rq_err restore_newest_usable(const chain_source *source, const moment_target *target, const char *data_dir,
+                                    attempts *a, moment_found *ret_found, rq_buf *problem) {
+        for (;;) {
                 RQ_CLEANUP(restoring_done) restoring x = {
-                        .store = store, .key = key, .key_file = key_file, .target = target, .problem = problem,
-                        .maker = { .data_fd = -1, .stage_fd = -1 }, .told = { .fd = -1 },
-                        .unusable = last_ceiling != 0 ? &unusable : NULL,
+                        .store = source->store, .key = source->key, .key_file = source->key_file, .target = target,
+                        .problem = problem, .maker = { .data_fd = -1, .stage_fd = -1 }, .told = { .fd = -1 },
+                        .unusable = a->unusable.time[0] != '\0' ? &a->unusable : NULL,
                 };
-                uint64_t ceiling = 0;
-                const rq_err r = restore_from_base(&x, data_dir, &ceiling);
-                if (ceiling != 0) {
-                        last_ceiling = ceiling;
-                        unusable = x.base;
+                const rq_err r = restore_from_base(&x, data_dir, a);
+                if (x.needs_earlier) {
+                        a->unusable = x.base;
                         continue;
                 }
-                if (r == RQ_ENOENT && !x.has_base && last_ceiling != 0)
-                        return tell_too_early(target, last_ceiling, problem);
+                if (r == RQ_ENOENT && !x.has_base && a->ceiling != 0)
+                        return tell_too_early(target, a->ceiling, problem);
                 if (r < 0) /* what has vanished of a backup doesn't mean that there is none */
                         return r == RQ_ENOENT && x.has_base && target->kind == MOMENT_LATEST ? RQ_ECORRUPT : r;
                 *ret_found = (moment_found) { .base = x.base, .index = x.index, .clock_us = x.clock_us,
                                               .ends_early = target->kind == MOMENT_TIME && !x.reached,
+                                              .skipped_damage = a->damage.size > 0,
                                               .access = x.access, .names = database_names_of(&x.catalog) };
                 return RQ_OK;
         }
+}
+
+rq_err moment_restore(object_store *store, const char *key, const char *key_file, const moment_target *target,
+                      const char *data_dir, moment_found *ret_found, rq_buf *problem) {
+        const chain_source source = { store, key, key_file };
+        RQ_CLEANUP(attempts_done) attempts checked = {0}, unchecked = { .skips_check = true };
+        const rq_err r = restore_newest_usable(&source, target, data_dir, &checked, ret_found, problem);
+        if (checked.damage.size == 0 || (r != RQ_ENOENT && r != RQ_ECORRUPT))
+                return r;
+        problem->size = 0;
+        if (target->accepts_damage)
+                return restore_newest_usable(&source, target, data_dir, &unchecked, ret_found, problem);
+        (void) rq_buf_printf(problem, "cannot restore %.*s. No earlier base backup can replace it. To save the other "
+                                      "databases, pass --all --to FILE instead of a data directory",
+                             (int) checked.damage.size, (const char *) checked.damage.data);
+        return RQ_ECORRUPT;
 }

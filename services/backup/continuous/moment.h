@@ -4,6 +4,7 @@
 #ifndef RQ_BACKUP_MOMENT_H
 #define RQ_BACKUP_MOMENT_H
 
+#include "continuous/base_check.h"
 #include "continuous/chain_names.h"
 #include "continuous/newest_access.h"
 #include "objects/object_store.h"
@@ -17,6 +18,8 @@ typedef struct moment_target {
         uint64_t time_us;    /* Unix time; entries with a later clock are left out */
         bool newest_access;  /* one more entry adopts the backup's newest access catalog, if that differs */
         const char *cluster; /* its ID, or one of its chains; NULL: that of the newest base copy before the moment */
+        base_check_options check; /* unless it verifies, an earlier base copy replaces a damaged one */
+        bool accepts_damage; /* if no base copy is sound, the newest is used: the caller checks the result */
 } moment_target;
 
 static inline bool moment_is_beyond(const moment_target *t, uint64_t index, uint64_t clock_us) {
@@ -27,6 +30,7 @@ typedef struct moment_found {
         chain_name base;         /* the copy that it began with */
         uint64_t index, clock_us; /* the last entry */
         bool ends_early;         /* nothing is stored of the time between it and the moment */
+        bool skipped_damage;     /* a later base copy has a damaged database */
         access_report access;    /* with newest_access */
         database_names names;
 } moment_found;

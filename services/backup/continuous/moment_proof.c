@@ -1,7 +1,5 @@
 #include "continuous/moment_proof.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/statvfs.h>
@@ -10,7 +8,6 @@
 #include "base/clock.h"
 #include "continuous/chain_look.h"
 #include "continuous/folder_maker.h"
-#include "restore/database_check.h"
 
 enum { SPARED_PART = 10 }; /* of the disk is left to the node */
 
@@ -35,41 +32,15 @@ static rq_err look_at_disk(object_store *store, const char *key, const char *cha
                        ? RQ_ENOMEM : RQ_ENOSPC;
 }
 
-static rq_err check_named(const char *scratch, const atomic_bool *stop, rq_buf *problem) {
-        char path[PATH_MAX];
-        database_facts facts;
-        rq_err r = RQ_OK;
-        (void) snprintf(path, sizeof path, "%s/store/databases", scratch);
-        DIR *directory = opendir(path);
-        if (directory == NULL)
-                return errno == ENOENT ? RQ_OK : rq_err_from_errno(errno);
-        for (const struct dirent *entry; r >= 0 && (entry = readdir(directory)) != NULL;) {
-                if (entry->d_name[0] == '.')
-                        continue;
-                (void) snprintf(path, sizeof path, "%s/store/databases/%s/db.sqlite", scratch, entry->d_name);
-                r = database_check(path, stop, &facts, problem);
-                if (r < 0)
-                        (void) rq_buf_printf(problem, " (in the database with the id %s)", entry->d_name);
-        }
-        (void) closedir(directory);
-        return r;
-}
-
 rq_err moment_prove(const chain_source *source, const char *chain, const char *scratch,
                     const atomic_bool *stop, moment_found *ret_found, rq_buf *problem) {
-        const moment_target latest = { .kind = MOMENT_LATEST, .cluster = chain };
-        char database[PATH_MAX];
-        database_facts facts;
+        const moment_target latest = { .kind = MOMENT_LATEST, .cluster = chain,
+                                       .check = { .verifies = true, .stop = stop } };
         rq_err r = look_at_disk(source->store, source->key, chain, scratch, problem);
         if (r < 0)
                 return r;
-        (void) snprintf(database, sizeof database, "%s/store/db.sqlite", scratch);
         folder_maker_remove(scratch); /* of one that was killed */
         r = moment_restore(source->store, source->key, source->key_file, &latest, scratch, ret_found, problem);
-        if (r >= 0)
-                r = database_check(database, stop, &facts, problem);
-        if (r >= 0)
-                r = check_named(scratch, stop, problem);
         folder_maker_remove(scratch);
         return r;
 }

@@ -11,7 +11,8 @@
 
 #define DAY_US (UINT64_C(24) * 3600 * 1000000)
 
-enum { EMPTY_BYTES_MAX = 64 * 1024, NAMED_MAX = 3, ROUNDING_US = 999000 };
+enum { EMPTY_BYTES_MAX = DATABASES_MAX * 6 * 1024 }; /* an uncompressed archive of empty databases */
+enum { NAMED_MAX = 3, ROUNDING_US = 999000 };
 
 typedef struct choosing {
         const inventory *v;
@@ -27,6 +28,22 @@ static const char *remedy(const choosing *x) {
                        ? "List the clusters with rqd restore --list, and choose one with \"cluster\" in the "
                          "-auto-restore file"
                        : "List the clusters with rqd restore --list, and choose one with --cluster ID";
+}
+
+/* Appends the partial backups that may have the wanted data, and returns whether there are any. */
+static bool describe_partials(const choosing *x, rq_buf *text) {
+        size_t named = 0;
+        if (x->request->target.kind != MOMENT_LATEST)
+                return false;
+        for (size_t i = x->v->cluster_count; i-- > 0 && named < NAMED_MAX;) {
+                const stored_cluster *c = &x->v->clusters[i];
+                const full_backup *partial = x->only == NULL || x->only == c ? inventory_partial_of(x->v, c) : NULL;
+                if (partial == NULL)
+                        continue;
+                partial_backup_describe(partial, text);
+                named++;
+        }
+        return named > 0;
 }
 
 /* --- the newest candidate --------------------------------------------------------------------- */
@@ -50,7 +67,8 @@ static const full_backup *newest_full(const choosing *x) {
         if (x->only == NULL && x->skipped_count == 0)
                 return inventory_newest_full(x->v);
         for (size_t i = x->v->full_count; i-- > 0;)
-                if (is_candidate(x, x->only, full_backup_cluster(&x->v->fulls[i].meta)))
+                if (x->v->fulls[i].kind != FULL_PARTIAL &&
+                    is_candidate(x, x->only, full_backup_cluster(&x->v->fulls[i].meta)))
                         return &x->v->fulls[i];
         return NULL;
 }
@@ -119,8 +137,13 @@ static bool is_empty(const choosing *x, const backup_choice *c) {
                (base == NULL || chain_is_empty(&chains, base, &x->request->target));
 }
 
-/* All candidates are empty. That is a valid result only if no earlier cluster may have the data. */
+/* All candidates are empty. That is a valid result only if no partial backup or earlier cluster has data. */
 static rq_err check_none_hidden(const choosing *x, const stored_cluster *empty) {
+        if (describe_partials(x, x->problem)) {
+                (void) rq_buf_printf(x->problem, ". The usable backup of cluster %s has no data. %s", empty->id,
+                                     remedy(x));
+                return RQ_ENOENT;
+        }
         for (size_t i = (size_t) (empty - x->v->clusters); i-- > 0;) {
                 if (x->is_skipped[i])
                         continue;
@@ -175,7 +198,8 @@ static void warn_of_others(const choosing *x, const stored_cluster *chosen, rq_b
                 const stored_cluster *c = &x->v->clusters[i];
                 if (c != chosen)
                         (void) rq_buf_printf(warning, "%scluster %s (since %s%s)", named++ > 0 ? " or " : "", c->id,
-                                             utc_text(c->first_us, when), x->is_skipped[i] ? ", empty" : "");
+                                             utc_text(c->first_us, when),
+                                             x->is_skipped[i] && !inventory_partial_of(x->v, c) ? ", empty" : "");
         }
         (void) rq_buf_printf(warning, "%s. %s", named + 1 < x->v->cluster_count ? " or earlier ones" : "", remedy(x));
 }
@@ -193,9 +217,10 @@ static rq_err warn_of_log(const choosing *x, const backup_choice *c, rq_buf *war
 }
 
 static rq_err tell_none(const choosing *x) {
-        if (x->only != NULL)
+        const bool has_partial = describe_partials(x, x->problem);
+        if (!has_partial && x->only != NULL)
                 (void) rq_buf_printf(x->problem, "cluster %s has no full backup", x->only->id);
-        else if (x->v->no_full.size > 0)
+        else if (!has_partial && x->v->no_full.size > 0)
                 (void) rq_buf_printf(x->problem, "%s", (const char *) x->v->no_full.data);
         if (x->v->base_count > 0)
                 (void) rq_buf_printf(x->problem, ". The continuous backup needs %s",
@@ -225,6 +250,7 @@ rq_err backup_choose(const inventory *v, const choice_request *request, backup_c
         /* A cluster named in a file may be left over from an earlier restore, so it doesn't silence the warning. */
         if (c.cluster != NULL && (x.only == NULL || request->is_automatic) && has_alternative(&x, c.cluster))
                 warn_of_others(&x, c.cluster, warning);
+        (void) describe_partials(&x, warning);
         if (request->is_automatic && c.uses_full)
                 r = warn_of_log(&x, &c, warning);
         if (x.only != NULL)

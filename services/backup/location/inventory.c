@@ -6,6 +6,8 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "restore/archive_file.h"
+#include "restore/restore_time.h"
 #include "upload/kept.h"
 #include "upload/stamped.h"
 
@@ -39,7 +41,7 @@ static rq_err list(inventory *v, const rq_buf *prefix, object_found_fn *on_objec
 
 uint64_t full_backup_time_us(const char *key, const char *name, const object_meta *meta) {
         uint64_t stamp_us;
-        if (stamped_is(key, name, &stamp_us) || kept_is(key, name, &stamp_us))
+        if (stamped_is(key, name, &stamp_us) || kept_is(key, name, &stamp_us) || kept_is_partial(key, name, &stamp_us))
                 return stamped_true_us(stamp_us, meta->modified_ms);
         return meta->modified_ms > 0 ? (uint64_t) meta->modified_ms * 1000 : 0;
 }
@@ -61,7 +63,21 @@ static rq_err on_full(void *arg, const char *key, const object_meta *meta) {
         uint64_t stamp_us;
         if (stamped_is(v->source.key, key, &stamp_us))
                 return add_full(v, key, FULL_STAMPED, meta);
+        if (kept_is_partial(v->source.key, key, &stamp_us))
+                return add_full(v, key, FULL_PARTIAL, meta);
         return kept_is(v->source.key, key, &stamp_us) ? add_full(v, key, FULL_KEPT, meta) : RQ_OK;
+}
+
+/* Credentials may allow reading the configured name only. */
+static rq_err read_partial(inventory *v, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf key = {0}, why = {0};
+        object_meta meta;
+        rq_err r = rq_buf_printf(&key, "%s" PARTIAL_BACKUP_SUFFIX, v->source.key);
+        if (r >= 0)
+                r = object_head(v->source.store, (const char *) key.data, &meta, &why);
+        if (r >= 0)
+                return add_full(v, (const char *) key.data, FULL_PARTIAL, &meta);
+        return r == RQ_ENOENT || r == RQ_EACCES ? RQ_OK : pass_on(r, &why, problem);
 }
 
 /* A stamp is the rounded-down start of an upload, but the other kinds are dated by its end. */
@@ -83,6 +99,8 @@ rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *pr
                 return pass_on(r, &v->no_full, problem);
         r = r >= 0 ? add_full(v, source->key, FULL_OVERWRITTEN, &meta) : RQ_OK;
         if (r >= 0)
+                r = read_partial(v, problem);
+        if (r >= 0)
                 r = stamped_prefix(source->key, &prefix);
         if (r >= 0)
                 r = list(v, &prefix, on_full);
@@ -93,9 +111,31 @@ rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *pr
 
 const full_backup *inventory_newest_full(const inventory *v) {
         for (size_t i = v->full_count; i-- > 0;)
-                if (v->fulls[i].kind != FULL_KEPT)
+                if (v->fulls[i].kind != FULL_KEPT && v->fulls[i].kind != FULL_PARTIAL)
                         return &v->fulls[i];
         return NULL;
+}
+
+const full_backup *inventory_partial_of(const inventory *v, const stored_cluster *cluster) {
+        uint64_t complete_s = 0; /* names hold whole seconds */
+        for (size_t i = v->full_count; i-- > 0;) {
+                const full_backup *f = &v->fulls[i];
+                if (!chain_id_is_of(full_backup_cluster(&f->meta), cluster->id))
+                        continue;
+                if (f->kind == FULL_PARTIAL)
+                        return f->made_us / SECOND_US >= complete_s ? f : NULL;
+                if (complete_s == 0)
+                        complete_s = f->made_us / SECOND_US;
+        }
+        return NULL;
+}
+
+void partial_backup_describe(const full_backup *partial, rq_buf *text) {
+        char when[UTC_TEXT_BYTES];
+        (void) rq_buf_printf(text, "%s newest full backup of cluster %s (%s) lacks a damaged database, and is never "
+                                   "chosen automatically. To get its other databases, run rqd restore with --object %s "
+                                   "--all --to FILE", text->size > 0 ? ". The" : "the",
+                             full_backup_cluster(&partial->meta), utc_text(partial->made_us, when), partial->key);
 }
 
 /* A backup that is unreadable, or that retention has just deleted, must not prevent the restore of another one. */

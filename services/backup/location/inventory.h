@@ -8,8 +8,9 @@
 /* Stands for the cluster of full backups that record none: those of rqlite and rq 0.1, and copied files. */
 #define UNKNOWN_CLUSTER "unknown"
 
-/* Among backups of the same second, a later kind is the newer one. */
-typedef enum full_kind { FULL_STAMPED, FULL_KEPT, FULL_OVERWRITTEN } full_kind;
+/* Among backups of the same second, a later kind is the newer one. A partial backup lacks a damaged database; a kept
+ * copy of one is FULL_PARTIAL too. */
+typedef enum full_kind { FULL_STAMPED, FULL_KEPT, FULL_OVERWRITTEN, FULL_PARTIAL } full_kind;
 
 typedef struct full_backup {
         char *key;
@@ -42,8 +43,13 @@ rq_err inventory_read(inventory *v, const fetch_source *source, rq_buf *problem)
 rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *problem);
 void inventory_done(inventory *v);
 
-/* NULL: there is none. Ignores .kept copies. */
+/* NULL: there is none. Ignores .kept copies and partial backups. */
 const full_backup *inventory_newest_full(const inventory *v);
+
+/* The cluster's newest partial backup. NULL: it has none, or a later complete one. */
+const full_backup *inventory_partial_of(const inventory *v, const stored_cluster *cluster);
+/* Appends two sentences about it, for the operator. */
+void partial_backup_describe(const full_backup *partial, rq_buf *text);
 
 /* Finds the one cluster whose ID begins with prefix. Errors, with a sentence: RQ_ENOENT, RQ_ECONFIG (ambiguous). */
 rq_err inventory_find(const inventory *v, const char *prefix, const stored_cluster **ret_cluster, rq_buf *problem);

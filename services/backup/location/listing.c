@@ -67,14 +67,18 @@ static bool begins_chain(const inventory *v, size_t position) {
 
 /* --- full backups ----------------------------------------------------------------------------- */
 
-static void print_fulls(const inventory *v, const stored_cluster *cluster, bool kept) {
-        const char *label = kept ? "Kept:" : "Full:";
+static const char *label_of(full_kind kind) {
+        return kind == FULL_PARTIAL ? "Partial:" : kind == FULL_KEPT ? "Kept:" : "Full:";
+}
+
+static void print_fulls(const inventory *v, const stored_cluster *cluster, const char *label) {
         const full_backup *first = NULL, *last = NULL;
         char from[UTC_TEXT_BYTES], to[UTC_TEXT_BYTES];
         size_t count = 0;
         for (size_t i = 0; i < v->full_count; i++) {
                 const full_backup *f = &v->fulls[i];
-                if ((f->kind == FULL_KEPT) != kept || !chain_id_is_of(full_backup_cluster(&f->meta), cluster->id))
+                if (strcmp(label_of(f->kind), label) != 0 ||
+                    !chain_id_is_of(full_backup_cluster(&f->meta), cluster->id))
                         continue;
                 if (count++ == 0)
                         first = f;
@@ -97,11 +101,12 @@ static rq_err read_contents(const inventory *v, const backup_choice *c, const ch
         if (!c->uses_full)
                 return chain_contents_read(&chains, c->base, ret_contents, problem);
         source.key = c->full->key;
+        source.allows_partial = c->full->kind == FULL_PARTIAL;
         const rq_err r = fetch_database(&source, scratch, NULL, &f, problem);
         if (r < 0)
                 return r;
         (void) unlink(scratch);
-        *ret_contents = (backup_contents) { f.names, fetched_is_empty(&f) };
+        *ret_contents = (backup_contents) { f.names, fetched_is_empty(&f) && !source.allows_partial };
         return RQ_OK;
 }
 
@@ -109,18 +114,34 @@ static rq_err read_contents(const inventory *v, const backup_choice *c, const ch
 static void print_databases(const inventory *v, const stored_cluster *cluster, const char *scratch) {
         RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0}, problem = {0};
         const choice_request request = { .cluster = cluster->id, .scratch = scratch };
+        const full_backup *partial = inventory_partial_of(v, cluster);
         backup_contents contents;
         backup_choice c;
         (void) fflush(stdout);
         rq_err r = backup_choose(v, &request, &c, &ignored, &problem);
         if (r >= 0)
                 r = read_contents(v, &c, scratch, &contents, &problem);
+        if (partial != NULL && (r == RQ_ENOENT || (r >= 0 && contents.is_empty))) {
+                problem.size = 0;
+                c = (backup_choice) { .full = partial, .uses_full = true };
+                r = read_contents(v, &c, scratch, &contents, &problem);
+        }
         if (r >= 0)
                 (void) printf("  Databases:  %s%s\n", database_names_text(&contents.names),
                               contents.is_empty ? " (empty)" : "");
         else
                 (void) printf("  Databases:  cannot be read: %s\n",
                               problem.size > 0 ? (const char *) problem.data : rq_err_text(r));
+}
+
+static void warn_of_partial(const inventory *v, const stored_cluster *cluster) {
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
+        const full_backup *partial = inventory_partial_of(v, cluster);
+        if (partial != NULL)
+                partial_backup_describe(partial, &warning);
+        (void) fflush(stdout);
+        if (warning.size > 0)
+                (void) fprintf(stderr, "Warning: %s\n", (const char *) warning.data);
 }
 
 static rq_err print_cluster(const inventory *v, const stored_cluster *cluster, const char *scratch, rq_buf *problem) {
@@ -131,9 +152,11 @@ static rq_err print_cluster(const inventory *v, const stored_cluster *cluster, c
                         r = print_ranges(v, &v->bases[i], problem);
         if (r < 0)
                 return r;
-        print_fulls(v, cluster, false);
-        print_fulls(v, cluster, true);
+        print_fulls(v, cluster, label_of(FULL_STAMPED));
+        print_fulls(v, cluster, label_of(FULL_KEPT));
+        print_fulls(v, cluster, label_of(FULL_PARTIAL));
         print_databases(v, cluster, scratch);
+        warn_of_partial(v, cluster);
         return RQ_OK;
 }
 

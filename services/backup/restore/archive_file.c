@@ -63,5 +63,8 @@ rq_err archive_choose(const archive *a, const char *wanted, const archive_databa
         else
                 (void) rq_buf_printf(problem, "the database \"%s\" did not exist at that point in time", wanted);
         (void) rq_buf_printf(problem, ". The backup has: %s", database_names_text(&names));
+        if (wanted != NULL)
+                (void) rq_buf_printf(problem, ". See rqd restore --list, then choose another cluster with --cluster, "
+                                              "or an earlier state with --to-time or --object");
         return wanted == NULL ? RQ_ECONFIG : RQ_ENOENT;
 }

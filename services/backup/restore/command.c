@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -20,6 +19,7 @@
 #include "restore/leftovers.h"
 #include "restore/node_folder.h"
 #include "restore/options.h"
+#include "restore/output_file.h"
 #include "restore/proof.h"
 #include "restore/replacement.h"
 #include "restore/restore_time.h"
@@ -77,6 +77,9 @@ static void say_settings(const archive_database *d) {
                 (void) printf("The database \"%s\" had these settings, which are not in the file: "
                               "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64 "}\n",
                               d->name, d->foreign_keys == SETTING_ON ? "true" : "false", d->size_limit);
+        if (d->changes != SETTING_UNKNOWN && d->history != SETTING_UNKNOWN)
+                (void) printf("Its other settings: changes %s, history %s\n", d->changes == SETTING_ON ? "on" : "off",
+                              d->history == SETTING_ON ? "on" : "off");
 }
 
 /* A new file beside what is to be made, so that there is the room for it. */
@@ -90,25 +93,6 @@ static rq_err make_part(const char *beside, size_t size, char part[static PATH_M
         }
         (void) close(fd);
         return RQ_OK;
-}
-
-static rq_err check_absent(const char *to, rq_buf *problem) {
-        struct stat st;
-        if (lstat(to, &st) != 0)
-                return RQ_OK;
-        return rq_buf_printf(problem, "%s already exists: choose another name, or delete it", to) < 0 ? RQ_ENOMEM
-                                                                                                      : RQ_EEXIST;
-}
-
-static rq_err publish(const char *part, const char *to, rq_buf *problem) {
-        rq_err r = check_absent(to, problem); /* again: a restore can take hours */
-        if (r >= 0 && rename(part, to) != 0) {
-                r = rq_err_from_errno(errno);
-                (void) rq_buf_printf(problem, "cannot create %s: %s", to, rq_err_text(r));
-        }
-        if (r < 0)
-                (void) unlink(part);
-        return r;
 }
 
 /* Replaces the fetched file at part by the chosen database. */
@@ -135,7 +119,8 @@ static rq_err make_file(const full_source *source, const restore_options *o, rq_
         const char *to = o->to;
         char part[PATH_MAX];
         fetched f;
-        rq_err r = check_absent(to, problem);
+        bool is_complete = true;
+        rq_err r = output_check_absent(to, problem);
         if (r >= 0)
                 r = make_part(to, strlen(to), part, problem);
         if (r >= 0)
@@ -143,10 +128,10 @@ static rq_err make_file(const full_source *source, const restore_options *o, rq_
         if (r >= 0 && !o->all && (r = keep_chosen(part, o->database, problem)) < 0)
                 (void) unlink(part);
         if (r >= 0)
-                r = publish(part, to, problem);
+                r = output_publish(part, o, &is_complete, problem);
         if (r >= 0)
                 say("Restored", source, &f, "", o->database);
-        return r;
+        return is_complete ? r : RQ_ECORRUPT;
 }
 
 /* part: an empty file, which receives the database. */
@@ -166,40 +151,27 @@ static rq_err replay_into(const fetch_source *source, const moment_target *targe
                 r = replay_to_file(&plan, &settings, problem);
         }
         folder_maker_remove(data_dir);
-        if (r >= 0 && !o->all) /* the store has checked each database of an archive */
-                r = database_check(part, NULL, &facts, problem);
+        /* The store has checked each database of an archive. */
+        if (r >= 0 && !o->all && (r = database_check(part, NULL, &facts, problem)) == RQ_ECORRUPT)
+                (void) rq_buf_printf(problem, " (in the database \"%s\")", settings.name);
         if (r >= 0)
                 say_settings(&settings);
         return r;
 }
 
 static rq_err make_moment_file(const restore_options *o, const fetch_source *source, const moment_target *target,
-                               moment_found *ret_found, rq_buf *problem) {
+                               moment_found *ret_found, bool *ret_is_complete, rq_buf *problem) {
         char part[PATH_MAX];
-        rq_err r = check_absent(o->to, problem);
+        rq_err r = output_check_absent(o->to, problem);
         if (r >= 0)
                 r = make_part(o->to, strlen(o->to), part, problem);
         if (r < 0)
                 return r;
         r = replay_into(source, target, o, part, ret_found, problem);
         if (r >= 0)
-                return publish(part, o->to, problem);
+                return output_publish(part, o, ret_is_complete, problem);
         (void) unlink(part);
         return r;
-}
-
-/* An archive that lacks a database is kept, but the command fails. */
-static rq_err check_archive_is_whole(const char *path, rq_buf *problem) {
-        RQ_CLEANUP(archive_done) archive all = {0};
-        RQ_CLEANUP(rq_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-        const rq_err r = fd < 0 ? rq_err_from_errno(errno) : archive_read(fd, false, &all, problem);
-        if (r < 0 || archive_first_failed(&all) == NULL)
-                return r;
-        (void) rq_buf_printf(problem, "%s is incomplete. rqctl load --all loads all databases but these:", path);
-        for (const archive_database *d = all.databases; d < all.databases + all.count; d++)
-                if (d->error[0] != '\0')
-                        (void) rq_buf_printf(problem, "\n  \"%s\": %s", d->name, d->error);
-        return RQ_ECORRUPT;
 }
 
 /* --- the folder of a node ---------------------------------------------------------- */
@@ -267,9 +239,10 @@ static void say_access(const access_report *access) {
 static rq_err make_moment(const restore_options *o, const fetch_source *source, const moment_target *target,
                           const char *data_dir, rq_buf *problem) {
         moment_found found = {0};
+        bool is_complete = true;
         RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
         char when[UTC_TEXT_BYTES], wanted[UTC_TEXT_BYTES];
-        const rq_err r = data_dir == NULL ? make_moment_file(o, source, target, &found, problem)
+        const rq_err r = data_dir == NULL ? make_moment_file(o, source, target, &found, &is_complete, problem)
                                           : moment_restore(source->store, source->key, source->key_file, target,
                                                            data_dir, &found, problem);
         if (r < 0)
@@ -278,11 +251,13 @@ static rq_err make_moment(const restore_options *o, const fetch_source *source, 
                       utc_text(found.clock_us, when), found.ends_early ? ": nothing later is in the backup" : "");
         say_contents(found.base.chain, &found.names, o->database);
         say_access(&found.access);
+        if (found.skipped_damage)
+                warn("a base backup has a damaged database, so the log is replayed from an earlier one");
         if (found.ends_early && target->time_us > found.clock_us)
                 (void) rq_buf_printf(&warning, "the requested time, %s, is after the end of this backup, %s. Its "
                                                "newest state was restored", utc_text(target->time_us, wanted), when);
         warn((const char *) warning.data);
-        return RQ_OK;
+        return is_complete ? RQ_OK : RQ_ECORRUPT;
 }
 
 /* --- verification ------------------------------------------------------------------- */
@@ -388,22 +363,9 @@ static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_
                 return run_full(j, choice.full->key, problem);
         target.cluster = choice.cluster != NULL ? choice.cluster->id : NULL;
         target.newest_access = j->data_dir != NULL;
+        target.accepts_damage = j->data_dir == NULL;
+        target.check.database = j->o->database;
         return make_moment(j->o, &j->source, &target, j->data_dir, problem);
-}
-
-/* No restore chooses that object by itself. */
-static void warn_of_partial(const inventory *all) {
-        RQ_CLEANUP(rq_buf_done) rq_buf key = {0}, ignored = {0}, warning = {0};
-        char when[UTC_TEXT_BYTES];
-        object_meta meta;
-        if (rq_buf_printf(&key, "%s" PARTIAL_BACKUP_SUFFIX, all->source.key) < 0 ||
-            object_head(all->source.store, (const char *) key.data, &meta, &ignored) < 0)
-                return;
-        const uint64_t made_us = full_backup_time_us(all->source.key, (const char *) key.data, &meta);
-        if (all->full_count == 0 || made_us >= all->fulls[all->full_count - 1].made_us)
-                (void) rq_buf_printf(&warning, "the newest full backup, of %s, lacks a damaged database. It is used "
-                                     "only if you pass --object %s", utc_text(made_us, when), (const char *) key.data);
-        warn((const char *) warning.data);
 }
 
 static rq_err run_on_location(job *j, rq_buf *problem) {
@@ -419,7 +381,6 @@ static rq_err run_on_location(job *j, rq_buf *problem) {
                                      (const char *) all.list_problem.data);
                 return all.list_error;
         }
-        warn_of_partial(&all);
         return j->o->list ? listing_print(&all, j->o->cluster, j->scratch, problem)
                           : run_chosen(j, &all, target, problem);
 }
@@ -492,8 +453,6 @@ int restore_command(int argc, char **argv) {
         }
         watch_leftovers(&o);
         r = o.replace ? run_replacing(&o, &problem) : run(&o, o.data_dir, &problem);
-        if (r >= 0 && o.all)
-                r = check_archive_is_whole(o.to, &problem);
         if (r < 0)
                 return tell(command, r, &problem);
         if (o.verify)

@@ -104,7 +104,6 @@ static rq_err check_all(const fetch_source *source, int fd, const char *path, co
                 if (source->only_database == NULL || strcmp(source->only_database, d->name) == 0)
                         r = check_database(fd, d, path, stop, f, cause);
         }
-        f->named_count = all.count - 1;
         return r;
 }
 

@@ -26,11 +26,10 @@ typedef struct fetched {
         unpacked content;
         /* tables are those of all databases. has_foreign_keys: the default one has some, and its setting is unknown. */
         database_facts database;
-        size_t named_count;      /* of the databases in an archive */
         database_names names;
 } fetched;
 
-static inline bool fetched_is_empty(const fetched *f) { return f->database.tables == 0 && f->named_count == 0; }
+static inline bool fetched_is_empty(const fetched *f) { return f->database.tables == 0; }
 
 /* Makes the file at path (0600), or replaces it; it is durable on success, and gone on failure. stop: see
  * database_check.h. Errors: those of object_store.h, with a line in *problem that names object, cause and remedy, a NUL

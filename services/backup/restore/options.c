@@ -21,6 +21,7 @@ const char restore_usage[] =
         "  --database NAME  with --to: the database that had this name at that point in\n"
         "                   time. A data directory gets all databases\n"
         "  --all            with --to: an archive of all databases, for rqctl load --all\n"
+        "                   (gzipped if the name ends in .gz or .tgz)\n"
         "  --extensions-path PATHS\n"
         "                   with --to: the cluster's SQLite extensions, which are needed\n"
         "                   to replay a continuous backup\n"
@@ -101,6 +102,16 @@ static rq_err read_flag(int argc, char **argv, int *at, restore_options *o, rq_b
         return RQ_OK;
 }
 
+static rq_err check_destination(const restore_options *o, rq_buf *problem) {
+        if ((o->to != NULL) == (o->data_dir != NULL))
+                return complain(problem, "pass either a data directory, or a SQLite file with --to");
+        if (o->to != NULL && o->replace)
+                return complain(problem, "--replace applies only to a data directory. Delete the existing file");
+        if (o->to != NULL && strcmp(o->to, "-") == 0)
+                return complain(problem, "--to cannot write to stdout: pass a file name");
+        return RQ_OK;
+}
+
 static rq_err check(const restore_options *o, rq_buf *problem) {
         const int chosen = o->latest + (o->object != NULL) + (o->to_time != NULL) + (o->to_index != NULL);
         if (o->help)
@@ -125,11 +136,7 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
         if (o->list)
                 return chosen == 0 && o->to == NULL && o->data_dir == NULL && !o->replace
                                ? RQ_OK : complain(problem, "--list restores nothing: pass only --from and --cluster");
-        if ((o->to != NULL) == (o->data_dir != NULL))
-                return complain(problem, "pass either a data directory, or a SQLite file with --to");
-        if (o->to != NULL && o->replace)
-                return complain(problem, "--replace applies only to a data directory. Delete the existing file");
-        return RQ_OK;
+        return check_destination(o, problem);
 }
 
 rq_err restore_options_read(int argc, char **argv, restore_options *ret_options, rq_buf *problem) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "restore/archive_file.h"
 #include "upload/stamped.h"
 
 #define SUFFIX ".kept"
@@ -30,6 +31,12 @@ bool kept_is(const char *key, const char *name, uint64_t *ret_wall_us) {
                 return false;
         (void) snprintf(original, sizeof original, "%.*s", (int) (suffix - name), name);
         return stamped_is(key, original, ret_wall_us);
+}
+
+bool kept_is_partial(const char *key, const char *name, uint64_t *ret_wall_us) {
+        char partial[NAME_BYTES];
+        (void) snprintf(partial, sizeof partial, "%s" PARTIAL_BACKUP_SUFFIX, key);
+        return kept_is(partial, name, ret_wall_us);
 }
 
 static rq_err on_piece(void *arg, rq_bytes piece) {

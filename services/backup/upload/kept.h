@@ -10,6 +10,8 @@ rq_err kept_name(const char *key, const char *name, uint64_t wall_us, rq_buf *ke
 
 /* Whether name is such a copy for key. *ret_wall_us: when the original was made. */
 bool kept_is(const char *key, const char *name, uint64_t *ret_wall_us);
+/* The same for a copy of the key's partial backup. */
+bool kept_is_partial(const char *key, const char *name, uint64_t *ret_wall_us);
 
 /* Does nothing if it is there. Both stores are of one place: each does one thing at a time. For a worker thread.
  * Errors: those of object_store.h. */

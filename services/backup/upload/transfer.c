@@ -37,19 +37,10 @@ struct transfer {
 
 /* --- on the worker's thread: what is there ---------------------------------------- */
 
-static rq_err look(const transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
-        RQ_CLEANUP(found_names_done) found_names found = { .key = t->config->target.key };
-        const char *newest = t->config->target.key;
+static rq_err look_at(const transfer *t, object_store *store, const char *name, transfer_result *result,
+                      rq_buf *problem) {
         object_meta meta = {0};
-        if (t->config->timestamp) {
-                const rq_err r = find_stamped(store, &found, problem);
-                if (r < 0)
-                        return r;
-                if (found.count == 0)
-                        return RQ_ENOENT;
-                newest = found.v[found.count - 1];
-        }
-        const rq_err r = object_head(store, newest, &meta, problem);
+        const rq_err r = object_head(store, name, &meta, problem);
         if (r < 0)
                 return r;
         result->has_id = meta.has_id;
@@ -60,8 +51,18 @@ static rq_err look(const transfer *t, object_store *store, transfer_result *resu
         else
                 result->is_others = t->job.cluster[0] != '\0' && strcmp(meta.owner, t->job.cluster) != 0;
         result->modified_wall_us = meta.modified_ms > 0 ? (uint64_t) meta.modified_ms * 1000 : 0;
-        (void) snprintf(result->name, sizeof result->name, "%s", newest);
+        (void) snprintf(result->name, sizeof result->name, "%s", name);
         return RQ_OK;
+}
+
+static rq_err look(const transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
+        RQ_CLEANUP(found_names_done) found_names found = { .key = t->config->target.key };
+        if (!t->config->timestamp)
+                return look_at(t, store, found.key, result, problem);
+        const rq_err r = find_stamped(store, &found, problem);
+        if (r < 0)
+                return r;
+        return found.count == 0 ? RQ_ENOENT : look_at(t, store, found.v[found.count - 1], result, problem);
 }
 
 /* --- on the worker's thread: an upload --------------------------------------------- */
@@ -139,8 +140,7 @@ static bool use_store(transfer *t, object_store **place, object_store *store) {
 }
 
 /* One that doesn't say whose it is can only be told by its id. */
-static bool has_others(const transfer *t) {
-        const transfer_result *found = &t->looked;
+static bool has_others(const transfer *t, const transfer_result *found) {
         return found->err >= 0 && (found->is_others || (found->owner[0] == '\0' && found->has_id &&
                                                         found->id > t->job.index));
 }
@@ -156,10 +156,10 @@ static rq_err copy_aside(transfer *t, object_store *store, const char *name, con
 }
 
 /* This cluster may be a new one, begun empty after the loss of the one whose only good backup this is. */
-static rq_err keep_others(transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
+static rq_err keep_others(transfer *t, object_store *store, const transfer_result *found, transfer_result *result,
+                          rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf name = {0}, why = {0};
-        const transfer_result *found = &t->looked;
-        if (!has_others(t))
+        if (!has_others(t, found))
                 return RQ_OK;
         rq_err r = kept_name(t->config->target.key, found->name, found->modified_wall_us, &name);
         if (r >= 0)
@@ -174,6 +174,28 @@ static rq_err keep_others(transfer *t, object_store *store, transfer_result *res
                              found->name, name.size > 0 ? (const char *) name.data : "another object",
                              why.size > 0 ? (int) why.size : 64,
                              why.size > 0 ? (const char *) why.data : rq_err_text(r)) < 0 ? RQ_ENOMEM : r;
+}
+
+/* Both choose the object's name, and keep another cluster's backup that it would replace. */
+static rq_err prepare_complete(transfer *t, object_store *store, rq_buf *name, transfer_result *result,
+                               rq_buf *problem) {
+        const rq_err r = keep_others(t, store, &t->looked, result, problem);
+        if (r < 0)
+                return r;
+        return t->config->timestamp ? stamped_name(t->config->target.key, rq_clock_wall_us(), name)
+                                    : rq_buf_printf(name, "%s", t->config->target.key);
+}
+
+static rq_err prepare_partial(transfer *t, object_store *store, rq_buf *name, transfer_result *result,
+                              rq_buf *problem) {
+        transfer_result found = {0};
+        rq_err r = rq_buf_printf(name, "%s" PARTIAL_BACKUP_SUFFIX, t->config->target.key);
+        if (r >= 0)
+                r = look_at(t, store, (const char *) name->data, &found, problem);
+        if (r != RQ_ENOENT && r != RQ_EACCES) /* credentials may allow only uploads */
+                return r < 0 ? r : keep_others(t, store, &found, result, problem);
+        problem->size = 0;
+        return RQ_OK;
 }
 
 static void put_freep(sealed_put **put) { *put = sealed_put_free(*put); }
@@ -194,11 +216,8 @@ static rq_err begin_put(const transfer *t, object_store *store, const char *name
 static rq_err upload(transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
         RQ_CLEANUP(put_freep) sealed_put *put = NULL;
-        rq_err r = t->job.is_partial ? rq_buf_printf(&name, "%s" PARTIAL_BACKUP_SUFFIX, t->config->target.key)
-                                     : keep_others(t, store, result, problem);
-        if (r >= 0 && !t->job.is_partial)
-                r = t->config->timestamp ? stamped_name(t->config->target.key, rq_clock_wall_us(), &name)
-                                         : rq_buf_printf(&name, "%s", t->config->target.key);
+        rq_err r = t->job.is_partial ? prepare_partial(t, store, &name, result, problem)
+                                     : prepare_complete(t, store, &name, result, problem);
         if (r >= 0)
                 r = begin_put(t, store, (const char *) name.data, &put, problem);
         if (r >= 0)

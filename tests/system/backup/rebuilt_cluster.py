@@ -7,6 +7,7 @@ import os
 import re
 import subprocess
 import sys
+import tarfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -163,6 +164,75 @@ def retention_spares_the_old_cluster(c):
     check_restore(c, [], old, "old", new)
 
 
+def check_unwritten_databases(c, continuous):
+    def save(node):
+        if continuous:
+            archive(node, int(status(node, "store")["raft"]["commit_index"]))
+        else:
+            back_up(c, node)
+
+    def check_before_and_after_a_base(node, cluster):
+        for _ in range(1 + continuous):
+            save(node)
+            code, said = c.command("--database", "shop", "--to", c.config + ".db")
+            c.need(code == 0 and "Cluster: " + cluster in said, said)
+            os.unlink(c.config + ".db")
+            if continuous:
+                node.stop()
+                os.unlink(os.path.join(c.objects, "db.sqlite.gz.continuous/base", c.copies()[-1]))
+                node.start()
+                node.wait_ready(LONG)
+
+    c.write_config(continuous=continuous)
+    node = started(c, "old")
+    ask(node, "PUT", "/databases/shop")
+    save(node)
+    code, said = c.command(c.config + ".lone")
+    c.check(code == 0, "a lone empty cluster is restored: " + said)
+    execute(node, "CREATE TABLE t(v)", base="/databases/shop")
+    save(node)
+    node.stop()
+    node = started(c, "new")
+    for path in ("/databases/shop", "/databases/shop/db/changes", "/databases/later"):
+        c.need(ask(node, "PUT", path).status in (200, 201), path)
+    save(node)
+    (old, _), (new, new_text) = listed(c).items()
+    c.check("shop, later (empty)" in new_text, new_text)
+    check_before_and_after_a_base(node, old)
+    code, said = c.command("--database", "later", "--to", c.config + ".db")
+    c.check(code == 1 and all(word in said.split("did not exist")[1] for word in ("--list", "--cluster", "--to-time")), said)
+    execute(node, "CREATE TABLE t(v)", base="/databases/shop")
+    check_before_and_after_a_base(node, new)
+
+
+def unwritten_databases_in_a_full_backup_are_no_data(c):
+    check_unwritten_databases(c, False)
+
+
+def unwritten_databases_in_a_continuous_backup_are_no_data(c):
+    check_unwritten_databases(c, True)
+
+
+def output_files(c):
+    c.write_config(continuous=False)
+    node, _ = old_cluster(c)
+    execute(node, "INSERT INTO t VALUES(randomblob(300000))")
+    ask(node, "PUT", "/databases/shop/db/changes")
+    back_up(c, node)
+    code, said = c.command("--database", "shop", "--to", c.config + ".db")
+    c.check(code == 0 and '"size_limit":0}\n' in said and "changes on, history on" in said, said)
+    contents = set()
+    for suffix, mode in ((".tar", "r:"), (".tgz", "r:gz"), (".tar.gz", "r:gz")):
+        code, said = c.command("--all", "--to", c.config + suffix)
+        c.need(code == 0, said)
+        with tarfile.open(c.config + suffix, mode) as tar:
+            tar.fileobj.seek(0)
+            contents.add(tar.fileobj.read())
+    c.check(len(contents) == 1, "the name selects only the compression")
+    code, said = c.command("--all", "--to", "-")
+    c.check(code == 78 and "pass a file name" in said, said)
+
+
 def a_backup_is_no_configuration(c):
     path = c.config + ".db"
     moments.rows_of(path, "CREATE TABLE t(v)")
@@ -171,8 +241,10 @@ def a_backup_is_no_configuration(c):
 
 
 IN_ANY_STORE = [continuous_backups_of_two_clusters, overwritten_backups_of_two_clusters, retention_spares_the_old_cluster]
+CASES = [*IN_ANY_STORE, unwritten_databases_in_a_full_backup_are_no_data, unwritten_databases_in_a_continuous_backup_are_no_data,
+         output_files, a_backup_is_no_configuration]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.set_defaults(seed=1)
-    sys.exit(cases.main([*IN_ANY_STORE, a_backup_is_no_configuration], moments.Case, parser.parse_args()))
+    sys.exit(cases.main(CASES, moments.Case, parser.parse_args()))
