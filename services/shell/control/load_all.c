@@ -100,14 +100,15 @@ static bool upload(loading *l) {
 
 /* --- one database ----------------------------------------------------------------------------- */
 
-/* An empty database must not pass for a restored one. Returns the state that it is left in. */
+/* An empty database must not pass for a restored one, but one whose load may still run is not dropped. Returns the
+ * state that it is left in. */
 static const char *revert(loading *l, bool was_created, uint64_t old_limit) {
-        const bool may_be_loaded = l->is_uncertain;
         const sig_atomic_t was_cancelled = http_cancelled;
-        const char *state = may_be_loaded ? "has either its old or its new content" : "is unchanged";
+        const char *state = l->is_uncertain ? "has either its old or its new content" : "is unchanged";
         http_cancelled = 0;
         if (was_created)
-                state = ask(l, "DELETE", "databases", "", "") ? "was not restored" : "was created, but may be empty";
+                state = !l->is_uncertain && ask(l, "DELETE", "databases", "", "") ? "was not restored"
+                                                                                  : "was created, but may be empty";
         else if (old_limit != 0 && !set_limit(l, old_limit))
                 state = "may not be loaded, and may have lost its size limit";
         http_cancelled |= was_cancelled;
