@@ -1,7 +1,5 @@
 #include "api/misplaced_name.h"
 
-#include <ctype.h>
-
 #include "api/endpoints.h"
 #include "catalog_names.h"
 #include "cluster/database_names.h"
@@ -49,24 +47,15 @@ static bool is_in_parameter(const exchange *ex, rq_bytes names) {
         return p->misplaced_name.size > 0 && !is(p->misplaced_name, "main");
 }
 
-/* curl -T appends the file's name to a URL that ends in a slash, also for /dev/stdin and /dev/fd/63. */
-static bool is_pipe_name(rq_bytes name) {
-        return is(name, "stdin") || (name.size <= 2 && isdigit(name.data[0]) && isdigit(name.data[name.size - 1]));
-}
-
-/* As in rqlite, these endpoints ignore the rest of their path. */
+/* As in rqlite, these endpoints ignore the rest of their path, which is a file's name with curl -T or -O. */
 static bool is_in_path(const exchange *ex, rq_bytes names, rq_bytes path) {
         const endpoint *e = ex->endpoint;
         const size_t size = strlen(e->route.path);
         if (path.size <= size || (!endpoint_takes_branch(e) && e->functions != &load_endpoint))
                 return false;
-        const bool refuses_unknown = is_administrative(e) && ex->params.database_name.size == 0 &&
-                                     path.data[size] == '/';
         for (rq_bytes rest = rq_bytes_of(path.data + size, path.size - size); rest.size > 0;) {
                 const rq_bytes segment = field_take(&rest, '/');
                 if (catalog_names_have(names, segment) && !rq_bytes_equal(segment, ex->params.database_name))
-                        return true;
-                if (refuses_unknown && may_name_another(segment) && !is_pipe_name(segment))
                         return true;
         }
         return false;
