@@ -60,7 +60,7 @@ def names_in_parameters_and_paths(c):
     node = started(c)
     root = Base(node)
     c.check(refusal(root.ask("POST", "/db/load?database=shop", WRITE)) == INVALID, "a load before the database exists")
-    c.check(refusal(root.ask("PUT", "/db/load/shop", WRITE)) == INVALID, "the same with the name in the path")
+    c.check(root.ask("PUT", "/db/load/shop", WRITE).status == 200, "until then, the end of the path is a file's name, as in version 0.4")
     shop = made(node, "shop")
     before = root.state(), shop.state()
     for at in (node, proxy_for(c, node)):
