@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "base/cleanup.h"
 
 static void finalize(sqlite3_stmt **stmt) { (void) sqlite3_finalize(*stmt); }
@@ -103,4 +104,27 @@ int integrity_check_stored(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_
 
 int integrity_check_quickly(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
         return check_stored(&(checking) { .db = db, .pragma = "quick_check", .damage = ret_damage });
+}
+
+int integrity_check_pages(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]) {
+        const int code = integrity_check_quickly(db, ret_damage) & 0xff;
+        if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB)
+                (void) snprintf(ret_damage, INTEGRITY_DAMAGE_BYTES, "%s", sqlite3_errstr(code));
+        else if (strstr(ret_damage, "*** in database main ***") == NULL)
+                ret_damage[0] = '\0';
+        return ret_damage[0] != '\0' || code == SQLITE_ERROR ? SQLITE_OK : code;
+}
+
+int integrity_open(const char *path, sqlite3 **ret_db) {
+        RQ_CLEANUP(rq_buf_done) rq_buf uri = {0};
+        rq_err r = rq_buf_append_text(&uri, "file:");
+        *ret_db = NULL;
+        for (const char *p = path; *p != '\0' && r >= 0; p++)
+                r = rq_buf_printf(&uri, "%%%02x", (unsigned char) *p);
+        if (r < 0 || rq_buf_printf(&uri, "?immutable=1") < 0)
+                return SQLITE_NOMEM;
+        int code = sqlite3_open_v2((const char *) uri.data, ret_db, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, NULL);
+        if (code == SQLITE_OK)
+                code = sqlite3_db_config(*ret_db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
+        return code != SQLITE_OK ? code : sqlite3_db_config(*ret_db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, NULL);
 }

@@ -15,5 +15,12 @@ int integrity_check(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES])
 int integrity_check_stored(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
 /* Like that one, in linear time, without comparing the entries of indexes with their rows. */
 int integrity_check_quickly(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
+/* Reports only damaged pages, so it needs none of the extensions that the schema uses. SQLITE_OK includes damage that
+ * ends the check. */
+int integrity_check_pages(sqlite3 *db, char ret_damage[static INTEGRITY_DAMAGE_BYTES]);
+
+/* Opens a file that nobody writes, without trusting its schema, and creates no other file. Returns SQLite's code. The
+ * caller closes *ret_db after an error, too. */
+int integrity_open(const char *path, sqlite3 **ret_db);
 
 #endif

@@ -20,32 +20,19 @@ typedef struct checking {
 
 static void closep(sqlite3 **db) { (void) sqlite3_close(*db); }
 
-/* Creates no WAL files, which could get the wrong owner. */
-static int open_immutable(const char *path, sqlite3 **db) {
-        RQ_CLEANUP(rq_buf_done) rq_buf uri = {0};
-        rq_err r = rq_buf_append_text(&uri, "file:");
-        for (const char *p = path; *p != '\0' && r >= 0; p++)
-                r = rq_buf_printf(&uri, "%%%02x", (unsigned char) *p);
-        if (r < 0 || rq_buf_printf(&uri, "?immutable=1") < 0)
-                return SQLITE_NOMEM;
-        const int code = sqlite3_open_v2((const char *) uri.data, db, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, NULL);
-        return code != SQLITE_OK ? code : sqlite3_db_config(*db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, NULL);
-}
-
-/* Other errors, such as a missing extension, are no sign of damage. */
 static rq_err check_quickly(const char *path, rq_buf *cause) {
         RQ_CLEANUP(closep) sqlite3 *db = NULL;
         char damage[INTEGRITY_DAMAGE_BYTES] = "";
-        int code = open_immutable(path, &db);
+        int code = integrity_open(path, &db);
         if (code == SQLITE_OK)
-                code = integrity_check_quickly(db, damage) & 0xff;
+                code = integrity_check_pages(db, damage);
         if (code == SQLITE_IOERR || code == SQLITE_CANTOPEN || code == SQLITE_NOMEM) {
                 (void) rq_buf_printf(cause, "cannot check it: %s", sqlite3_errstr(code));
                 return RQ_EIO;
         }
-        if (damage[0] == '\0' && code != SQLITE_CORRUPT && code != SQLITE_NOTADB)
+        if (damage[0] == '\0')
                 return RQ_OK;
-        (void) rq_buf_printf(cause, "it is damaged (%s)", damage[0] != '\0' ? damage : sqlite3_errstr(code));
+        (void) rq_buf_printf(cause, "it is damaged (%s)", damage);
         return RQ_ECORRUPT;
 }
 

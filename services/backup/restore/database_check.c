@@ -27,15 +27,6 @@ static rq_err error_of(sqlite3 *db, int code, rq_buf *problem) {
         }
 }
 
-/* '%', '?' and '#' mean something in a name that begins with "file:". */
-static rq_err put_uri(rq_buf *uri, const char *path) {
-        rq_err r = rq_buf_append_text(uri, "file:");
-        for (const char *p = path; *p != '\0' && r >= 0; p++)
-                r = *p == '%' || *p == '?' || *p == '#' ? rq_buf_printf(uri, "%%%02x", (unsigned char) *p)
-                                                        : rq_buf_append(uri, p, 1);
-        return r < 0 ? r : rq_buf_append(uri, "?immutable=1", sizeof "?immutable=1");
-}
-
 static rq_err check_content(sqlite3 *db, database_facts *facts, rq_buf *problem) {
         char damage[INTEGRITY_DAMAGE_BYTES];
         const int code = integrity_check_stored(db, damage);
@@ -66,20 +57,14 @@ static rq_err count_tables(sqlite3 *db, database_facts *facts, rq_buf *problem) 
 }
 
 rq_err database_check(const char *path, const atomic_bool *stop, database_facts *ret_facts, rq_buf *problem) {
-        RQ_CLEANUP(rq_buf_done) rq_buf uri = {0};
         RQ_CLEANUP(closep) sqlite3 *db = NULL;
         database_facts facts = {0};
-        rq_err r = put_uri(&uri, path);
-        if (r < 0)
-                return r;
-        int code = sqlite3_open_v2((const char *) uri.data, &db, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, NULL);
+        const int code = integrity_open(path, &db);
         if (code != SQLITE_OK)
                 return db == NULL ? RQ_ENOMEM : error_of(db, code, problem);
-        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
-        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, NULL);
         if (stop != NULL)
                 sqlite3_progress_handler(db, STEPS_EACH, on_progress, (void *) (uintptr_t) stop);
-        r = count_tables(db, &facts, problem);
+        rq_err r = count_tables(db, &facts, problem);
         if (r >= 0)
                 r = check_content(db, &facts, problem);
         if (r >= 0)
