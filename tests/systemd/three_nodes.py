@@ -181,7 +181,7 @@ def test(tree, work, packages, tally):
         for number, machine in enumerate(nodes, 1):
             configure(machine, number)
         new = max(n for n in os.listdir(packages) if n.endswith(".deb"))
-        for step, *arguments in ((forms,), (services_restarted,), (machine_killed,), (upgraded, new), (rebuilt,), (with_a_witness,), (majority_lost,)):
+        for step, *arguments in ((forms,), (machine_killed,), (upgraded, new), (services_restarted,), (rebuilt,), (with_a_witness,), (majority_lost,)):
             begin = time.monotonic()
             step(nodes, client, tally, *arguments)
             print("   %s: %.1f s" % (step.__name__, time.monotonic() - begin), flush=True)
