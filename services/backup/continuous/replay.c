@@ -175,7 +175,8 @@ static rq_err choose_database(replay *x) {
         RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
         const archive_database *chosen = NULL;
         rq_err r = catalog_unpack(rq_buf_bytes(&x->document), &catalog);
-        RQ_CLEANUP(archive_done) archive live = { .databases = calloc(catalog.count + 1, sizeof *chosen) };
+        RQ_CLEANUP(rq_freep) archive_database *databases = calloc(catalog.count + 1, sizeof *databases);
+        archive live = { .databases = databases };
         if (r < 0 || live.databases == NULL)
                 return r < 0 ? r : RQ_ENOMEM;
         live.databases[live.count++] = (archive_database) { .name = DEFAULT_DATABASE_NAME };

@@ -205,7 +205,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/v3-protobuf/cursor", RQ_MAY_QUERY }, { "/v3-protobuf", ROUTE_OPEN },
                 { "/v3/socket", ROUTE_OPEN }, { "/v2", ROUTE_OPEN }, { "/v3", ROUTE_OPEN },
                 { "/db/sql", RQ_MAY_QUERY }, { "/db/undo", RQ_MAY_QUERY | RQ_MAY_PAST },
-                { "/db/backup", RQ_MAY_BACKUP }, { "/db/pages", RQ_MAY_BACKUP },
+                { "/db/backup", RQ_MAY_BACKUP }, { "/db/pages", RQ_MAY_BACKUP }, { "/backup", RQ_MAY_BACKUP },
                 { "/db/load", RQ_MAY_LOAD },
                 { "/boot", RQ_MAY_LOAD }, { "/db/changes", RQ_MAY_QUERY },
                 { "/db/foreign-keys", RQ_MAY_QUERY }, { "/db/foreign-keys/check", RQ_MAY_QUERY },
