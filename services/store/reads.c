@@ -306,12 +306,16 @@ static uint64_t database_of(const read_request *q) {
         return q->archive != NULL ? archive_source_entry(q->archive)->number : q->job.query->database;
 }
 
-/* Slow downloads must not stop automatic backups, so the last cut is for those. */
+static bool is_automatic_backup(const read_request *q) {
+        return q->base.gateway != NULL && ipc_link_role(q->base.gateway->link) == IPC_BACKUP;
+}
+
+/* Slow downloads must not stop automatic backups, so one cut is for those. */
 static bool may_take_cut(const reads *r, const read_request *q) {
-        size_t count = 0;
-        for (const rq_list *node = r->archives.next; node != &r->archives; node = node->next)
-                count++;
-        return count + 1 < CUTS_MAX || ipc_link_role(q->base.gateway->link) == IPC_BACKUP;
+        size_t downloads = 0;
+        for (rq_list *node = r->archives.next; node != &r->archives; node = node->next)
+                downloads += !is_automatic_backup(RQ_LIST_ENTRY(node, read_request, archive_node));
+        return downloads + 1 < CUTS_MAX || is_automatic_backup(q);
 }
 
 /* True: it waits. */

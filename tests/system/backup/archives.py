@@ -160,6 +160,7 @@ def one_node_moves_to_three_through_proxies(c):
 
 def every_kind_of_restore_has_the_settings(c):
     node = c.cluster(1)[0]
+    wait_for("the first base backup", LONG, lambda: list(Path(c.objects).glob("*.continuous/base/2*")))
     fill_varied(node)
     index = execute(node, "INSERT INTO t(v) VALUES('last')", params="raft_index", base=base("shop"))["raft_index"]
     wanted = state(node)
