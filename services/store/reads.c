@@ -272,14 +272,15 @@ static bool may_pass(const reads *r, const read_request *q) {
         return r->disk_full && !q->ordered && r->alone_at_us != UINT64_MAX;
 }
 
-/* Sends a document of bounded size without waiting for credit. */
-static void send_whole(reads *r, const read_request *q, uint64_t index, rq_bytes bytes, bool is_last) {
+/* Sends a document of bounded size without waiting for credit. end: the header of its last chunk. */
+static void send_whole(reads *r, const read_request *q, const result_header *end, rq_bytes bytes) {
         while (bytes.size > READ_PIECE_BYTES_MAX) {
-                send_piece(r, q, &(result_header) { .index = index }, rq_bytes_of(bytes.data, READ_PIECE_BYTES_MAX));
+                send_piece(r, q, &(result_header) { .index = end->index },
+                           rq_bytes_of(bytes.data, READ_PIECE_BYTES_MAX));
                 bytes = rq_bytes_of(bytes.data + READ_PIECE_BYTES_MAX, bytes.size - READ_PIECE_BYTES_MAX);
         }
-        if (bytes.size > 0 || is_last)
-                send_piece(r, q, &(result_header) { .index = index, .last = is_last }, bytes);
+        if (bytes.size > 0 || end->last)
+                send_piece(r, q, end, bytes);
 }
 
 static void answer_catalog(reads *r, read_request *q) {
@@ -289,7 +290,7 @@ static void answer_catalog(reads *r, read_request *q) {
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
                 return;
         }
-        send_whole(r, q, c->index, rq_buf_bytes(&packed), true);
+        send_whole(r, q, &(result_header) { .index = c->index, .last = true }, rq_buf_bytes(&packed));
         r->stats.started++;
         request_free(r, q);
 }
@@ -344,9 +345,11 @@ static void continue_archive(reads *r, read_request *q, const char *unusable) {
                                 e == RQ_ECORRUPT ? (const char *) out.data : "out of memory");
                 return;
         }
-        const bool is_complete = archive_source_entry(q->archive) == NULL;
-        send_whole(r, q, q->index, rq_buf_bytes(&out), is_complete);
-        if (is_complete)
+        result_header end = { .index = q->index, .last = archive_source_entry(q->archive) == NULL };
+        if (end.last && archive_source_is_partial(q->archive))
+                end.status.error = ERROR_SQLITE_CORRUPT;
+        send_whole(r, q, &end, rq_buf_bytes(&out));
+        if (end.last)
                 request_free(r, q);
         else if (r->stopping)
                 refuse_and_free(r, q, RQ__REQUEST_FAILED__REASON__STOPPING, stopping_text);

@@ -619,7 +619,7 @@ static void on_file_result(exchange *ex, const result_header *result, rq_bytes p
                 return;
         }
         http_conn *conn = ex->conn;
-        if (ex->endpoint->functions->sent != NULL)
+        if (ex->endpoint->functions->sent != NULL && result->status.error == ERROR_NONE)
                 ex->endpoint->functions->sent(ex);
         exchange_free(ex);
         http_answer_end(conn, piece, (rq_bytes) {0});

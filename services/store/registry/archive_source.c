@@ -69,6 +69,7 @@ archive_source *archive_source_free(archive_source *s) {
 }
 
 uint64_t archive_source_index(const archive_source *s) { return s->content.index; }
+bool archive_source_is_partial(const archive_source *s) { return archive_first_failed(&s->content) != NULL; }
 
 const catalog_entry *archive_source_entry(const archive_source *s) {
         return s->position < s->content.count ? &s->entries[s->position] : NULL;

@@ -13,6 +13,7 @@ rq_err archive_source_new(router *r, cuts *all, const Rq__Archive *options, arch
 archive_source *archive_source_free(archive_source *s);
 
 uint64_t archive_source_index(const archive_source *s);
+bool archive_source_is_partial(const archive_source *s); /* some database has failed */
 /* The current database, which may have been dropped since. NULL: the archive is complete. */
 const catalog_entry *archive_source_entry(const archive_source *s);
 /* Its job, which stays valid until the next call. */

@@ -28,6 +28,7 @@ LONG = 120
 SCHEMA = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)"
 ROWS = "SELECT id, v FROM t ORDER BY id"
 PAGE = 4096
+LAST_BACKUP = b"rq_last_backup_time_seconds"
 STALLING_MB = 16  # more than the buffers between the store and a client hold
 
 
@@ -267,6 +268,7 @@ def a_damaged_database_is_named(c):
     backup_now(c, node)
     file, automatic = c.path("all.tar"), Path(c.objects, "db.sqlite.gz")
     c.rqctl(node, "backup", "--all", file)
+    c.check(LAST_BACKUP in ask(node, "GET", "/metrics").body, "a complete archive counts as a backup")
     node.stop()
     good = file.read_bytes(), automatic.read_bytes()
     shutil.rmtree(f"{node.data_dir}/store/databases/{ids['lost']}")
@@ -278,6 +280,7 @@ def a_damaged_database_is_named(c):
     wanted = {name: query(node, ROWS, base=base(name)) for name in ("default", "sound")}
 
     c.rqctl(node, "backup", "--all", file, code=1, says=['"lost" was not backed up', '"torn" was not backed up: it is damaged', "all.tar.partial"])
+    c.check(LAST_BACKUP not in ask(node, "GET", "/metrics").body, "an incomplete one does not")
     backup_now(c, node, 1, ['"lost"', "db.sqlite.gz.partial"])
     c.check((file.read_bytes(), automatic.read_bytes()) == good, "an incomplete backup replaces no complete one")
     for partial in (f"{file}.partial", f"{automatic}.partial"):
@@ -353,6 +356,27 @@ def later_changes_stay_out_of_a_slow_download(c):
     with stalled(node):
         execute(node, "INSERT INTO t(v) VALUES(2)", base=base("switched"))
     node.stop()
+
+
+def a_failover_completes_or_fails_a_download(c):
+    cluster = c.started(3, PATIENT)
+    for name in ("default", "shop"):
+        create(cluster[0], name)
+    pad(cluster[0], "default", 4 * STALLING_MB)
+    wanted, proxy = rows_of(cluster[0]), rqproxy.started(c, cluster)
+    leader = cluster.leader()
+    follower = next(node for node in cluster if node is not leader)
+    with contextlib.ExitStack() as stack:
+        downloads = {node: stack.enter_context(subprocess.Popen(c.rqctl_words(node, "backup", "--all", "-"), bufsize=0, stdout=subprocess.PIPE,
+                                                                stderr=subprocess.PIPE)) for node in (leader, follower, proxy)}
+        first = {node: process.stdout.read(1) for node, process in downloads.items()}
+        execute(follower, "ALTER TABLE t RENAME TO migrated", base=base("shop"))
+        leader.kill_tree()
+        for node, codes in ((leader, {1}), (follower, {0}), (proxy, {0, 1})):
+            rest, said = downloads[node].communicate(timeout=LONG)
+            code = downloads[node].returncode
+            c.check(code in codes and (b"interrupted" in said if code else unpack(first[node] + rest)[1] == wanted), f"exit code {code}: {said}")
+    c.rqctl(proxy, "backup", "--all", c.path("again.tar"))
 
 
 def an_archive_has_exactly_the_writes_up_to_its_index(c):
@@ -438,7 +462,7 @@ def large_databases_stream_with_progress(c):
 CASES = [one_node_moves_to_three_through_proxies, every_kind_of_restore_has_the_settings, a_damaged_archive_changes_nothing,
          a_damaged_database_is_named, later_changes_stay_out_of_a_slow_download, an_archive_has_exactly_the_writes_up_to_its_index,
          a_damaged_single_database_replaces_no_backup, a_generated_column_that_fails_is_no_damage,
-         plain_backups_say_what_they_leave_out, large_databases_stream_with_progress]
+         plain_backups_say_what_they_leave_out, a_failover_completes_or_fails_a_download, large_databases_stream_with_progress]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
