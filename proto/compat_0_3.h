@@ -24,8 +24,6 @@ rq_err compat_0_3_append_typed(rq_buf *out, rq_bytes document);
 /* Gives a request without a kind the members of this version, in memory of the arena. False: memory is out. */
 bool compat_0_3_upgrade(Rq__Request *request, ProtobufCAllocator *arena);
 
-enum { COMPAT_REQUEST_MINOR = 16 }; /* a store of a lower protocol minor needs compat_0_3_downgrade() */
-
 /* Rewrites an encoded request in place, for a store of version 0.3. It never grows.
  * Errors: RQ_ENOMEM, RQ_EVERSION (that store would run it on the wrong database, or ignore its rights). */
 rq_err compat_0_3_downgrade(uint8_t *request, size_t *size);

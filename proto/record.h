@@ -28,6 +28,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/rng.h"
+#include "feature_levels.h"
 
 enum {
         RECORD_MAGIC         = 0x31527172, /* "rqR1" */
@@ -35,17 +36,6 @@ enum {
         RECORD_HEADER_BYTES  = 104,
         RECORD_BODY_BYTES_MAX = 64 * 1024 * 1024 + 64 * 1024, /* a body of 64 MiB and its frame */
         RECORD_CRITICAL      = 1, /* flag: who doesn't know the kind must stop */
-        RECORD_FEATURE_LEVEL = 6, /* what this build understands */
-        /* From this level on SQL is run by the rules of version 0.2. Below it an entry comes to
-         * what version 0.1 made of it, for nodes of that version and for logs that it wrote. */
-        SQL_RULES_0_2        = 3,
-        SQL_RULES_0_3        = 4, /* the same for version 0.3 */
-        SQL_RULES_0_4        = 5, /* the same for version 0.4 */
-        SQL_RULES_0_5        = 6, /* the same for version 0.5 */
-        SESSIONS_LEVEL       = 4, /* entries may have notes of a session (session_notes.h) */
-        DATABASES_LEVEL      = 5, /* there may be other databases than the default one (catalog.h) */
-        ACCESS_LEVEL         = 6, /* there may be an access catalog, and entries with rights (access_record.h) */
-        CATALOG_RULES_0_5    = 6, /* the catalog keeps receipts, and notes namespaces and reused names */
 };
 
 /* Numbers are never reused. */

@@ -9,8 +9,6 @@
 #include "database_record.h"
 #include "store.pb-c.h"
 
-enum { REQUEST_ARCHIVE_MINOR = 18 }; /* a store exports archives from this minor version of the protocol on */
-
 /* Decodes a request of this version or an earlier one. The result lives as long as the allocator's memory, and is
  * never freed by itself. NULL: the bytes are malformed, or memory is out. */
 Rq__Request *request_decode(ProtobufCAllocator *arena, rq_bytes bytes);

@@ -15,11 +15,9 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/rng.h"
+#include "ipc/ipc_versions.h"
 
 enum {
-        IPC_VERSION           = 1,
-        IPC_PROTOCOL_MINOR    = 18, /* what is new can be ignored by who doesn't know it */
-        IPC_FEATURE_LEVEL     = 1, /* what all of a cluster must know before it is used */
         IPC_BODY_BYTES_MAX    = 1024 * 1024,
         IPC_PAYLOAD_BYTES_MAX = 80 * 1024 * 1024, /* one log entry of 64 MiB fits, with its frame */
 };

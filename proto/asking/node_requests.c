@@ -15,7 +15,6 @@ enum {
         SMALL_BODY_BYTES   = 16 * 1024,
         ANSWER_BYTES_MAX   = 1024 * 1024,
         TEXT_BYTES         = 512,
-        DATABASES_MINOR    = 17,
         STEP_BUDGET        = 1000000,       /* of a write: it is a small one */
 };
 #define READ_US  (UINT64_C(10) * 1000 * 1000)
@@ -166,8 +165,8 @@ static rq_err ask_store(node_requests *n, Rq__Request *query) {
 void node_requests_use(node_requests *n, uint64_t database) { n->database = database; }
 
 bool node_requests_knows_databases(const node_requests *n) {
-        return ipc_dealer_protocol_minor(n->store) >= DATABASES_MINOR &&
-               ipc_dealer_protocol_minor(n->consensus) >= DATABASES_MINOR;
+        return ipc_dealer_protocol_minor(n->store) >= IPC_MINOR_DATABASES &&
+               ipc_dealer_protocol_minor(n->consensus) >= IPC_MINOR_DATABASES;
 }
 
 rq_err node_requests_catalog(node_requests *n, const char *name) {

@@ -3,8 +3,6 @@
 #include "base/assert.h"
 #include "consensus.pb-c.h"
 
-enum { IPC_MINOR = 12 };
-
 static void say(ipc_link *link, uint64_t request_id, const Rq__Turn *body, rq_bytes word) {
         uint8_t packed[64];
         rq_assert(rq__turn__get_packed_size(body) <= sizeof packed);
@@ -18,7 +16,7 @@ static bool tell_gateway(const consensus *c, raft_id from, rq_bytes word) {
         bool told = false;
         body.member = from;
         for (size_t cursor = 0; (link = gateways_next(c->gateways, &cursor)) != NULL;) {
-                if (ipc_link_role(link) != IPC_GATEWAY || ipc_link_protocol_minor(link) < IPC_MINOR)
+                if (ipc_link_role(link) != IPC_GATEWAY || ipc_link_protocol_minor(link) < IPC_MINOR_TURN)
                         continue;
                 say(link, 0, &body, word);
                 told = true;

@@ -15,7 +15,6 @@ enum {
         STATUS_BYTES_MAX  = 16 * 1024 * 1024,
         PIECE_BYTES_MAX   = 4 * 1024 * 1024,
         INDEX_WAIT_US     = 30 * 1000 * 1000,
-        STATE_MINOR       = 14, /* of a rq-consensus that wants to hear of backups */
         KEEP_BYTES        = 4096,
         CREDIT_BATCHES    = 4,  /* per ahead_bytes: each message wakes three threads */
 };
@@ -51,7 +50,7 @@ static void say_state(const node_link *n, bool made) {
         Rq__BackupState state = RQ__BACKUP_STATE__INIT;
         state.interval_us = n->interval_us;
         state.made = made;
-        if (ipc_dealer_protocol_minor(n->consensus) >= STATE_MINOR)
+        if (ipc_dealer_protocol_minor(n->consensus) >= IPC_MINOR_BACKUP_STATE)
                 (void) ipc_dealer_send(n->consensus, IPC_BACKUP_STATE, 0,
                                        rq_bytes_of(body, rq__backup_state__pack(&state, body)), (rq_bytes) {0});
 }
@@ -174,7 +173,7 @@ uint64_t node_link_database_bytes(const node_link *n) { return n->database_bytes
 bool node_link_has_catalog(const node_link *n) { return n->has_catalog; }
 
 bool node_link_knows_archives(const node_link *n) {
-        return ipc_dealer_protocol_minor(n->store) >= REQUEST_ARCHIVE_MINOR;
+        return ipc_dealer_protocol_minor(n->store) >= IPC_MINOR_ARCHIVES;
 }
 
 const char *node_link_store_fault(const node_link *n) { return n->store_fault; }
@@ -221,7 +220,7 @@ bool node_link_copy(node_link *n, const node_copy *what) {
         read.timeout_us = INDEX_WAIT_US;
         size_t body_bytes = rq__read__pack(&read, body), payload_bytes = rq__request__pack(&query, payload);
         /* Also while the version is still unknown: every store accepts the older form. */
-        if (ipc_dealer_protocol_minor(n->store) < COMPAT_REQUEST_MINOR &&
+        if (ipc_dealer_protocol_minor(n->store) < IPC_MINOR_TYPED_REQUESTS &&
             compat_0_3_downgrade(payload, &payload_bytes) < 0)
                 return false;
         const uint64_t id = ++n->last_id;

@@ -23,9 +23,6 @@ enum {
         ANEW_US        = 15 * 60 * 1000 * 1000,  /* time for one member to begin anew, before another one may */
         PROFILES_US    = 5 * 1000 * 1000,        /* how long an empty store waits for the others' profiles */
         FOUNDING_INDEX = 2,                      /* the members, and the first leader's empty entry */
-        PEER_MINOR     = 3,
-        DIGESTS_MINOR  = 4,
-        IPC_MINOR      = 5,
 };
 
 /* What another member was told, and what the journal said of it. */
@@ -267,8 +264,7 @@ static void on_refuted(void *arg, const peer_refuted *said) {
             said->term != raft_term_of(r) ||
             !outcomes_confirms(&d->outcomes, c->raft_id, said->from, said->index, said->own, said->majority))
                 return;
-        if (store == NULL || ipc_link_protocol_minor(store) < IPC_MINOR ||
-            (d->asked_index != 0 && now_us - d->asked_us < ASK_STORE_US))
+        if (store == NULL || (d->asked_index != 0 && now_us - d->asked_us < ASK_STORE_US))
                 return;
         Rq__SetAside body = RQ__SET_ASIDE__INIT;
         body.index = said->index;
@@ -298,7 +294,8 @@ peers_outcomes divergence_peers(consensus *c) {
 static bool reach(divergence *d, raft_id id, told **ret_told) {
         peers_view view;
         told *t = told_of(d, id);
-        if (t == NULL || !peers_view_of(d->c->peers, id, &view) || !view.up || view.protocol_minor < PEER_MINOR)
+        if (t == NULL || !peers_view_of(d->c->peers, id, &view) || !view.up ||
+            view.protocol_minor < PEER_MINOR_OUTCOMES)
                 return false;
         if (t->since_us != view.since_us) { /* behind a new connection may be another process */
                 t->since_us = view.since_us;
@@ -339,7 +336,7 @@ static void tell(divergence *d, raft_id id, const outcomes_member *self) {
                 t->profile = d->profile.digest;
                 t->foreign_keys = d->profile.foreign_keys;
         }
-        const bool knows_digests = peers_view_of(d->c->peers, id, &view) && view.protocol_minor >= DIGESTS_MINOR;
+        const bool knows_digests = peers_view_of(d->c->peers, id, &view) && view.protocol_minor >= PEER_MINOR_DIGESTS;
         if (t->generation != d->generation || t->origin != self->origin) {
                 /* It may be long until there is something to say, and what was said before is of
                  * another database. */

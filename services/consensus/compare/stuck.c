@@ -14,8 +14,6 @@
 enum {
         LOOK_US        = 250 * 1000,
         SAY_US         = 30 * 1000 * 1000, /* from one line about the members that are waited for to the next */
-        FEATURE_LEVEL  = 3,
-        IPC_MINOR      = 8,
         TOLD_AT_A_TIME = 16,
         PACKED_BYTES   = TOLD_AT_A_TIME * 11 + 32,
 };
@@ -88,7 +86,7 @@ static rq_err send_leave_out(ipc_link *store, const Rq__LeaveOut *body, uint8_t 
 static rq_err hold_store(consensus *c, ipc_link *store) {
         uint8_t packed[PACKED_BYTES];
         Rq__LeaveOut body = RQ__LEAVE_OUT__INIT;
-        if (!c->stuck->hold || ipc_link_protocol_minor(store) < IPC_MINOR)
+        if (!c->stuck->hold || ipc_link_protocol_minor(store) < IPC_MINOR_LEAVE_OUT)
                 return RQ_OK;
         c->stuck->hold = false;
         body.hold = c->stuck->lacks;
@@ -101,7 +99,7 @@ rq_err stuck_tell_store(consensus *c, ipc_link *store) {
         uint64_t indexes[TOLD_AT_A_TIME];
         uint8_t packed[PACKED_BYTES];
         rq_err r = hold_store(c, store);
-        for (size_t i = 0; i < list->count && r >= 0 && ipc_link_protocol_minor(store) >= IPC_MINOR;) {
+        for (size_t i = 0; i < list->count && r >= 0 && ipc_link_protocol_minor(store) >= IPC_MINOR_LEAVE_OUT;) {
                 Rq__LeaveOut body = RQ__LEAVE_OUT__INIT;
                 raft_index until = c->stuck->told_until;
                 for (; i < list->count && body.n_indexes < TOLD_AT_A_TIME; i++)
@@ -267,7 +265,7 @@ static void ask(consensus *c, const membership *now, raft_index index, uint64_t 
 }
 
 static void leave_out(consensus *c, raft_index index) {
-        if (driver_feature_level(c->driver) < FEATURE_LEVEL) /* an older member would stop at the record */
+        if (driver_feature_level(c->driver) < LEAVE_OUT_LEVEL) /* an older member would stop at the record */
                 return;
         const bool for_room = obstacles_for_room(&c->stuck->members, index);
         rq_err r = driver_leave_out(c->driver, index, for_room);
@@ -286,7 +284,7 @@ static void leave_out(consensus *c, raft_index index) {
  * while a member is away: who holds an entry doesn't go on by itself when there is room. */
 static void hold_all(consensus *c, const membership *now) {
         const raft_index index = obstacles_all_lack(&c->stuck->members, now, never_had, c);
-        if (index == 0 || driver_feature_level(c->driver) < FEATURE_LEVEL)
+        if (index == 0 || driver_feature_level(c->driver) < LEAVE_OUT_LEVEL)
                 return;
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
@@ -378,6 +376,6 @@ void stuck_turn(consensus *c) {
                 lead(c, now, now_us);
         else if (c->stuck->own != 0 && raft_leader_of(r) != 0)
                 say_to(c, raft_leader_of(r), own_word(c), c->stuck->own);
-        else if (c->stuck->lacks != 0 && raft_leader_of(r) != 0 && driver_feature_level(c->driver) >= FEATURE_LEVEL)
+        else if (c->stuck->lacks != 0 && raft_leader_of(r) != 0 && driver_feature_level(c->driver) >= LEAVE_OUT_LEVEL)
                 tell_room(c, raft_leader_of(r));
 }

@@ -12,7 +12,6 @@
 #include "users/users.h"
 
 enum {
-        JOIN_MINOR        = 5,
         ADDRESS_BYTES_MAX = 256,
         GRANTED_US        = 5000000,  /* how long a grant counts: a join takes several questions */
         /* How long a denial counts: passwords are tried no faster than the gateway lets wrong ones
@@ -81,8 +80,7 @@ static bool hash_of(const admission *a, const peer_hello *from, const peers_join
 static ipc_link *gateway_link(const consensus *c) {
         size_t cursor = 0;
         ipc_link *link;
-        while ((link = gateways_next(c->gateways, &cursor)) != NULL &&
-               (ipc_link_role(link) != IPC_GATEWAY || ipc_link_protocol_minor(link) < JOIN_MINOR))
+        while ((link = gateways_next(c->gateways, &cursor)) != NULL && ipc_link_role(link) != IPC_GATEWAY)
                 ;
         return link;
 }

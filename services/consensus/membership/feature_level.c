@@ -60,25 +60,25 @@ static bool is_of_libsql(ProtobufCBinaryData sql) {
 static uint32_t needed_by_sql(rq_bytes body, rq_arena *arena) {
         const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(arena), body.size, body.data);
         if (entry == NULL) /* the store judges an entry that can't be decoded */
-                return FEATURE_LEVEL_BASE;
+                return BASE_LEVEL;
         if (entry->foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
-                return FEATURE_LEVEL_FOREIGN_KEYS;
+                return FOREIGN_KEYS_LEVEL;
         if (entry->session != NULL)
-                return FEATURE_LEVEL_SESSIONS;
+                return SESSIONS_LEVEL;
         for (size_t i = 0; i < entry->n_statements; i++)
                 if (is_of_libsql(entry->statements[i]->sql))
-                        return FEATURE_LEVEL_SESSIONS;
+                        return SESSIONS_LEVEL;
         if (entry->n_steps > 0 || entry->idempotency != NULL)
-                return FEATURE_LEVEL_STEPS;
+                return STEPS_LEVEL;
         for (size_t i = 0; i < entry->n_groups; i++)
                 if (entry->groups[i]->key.len > 0)
-                        return FEATURE_LEVEL_STEPS;
+                        return STEPS_LEVEL;
         if (entry->n_groups > 0)
-                return FEATURE_LEVEL_LOADS_AND_GROUPS;
+                return LOADS_AND_GROUPS_LEVEL;
         for (size_t i = 0; i < entry->n_statements; i++)
                 if (opens_transaction(entry->statements[i]->sql))
-                        return FEATURE_LEVEL_LOADS_AND_GROUPS;
-        return FEATURE_LEVEL_BASE;
+                        return LOADS_AND_GROUPS_LEVEL;
+        return BASE_LEVEL;
 }
 
 uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena) {
@@ -93,9 +93,9 @@ uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena) {
         if (kind == RECORD_LOAD_CHUNK && load_chunk_decode(body, &chunk, &data) >= 0 &&
             (chunk.only_new || chunk.key.size > 0))
                 /* Older versions do not know these flags. */
-                return key_use_is_empty(chunk.use) ? FEATURE_LEVEL_STEPS : FEATURE_LEVEL_KEY_USES;
-        return kind == RECORD_LOAD_CHUNK || kind == RECORD_ABORT_GROUP ? FEATURE_LEVEL_LOADS_AND_GROUPS
-                                                                       : FEATURE_LEVEL_BASE;
+                return key_use_is_empty(chunk.use) ? STEPS_LEVEL : KEY_USES_LEVEL;
+        return kind == RECORD_LOAD_CHUNK || kind == RECORD_ABORT_GROUP ? LOADS_AND_GROUPS_LEVEL
+                                                                       : BASE_LEVEL;
 }
 
 /* The lowest level that a member has said, this node included. *ret_oldest: the id of that member. */
@@ -116,7 +116,7 @@ static uint32_t lowest(const consensus *c, const char **ret_oldest) {
 const member *feature_level_lacks_witness(const consensus *c, const membership *m) {
         for (uint32_t i = 0; i < m->count; i++)
                 if (membership_raft_id(&m->members[i].disk_uuid) != c->raft_id && !m->members[i].witness &&
-                    old_copies_level_of(c, &m->members[i].disk_uuid) < PEER_LEVEL_WITNESS)
+                    old_copies_level_of(c, &m->members[i].disk_uuid) < WITNESS_LEVEL)
                         return &m->members[i];
         return NULL;
 }
@@ -140,10 +140,10 @@ void feature_level_say_why(const consensus *c, char *text, size_t size) {
         const char *oldest;
         const uint32_t level = lowest(c, &oldest);
         static const char *const what[] = {
-                [FEATURE_LEVEL_LOADS_AND_GROUPS] = "loads, queued writes and BEGIN",
-                [FEATURE_LEVEL_STEPS] = "transactions of several requests and writes with a key",
-                [FEATURE_LEVEL_SESSIONS] = "sessions, vectors and ALTER COLUMN ... TO",
-                [FEATURE_LEVEL_FOREIGN_KEYS] = "foreign keys can be switched or databases created",
+                [LOADS_AND_GROUPS_LEVEL] = "loads, queued writes and BEGIN",
+                [STEPS_LEVEL] = "transactions of several requests and writes with a key",
+                [SESSIONS_LEVEL] = "sessions, vectors and ALTER COLUMN ... TO",
+                [FOREIGN_KEYS_LEVEL] = "foreign keys can be switched or databases created",
                 [ACCESS_LEVEL] = "access control can be used",
         };
         const uint32_t next = level < ACCESS_LEVEL ? level + 1 : level;

@@ -9,7 +9,7 @@
  * comes back, and says so.
  *
  * Level 1: SQL. Level 2: loads, several clients' writes in one entry, transactions of a request's
- * own (BEGIN, SAVEPOINT). Level 3: SQL by the rules of version 0.2 (SQL_RULES_0_2 in record.h),
+ * own (BEGIN, SAVEPOINT). Level 3: SQL by the rules of version 0.2 (SQL_RULES_0_2),
  * transactions of several requests. Level 4: SQL by the rules of version 0.3 (SQL_RULES_0_3), notes of
  * sessions, vectors and ALTER COLUMN ... TO. Level 5: SQL, loads and undo by the rules of version 0.4
  * (SQL_RULES_0_4), switches of foreign keys, and chunks of loads that say who used their key. Level 6: SQL by the
@@ -18,9 +18,6 @@
 #define RQ_CONSENSUS_FEATURE_LEVEL_H
 
 #include "node/consensus.h"
-
-enum { FEATURE_LEVEL_BASE = 1, FEATURE_LEVEL_LOADS_AND_GROUPS = 2, FEATURE_LEVEL_STEPS = 3,
-       FEATURE_LEVEL_SESSIONS = 4, FEATURE_LEVEL_KEY_USES = 5, FEATURE_LEVEL_FOREIGN_KEYS = 5 };
 
 /* The level that an entry of this kind (record_kind) with this body needs. It may be higher than
  * necessary for SQL that only mentions BEGIN, as a trigger does. Allocates from arena, which the

@@ -182,7 +182,7 @@ static void check_witness(const forming *f, company *c) {
         if (membership_full_voter_count(&c->members) + 1 < c->members.count)
                 complain(c, "more than one node is started with -witness: a cluster has one witness");
         for (size_t cursor = 0; (hello = next_founder(f, &cursor)) != NULL;)
-                if (hello->feature_level < PEER_LEVEL_WITNESS)
+                if (hello->feature_level < WITNESS_LEVEL)
                         complain(c, "node \"%s\" at %s is of a version before 0.3, which knows no witness: upgrade it "
                                     "first", hello->node_id, hello->raft_addr);
 }

@@ -95,7 +95,7 @@ static void name_older_node(joining *j) {
         size_t cursor = 0;
         peers_seed seed;
         while (j->o.witness && peers_next_seed(j->o.peers, &cursor, &seed))
-                if (seed.hello != NULL && seed.hello->feature_level < PEER_LEVEL_WITNESS) {
+                if (seed.hello != NULL && seed.hello->feature_level < WITNESS_LEVEL) {
                         say(j, "node \"%s\" at %s is of a version before 0.3, which knows no witness: upgrade it first",
                             seed.hello->node_id, seed.hello->raft_addr);
                         j->older = true;

@@ -9,7 +9,7 @@
 #include "node/replies.h"
 #include "node/waiters.h"
 
-enum { ASK_INTERVAL_US = 100000, REMOVE_MINOR = 2, PROMOTE_MINOR = 5 };
+enum { ASK_INTERVAL_US = 100000 };
 
 struct removals {
         waiters waiting;   /* gateway 0: this node itself leaves */
@@ -83,7 +83,7 @@ static void ask(consensus *c, waiter *w, const char *node_id, bool promote) {
                 else if (result == PEER_REMOVE_REFUSED)
                         end(c, w, REMOVE_OUTCOME_REFUSED, text);
         } else if (leader != 0 && peers_view_of(c->peers, leader, &view)) {
-                if (view.up && view.protocol_minor < (promote ? PROMOTE_MINOR : REMOVE_MINOR))
+                if (view.up && view.protocol_minor < (promote ? PEER_MINOR_PROMOTE : PEER_MINOR_REMOVE))
                         end(c, w, REMOVE_OUTCOME_REFUSED, "the leader is of an older version, which can't");
                 else if (promote)
                         (void) peers_send_promote(c->peers, leader, w->number, node_id); /* again soon */

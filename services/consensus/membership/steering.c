@@ -192,7 +192,7 @@ static bool check_newcomer(const consensus *c, const peer_hello *from, peer_join
                            "it doesn't say where it can be reached (-raft-adv-addr)");
                 return false;
         }
-        const uint32_t level = from->witness ? PEER_LEVEL_WITNESS : driver_feature_level(c->driver);
+        const uint32_t level = from->witness ? WITNESS_LEVEL : driver_feature_level(c->driver);
         if (from->feature_level < level) { /* there may be entries in the log that it doesn't know */
                 reply_with(reply, payload, PEER_JOIN_REFUSED, "its version is too old for this cluster");
                 return false;

@@ -16,7 +16,6 @@ enum {
         LACKS_US   = 10 * 1000 * 1000, /* a node that has just started, or just leads, may need a moment */
         LATE_US    = 20 * 1000 * 1000, /* no alarm before, however short the interval is */
         WAY_US     = 5 * 1000 * 1000,  /* so long a word may be on its way, by which its time seems later */
-        PEER_MINOR = 7,
 };
 #define UNKNOWN_INTERVAL_US (UINT64_C(12) * 3600 * 1000 * 1000) /* rq-backup can't even read its file */
 
@@ -216,7 +215,7 @@ static void tell_members(const consensus *c, const membership *m, uint64_t now_u
         for (uint32_t i = 0; i < m->count; i++) {
                 word.to = membership_raft_id(&m->members[i].disk_uuid);
                 if (word.to != c->raft_id && peers_view_of(c->peers, word.to, &view) && view.up &&
-                    view.protocol_minor >= PEER_MINOR)
+                    view.protocol_minor >= PEER_MINOR_BACKUPS)
                         (void) peers_send_backups(c->peers, &word);
         }
 }
@@ -301,7 +300,7 @@ void backups_turn(consensus *c) {
                 return;
         const raft_id leader = raft_leader_of(driver_raft(c->driver));
         if (leader != 0 && leader != c->raft_id && peers_view_of(c->peers, leader, &view) && view.up &&
-            view.protocol_minor < PEER_MINOR)
+            view.protocol_minor < PEER_MINOR_BACKUPS)
                 backups_made(b, (int64_t) now_us); /* nobody can tell */
         tell_lack(c, leader, leader == c->raft_id ? &b->own : word_of(b, leader), now_us);
         tell_late(c, now_us);

@@ -10,7 +10,6 @@
 enum {
         TELL_US     = 2 * 1000 * 1000,
         TRANSFER_US = 30 * 1000 * 1000, /* from one offer of leadership to the next */
-        PEER_MINOR  = 4,
         TOLD_OFF_US = 1000 * 1000, /* what clocks drift, and messages take, isn't worth telling */
 };
 
@@ -89,7 +88,7 @@ static void tell(const consensus *c, const membership *m) {
                                            .to = membership_raft_id(&m->members[i].disk_uuid),
                                            .wall_us = rq_clock_wall_us() };
                 if (clock.to != c->raft_id && peers_view_of(c->peers, clock.to, &view) && view.up &&
-                    view.protocol_minor >= PEER_MINOR)
+                    view.protocol_minor >= PEER_MINOR_CLOCK)
                         (void) peers_send_clock(c->peers, &clock);
         }
 }

@@ -9,12 +9,6 @@
 
 enum {
         POLL_US       = 500 * 1000, /* how long a poll waits for a member that is connected */
-        FEATURE_LEVEL = 5,
-        PEER_MINOR    = 8,
-        IPC_MINOR     = 16,
-        /* Version 0.4 knows only the default database's horizon. For another one it counts as unreachable. */
-        NAMED_PEER_MINOR = 9,
-        NAMED_IPC_MINOR  = 18,
         PACKED_BYTES  = 48,
         INQUIRIES_MAX = 32,         /* more than a store has writers */
 };
@@ -61,7 +55,7 @@ static bool leads(const consensus *c) { return raft_role_of(driver_raft(c->drive
 /* --- sending ---------------------------------------------------------------- */
 
 static bool send_to_peer(consensus *c, peer_horizon message) {
-        const uint16_t minor = message.database == DEFAULT_DATABASE ? PEER_MINOR : NAMED_PEER_MINOR;
+        const uint16_t minor = message.database == DEFAULT_DATABASE ? PEER_MINOR_HORIZON : PEER_MINOR_NAMED_HORIZON;
         peers_view view;
         message.from = c->raft_id;
         message.term = raft_term_of(driver_raft(c->driver));
@@ -71,7 +65,7 @@ static bool send_to_peer(consensus *c, peer_horizon message) {
 
 /* Of `message`, the store gets the token, the database and the indexes. */
 static bool send_to_store(consensus *c, ipc_type type, const peer_horizon *message) {
-        const uint16_t minor = message->database == DEFAULT_DATABASE ? IPC_MINOR : NAMED_IPC_MINOR;
+        const uint16_t minor = message->database == DEFAULT_DATABASE ? IPC_MINOR_HORIZON : IPC_MINOR_NAMED_HORIZON;
         uint8_t packed[PACKED_BYTES];
         Rq__Horizon body = RQ__HORIZON__INIT;
         body.bound = message->bound;
@@ -219,7 +213,7 @@ rq_err horizon_on_request(consensus *c, const ipc_frame *frame) {
                 return RQ_EPROTO;
         const uint64_t database = body->database;
         rq__horizon__free_unpacked(body, NULL);
-        if (driver_feature_level(c->driver) < FEATURE_LEVEL)
+        if (driver_feature_level(c->driver) < HORIZON_LEVEL)
                 return RQ_OK;
         if (leads(c))
                 add_request(c, c->raft_id, database, frame->request_id);

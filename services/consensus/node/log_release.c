@@ -6,7 +6,6 @@
 enum {
         TELL_US    = 2 * 1000 * 1000,
         WITNESS_US = 250 * 1000,
-        PEER_MINOR = 5,
 };
 
 static raft_index index_of_all(const consensus *c, const membership *m) {
@@ -80,7 +79,7 @@ void log_release_turn(consensus *c) {
                 peers_view view;
                 said.to = membership_raft_id(&m->members[i].disk_uuid);
                 if (said.to != c->raft_id && !m->members[i].witness && peers_view_of(c->peers, said.to, &view) &&
-                    view.up && view.protocol_minor >= PEER_MINOR)
+                    view.up && view.protocol_minor >= PEER_MINOR_RELEASED)
                         (void) peers_send_released(c->peers, &said);
         }
 }

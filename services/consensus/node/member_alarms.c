@@ -9,7 +9,6 @@ enum {
         ASK_US    = 2 * 1000 * 1000,  /* who looks again and again gets news as often */
         ANSWER_US = 5 * 1000 * 1000,  /* so long an answer is waited for */
         FRESH_US  = 15 * 1000 * 1000,
-        IPC_MINOR = 14,
 };
 
 static const char no_gateway[] =
@@ -67,7 +66,7 @@ void member_alarms_ask(const consensus *c) {
 static bool ask_gateway(const consensus *c) {
         ipc_link *link;
         for (size_t cursor = 0; (link = gateways_next(c->gateways, &cursor)) != NULL;)
-                if (ipc_link_role(link) == IPC_GATEWAY && ipc_link_protocol_minor(link) >= IPC_MINOR)
+                if (ipc_link_role(link) == IPC_GATEWAY && ipc_link_protocol_minor(link) >= IPC_MINOR_ALARMS)
                         return ipc_link_send(link, IPC_ALARMS, 0, (rq_bytes) {0}, (rq_bytes) {0}) >= 0;
         return false;
 }

@@ -7,7 +7,6 @@
 /* Tells the store that its database doesn't fit the log. Otherwise the store would go on serving
  * reads of level none, maybe from another cluster's database. */
 static void tell_misfit(consensus *c, const char *reason) {
-        enum { MISFIT_MINOR = 6 };
         uint8_t packed[256];
         ipc_link *store = c->store != NULL ? ipc_connector_link(c->store) : NULL;
         Rq__Misfit body = RQ__MISFIT__INIT;
@@ -15,7 +14,7 @@ static void tell_misfit(consensus *c, const char *reason) {
         const size_t size = rq__misfit__get_packed_size(&body);
         rq_assert(size <= sizeof packed); /* one of stream.c's sentences */
         (void) rq__misfit__pack(&body, packed);
-        if (store != NULL && ipc_link_protocol_minor(store) >= MISFIT_MINOR)
+        if (store != NULL)
                 (void) ipc_link_send(store, IPC_MISFIT, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
 }
 

@@ -16,12 +16,10 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "peer/peer_versions.h"
 
 enum {
         PEER_MAGIC             = 0x31507172, /* "rqP1" */
-        PEER_VERSION           = 1,
-        PEER_PROTOCOL_MINOR    = 9, /* for news that an older build can ignore */
-        PEER_FEATURE_LEVEL     = 6, /* for what all members must know before it is used: feature_level.h */
         PEER_HEADER_BYTES      = 28,
         PEER_BODY_BYTES_MAX    = 1024 * 1024,      /* for any type, also for future ones */
         PEER_PAYLOAD_BYTES_MAX = 80 * 1024 * 1024, /* one log entry of 64 MiB fits, with its frame */

@@ -26,7 +26,6 @@ enum {
         PEER_REMOVED_BYTES    = 8,
         PEER_PING_BYTES       = 24,
         PEER_LAG_BYTES        = 16,
-        PEER_MINOR_LAGS       = 8, /* from this minor on, a node accepts a PONG with a payload */
         PEER_TURN_BYTES       = 16,
         PEER_TURN_WORD_MAX    = 64,
         PEER_ALARMS_BYTES     = 24,
@@ -34,8 +33,6 @@ enum {
         PEER_OLD_COPY_BYTES   = 24,
         PEER_SUCCEEDED_BYTES  = 8, /* zeros; the payload is a succession (io/succession_file.h) */
         PEER_START_EARLIER    = 8,
-        PEER_MINOR_COPY       = 7, /* from this minor on, a node knows peer_old_copy.elsewhere */
-        PEER_LEVEL_WITNESS    = 4, /* from this feature level on, a node knows witnesses */
         PEER_TEXT_MAX         = 1024, /* of a reason */
 };
 

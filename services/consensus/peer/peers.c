@@ -453,15 +453,6 @@ rq_err peers_send_forward_refused(peers *p, raft_id to, raft_term term, uint64_t
         return send_frame(p, to, PEER_CONTROL, PEER_FORWARD_REFUSED, rq_bytes_of(body, sizeof body), NULL, 0);
 }
 
-enum {
-        MINOR_JOIN             = 2,
-        MINOR_JOIN_CREDENTIALS = 3,
-        MINOR_PING             = 3,
-        MINOR_PROMOTE          = 5,
-        MINOR_TURN             = 6,
-        MINOR_ALARMS           = 7,
-};
-
 /* Whether the member's build is older than this minor. This node's connection to it tells, so the member needn't
  * have made one yet. */
 static bool is_older(peers *p, raft_id id, uint16_t minor) {
@@ -481,7 +472,7 @@ rq_err peers_send_remove(peers *p, raft_id to, uint64_t number, const char *node
 }
 
 rq_err peers_send_promote(peers *p, raft_id to, uint64_t number, const char *node_id) {
-        return is_older(p, to, MINOR_PROMOTE) ? RQ_EVERSION : send_wish(p, PEER_PROMOTE, to, number, node_id);
+        return is_older(p, to, PEER_MINOR_PROMOTE) ? RQ_EVERSION : send_wish(p, PEER_PROMOTE, to, number, node_id);
 }
 
 rq_err peers_send_remove_reply(peers *p, const peer_remove *remove, peer_remove_result result, const char *text) {
@@ -496,7 +487,7 @@ rq_err peers_send_remove_reply(peers *p, const peer_remove *remove, peer_remove_
 
 rq_err peers_send_ping(peers *p, raft_id to, uint64_t number) {
         uint8_t body[PEER_PING_BYTES];
-        if (is_older(p, to, MINOR_PING))
+        if (is_older(p, to, PEER_MINOR_PING))
                 return RQ_EVERSION;
         peer_ping_encode(&(peer_ping) { .from = p->id, .to = to, .number = number }, body);
         return send_frame(p, to, PEER_CONTROL, PEER_PING, rq_bytes_of(body, sizeof body), NULL, 0);
@@ -504,7 +495,7 @@ rq_err peers_send_ping(peers *p, raft_id to, uint64_t number) {
 
 rq_err peers_send_turn(peers *p, raft_id to, rq_bytes word) {
         uint8_t body[PEER_TURN_BYTES];
-        if (is_older(p, to, MINOR_TURN))
+        if (is_older(p, to, PEER_MINOR_TURN))
                 return RQ_EVERSION;
         peer_turn_encode(p->id, to, body);
         return send_frame(p, to, PEER_CONTROL, PEER_TURN, rq_bytes_of(body, sizeof body), &word, 1);
@@ -512,7 +503,7 @@ rq_err peers_send_turn(peers *p, raft_id to, rq_bytes word) {
 
 rq_err peers_send_alarms(peers *p, raft_id to, bool asks, rq_bytes list) {
         uint8_t body[PEER_ALARMS_BYTES];
-        if (is_older(p, to, MINOR_ALARMS))
+        if (is_older(p, to, PEER_MINOR_ALARMS))
                 return RQ_EVERSION;
         peer_alarms_encode(p->id, to, asks, body);
         return send_frame(p, to, PEER_CONTROL, PEER_ALARMS, rq_bytes_of(body, sizeof body), &list, 1);
@@ -544,28 +535,28 @@ static void send_join(peers *p, bool founders, uint16_t minor, bool stays, rq_by
                 peer_link *link = r->out[PEER_CONTROL].link;
                 const peer_hello *hello = link != NULL && !peer_link_is_closing(link) ? peer_link_hello(link) : NULL;
                 if (hello == NULL || r->asked || rq_uuid_is_zero(&hello->cluster_id) != founders ||
-                    hello->protocol_minor < minor || (p->o.self.witness && hello->feature_level < PEER_LEVEL_WITNESS))
+                    hello->protocol_minor < minor || (p->o.self.witness && hello->feature_level < WITNESS_LEVEL))
                         continue; /* an older build would take a witness for a full node */
                 if (hello->witness)
                         continue; /* it takes nobody in, and isn't to see a password */
-                const bool shown = credentials.size > 0 && hello->protocol_minor >= MINOR_JOIN_CREDENTIALS;
+                const bool shown = credentials.size > 0 && hello->protocol_minor >= PEER_MINOR_JOIN_CREDENTIALS;
                 r->asked = peer_link_send(link, PEER_JOIN, rq_bytes_of(body, sizeof body), &credentials,
                                           shown ? 1 : 0) >= 0;
         }
 }
 
 void peers_send_join(peers *p, bool stays, rq_bytes credentials) {
-        send_join(p, false, MINOR_JOIN, stays, credentials);
+        send_join(p, false, PEER_MINOR_JOIN, stays, credentials);
 }
 void peers_send_join_founders(peers *p, rq_bytes credentials) {
-        send_join(p, true, MINOR_JOIN_FOUNDERS, false, credentials);
+        send_join(p, true, PEER_MINOR_JOIN_BOOTSTRAP, false, credentials);
 }
 
 rq_err peers_tell_succession(peers *p, peer_link *link, const peer_hello *to) {
         static const uint8_t body[PEER_SUCCEEDED_BYTES];
         const peers_changes *changes = &p->o.changes;
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
-        if (to->protocol_minor < PEERS_MINOR_SUCCEEDED || changes->succession == NULL ||
+        if (to->protocol_minor < PEER_MINOR_SUCCEEDED || changes->succession == NULL ||
             !changes->succession(changes->arg, to, &content))
                 return RQ_ENOENT;
         const rq_bytes payload = rq_buf_bytes(&content);

@@ -51,7 +51,7 @@ static void show_user(outbound *out, const peer_hello *hello) {
         uint8_t body[PEER_JOIN_BYTES];
         rq_bytes credentials;
         if (!rq_uuid_is_zero(&hello->cluster_id) || hello->expect == 0 || hello->witness ||
-            hello->protocol_minor < MINOR_JOIN_FOUNDERS ||
+            hello->protocol_minor < PEER_MINOR_JOIN_BOOTSTRAP ||
             changes->credentials == NULL || !changes->credentials(changes->arg, &credentials) || credentials.size == 0)
                 return;
         peer_join_encode(false, body);
@@ -61,7 +61,7 @@ static void show_user(outbound *out, const peer_hello *hello) {
 /* Whether the other side, which is in another cluster, may say next that this node's cluster was recovered as that one.
  * Otherwise it hangs up. */
 static bool awaits_succession(const outbound *out, const peer_hello *hello) {
-        return out->class == PEER_CONTROL && hello->protocol_minor >= PEERS_MINOR_SUCCEEDED &&
+        return out->class == PEER_CONTROL && hello->protocol_minor >= PEER_MINOR_SUCCEEDED &&
                !rq_uuid_is_zero(&hello->cluster_id) &&
                !rq_uuid_equal(&hello->cluster_id, &out->p->o.self.cluster_id);
 }

@@ -13,8 +13,6 @@ enum {
         PEERS_PROBLEM_BYTES = 256,
         PEERS_LISTENERS_MAX = PEER_ADDRESSES_MAX,
         PEERS_ADMITTED_MAX = 4,
-        PEERS_MINOR_SUCCEEDED = 7,
-        MINOR_JOIN_FOUNDERS = 4, /* from this minor on, JOIN may go to nodes that are in no cluster */
         PEERS_BULK_QUEUE_BYTES = PEERS_BULK_WINDOW_BYTES + 2 * DRIVER_APPEND_BYTES_MAX,
 };
 

@@ -9,7 +9,7 @@
 #include "log/log_fields.h"
 #include "node/store_stream.h"
 
-enum { RESEED_MINOR = 7, REASON_BYTES_MAX = 160 };
+enum { REASON_BYTES_MAX = 160 };
 
 rq_err reseed_store(consensus *c, raft_index index, const char *reason) {
         uint8_t packed[REASON_BYTES_MAX + 32];
@@ -17,7 +17,7 @@ rq_err reseed_store(consensus *c, raft_index index, const char *reason) {
         ipc_link *store = c->store != NULL ? ipc_connector_link(c->store) : NULL;
         if (store == NULL || c->last_fetch.from == 0)
                 return RQ_EAGAIN;
-        if (ipc_link_protocol_minor(store) < RESEED_MINOR)
+        if (ipc_link_protocol_minor(store) < IPC_MINOR_RESEED)
                 return RQ_EVERSION;
         Rq__Reseed body = RQ__RESEED__INIT;
         (void) snprintf(text, sizeof text, "%s", reason);

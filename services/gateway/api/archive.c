@@ -50,7 +50,7 @@ static void complete(exchange *ex) {
         const char *problem = find_problem(&ex->params, text);
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
-        else if (store != NULL && ipc_link_protocol_minor(store) < REQUEST_ARCHIVE_MINOR)
+        else if (store != NULL && ipc_link_protocol_minor(store) < IPC_MINOR_ARCHIVES)
                 api_refuse(ex, 501, ERROR_UPGRADE_PENDING, "rq-store runs an older version: restart it");
         else
                 start(ex);

@@ -20,7 +20,6 @@
 #include "server/fields.h"
 
 enum {
-        CHANGES_MINOR     = 13,
         HEARTBEAT_US      = 10 * 1000 * 1000, /* the store's answer comes by then */
         ANSWER_WAIT_US    = 20 * 1000 * 1000,
         STORE_AGAIN_US    = 100 * 1000,       /* while it restarts */
@@ -359,7 +358,7 @@ static void ask(exchange *ex) {
         } else if (r->begun && http_conn_queued(ex->conn) > CLIENT_BYTES_MAX) {
                 hold(ex, &for_client, ANSWER_WAIT_US);
         } else if (store != NULL &&
-                   ipc_link_protocol_minor(store) < (ex->params.has_branch ? PAST_MINOR : CHANGES_MINOR)) {
+                   ipc_link_protocol_minor(store) < (ex->params.has_branch ? IPC_MINOR_HISTORY : IPC_MINOR_CHANGES)) {
                 refuse(ex, old, "rq-store is of an older version, which keeps no changes", 0);
         } else if (store != NULL && send_ask(ex, store) >= 0) {
                 hold(ex, &for_changes, ANSWER_WAIT_US);

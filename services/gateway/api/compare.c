@@ -5,8 +5,6 @@
 #include "cluster/documents.h"
 #include "request/endpoint.h"
 
-enum { COMPARE_MINOR = 11 };
-
 static void answer(exchange *ex) {
         json_t *found = json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "comparison");
         const bool was_started = http_conn_request(ex->conn)->method == METHOD_POST;
@@ -19,7 +17,7 @@ static void answer(exchange *ex) {
 
 static void begin(exchange *ex) {
         ipc_link *link = ipc_connector_link(ex->gw->consensus);
-        if (link != NULL && ipc_link_protocol_minor(link) < COMPARE_MINOR)
+        if (link != NULL && ipc_link_protocol_minor(link) < IPC_MINOR_COMPARE)
                 api_refuse(ex, 501, ERROR_UPGRADE_PENDING,
                            "consistency: rq-consensus is of an older version, which can't");
         else if (link == NULL || ipc_link_send(link, IPC_COMPARE, ex->id, (rq_bytes) {0}, (rq_bytes) {0}) < 0)

@@ -17,7 +17,7 @@ static void ask_store(exchange *ex, bool check) {
         const ipc_link *store = ipc_connector_link(ex->gw->store);
         Rq__ForeignKeys question = RQ__FOREIGN_KEYS__INIT;
         question.check = check;
-        if (store != NULL && ipc_link_protocol_minor(store) < COMPAT_REQUEST_MINOR) {
+        if (store != NULL && ipc_link_protocol_minor(store) < IPC_MINOR_TYPED_REQUESTS) {
                 api_refuse(ex, 501, ERROR_UPGRADE_PENDING, "rq-store runs an older version: restart it");
                 return;
         }

@@ -7,7 +7,7 @@
 #include "consensus.pb-c.h"
 #include "request/endpoint.h"
 
-enum { REMOVE_MINOR = 3, PROMOTE_MINOR = 11, PACKED_BYTES_MAX = NODE_TEXT_BYTES + 32 };
+enum { PACKED_BYTES_MAX = NODE_TEXT_BYTES + 32 };
 
 static void complete(exchange *ex);
 extern const endpoint_functions promote_endpoint;
@@ -117,7 +117,7 @@ static void complete(exchange *ex) {
                 return;
         if (link == NULL || !leader_is_known(ex->gw)) {
                 answer_no_leader(ex);
-        } else if (ipc_link_protocol_minor(link) < (promotes(ex) ? PROMOTE_MINOR : REMOVE_MINOR)) {
+        } else if (promotes(ex) && ipc_link_protocol_minor(link) < IPC_MINOR_PROMOTE) {
                 answer_words(ex, 501, ERROR_UPGRADE_PENDING, "rq-consensus is of an older version, which can't");
         } else {
                 send_remove(ex, link, id);

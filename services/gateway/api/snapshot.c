@@ -9,7 +9,7 @@
 #include "cluster/documents.h"
 #include "request/endpoint.h"
 
-enum { LOOK_AGAIN_US = 20 * 1000, CHECKPOINT_MINOR = 4 };
+enum { LOOK_AGAIN_US = 20 * 1000 };
 
 typedef struct snapshot_request {
         bool was_sent;
@@ -28,10 +28,6 @@ static void refuse_without_store(exchange *ex) {
 static void wish(exchange *ex) {
         static const exchange_wait a_moment = { .on_deadline = ask_again };
         ipc_link *store = ipc_connector_link(ex->gw->store);
-        if (store != NULL && ipc_link_protocol_minor(store) < CHECKPOINT_MINOR) {
-                api_refuse(ex, 501, ERROR_UPGRADE_PENDING, "snapshot: rq-store is of an older version, which can't");
-                return;
-        }
         if (store == NULL || ipc_link_send(store, IPC_CHECKPOINT, ex->id, (rq_bytes) {0}, (rq_bytes) {0}) < 0) {
                 refuse_without_store(ex);
                 return;

@@ -8,7 +8,7 @@
 #include "consensus.pb-c.h"
 #include "request/endpoint.h"
 
-enum { TRANSFER_MINOR = 2, PACKED_BYTES_MAX = NODE_TEXT_BYTES + 32 };
+enum { PACKED_BYTES_MAX = NODE_TEXT_BYTES + 32 };
 
 /* Reads which node is to lead, if the body names one. False: the request was answered. The body
  * counts only with exactly this type and a length: rqlite's rule. */
@@ -152,9 +152,6 @@ static void hand_over(exchange *ex, bool flushed) {
                 return;
         if (link == NULL || !leader_is_known(ex->gw))
                 api_refuse_no_leader(ex, 503);
-        else if (ipc_link_protocol_minor(link) < TRANSFER_MINOR)
-                api_refuse(ex, 501, ERROR_UPGRADE_PENDING,
-                           "stepdown: rq-consensus is of an older version, which can't");
         else if (flushed || !queue_flush_before(ex, exchange_time_left_us(ex) / 2, on_flushed))
                 send_transfer(ex, link, target);
 }

@@ -23,8 +23,6 @@
 #include "state/gateway.h"
 
 enum {
-        UNDO_MINOR     = 15,
-        STRICT_MINOR   = 18,               /* an older store would ignore it */
         ANSWER_WAIT_US = 60 * 1000 * 1000, /* all that is kept may have to be read */
         PIECES_BYTES   = 1024 * 1024,
         LOCKED_BYTES   = 256 * 1024,       /* so much of the plan may be left to send under the write lock */
@@ -257,7 +255,7 @@ static const exchange_wait for_changes = { .on_deadline = on_deadline, .reply = 
 
 static void ask(exchange *ex) {
         ipc_link *store = ipc_connector_link(ex->gw->store);
-        const unsigned minor = ex->params.strict ? STRICT_MINOR : UNDO_MINOR;
+        const unsigned minor = ex->params.strict ? IPC_MINOR_STRICT_UNDO : IPC_MINOR_UNDO;
         const bool sent = store != NULL && ipc_link_protocol_minor(store) >= minor && send_ask(ex, store) >= 0;
         exchange_hold(ex, sent ? &for_changes : &for_nothing, sent ? ANSWER_WAIT_US : 0);
 }

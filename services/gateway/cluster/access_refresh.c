@@ -175,7 +175,7 @@ static void on_start(void *arg) {
 
 /* --- links --------------------------------------------------------------------------------- */
 
-static bool is_older(const ipc_link *link) { return link != NULL && ipc_link_protocol_minor(link) < ACCESS_MINOR; }
+static bool is_older(const ipc_link *link) { return link != NULL && ipc_link_protocol_minor(link) < IPC_MINOR_ACCESS; }
 
 static bool is_unconfirmed(const gateway *gw) {
         return !gw->access_copy.was_confirmed && !is_older(ipc_connector_link(gw->consensus));

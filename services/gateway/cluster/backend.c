@@ -99,7 +99,7 @@ static void finish_refused(exchange *ex, const failure_answer *refusal) {
 
 static bool store_has_past(const gateway *gw) {
         const ipc_link *store = ipc_connector_link(gw->store);
-        return store != NULL && ipc_link_protocol_minor(store) >= PAST_MINOR;
+        return store != NULL && ipc_link_protocol_minor(store) >= IPC_MINOR_HISTORY;
 }
 
 /* Whether the request waits for an automatic restore (restore_wait.h). Loads and the gateway's own reads do not. */
@@ -111,7 +111,7 @@ static bool restore_wait_holds(const exchange *ex) {
 
 static bool knows_databases(const ipc_connector *service) {
         const ipc_link *link = ipc_connector_link(service);
-        return link != NULL && ipc_link_protocol_minor(link) >= DATABASES_MINOR;
+        return link != NULL && ipc_link_protocol_minor(link) >= IPC_MINOR_DATABASES;
 }
 
 static bool can_name_database(const exchange *ex) {
@@ -126,7 +126,7 @@ bool backend_uses_access(const exchange *ex) {
 
 static bool ignores_access(const ipc_connector *service) {
         const ipc_link *link = ipc_connector_link(service);
-        return link != NULL && ipc_link_protocol_minor(link) < ACCESS_MINOR;
+        return link != NULL && ipc_link_protocol_minor(link) < IPC_MINOR_ACCESS;
 }
 
 static ipc_link *link_of(const exchange *ex) {
@@ -255,7 +255,7 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .max_rows = is_own(ex) ? 0 : ex->gw->config->max_answer_rows,
                 .max_bytes = is_own(ex) ? 0 : ex->gw->config->max_answer_bytes,
                 .timeout_us = left_us,
-                .for_0_3 = ipc_link_protocol_minor(ipc_connector_link(ex->gw->store)) < COMPAT_REQUEST_MINOR,
+                .for_0_3 = ipc_link_protocol_minor(ipc_connector_link(ex->gw->store)) < IPC_MINOR_TYPED_REQUESTS,
                 .database = p->database, .of_catalog = ex->op->of_catalog,
                 .export = ex->op->is_file || ex->op->of_catalog ? rq_buf_bytes(&ex->op->more) : (rq_bytes) {0},
                 .interactive = ex->op->interactive,

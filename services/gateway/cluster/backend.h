@@ -7,12 +7,6 @@
 
 #include "cluster/operation.h"
 
-enum {
-        PAST_MINOR      = 15, /* an older store would read the database as it is */
-        DATABASES_MINOR = 17, /* an older service would use the default database */
-        ACCESS_MINOR    = 18, /* an older service would ignore rights and the access catalog */
-};
-
 extern const exchange_hooks backend_exchange_hooks;
 
 /* A request times out at ex->deadline_us. `done` is called once; it frees the exchange, or sends it again. */

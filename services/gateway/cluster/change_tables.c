@@ -17,7 +17,7 @@ static ProtobufCBinaryData borrow(rq_bytes bytes) {
 
 rq_err change_tables_ask(const exchange *ex, ipc_link *store, Rq__ChangesRead question) {
         ProtobufCBinaryData tables[CHANGE_TABLES_MAX];
-        if (ex->params.database != DEFAULT_DATABASE && ipc_link_protocol_minor(store) < DATABASES_MINOR)
+        if (ex->params.database != DEFAULT_DATABASE && ipc_link_protocol_minor(store) < IPC_MINOR_DATABASES)
                 return RQ_EVERSION;
         question.database = ex->params.database;
         question.branch = borrow(ex->params.branch);

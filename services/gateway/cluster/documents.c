@@ -69,7 +69,7 @@ void documents_ask(exchange *ex, unsigned whose, void (*then)(exchange *ex)) {
         of_store.database = ex->params.database;
         const ipc_link *store = ipc_connector_link(gw->store);
         const bool understands = of_store.database == 0 || !of_store.statements ||
-                                 (store != NULL && ipc_link_protocol_minor(store) >= DATABASES_MINOR);
+                                 (store != NULL && ipc_link_protocol_minor(store) >= IPC_MINOR_DATABASES);
         if ((whose & DOCUMENT_OF_STORE) != 0 && understands &&
             ask(ex, gw->store, rq_bytes_of(packed_of_store, rq__status_get__pack(&of_store, packed_of_store))))
                 ex->op->documents.asked |= DOCUMENT_OF_STORE;

@@ -5,7 +5,7 @@
 #include "base/cleanup.h"
 #include "consensus.pb-c.h"
 
-enum { JOIN_MINOR = 5, PACKED_BYTES_MAX = 32 };
+enum { PACKED_BYTES_MAX = 32 };
 
 static void answer(gateway *gw, uint64_t request_id, Rq__JoinChecked__Verdict verdict) {
         ipc_link *link = ipc_connector_link(gw->consensus);
@@ -70,8 +70,7 @@ void join_users_on_link_down(gateway *gw) {
 void join_users_tell(gateway *gw) {
         RQ_CLEANUP(rq_buf_done) rq_buf credentials = {0}, problem = {0};
         ipc_link *link = ipc_connector_link(gw->consensus);
-        if (gw->config->join_as[0] == '\0' || !access_has_file(gw->access) || link == NULL ||
-            ipc_link_protocol_minor(link) < JOIN_MINOR)
+        if (gw->config->join_as[0] == '\0' || !access_has_file(gw->access) || link == NULL)
                 return;
         rq_err r = access_credentials_of(gw->access, gw->config->join_as, &credentials, &problem);
         if (r == RQ_ECONFIG) /* at the start it is refused: it has changed since, and what was told before stays */

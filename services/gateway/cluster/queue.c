@@ -25,10 +25,6 @@
 #include "size_limit.h"
 #include "state/gateway.h"
 
-/* From this feature level on (services/consensus/membership/feature_level.h) a request in an entry of several can
- * have a key. One that had to wait for older members would hold up all behind it. */
-enum { KEYS_LEVEL = 3 };
-
 enum { SWEEP_US = 1000 * 1000, DROPPED_PAUSE_US = 1000 * 1000 };
 
 static void run(queue_state *q);

@@ -2,7 +2,7 @@
 
 #include "consensus.pb-c.h"
 
-enum { TURN_MINOR = 12, TURN_BODY_BYTES_MAX = 64, NAMED_BYTES = TURN_MESSAGE_BYTES + sizeof(uint64_t) };
+enum { TURN_BODY_BYTES_MAX = 64, NAMED_BYTES = TURN_MESSAGE_BYTES + sizeof(uint64_t) };
 
 rq_err turn_message_read(rq_bytes text, turn_message *ret_message) {
         if (text.size != TURN_MESSAGE_BYTES && text.size != NAMED_BYTES)
@@ -15,7 +15,7 @@ rq_err turn_message_read(rq_bytes text, turn_message *ret_message) {
 
 static bool tell(ipc_link *link, uint64_t request_id, const Rq__Turn *to, turn_message message) {
         uint8_t body[TURN_BODY_BYTES_MAX], text[NAMED_BYTES] = { (uint8_t) message.word };
-        if (link == NULL || ipc_link_protocol_minor(link) < TURN_MINOR)
+        if (link == NULL || ipc_link_protocol_minor(link) < IPC_MINOR_TURN)
                 return false;
         memcpy(text + 1, message.transaction.bytes, RQ_UUID_BYTES);
         rq_put_u64(text + TURN_MESSAGE_BYTES, message.database);

@@ -1,0 +1,30 @@
+/* The feature levels of the log: what all members of a cluster must know before an entry may use it. */
+#ifndef RQ_PROTO_FEATURE_LEVELS_H
+#define RQ_PROTO_FEATURE_LEVELS_H
+
+enum {
+        RECORD_FEATURE_LEVEL   = 6, /* of this build */
+
+        BASE_LEVEL             = 1,
+        LOADS_AND_GROUPS_LEVEL = 2, /* also BEGIN and SAVEPOINT in a request */
+        STEPS_LEVEL            = 3, /* transactions of several requests */
+        KEYS_LEVEL             = 3, /* idempotency keys */
+        LEAVE_OUT_LEVEL        = 3, /* poison entries can be skipped */
+        SESSIONS_LEVEL         = 4, /* entries may have session state (session_notes.h) */
+        WITNESS_LEVEL          = 4,
+        KEY_USES_LEVEL         = 5, /* chunks of loads say who used their key */
+        FOREIGN_KEYS_LEVEL     = 5, /* enforcement can be switched */
+        HORIZON_LEVEL          = 5, /* reads can pass a long write */
+        DATABASES_LEVEL        = 5, /* there may be other databases than the default one (catalog.h) */
+        ACCESS_LEVEL           = 6, /* there may be an access catalog, and entries with rights (access_record.h) */
+
+        /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
+         * that the previous version gave it, as that version's nodes and logs require. */
+        SQL_RULES_0_2          = 3,
+        SQL_RULES_0_3          = 4,
+        SQL_RULES_0_4          = 5,
+        SQL_RULES_0_5          = 6,
+        CATALOG_RULES_0_5      = 6, /* the catalog keeps receipts, and notes namespaces and reused names */
+};
+
+#endif

@@ -1,0 +1,37 @@
+/* The versions of the protocol between nodes. Compare a peer's minor only with these names.
+ *
+ * Releases 0.1 to 0.4 have the minors 3, 6, 7 and 8. docs/internals/wire.md describes the messages. */
+#ifndef RQ_CONSENSUS_PEER_VERSIONS_H
+#define RQ_CONSENSUS_PEER_VERSIONS_H
+
+#include "feature_levels.h"
+
+enum {
+        PEER_VERSION        = 1,
+        PEER_PROTOCOL_MINOR = 9, /* of this build; an older receiver can ignore what a minor adds */
+        PEER_FEATURE_LEVEL  = 6, /* for additions that all members must know before they are used: feature_levels.h */
+};
+
+/* The minor that introduced each feature. */
+enum {
+        PEER_MINOR_JOIN             = 2,
+        PEER_MINOR_REMOVE           = 2,
+        PEER_MINOR_JOIN_CREDENTIALS = 3,
+        PEER_MINOR_PING             = 3,
+        PEER_MINOR_OUTCOMES         = 3,
+        PEER_MINOR_DIGESTS          = 4,
+        PEER_MINOR_CLOCK            = 4,
+        PEER_MINOR_JOIN_BOOTSTRAP   = 4, /* JOIN may go to nodes that are in no cluster */
+        PEER_MINOR_PROMOTE          = 5,
+        PEER_MINOR_RELEASED         = 5,
+        PEER_MINOR_TURN             = 6,
+        PEER_MINOR_ALARMS           = 7,
+        PEER_MINOR_BACKUPS          = 7,
+        PEER_MINOR_SUCCEEDED        = 7,
+        PEER_MINOR_COPY             = 7, /* peer_old_copy.elsewhere */
+        PEER_MINOR_LAGS             = 8, /* a PONG may have a payload */
+        PEER_MINOR_HORIZON          = 8,
+        PEER_MINOR_NAMED_HORIZON    = 9, /* for a named database, an older node counts as unreachable */
+};
+
+#endif
