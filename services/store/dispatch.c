@@ -3,15 +3,18 @@
 #include <stdlib.h>
 
 #include "arena.h"
-#include "change_links.h"
-#include "change_subscribers.h"
+#include "change_readers/change_links.h"
+#include "change_readers/change_subscribers.h"
 #include "consensus.pb-c.h"
 #include "core/snapshot_chunk.h"
 #include "disk/state_file.h"
-#include "horizon.h"
 #include "log/log.h"
-#include "snapshots.h"
-#include "status.h"
+#include "replication/horizon.h"
+#include "replication/repair.h"
+#include "replication/stream.h"
+#include "snapshots/snapshots.h"
+#include "state/access_state.h"
+#include "status/status.h"
 #include "store.pb-c.h"
 
 enum { SMALL_BODY_BYTES = 256 };
@@ -193,13 +196,64 @@ static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
         return r;
 }
 
+static void consensus_up(store *s, ipc_link *link) {
+        if (s->consensus != NULL) { /* consensus is a new process, or it has lost the link before we did */
+                snapshots_link_down(s->snapshots, s->consensus);
+                ipc_link_close(s->consensus);
+        }
+        s->consensus = link;
+        horizon_consensus_up(s->horizon);
+        commit_stream_reset(&s->stream);
+        store_fetch(s);
+}
+
+static void consensus_down(store *s, ipc_link *link) {
+        if (s->consensus != link)
+                return;
+        s->consensus = NULL;
+        commit_stream_reset(&s->stream);
+        snapshots_link_down(s->snapshots, link);
+        rq_timer_cancel(&s->refetch);
+}
+
+static void gateway_up(store *s, ipc_link *link) {
+        gateway *gw;
+        if (gateways_add(&s->gateways, link, &gw) < 0) {
+                ipc_link_close(link);
+                return;
+        }
+        apply_thread_gateway(s->db.writer, &gw->incarnation, true);
+        registry_gateway(s->registry, &gw->incarnation, true);
+        store_tell_access(s, link);
+        results_gateway_up(s->results, gw);
+}
+
+static void gateway_down(store *s, ipc_link *link) {
+        gateway *gw = gateways_of_link(link);
+        request *req;
+        if (gw == NULL)
+                return;
+        while ((req = request_any(gw)) != NULL) {
+                if (req->kind == REQUEST_READ)
+                        reads_cancel(s->reads, req);
+                else
+                        results_cancel(s->results, req);
+        }
+        rq_uuid incarnation = gw->incarnation;
+        gateways_remove(gw);
+        if (gateways_find(&s->gateways, &incarnation) != NULL)
+                return;
+        apply_thread_gateway(s->db.writer, &incarnation, false);
+        registry_gateway(s->registry, &incarnation, false);
+}
+
 enum { ASKING_ROLES = IPC_GATEWAY | IPC_BACKUP | IPC_CDC }; /* who reads, and gets results of writes */
 
 static void on_up(void *arg, ipc_link *link) {
         if (ipc_link_role(link) == IPC_CONSENSUS)
-                store_consensus_up(arg, link);
+                consensus_up(arg, link);
         else if (ipc_link_role(link) & ASKING_ROLES)
-                store_gateway_up(arg, link);
+                gateway_up(arg, link);
 }
 
 static rq_err on_changes_read(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -215,13 +269,13 @@ static void on_written(void *arg, ipc_link *link) { change_links_written(((store
 static void on_down(void *arg, ipc_link *link) {
         change_links_down(((store *) arg)->change_links, link);
         if (ipc_link_role(link) == IPC_CONSENSUS) {
-                store_consensus_down(arg, link);
+                consensus_down(arg, link);
                 return;
         }
         if (ipc_link_role(link) == IPC_BACKUP)
                 snapshots_link_down(((store *) arg)->snapshots, link);
         if (ipc_link_role(link) & ASKING_ROLES)
-                store_gateway_down(arg, link);
+                gateway_down(arg, link);
 }
 
 /* Frames of snapshots. Of consensus only the present link counts, not the one before it; rq-backup may have several. */

@@ -4,7 +4,7 @@
 #define RQ_STORE_DISPATCH_H
 
 #include "ipc/ipc_link.h"
-#include "service.h"
+#include "state/store.h"
 
 ipc_handlers dispatch_handlers(store *s);
 

@@ -138,7 +138,8 @@ def comments_say_who_acts():
 # From top to bottom; the service's own files stand above all of them.
 ROOMS = {
     "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
-    "store": ["registry", "read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
+    "store": ["status", "snapshots", "change_readers", "replication", "state", "retention", "requests",
+              "registry", "read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "proxy": ["hrana", "relay", "cluster", "upstream", "state", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",

@@ -1,4 +1,4 @@
-/* Long writes in the model of rq-store, and its side of the read horizon, as in services/store/horizon.c. The model
+/* Long writes in the model of rq-store, and its side of the read horizon, as in replication/horizon.c. The model
  * requests the horizon as soon as a read waits, so the rule is also tried between ordinary writes.
  *
  * Each entry also belongs to one of the named databases, whose writers take their own time. A read that waits requests

@@ -20,7 +20,8 @@ enum {
 typedef struct registry registry;
 
 typedef struct registry_events {
-        void (*on_output)(void *arg, apply_output *out); /* takes the spill files of its results */
+        /* Takes the spill files of its results. d: NULL for results of the router. */
+        void (*on_output)(void *arg, database *d, apply_output *out);
         void (*on_digest)(void *arg, digest_result *take_result);
         void (*on_progress)(void *arg);                  /* positions or conditions may have changed */
         void (*on_damaged)(void *arg, uint64_t number, const char *why);

@@ -335,7 +335,7 @@ static rq_err flush(router *r) {
         rq_buf_done(&r->marked);
         registry_flush(r->registry, &r->disk_uuid);
         if (r->results.count > 0)
-                r->events.on_output(r->events.arg, &r->results);
+                r->events.on_output(r->events.arg, NULL, &r->results);
         apply_output_done(&r->results);
         return e;
 }

@@ -284,7 +284,7 @@ static void take_news(slot *s) {
                 if (out->forks)
                         registry_fork_from(r, &s->db, out);
                 out->shortage.database = s->entry.number;
-                events->on_output(events->arg, out);
+                events->on_output(events->arg, &s->db, out);
                 apply_thread_recycle(s->db.writer, out);
         }
         for (digest_result digest; apply_thread_digest(s->db.writer, &digest);) {

@@ -272,7 +272,8 @@ typedef struct world {
         bool may_be_damaged, may_restart, restarts;
 } world;
 
-static void on_output(void *arg, apply_output *out) {
+static void on_output(void *arg, database *d, apply_output *out) {
+        (void) d;
         for (size_t i = 0; i < out->count; i++)
                 CHECK(out->results[i].status.error == model.errors[out->results[i].request_id]);
         ((world *) arg)->results += out->count;

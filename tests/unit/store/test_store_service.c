@@ -1,6 +1,6 @@
 /* rq-store as a process, with its neighbours faked at the sockets. */
 #include "seed.h"
-#include "snapshots.h"
+#include "snapshots/snapshots.h"
 #include "store_node.h"
 
 #include <sqlite3.h>

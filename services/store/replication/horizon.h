@@ -1,0 +1,25 @@
+/* Keeps reads flowing while a writer is busy with a long entry (docs/decisions/0122, 0166). When reads wait and their
+ * database applies nothing for a while, it requests that database's read horizon from consensus and lowers the index
+ * that they wait for. It also decides on the reads of /readyz, and tells consensus what this store has made visible.
+ * Runs on the loop. */
+#ifndef RQ_STORE_HORIZON_H
+#define RQ_STORE_HORIZON_H
+
+#include "state/store.h"
+
+/* Errors: RQ_ENOMEM. */
+rq_err horizon_new(store *s, horizon **ret_horizon);
+horizon *horizon_free(horizon *h); /* accepts NULL, returns it */
+
+/* To be called after a read with an index from consensus was started. */
+void horizon_read_started(horizon *h);
+/* To be called for each new link to consensus: reads from earlier links keep their index. */
+void horizon_consensus_up(horizon *h);
+/* To be called about once a second: checks whether the default database's writer makes progress. */
+void horizon_tick(horizon *h);
+
+/* Frames of consensus: the response to HORIZON, and VISIBLE. Errors: RQ_EPROTO. */
+rq_err horizon_on_response(horizon *h, const ipc_frame *frame);
+rq_err horizon_on_visible(horizon *h, const ipc_frame *frame);
+
+#endif

@@ -1,0 +1,27 @@
+#include "replication/size_limits.h"
+
+#include "base/cleanup.h"
+#include "wire.h"
+
+enum { FULL_MINOR = 17, NUMBERS_FIELD = 1 };
+
+void store_tell_full_databases(store *s, bool again) {
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        const database_catalog *c = router_catalog(s->router);
+        for (size_t i = 0; i < c->count; i++) {
+                const catalog_entry *e = &c->entries[i];
+                uint8_t field[1 + WIRE_VARINT_BYTES_MAX];
+                if (e->state == DATABASE_DROPPED || e->size_limit == 0 || e->bytes <= e->size_limit)
+                        continue;
+                const uint8_t *end = wire_put_number(field, NUMBERS_FIELD, e->number);
+                if (rq_buf_append(&body, field, (size_t) (end - field)) < 0)
+                        return;
+        }
+        const bool is_told = !again && body.size == s->told_full.size &&
+                             (body.size == 0 || memcmp(body.data, s->told_full.data, body.size) == 0);
+        if (is_told || s->consensus == NULL || ipc_link_protocol_minor(s->consensus) < FULL_MINOR ||
+            ipc_link_send(s->consensus, IPC_DATABASES_FULL, 0, rq_buf_bytes(&body), (rq_bytes) {0}) < 0)
+                return;
+        rq_buf_done(&s->told_full);
+        s->told_full = RQ_TAKE(body, (rq_buf) {0});
+}

@@ -1,0 +1,10 @@
+/* Reports the databases that exceed their size limit. */
+#ifndef RQ_STORE_SIZE_LIMITS_H
+#define RQ_STORE_SIZE_LIMITS_H
+
+#include "state/store.h"
+
+/* Tells consensus which databases are above their size limit, if that has changed, or `again`. */
+void store_tell_full_databases(store *s, bool again);
+
+#endif

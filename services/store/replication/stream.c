@@ -1,0 +1,250 @@
+#include "replication/stream.h"
+
+#include "disk/place.h"
+#include "log/log.h"
+#include "replication/repair.h"
+#include "replication/size_limits.h"
+#include "requests/messages.h"
+#include "state/access_state.h"
+
+enum {
+        STREAM_WINDOW_BYTES = 16 * 1024 * 1024, /* proto/README.md */
+        TELL_APPLIED_US     = 5 * 1000,
+        REFETCH_US          = 100 * 1000,       /* between two FETCH after a batch that didn't fit */
+};
+
+/* Whether the databases that aren't stuck have applied their entries before index. Only then may the store say that it
+ * is stuck there: consensus concludes that it has applied all earlier entries. */
+static bool has_all_before(const store *s, uint64_t index) {
+        registry_summary named;
+        registry_summarize(s->registry, &named);
+        return s->db.state.index >= index - 1 && named.unstuck_index >= index - 1;
+}
+
+/* 0 is no entry. */
+static bool is_before(uint64_t index, uint64_t other) { return index != 0 && (other == 0 || index < other); }
+
+/* Tells consensus at which entry the store is stuck. APPLIED doesn't say it, since there may be no
+ * APPLIED for long. */
+void stream_tell_stuck(store *s) {
+        apply_status status;
+        apply_thread_status(s->db.writer, &status);
+        if (s->consensus == NULL || s->reopening || s->stream.phase == STREAM_NONE)
+                return;
+        if (is_before(s->named.large_index, status.large_index))
+                status.large_index = s->named.large_index;
+        if (is_before(s->named.stuck_index, status.stuck_index)) {
+                status.stuck_index = s->named.stuck_index;
+                status.held = s->named.held;
+        }
+        if (status.stuck_index != 0 && router_is_active(s->router) && !has_all_before(s, status.stuck_index))
+                status.stuck_index = 0;
+        if (status.large_index != s->told_large_index && status.large_index != 0)
+                send_stuck(s->consensus, status.large_index, RQ__STUCK__WHY__LACKS_ROOM);
+        s->told_large_index = status.large_index;
+        if (status.stuck_index != s->told_stuck_index && status.stuck_index != 0)
+                send_stuck(s->consensus, status.stuck_index,
+                           status.held ? RQ__STUCK__WHY__HELD : RQ__STUCK__WHY__ENDS_STORE);
+        s->told_stuck_index = status.stuck_index;
+}
+
+/* Where FETCH begins. Consensus answers for all entries up to there whose results it doesn't know. So without the
+ * router, everything that was taken must be applied first; false: it isn't yet. The router ignores what it has. */
+static bool fetch_position(store *s, store_state *ret_from) {
+        *ret_from = s->db.state;
+        if (router_is_active(s->router)) {
+                router_position at;
+                router_position_get(s->router, &at);
+                ret_from->index = at.all.applied_index;
+                ret_from->term = at.applied_term;
+                return true;
+        }
+        apply_status status;
+        apply_thread_status(s->db.writer, &status);
+        if (status.queued_records > 0 && status.condition == APPLY_STUCK)
+                apply_thread_drop(s->db.writer);
+        if (status.queued_records > 0 || applier_lo(s->db.applier) != s->db.state.index)
+                return false;
+        router_passed(s->router, s->db.state.index, s->db.state.term);
+        return true;
+}
+
+/* Of any database, since they share the log. */
+uint64_t store_forgotten_us(const store *s) {
+        return s->db.forgotten_us > s->named_history.forgotten_us ? s->db.forgotten_us : s->named_history.forgotten_us;
+}
+
+void stream_fetch_if_wanted(store *s) {
+        store_state from;
+        if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->reopening || !fetch_position(s, &from))
+                return;
+        s->fetch_wanted = false;
+        s->db.forgotten_us = applier_forgotten_us(s->db.applier);
+        s->told_checkpoint_index = router_floor_index(s->router);
+        s->told_disk_full = false; /* FETCH doesn't tell it */
+        send_fetch(s->consensus, &from, s->told_checkpoint_index, s->db.wanted_index, s->out, &s->profile,
+                   store_forgotten_us(s));
+        if (s->is_moved) /* consensus responds with MISFIT if the database doesn't belong to its log */
+                reads_alone_soon(s->reads);
+        s->is_moved = false;
+        s->db.marks = s->db.marks_made; /* all marks are told again, since consensus may be another process */
+        commit_stream_asked(&s->stream, from.index, from.term);
+        if (router_is_active(s->router)) {
+                store_tell_full_databases(s, true);
+                stream_tell_applied_soon(s, true);
+        } else if (s->db.marks.count > 0) {
+                stream_tell_applied_soon(s, true);
+        }
+        s->told_stuck_index = s->told_large_index = 0;
+        stream_tell_stuck(s);
+}
+
+void store_fetch(store *s) {
+        s->fetch_wanted = true;
+        stream_fetch_if_wanted(s);
+}
+
+static void on_refetch(void *arg) { store_fetch(arg); }
+
+static void refetch_soon(store *s) {
+        const rq_uuid id = s->stream.id;
+        commit_stream_reset(&s->stream);
+        s->stream.id = id;
+        rq_timer_set(&s->refetch, REFETCH_US);
+}
+
+/* RQ_EAGAIN: nothing was taken. */
+static rq_err route(store *s, const committed_batch *batch, rq_bytes records) {
+        if (store_rejects_records(s, records)) {
+                if (s->reopening) /* no FETCH was sent */
+                        refetch_soon(s);
+                return RQ_EAGAIN;
+        }
+        const rq_err r = router_take(s->router, records, &batch->disk_uuid);
+        if (r == RQ_EAGAIN)
+                refetch_soon(s);
+        else if (r < 0 && r != RQ_ECORRUPT)
+                rq_service_fail(s->service, RQ_EXIT_FAILURE);
+        stream_tell_applied_soon(s, true);
+        return r;
+}
+
+static rq_err submit(store *s, const committed_batch *batch, rq_bytes records, uint64_t last_term,
+                     uint64_t newest_clock_us) {
+        apply_status status;
+        apply_thread_status(s->db.writer, &status);
+        if (status.queued_bytes > 0 && status.queued_bytes + records.size > 2 * STREAM_WINDOW_BYTES)
+                return RQ_EPROTO; /* more than twice the window has come without our APPLIED */
+        const rq_err r = apply_thread_submit(s->db.writer, records, batch->count, newest_clock_us, &batch->disk_uuid);
+        if (r >= 0)
+                router_passed(s->router, batch->first_index + batch->count - 1, last_term);
+        return r;
+}
+
+rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_index, rq_bytes records) {
+        if (s->stopping || s->replacing || (s->reopening && !router_is_active(s->router)))
+                return RQ_OK;
+        switch (commit_stream_judge(&s->stream, batch)) {
+        case STREAM_IGNORE:
+                return RQ_OK;
+        case STREAM_ASK_AGAIN:
+                rq_log_info("A batch behind entry %llu doesn't follow entry %llu: asking again",
+                            (unsigned long long) batch->previous_index, (unsigned long long) s->stream.index);
+                refetch_soon(s);
+                return RQ_OK;
+        case STREAM_TAKE:
+                break;
+        }
+
+        uint64_t last_term, newest_clock_us;
+        uint32_t level;
+        rq_err r = commit_stream_check(batch, records, &last_term, &newest_clock_us, &level);
+        if (r < 0)
+                return r;
+        if (level > s->members_level)
+                s->members_level = level;
+        if (batch->count > 0) {
+                r = router_wants(s->router, records) ? route(s, batch, records)
+                                                     : submit(s, batch, records, last_term, newest_clock_us);
+                if (r < 0)
+                        return r == RQ_EAGAIN ? RQ_OK : r;
+                commit_stream_taken(&s->stream, batch->first_index + batch->count - 1, last_term);
+        }
+        if (s->commit_index < commit_index)
+                s->commit_index = commit_index;
+        if (s->misfit[0] != '\0' && !s->out) {
+                s->misfit[0] = '\0';
+                reads_refuse(s->reads, NULL);
+        }
+        if (!s->place_recorded)
+                place_record(rq_service_folder_fd(s->service), rq_service_folder_path(s->service));
+        s->place_recorded = true;
+        if (s->first_commit_index == 0)
+                s->first_commit_index = commit_index;
+        store_tell_access(s, NULL);
+        reads_commit_known(s->reads, commit_index);
+        reads_routed(s->reads);
+        return RQ_OK;
+}
+
+static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+bool store_lacks_space(const store *s, const apply_status *status) {
+        return (status->condition == APPLY_RETRYING && status->error == RQ_ENOSPC) || s->named.disk_full;
+}
+
+/* Takes stock of all databases. After another FETCH, the router may be ahead of the stream. */
+static void survey(store *s, router_position *ret_at, uint64_t *ret_taken_index) {
+        registry_summary *all = &ret_at->all;
+        apply_status status;
+        router_position_get(s->router, ret_at);
+        s->named = *all;
+        apply_thread_status(s->db.writer, &status);
+        s->disk_full = store_lacks_space(s, &status);
+        reads_disk_full(s->reads, s->disk_full);
+        all->applied_index = lower(all->applied_index, s->stream.index);
+        all->ranges_index = lower(all->ranges_index, s->stream.index);
+        ret_at->floor_index = lower(ret_at->floor_index, all->applied_index);
+        const uint64_t counted = all->queued_bytes - lower(all->longest_queue_bytes, ROUTER_LONGEST_QUEUE_BYTES);
+        *ret_taken_index = counted <= ROUTER_QUEUED_BYTES_MAX ? s->stream.index : all->applied_index;
+}
+
+static void tell_applied(void *arg) {
+        store *s = arg;
+        router_position at;
+        applied_report report = {
+                .state = &s->db.state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
+                .forgotten_us = store_forgotten_us(s), .profile = &s->profile,
+        };
+        s->tell_pending = false;
+        s->told_checkpoint_index = report.checkpoint_index;
+        if (router_is_active(s->router)) {
+                survey(s, &at, &report.taken_index);
+                report.routed = &at.all;
+                report.checkpoint_index = at.floor_index;
+                store_tell_full_databases(s, false);
+                stream_tell_stuck(s);
+        }
+        s->told_disk_full = report.disk_full = s->disk_full;
+        /* Before FETCH, consensus couldn't use it. */
+        if (s->consensus != NULL && s->stream.phase != STREAM_NONE)
+                send_applied(s->consensus, &report, &s->db.marks);
+        s->shortage = (load_shortage) {0};
+        if (s->consensus != NULL && s->db.marks.count > 0)
+                stream_tell_applied_soon(s, true);
+}
+
+/* Sends APPLIED after a short while. Nobody waits for it unless the stream's window is full, and
+ * sending it for each batch would wake consensus once more each time. */
+void stream_tell_applied_soon(store *s, bool went_on) {
+        if (s->tell_pending || (!went_on && router_floor_index(s->router) == s->told_checkpoint_index &&
+                                s->disk_full == s->told_disk_full))
+                return;
+        s->tell_pending = true;
+        rq_timer_set(&s->tell, TELL_APPLIED_US);
+}
+
+rq_err stream_init(store *s) {
+        const rq_err r = rq_timer_init(&s->refetch, rq_service_loop(s->service), on_refetch, s);
+        return r < 0 ? r : rq_timer_init(&s->tell, rq_service_loop(s->service), tell_applied, s);
+}

@@ -1,0 +1,87 @@
+/* The state of the store service: what exists once for each node. */
+#ifndef RQ_STORE_STORE_H
+#define RQ_STORE_STORE_H
+
+#include "compare/profile.h"
+#include "core/commit_stream.h"
+#include "database/database.h"
+#include "execute/temporaries.h"
+#include "ipc/ipc_endpoint.h"
+#include "registry/router.h"
+#include "requests/gateways.h"
+#include "requests/reads.h"
+#include "requests/results.h"
+#include "retention/named_history.h"
+#include "service/service.h"
+#include "sqlite/extensions.h"
+#include "sqlite/pulse.h"
+#include "sqlite/statement_figures.h"
+#include "state/config.h"
+
+typedef struct snapshots snapshots; /* snapshots.h */
+typedef struct horizon horizon; /* horizon.h */
+typedef struct change_links change_links; /* change_links.h */
+
+typedef struct store {
+        rq_service *service;
+        store_config config;
+        extensions *extensions;
+        database db;             /* the default database */
+        router *router;
+        registry *registry;      /* the router's: the named databases */
+        registry_summary named;  /* their conditions, as of the last APPLIED */
+        named_history named_history;
+        atomic_uint branch_count; /* of all databases */
+        store_state furthest;    /* of the database that had the latest entry when the catalog was read */
+        rq_buf told_full;        /* the body of the last DATABASES_FULL */
+        Rq__AccessState told_access;  /* the last ACCESS_STATE */
+        uint64_t told_names;          /* catalog_names_version() of its payload */
+        uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
+        reads *reads;
+        horizon *horizon;
+        results *results;
+        snapshots *snapshots;
+        change_links *change_links;
+        gateways gateways;
+        statement_figures *figures;
+        temporaries *temporaries;
+        struct cuts *cuts;
+        ipc_listener *listener;
+        rq_wake applied;         /* signalled when the writer's thread has news */
+        rq_timer tick, refetch, tell;
+        bool tell_pending;
+        rq_timer reopen;         /* reopen.c */
+        bool reopening;          /* the files are about to be opened anew: no new reads; no stream, unless routed */
+        bool replacing;          /* with reopening: a snapshot replaces all databases (disk/incoming.h) */
+        uint64_t reopen_by_us;
+        rq_task stopped;         /* runs when all is sent that the last turn had to send */
+
+        ipc_link *consensus;     /* NULL: not connected */
+        commit_stream stream;
+        uint64_t commit_index;   /* as consensus said last; 0: it hasn't yet */
+        transaction_budget transaction_budget; /* of all databases */
+        bool disk_full, told_disk_full; /* the next entry can't be applied for lack of space; and consensus knows it */
+        load_shortage shortage;  /* of room for a load; consensus is to be told */
+        uint64_t told_checkpoint_index;
+        execution_profile profile;
+        bool is_moved;       /* the directory may be another node's (disk/place.h), and consensus hasn't seen it yet */
+        bool place_recorded; /* in this run */
+        /* The SQL level that all members know, as the entries say that have come, applied or not. */
+        uint32_t members_level;
+        bool out; /* the database differs again: nothing is served until an operator has looked. misfit says why */
+        uint64_t told_stuck_index; /* the entry that consensus was told the store is stuck at, since the last FETCH */
+        uint64_t told_large_index; /* likewise, the one that needs more disk than there is */
+        bool fetch_wanted;
+        bool stopping, finished; /* finished: the writer's thread has ended */
+        uint64_t stop_by_us;
+        /* Why nothing is served: consensus says that this database isn't that of its log; "": it
+         * is. */
+        char misfit[192];
+        char status[192];        /* what the supervisor was told last */
+} store;
+
+static inline void store_share_transactions(store *s) {
+        atomic_store(&s->transaction_budget.is_shared, router_catalog(s->router)->count > 0);
+}
+
+#endif

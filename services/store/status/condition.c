@@ -1,0 +1,54 @@
+#include "status/condition.h"
+
+#include <stdio.h>
+
+
+char *store_condition(store *s, char *text, size_t size) {
+        apply_status status;
+        apply_thread_status(s->db.writer, &status);
+        unsigned long long index = s->db.state.index, next = status.failed_index, commit = s->commit_index;
+        if (s->reopening)
+                (void) snprintf(text, size, "replacing the database, at entry %llu", index);
+        else if (s->stopping)
+                (void) snprintf(text, size, "stopping, at entry %llu", index);
+        else if (status.condition == APPLY_STOPPED)
+                (void) snprintf(text, size, "stopped: cannot apply entry %llu: %s; reads go on", next,
+                                rq_err_text(status.error));
+        else if (status.condition == APPLY_STUCK && status.held)
+                (void) snprintf(text, size, "stopped before entry %llu, for which no node has room: all leave it out; "
+                                            "reads go on", next);
+        else if (status.condition == APPLY_STUCK)
+                (void) snprintf(text, size, "stopped before entry %llu, which ends this service: asking the other "
+                                            "nodes; reads go on", next);
+        else if (status.condition == APPLY_RETRYING && status.large_index != 0)
+                (void) snprintf(text, size, "stopped: entry %llu needs more disk than is free; goes on when there is "
+                                            "space, or when no node has it", next);
+        else if (status.condition == APPLY_RETRYING && status.error == RQ_ENOSPC)
+                (void) snprintf(text, size, "stopped: disk full, at entry %llu; goes on when there is space", next);
+        else if (status.condition == APPLY_RETRYING)
+                (void) snprintf(text, size, "stopped: %s, at entry %llu; trying again",
+                                rq_err_text(status.error), next);
+        else if (s->named.stopped || s->named.damaged_count > 0)
+                (void) snprintf(text, size, "a named database is stopped or damaged, see the log; the others are at "
+                                            "entry %llu", index);
+        else if (s->misfit[0] != '\0')
+                (void) snprintf(text, size, "serving nothing, at entry %llu: %.140s", index, s->misfit);
+        else if (s->consensus == NULL)
+                (void) snprintf(text, size, "waiting for rq-consensus, at entry %llu", index);
+        else if (s->commit_index == 0)
+                (void) snprintf(text, size, "waiting to learn what is committed, at entry %llu", index);
+        else if (index + 1000 < commit)
+                (void) snprintf(text, size, "catching up, at entry %llu of %llu", index, commit);
+        else
+                (void) snprintf(text, size, "applying, at entry %llu", index);
+        return text;
+}
+
+void store_tell_condition(store *s) {
+        char text[sizeof s->status];
+        (void) store_condition(s, text, sizeof text);
+        if (strcmp(text, s->status) == 0)
+                return;
+        memcpy(s->status, text, sizeof text);
+        rq_service_ready(s->service, "%s", text);
+}
