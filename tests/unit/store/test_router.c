@@ -310,7 +310,7 @@ static void on_main(void *arg) {
                 w->main.state = out->state;
                 if (out->forks)
                         registry_fork_from(router_registry(w->router), &w->main, out);
-                on_output(w, out);
+                on_output(w, &w->main, out);
                 apply_thread_recycle(w->main.writer, out);
         }
         on_progress(w);
