@@ -11,8 +11,6 @@ enum {
         REPEAT_US = 100 * 1000,       /* between two requests while reads keep waiting */
         HUNG_US   = 5 * 1000 * 1000,  /* a writer that has work and uses no CPU time for so long is stuck */
         BEHIND_US = 10 * 1000 * 1000, /* for so long a node stays ready after others have finished its entry */
-        IPC_MINOR = 16,
-        NAMED_IPC_MINOR = 18,         /* an older consensus would poll the default database */
 };
 
 /* Watches a database for which reads wait, or have waited lately. */
@@ -45,7 +43,7 @@ static uint64_t reached(const store *s, uint64_t number) {
 /* The token of a request is the number of the last read before it, so a late response still says whom it is for. */
 static void request_horizon(watch *w) {
         store *s = w->horizon->s;
-        const uint16_t minor = w->database == DEFAULT_DATABASE ? IPC_MINOR : NAMED_IPC_MINOR;
+        const uint16_t minor = w->database == DEFAULT_DATABASE ? IPC_MINOR_HORIZON : IPC_MINOR_NAMED_HORIZON;
         if (s->consensus == NULL || ipc_link_protocol_minor(s->consensus) < minor)
                 return;
         w->requested_us = rq_clock_mono_us();

@@ -11,7 +11,6 @@ static uint64_t number_after(const database_catalog *c, uint64_t number) {
 }
 
 void store_digested(store *s, digest_result *result) {
-        enum { DIGEST_MINOR = 7 };
         uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + DATABASE_NAME_BYTES_MAX + 140];
         const catalog_entry *entry = catalog_find(router_catalog(s->router), result->database);
         const content_piece *piece = &result->piece;
@@ -36,7 +35,7 @@ void store_digested(store *s, digest_result *result) {
         if (piece->hash != 0)
                 outcome_marks_add(&s->db.digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
         /* If a digest gets lost, nothing is concluded from that, and the next ones will arrive. */
-        if (s->consensus != NULL && ipc_link_protocol_minor(s->consensus) >= DIGEST_MINOR)
+        if (s->consensus != NULL && ipc_link_protocol_minor(s->consensus) >= IPC_MINOR_DIGEST)
                 (void) ipc_link_send(s->consensus, IPC_DIGEST, 0, rq_bytes_of(packed, size),
                                      rq_buf_bytes(&piece->next));
         content_piece_done(&result->piece);

@@ -3,7 +3,7 @@
 #include "base/cleanup.h"
 #include "wire.h"
 
-enum { FULL_MINOR = 17, NUMBERS_FIELD = 1 };
+enum { NUMBERS_FIELD = 1 };
 
 void store_tell_full_databases(store *s, bool again) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
@@ -19,7 +19,7 @@ void store_tell_full_databases(store *s, bool again) {
         }
         const bool is_told = !again && body.size == s->told_full.size &&
                              (body.size == 0 || memcmp(body.data, s->told_full.data, body.size) == 0);
-        if (is_told || s->consensus == NULL || ipc_link_protocol_minor(s->consensus) < FULL_MINOR ||
+        if (is_told || s->consensus == NULL || ipc_link_protocol_minor(s->consensus) < IPC_MINOR_DATABASES ||
             ipc_link_send(s->consensus, IPC_DATABASES_FULL, 0, rq_buf_bytes(&body), (rq_bytes) {0}) < 0)
                 return;
         rq_buf_done(&s->told_full);

@@ -3,8 +3,6 @@
 #include "catalog_names.h"
 #include "wire.h"
 
-enum { ACCESS_MINOR = 18 };
-
 void store_tell_access(store *s, ipc_link *new_link) {
         const database_catalog *c = router_catalog(s->router);
         const Rq__AccessState *told = &s->told_access;
@@ -28,7 +26,7 @@ void store_tell_access(store *s, ipc_link *new_link) {
         for (rq_list *node = s->gateways.all.next; node != &s->gateways.all; node = node->next) {
                 ipc_link *link = RQ_LIST_ENTRY(node, gateway, node)->link;
                 if ((is_news || link == new_link) && ipc_link_role(link) == IPC_GATEWAY &&
-                    ipc_link_protocol_minor(link) >= ACCESS_MINOR &&
+                    ipc_link_protocol_minor(link) >= IPC_MINOR_ACCESS &&
                     ipc_link_send(link, IPC_ACCESS_STATE, 0, packed, names) < 0)
                         s->told_access.index = UINT64_MAX; /* the next tick sends it again */
         }
