@@ -9,6 +9,7 @@ import threading
 import time
 import traceback
 
+import named_form
 from cluster_nodes import Cluster, Refused
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
 
@@ -98,6 +99,10 @@ class Case:
         """Ends all nodes; where something failed their data is kept, and their logs are shown."""
         for node in self.nodes:
             node.kill_tree()
+        if named_form.is_on and self.nodes and not failed:
+            misuse = named_form.misuse(self.nodes)
+            failed = not self.check(misuse is None, "--named: %s" % misuse)
+        for node in self.nodes:
             if failed:
                 node.dump_log(30)
             else:
@@ -127,6 +132,7 @@ def arguments(doc):
     parser.add_argument("--only", action="append", default=[], help="tests with this in their names")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")
+    parser.add_argument("--named", action="store_true", help="run against a named database, not the default one")
     return parser
 
 
@@ -134,11 +140,12 @@ def main(tests, make, args, skip=lambda test: None):
     """Runs what is wanted of the tests, each on a case that make(name, args, tally) gives. skip: why one can't be
     run here, or None. Returns the exit code."""
     args.rqd = os.path.abspath(args.rqd)    # commands run in folders of their own
+    named_form.is_on = args.named
     exit_on_sigterm()
     tally, skipped = Tally(), 0
     wanted = [t for t in tests if not args.only or any(o.replace(" ", "_") in t.__name__ for o in args.only)]
     for test in wanted:
-        why = skip(test)
+        why = named_form.why_skipped(test) or skip(test)
         if why is not None:
             print("SKIP %s: %s" % (test.__name__.replace("_", " "), why), flush=True)
             skipped += 1

@@ -21,6 +21,8 @@ import time
 import uuid
 from collections import namedtuple
 
+import named_form
+
 HOST = "127.0.0.1"
 TICKS = os.sysconf("SC_CLK_TCK")
 PAGE = os.sysconf("SC_PAGE_SIZE")
@@ -98,7 +100,7 @@ class Client:
             body = body.encode("utf-8")
         headers = dict(headers or {})
         deadline = time.monotonic() + (timeout or self.timeout)
-        lines = ["%s %s HTTP/1.1" % (method, target), "Host: " + headers.pop("Host", "%s:%d" % (self.host, self.port))]
+        lines = ["%s %s HTTP/1.1" % (method, named_form.target(target)), "Host: " + headers.pop("Host", "%s:%d" % (self.host, self.port))]
         if body is not None and not any(h.lower() == "transfer-encoding" for h in headers):
             lines.append("Content-Length: %d" % len(body))
         lines += ["%s: %s" % item for item in headers.items()]
@@ -335,6 +337,7 @@ class Node:
                         *flags, self.data_dir]
         self.mark = uuid.uuid4().hex
         self.root = None        # subprocess.Popen
+        self._lacks_database = named_form.is_on
         self._known = {}        # (pid, start) of everything ever seen in the tree
         self._foreign = set()   # those of proc_entries() that are not in the tree, and needn't be read again
 
@@ -348,7 +351,7 @@ class Node:
         _live.add(self)
 
     def wait_ready(self, timeout=30.0):
-        """Waits until /readyz says 200. Returns the seconds it took."""
+        """Waits until /readyz says 200, and with --named until the database exists. Returns the seconds it took."""
         begin, timeout = time.monotonic(), patience(timeout)
         client = self.client(2.0)
         last = "nothing tried"
@@ -358,6 +361,9 @@ class Node:
                     raise NodeError("exited with %s while starting" % self.root.returncode)
                 try:
                     response = client.request("GET", "/readyz")
+                    if response.status == 200 and self._lacks_database:
+                        response = named_form.create(client, "-fk" in self.command)
+                        self._lacks_database = response.status != 200
                     if response.status == 200:
                         return time.monotonic() - begin
                     last = "%d %r" % (response.status, response.body[:200])

@@ -22,6 +22,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import named_form
 from cluster_nodes import ask, execute, led, wait_for
 from conda_programs import find_program
 
@@ -52,6 +53,8 @@ class Case(cases.Case):
 
     def command(self, *words, node=None, others=()):
         which = ["-H", "http://%s" % node.address()] if node else []
+        if named_form.is_on:
+            which += ["--database", named_form.NAME]
         if others:
             which += ["-a", ",".join(n.address() for n in others)]
         return [os.path.join(os.path.dirname(self.args.rqd), "rqctl"), *which, *words]
@@ -530,10 +533,13 @@ def who_may(c):
     with open(users, "w") as f:
         json.dump([{"username": "reader", "password": "r", "perms": ["query"]}, {"username": "copier", "password": "c", "perms": ["backup"]}, {"username": "*", "perms": ["ready"]}], f)
     try:
-        node = c.node("n1", "-auth", users)
+        node = c.node("n1")
         node.wait_ready()
-        c.running = []
-        file = os.path.join(node.work_dir, "app.db")
+        file = accounts(c, node)
+        node.stop()
+        node.command[-1:-1] = ["-auth", users]
+        node.start()
+        node.wait_ready()
         c.check("backup permission" in c.rqctl("-u", "reader:r", "mirror", "--once", file, node=node, code=1), "who may only read")
         c.check(not os.path.exists(file), "a file without a content")
         c.rqctl("-u", "copier:c", "mirror", "--once", file, node=node)

@@ -23,6 +23,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import named_form
 from cluster_nodes import ask, execute, led, query, state_of, wait_for
 from rqnode import HOST, PACE, HttpFailure, NodeError, send_signal
 from sql.sql_property import empty_database
@@ -112,6 +113,26 @@ class Webhook:
         self.server.server_close()
 
 
+def database_setting():
+    return {"database": named_form.NAME} if named_form.is_on else {}
+
+
+def started_sending(start, flags):
+    """Returns the nodes of start(flags). A named database is created before -cdc-config applies, or rq-cdc would report a gap."""
+    if not named_form.is_on:
+        return start(flags)
+    at = flags.index("-cdc-config")
+    nodes = start(flags[:at] + flags[at + 2:])
+    for node in nodes:
+        node.kill_tree()
+    for node in nodes:
+        node.command[-1:-1] = flags[at:at + 2]
+        node.start()
+    for node in nodes:
+        node.wait_ready()
+    return nodes
+
+
 class Case(cases.Case):
     """Has a webhook, and a folder for what configures the nodes."""
 
@@ -132,14 +153,19 @@ class Case(cases.Case):
 
     def flags(self, **more):
         config = {"endpoint": self.webhook.url, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "1m",
-                  "transmit_min_backoff": "20ms", "transmit_max_backoff": "100ms", **more}
+                  "transmit_min_backoff": "20ms", "transmit_max_backoff": "100ms", **database_setting(), **more}
         return ["-cdc-config", self.write("cdc.json", json.dumps(config).encode())]
 
     def sending(self, *flags):
         """A node of which all changes come, from the first write on."""
-        node = self.node("n1", *flags)
-        node.wait_ready()
-        return node
+        def start(flags):
+            node = self.node("n1", *flags)
+            node.wait_ready()
+            return [node]
+        return started_sending(start, flags)[0]
+
+    def three_sending(self, flags):
+        return started_sending(lambda flags: self.started(3, flags), flags)
 
     def all_came(self, node):
         """What the table has is what the webhook got, in the same order."""
@@ -493,7 +519,7 @@ def services_are_killed(case):
 
 
 def the_leader_is_killed(case):
-    cluster = case.started(3, case.flags(max_batch_size=5))
+    cluster = case.three_sending(case.flags(max_batch_size=5))
     execute(cluster[0], "CREATE TABLE t(x)")
     at, left = 0, list(cluster.nodes)
     for wait in (False, True):
@@ -531,7 +557,7 @@ def the_leader_is_killed(case):
 def new_nodes_come_to_lead(case):
     """They got their databases from another one, without the changes that wait: one hands on to the other, and that to a node that has them."""
     flags = [*case.flags(table_filter="^t$"), "-raft-log-keep-size", "2097152", "-raft-snap", "200", "-raft-snap-wal-size", "524288", "-raft-snap-int", "200ms"]
-    cluster = case.started(3, flags)
+    cluster = case.three_sending(flags)
     execute(cluster[0], "CREATE TABLE t(x)", "CREATE TABLE other(x)")
     insert(cluster[0], range(5))
     wait_for("the first changes", 15, lambda: 4 in case.webhook.values())
@@ -547,7 +573,7 @@ def new_nodes_come_to_lead(case):
         node = case.node(name, *flags, "-join", cluster[0].raft_address())
         node.wait_ready(60)
         wait_for("it to vote", 30, lambda node=node: any(n["id"] == node.node_id and n["voter"] for n in json.loads(ask(node, "GET", "/nodes?nonvoters&ver=2").body)["nodes"]))
-        kept = json.loads(ask(node, "GET", "/status").body)["store"]["changes"]
+        kept = json.loads(ask(node, "GET", named_form.base() + "/status").body)["store"]["changes"]
         case.need(kept["oldest_index"] > last, "it lacks what waits: %s, %d" % (kept, last))
         new.append(node)
     wait_for("one to lead", 30, lambda: ask(cluster[0], "POST", "/leader?wait", {"id": "n4"}, timeout=20).status == 200)
@@ -562,7 +588,7 @@ def new_nodes_come_to_lead(case):
 def anything_at_any_time(case):
     """A webhook in trouble, services that are killed, and leaders that give way, as the seed has it."""
     chance = random.Random(case.args.seed)
-    cluster = case.started(3, case.flags(max_batch_size=chance.choice((1, 5, 50)), transmit_timeout="200ms"))
+    cluster = case.three_sending(case.flags(max_batch_size=chance.choice((1, 5, 50)), transmit_timeout="200ms"))
     execute(cluster[0], "CREATE TABLE t(x)")
     over = threading.Event()
 

@@ -15,6 +15,7 @@ try:
 except ImportError:
     zmq = None
 
+import named_form
 from change_history.cdc import Webhook
 from sql.sql_property import Plain
 from sql.sql_random import quoted
@@ -25,7 +26,7 @@ class Stream:
 
     def __init__(self, node, target, headers="", timeout=60.0):
         self.socket = socket.create_connection((node.host, node.http_port), timeout)
-        self.socket.sendall(("GET %s HTTP/1.0\r\n%s\r\n" % (target, headers)).encode())
+        self.socket.sendall(("GET %s HTTP/1.0\r\n%s\r\n" % (named_form.target(target), headers)).encode())
         self.file = self.socket.makefile("rb")
         self.status = int(self.file.readline().split()[1])
         while self.file.readline() not in (b"\r\n", b""):

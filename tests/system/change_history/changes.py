@@ -20,7 +20,7 @@ from collections import Counter
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from change_history.cdc import HANG, RESET
+from change_history.cdc import HANG, RESET, database_setting, started_sending
 from change_history.change_copies import Hook, Reader, Stream
 from cluster_nodes import ask, execute, led, query, wait_for
 from rqnode import HttpFailure, NodeError, send_signal
@@ -162,8 +162,9 @@ class Seeds:
         config = os.path.join(folder, "cdc.json")
         with open(config, "w", encoding="ascii") as f:
             json.dump({"endpoint": self.hook.url, "all_events": True, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "300ms",
-                       "transmit_min_backoff": "20ms"}, f)
-        self.nodes = c.started(3, ["-cdc-config", config, "-fk", "-raft-heartbeat-timeout", "250ms", "-raft-snap", "200", "-raft-snap-int", "500ms"]).nodes
+                       "transmit_min_backoff": "20ms", **database_setting()}, f)
+        self.nodes = started_sending(lambda flags: c.started(3, flags),
+                                     ["-cdc-config", config, "-fk", "-raft-heartbeat-timeout", "250ms", "-raft-snap", "200", "-raft-snap-int", "500ms"]).nodes
         self.first = patiently(60, lambda: switch_on(self.nodes[0])) + 1
         self.seeds = self.lines = self.connections = self.again = 0
         self.done = Counter()
@@ -336,10 +337,10 @@ def a_node_that_is_behind_does_not_say_that_none_are_kept(c):
     send_signal(consensus, signal.SIGSTOP)
     try:
         target = "/db/changes?once&timeout=1s&from=%d" % wait_for("the switch", 60, lambda: switch_on(leader) + 1)
-        status, lines = read(behind, target)
+        response = ask(behind, "GET", target)
     finally:
         send_signal(consensus, signal.SIGCONT)
-    c.check(status != 404, "while it is behind: %d %s" % (status, lines))
+    c.check(response.status != 404, "while it is behind: %d %s" % (response.status, response.body))
     wait_for("a write", 60, lambda: execute(leader, "CREATE TABLE IF NOT EXISTS t(v)"))
     wait_for("its changes", 60, lambda: any(line.get("events") for line in read(behind, target)[1]))
 
@@ -365,7 +366,9 @@ def a_browser_comes_back_to_a_drained_node(c):
     """An EventSource that gets another status than 200 gives up for ever. Proxies aren't to keep what comes."""
     node = c.node("n1")
     node.wait_ready()
+    execute(node, "CREATE TABLE t(x)")
     switch_on(node)
+
     def events(accept="text/event-stream"):
         return node.client().request("GET", "/db/changes?once", None, {"Accept": accept})
     c.check(events().get("X-Accel-Buffering") == "no", "nginx is told to pass changes on at once")

@@ -20,6 +20,7 @@ from collections import Counter
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import named_form
 from cluster_net import mounts_missing
 from cluster_nodes import Cluster, Refused, ask, disk_free_bytes, dump, execute, led, query, state_of, wait_for
 from rqnode import HttpFailure, NodeError
@@ -491,7 +492,7 @@ def full_disk_by_small_writes(c):
     """They go on until the data itself fills the disk, whatever log and WAL took of it before. Then they are refused, and go on when there is room."""
     for flags in ([], ["-raft-log-keep-size", "2MiB"], ["-raft-snap-wal-size", "32MiB"]):
         cluster = c.formed(size=1, flags=["-raft-snap", "8192", "-raft-snap-int", "10s", *flags])
-        node, place = cluster[0], c.disks.places[0]
+        node = cluster[0]
         c.disks.leave(0, SMALL_BYTES)
         client, done, refused = node.client(30.0), [], []
 
@@ -506,7 +507,7 @@ def full_disk_by_small_writes(c):
                 return False
         while write():
             pass
-        wal = os.stat(os.path.join(place, "data", "store", "db.sqlite-rqwal")).st_size >> 20
+        wal = os.stat(os.path.join(named_form.directory(node), "db.sqlite-rqwal")).st_size >> 20
         print("    %s: %d MiB of data on a disk of %d MiB" % (" ".join(flags) or "default flags", 20000 * len(done) >> 20, SMALL_BYTES >> 20), flush=True)
         c.check(wal < 24, "writes end while the WAL takes %d MiB: %s" % (wal, refused))
         begin = time.monotonic()
@@ -531,7 +532,7 @@ def full_disk_before_old_writes(c):
     c.check(ask(node, "POST", "/snapshot").status == 200, "a checkpoint")
     execute(node, large_write(8000), params="timeout=60s")
     node.kill_tree()
-    os.truncate(os.path.join(place, "data", "store", "db.sqlite-rqwal"), 0)  # none of it had reached the disk
+    os.truncate(os.path.join(named_form.directory(node), "db.sqlite-rqwal"), 0)  # none of it had reached the disk
     shutil.rmtree(os.path.join(place, "data", "run"))
     c.disks.leave(0, 12 << 20)
     node.start()

@@ -20,6 +20,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import cluster_net
+import named_form
 from cluster_nodes import (SERVICES, Cluster, Refused, ask, document, dump, execute, processes,
                            led, query, signal_all, state_of, undisturbed, wait_for, wait_links)
 from rqnode import TIMED, HttpFailure, NodeError
@@ -360,7 +361,7 @@ def redirects(c):
         if leads:
             c.check(response.status == 200, "%s on the leader: %d" % (target, response.status))
         else:
-            c.check(response.status == 301 and response.get("Location") == "http://%s%s" % (leader.address(), target),
+            c.check(response.status == 301 and response.get("Location") == "http://%s%s" % (leader.address(), named_form.target(target)),
                     "%s on a follower: %d, Location %s" % (target, response.status, response.get("Location")))
     c.check(rows == [(2,)], "what was redirected has been done: %s" % rows)
     c.clean_stop(cluster)

@@ -14,6 +14,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from replication import bad_writes
 import cases
+import named_form
 import rqproxy
 from cluster_nodes import Cluster, Refused, ask, execute, led, processes, query, signal_all, state_of, undisturbed, wait_for, wait_links
 from rqnode import HttpFailure
@@ -22,6 +23,7 @@ from replication.upgrade import RELEASED, build_released
 
 LONG = 60.0
 LEVELS = ("weak", "linearizable")
+uses_both_kinds = named_form.default_only("it already uses named databases next to the default one")
 
 
 class Case(cases.Case):
@@ -160,6 +162,7 @@ def reads_pass_a_load_across_a_leader_change(c):
     c.check(write.seen(nodes) == {1}, "all see the load at its end")
 
 
+@uses_both_kinds
 def each_database_has_its_own_horizon(c):
     nodes = c.three()
     first, *others = nodes
@@ -218,6 +221,7 @@ def statuses_of_reads(proxy, base):
     return {*found, 200 if "result" in result else str(result)}
 
 
+@uses_both_kinds
 def a_proxy_keeps_a_position_for_each_database(c):
     node = c.node("n1", *c.flags)
     node.wait_ready(LONG)
@@ -238,6 +242,7 @@ def a_proxy_keeps_a_position_for_each_database(c):
         write.finish()
 
 
+@uses_both_kinds
 def a_proxy_reads_its_writes_after_a_failover(c):
     nodes = c.three()
     proxy = proxy_for(c, nodes)
@@ -332,6 +337,7 @@ def a_stuck_store_turns_unready(c):
     write.finish()
 
 
+@named_form.default_only("it uses no database")
 def a_check_with_options_fails_like_one_with_get(c):
     node = c.node("n1")
     node.wait_ready(LONG)
@@ -348,6 +354,7 @@ def a_check_with_options_fails_like_one_with_get(c):
     c.check(status({"Origin": "https://example.com", "Access-Control-Request-Method": "GET"}) == 200, "a browser's preflight request passes")
 
 
+@named_form.default_only("version 0.3 has no named databases")
 def reads_wait_beside_a_member_of_version_0_3(c):
     nodes = c.three(old=build_released(RELEASED["0.3"]))
     write = LongWrite(c, nodes[0], nodes)
@@ -356,6 +363,7 @@ def reads_wait_beside_a_member_of_version_0_3(c):
     c.check(write.seen(nodes) == {1}, "and see it at its end")
 
 
+@uses_both_kinds
 def version_0_4_has_only_the_default_horizon(c):
     nodes = c.three(old=build_released(RELEASED["0.4"]))
     *new, old = nodes
