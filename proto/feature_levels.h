@@ -8,7 +8,8 @@ enum {
         BASE_LEVEL             = 1,
         LOADS_AND_GROUPS_LEVEL = 2, /* also BEGIN and SAVEPOINT in a request */
         STEPS_LEVEL            = 3, /* transactions of several requests */
-        KEYS_LEVEL             = 3, /* idempotency keys */
+        KEYS_LEVEL             = 3, /* a request in an entry of several can have an idempotency key */
+        DIGESTS_LEVEL          = 3, /* content can be compared */
         LEAVE_OUT_LEVEL        = 3, /* poison entries can be skipped */
         SESSIONS_LEVEL         = 4, /* entries may have session state (session_notes.h) */
         WITNESS_LEVEL          = 4,

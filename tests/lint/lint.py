@@ -187,14 +187,30 @@ def libraries_have_one_user():
             check(rel(path).startswith(home), f"{rel(path)}:{line}: only {home} may include {name}")
 
 
+VERSION_HEADERS = ("common/ipc/ipc_versions.h", "services/consensus/peer/peer_versions.h", "proto/feature_levels.h")
+VERSION_NAME = r"[A-Z_]*(?:MINOR|FEATURE_LEVEL|RULES_\d)\w*"
+VERSION_DEFINED = re.compile(rf"(?:#define +{VERSION_NAME} +|\b{VERSION_NAME} *= *)\d")
+VERSION_COMPARED = re.compile(r"(?:protocol_minor|feature_level)(?:\([^;&|]*?\))?\s*[<>]=?\s*([1-9]\d*|[A-Z]\w+)")
+
+
+def versions_have_one_home():
+    """Each protocol defines its minors or feature levels in one header, and comparisons use those names."""
+    known = {name for header in VERSION_HEADERS for name in re.findall(r"(\w+) += \d", (ROOT / header).read_text())}
+    for path in SOURCES:
+        text = "" if rel(path) in VERSION_HEADERS else path.read_text()
+        found = [m for m in VERSION_COMPARED.finditer(text) if m[1] not in known]
+        for m in [*found, *VERSION_DEFINED.finditer(text)]:
+            check(False, f"{rel(path)}:{text.count(chr(10), 0, m.start()) + 1}: name this version in one of {', '.join(VERSION_HEADERS)}")
+
+
 def gateway_has_layers():
     found = gateway_rules.problems(ROOT / "services/gateway", ROOMS["gateway"])
     found += gateway_rules.refusals_without_code(ROOT / "common/server")
     check(not found, "\n".join(found))
 
 
-SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "database_sockets.py", "quick-cc", "rqnode.py",
-                  "rqproxy.py", "wire.c"}
+SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "database_sockets.py", "named_form.py",
+                  "quick-cc", "rqnode.py", "rqproxy.py", "wire.c"}
 
 
 def system_tests_are_sorted():
@@ -551,7 +567,7 @@ def error_codes_are_documented() -> None:
 
 
 def main():
-    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
+    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
                  references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
         rule()

@@ -25,7 +25,6 @@ enum {
         OWN_ANSWER_US   = 40 * 1000 * 1000, /* for this node's store */
         DIFFERENCES_MAX = 100,              /* tables that are named */
         NAME_MAX_BYTES  = 200,
-        LEVEL           = 3,                /* feature level of all members */
 };
 
 static const char schema[] = "sqlite_schema"; /* its piece is of no table */
@@ -100,7 +99,7 @@ void comparison_restart(consensus *c) {
         const membership *m = c->unformed || c->removed ? NULL : driver_membership(c->driver, NULL);
         if (m == NULL)
                 end(p, "this node is in no cluster");
-        else if (m->count > 1 && driver_feature_level(c->driver) < LEVEL)
+        else if (m->count > 1 && driver_feature_level(c->driver) < DIGESTS_LEVEL)
                 end(p, "some node is of version 0.1, which can't compare: upgrade it first");
         consensus_wake(c);
 }

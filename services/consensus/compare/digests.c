@@ -23,7 +23,6 @@ enum {
         PATIENCE_US    = 30 * 1000 * 1000,  /* for this node's own store to answer */
         AGAIN_US       = 60 * 1000 * 1000,  /* after a piece that came to nothing */
         ANSWER_US      = 5 * 1000 * 1000,   /* for the digest of the member that differs; then it is asked again */
-        LEVEL          = 3,                 /* feature level of all members */
 };
 #define IDLE_US (UINT64_C(24) * 3600 * 1000 * 1000) /* while nothing is written: a disk may change by itself */
 
@@ -150,7 +149,7 @@ static bool may_ask(const consensus *c) {
         const membership *m = driver_membership(c->driver, NULL);
         return !c->unformed && !c->stopping && m != NULL && m->count > 1 && raft_role_of(r) == RAFT_LEADER &&
                raft_commit_is_current(r) && !raft_transfer_is_under_way(r) &&
-               driver_feature_level(c->driver) >= LEVEL && driver_stream(c->driver)->state == STREAM_OPEN;
+               driver_feature_level(c->driver) >= DIGESTS_LEVEL && driver_stream(c->driver)->state == STREAM_OPEN;
 }
 
 static bool ask(consensus *c, rq_bytes cursor, uint32_t rows_max, uint32_t bytes_max, uint64_t now_us) {
