@@ -86,7 +86,13 @@ static void test_texts_at_random(void **state) {
                         memcpy(sql + size, word, strlen(word));
                         size += strlen(word);
                 }
-                (void) sql_3_40_refuses(rq_bytes_of(sql, size));
+                /* The copy ends with its allocation, so the sanitizer sees a read beyond the text. */
+                char *exact = malloc(size + 1);
+                assert_non_null(exact);
+                memcpy(exact + 1, sql, size);
+                assert_ptr_equal(sql_3_40_refuses(rq_bytes_of(exact + 1, size)),
+                                 sql_3_40_refuses(rq_bytes_of(sql, size)));
+                free(exact);
         }
 }
 
