@@ -16,7 +16,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "sim"))
 sys.path.insert(1, str(HERE.parent / "system"))
-from mutants import copy_tree, run
+from mutants import MUTANTS as SIMULATOR_MUTANTS, copy_tree, run
 from published import default_elle
 
 SEEDS = (1, 2, 3)
@@ -53,10 +53,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=15, help="of each trial")
     parser.add_argument("--elle", metavar="JAR", type=pathlib.Path, default=default_elle(), help="default: as for tests/prove")
-    parser.add_argument("--patches", action="store_true", help="only see whether the patches still apply")
+    parser.add_argument("--patches", action="store_true", help="only see whether these patches and the simulator's still apply")
     parser.add_argument("numbers", nargs="*", help="only these mutants")
     args = parser.parse_args()
     patches = sorted((p for p in (HERE / "mutants").glob("*.patch") if p.name.split("-")[0] in args.numbers or not args.numbers), key=lambda p: int(p.name.split("-")[0]))
+    patches += sorted(SIMULATOR_MUTANTS.glob("*.patch")) if args.patches and not args.numbers else []
     failed = [patch for patch in patches if apply(HERE.parents[1], patch, "--dry-run").returncode]
     for patch in failed:
         print("FAIL %s doesn't apply any more" % patch.name)
