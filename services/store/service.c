@@ -24,6 +24,7 @@
 #include "replication/stream.h"
 #include "snapshots/replace.h"
 #include "snapshots/snapshots.h"
+#include "sqlite/cache_budget.h"
 #include "sqlite/sqlite_memory.h"
 #include "state/access_state.h"
 #include "status/condition.h"
@@ -248,6 +249,7 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         gateways_init(&s->gateways);
         store_config_read(rq_service_config(service), rq_service_folder_fd(service), &s->config);
         sqlite_memory_reads_max(s->config.read_memory_bytes, s->config.read_memory_bytes / 2);
+        cache_budget_set(s->config.cache_bytes);
         s->temporaries = temporaries_new();
         s->cuts = cuts_new();
         rq_err r = s->temporaries != NULL && s->cuts != NULL ? RQ_OK : RQ_ENOMEM;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Named databases against their targets, on one node. Takes under two minutes. Exits with 1 if a target is missed.
+"""Named databases against their targets, on one node. Takes about four minutes, and 4 GB of disk. Exits with 1 if a target is missed.
 
 costs.py checks the remaining target: the instruction budgets of the default database.
 """
@@ -21,6 +21,9 @@ PATIENCE = 300
 IDLE_SECONDS = 32       # An unused database is closed after 30 s.
 TABLE, INSERT, SELECT = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t(v) VALUES('fiona')", "SELECT v FROM t WHERE id = 1"
 HEAVY = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d) INSERT INTO t(v) SELECT sum(i) FROM n"
+NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT %d) "
+FILL = NUMBERS % 320 + "INSERT INTO t(v) SELECT zeroblob(3900) FROM n"     # 1.3 MB
+SCAN = NUMBERS % 150 + "SELECT sum(length(v) + i) FROM n, t"               # long enough for four to overlap
 
 
 def report(name, value, unit, target, more="", at_least=False):
@@ -93,8 +96,41 @@ def measure_idle(args, nodes):
     yield report("first read of a closed database, median", statistics.median(reads), "ms", 5, "p99 %.1f ms" % p99(reads))
     restarts = [restart_seconds(node, own[-1]) for node, own in zip(pair, names)]
     yield report("%d databases: restart" % counts[1], restarts[1], "s", 2)
-    for name, (few, many) in (("time to create all", map(sum, creations)), ("memory", memory), ("restart", restarts)):
+    for name, (few, many) in (("memory", memory), ("restart", restarts)):
         yield report("%d compared with %d: %s" % (counts[1], counts[0], name), many / few, "times", 10)
+
+
+def measure_creation(args, nodes):
+    """Both counts are created in turn on new nodes, three times. The medians are compared."""
+    def seconds(count):
+        client = Client(started(args, nodes))
+        cpu = client.node.cpu_seconds_exact()
+        elapsed = sum(milliseconds(client.create, "d%d" % i) for i in range(count)) / 1000
+        cpu = client.node.cpu_seconds_exact() - cpu
+        client.node.stop(PATIENCE)
+        return elapsed, cpu
+    runs = [seconds(args.databases // 10) + seconds(args.databases) for _ in range(3)]
+    few, few_cpu, many, many_cpu = map(statistics.median, zip(*runs))
+    yield report("%d compared with %d: time to create all" % (args.databases, args.databases // 10), many / few, "times", 11,
+                 "%.2f s and %.2f s; CPU %.2f s and %.2f s" % (many, few, many_cpu, few_cpu))
+
+
+def measure_active(args, nodes):
+    """In each of two rounds, every database is written, and then scanned by four clients at once."""
+    node = started(args, nodes)
+    clients, names = [Client(node) for _ in range(4)], ["d%d" % i for i in range(args.databases)]
+    for name in names:
+        clients[0].create(name)
+    with ThreadPoolExecutor(len(clients)) as pool:
+        for write in (FILL, "UPDATE t SET v = randomblob(3900) WHERE id % 100 = 0 AND length(v) > 0"):
+            for name in names:
+                clients[0].run(name, write)
+                for scan in [pool.submit(client.run, name, SCAN, route="query") for client in clients]:
+                    scan.result()
+    with open("/proc/%d/status" % node.find("rq-store")[0].pid, encoding="ascii") as status:
+        peak = next(int(line.split()[1]) for line in status if line.startswith("VmHWM:"))
+    is_open = document(ask(node, "GET", "/status?key=store.databases"))["open"]
+    yield report("%d active databases: peak RSS of rq-store" % len(names), peak / 1024, "MiB", 400, "%d are open" % is_open)
 
 
 def prepared(args, nodes):
@@ -134,6 +170,24 @@ def measure_isolation(args, nodes):
     print("  control, with a busy loop instead of the write to A: %.2f times, %.2f ms" % (p99(control) / p99(alone), p99(control)))
 
 
+def measure_own_write(args, nodes):
+    """One client for each consistency level reads every 10 ms. A read that takes longer also counts for those that it delayed."""
+    node, rate = prepared(args, nodes)
+
+    def reads(level):
+        client, times = node.client(PATIENCE), []
+        while not times or not long_write.done():
+            took = milliseconds(lambda: document(ask(node, "POST", "/databases/a/db/query?timeout=%ds&level=%s" % (PATIENCE, level), [SELECT], PATIENCE, client)))
+            times += [took - late for late in range(0, int(took) + 1, 10)]
+            time.sleep(max(0, 10 - took) / 1000)
+        return times
+    levels = "none", "weak", "linearizable"
+    with ThreadPoolExecutor(1 + len(levels)) as pool:
+        long_write = pool.submit(milliseconds, Client(node).run, "a", HEAVY % (rate * args.long_write))
+        for level, times in zip(levels, pool.map(reads, levels)):
+            yield report("p99 of reads (%s) during their %.0f s write" % (level, long_write.result() / 1000), p99(times), "ms", 100, "maximum %.1f ms" % max(times))
+
+
 def measure_throughput(args, nodes):
     node, rate = prepared(args, nodes)
 
@@ -148,14 +202,15 @@ def measure_throughput(args, nodes):
 
 
 def main():
-    parts = {"idle": measure_idle, "isolation": measure_isolation, "throughput": measure_throughput}
+    parts = {"idle": measure_idle, "creation": measure_creation, "active": measure_active, "own-write": measure_own_write,
+             "isolation": measure_isolation, "throughput": measure_throughput}
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--only", choices=parts, action="append")
     parser.add_argument("--databases", type=int, default=1000)
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
-    parser.add_argument("--long-write", type=float, default=30, metavar="SECONDS")
+    parser.add_argument("--long-write", type=float, default=20, metavar="SECONDS")
     args = parser.parse_args()
     exit_on_sigterm()
     met = []

@@ -11,6 +11,7 @@
 enum {
         PIECE_BYTES     = 256 * 1024,  /* then the next change begins another piece */
         PIECE_BYTES_KEPT = 1024 * 1024, /* of memory, after a large row */
+        PIECE_BYTES_IDLE = 64 * 1024,   /* of memory, between transactions: each open database keeps it */
         TABLES_MAX      = 64,          /* that are remembered; others are named again */
         COLUMNS_MAX     = 32767,
         NONE            = UINT32_MAX,
@@ -210,6 +211,8 @@ static bool begin_row(capture *c) {
 
 void capture_publish(capture *c, uint64_t index) {
         change_log_publish(c->log, index);
+        if (c->piece.capacity > PIECE_BYTES_IDLE)
+                rq_buf_done(&c->piece);
         begin_piece(c);
         c->floor = (mark) {0};
 }

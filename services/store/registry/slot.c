@@ -11,7 +11,6 @@
 #include "log/log.h"
 
 enum {
-        WRITER_CACHE_PAGES = 1024,            /* a quarter of the default database's */
         EVICT_US           = 2 * 1000 * 1000, /* so long reads of a replaced file may still take */
 };
 
@@ -51,7 +50,6 @@ static database_options options_of(slot *s) {
         o.writer_pool = r->writers;
         o.files.checkpoint_pool = r->checkpoints;
         o.files.compressor_pool = r->compressor;
-        o.files.writer_cache_pages = WRITER_CACHE_PAGES;
         o.applier.named = true;
         if (o.applier.figures != NULL) {
                 s->figures = statement_figures_of(o.applier.figures, s->entry.number);

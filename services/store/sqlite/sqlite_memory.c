@@ -5,6 +5,8 @@
 #include <sqlite3.h>
 #include <stdatomic.h>
 
+#include "sqlite/cache_budget.h"
+
 enum {
         /* A read takes its part of what all may hold in steps of that size, and gives it back so. */
         SHARE_BYTES = 1024 * 1024,
@@ -122,7 +124,7 @@ static void *counted_realloc(void *memory, int size) {
 static void counted_free(void *memory) {
         const int bytes = system_memory.xSize(memory);
         note(-(int64_t) bytes);
-        if (is_counting())
+        if (is_counting() && !cache_budget_is_evicting)
                 give_back(bytes);
         system_memory.xFree(memory);
 }
@@ -140,6 +142,7 @@ static void prepare(void) {
         /* SQLite's own figures cost a lock of all threads for each piece of memory. */
         if (counted)
                 (void) sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+        cache_budget_install();
 }
 
 bool sqlite_memory_prepare(void) {

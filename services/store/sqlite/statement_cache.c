@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "base/checksum.h"
+#include "sqlite/cache_budget.h"
 
 enum {
         CACHED_COUNT_MAX   = 256,
         CACHED_BYTES_MAX   = 4 * 1024 * 1024, /* for texts and programs together */
+        CACHED_BYTES_MIN   = 128 * 1024,      /* the node's budget doesn't limit a smaller cache */
         CACHED_PROGRAM_MAX = 512 * 1024,      /* a larger program is prepared each time */
         QUICK_US           = 200,
         WANTED_MAX         = 256,
@@ -44,6 +46,7 @@ void cached_statement_free(statement_cache *cache, cached_statement *c) {
                 (void) rq_table_remove(&cache->by_text, c->key);
                 rq_list_remove(&c->by_use);
                 cache->bytes -= c->memory;
+                cache_budget_add_statements(-(int64_t) c->memory);
         }
         (void) sqlite3_finalize(c->stmt);
         statement_figure_give_back(cache->figures, c->figure);
@@ -72,9 +75,12 @@ cached_statement *statement_cache_of(const statement_cache *cache, const sqlite3
 }
 
 static void make_room(statement_cache *cache, size_t bytes) {
+        size_t bytes_max = CACHED_BYTES_MAX;
+        if (cache_budget_statements_are_full())
+                bytes_max = cache->bytes > CACHED_BYTES_MIN ? cache->bytes : CACHED_BYTES_MIN;
         rq_list *at = cache->by_use.next;
         while (at != &cache->by_use &&
-               (cache->by_text.count >= CACHED_COUNT_MAX || cache->bytes + bytes > CACHED_BYTES_MAX)) {
+               (cache->by_text.count >= CACHED_COUNT_MAX || cache->bytes + bytes > bytes_max)) {
                 cached_statement *c = RQ_LIST_ENTRY(at, cached_statement, by_use);
                 at = at->next;
                 if (!c->busy)
@@ -96,6 +102,7 @@ void statement_cache_keep(statement_cache *cache, cached_statement *c) {
                 return;
         c->listed = true;
         cache->bytes += c->memory;
+        cache_budget_add_statements((int64_t) c->memory);
         rq_list_append(&cache->by_use, &c->by_use);
 }
 

@@ -41,6 +41,7 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
                 .changes_bytes_max = (uint64_t) rq_config_int(config, "changes-limit"),
                 .write_us = (uint64_t) rq_config_duration_us(config, "write-time-limit"),
                 .read_memory_bytes = (uint64_t) rq_config_int(config, "max-read-memory"),
+                .cache_bytes = (uint64_t) rq_config_int(config, "cache-size"),
                 .files = {
                         .foreign_keys = rq_config_bool(config, "fk"),
                         .checkpoint_entries = (uint64_t) rq_config_int(config, "raft-snap"),

@@ -15,6 +15,7 @@ typedef struct store_config {
         uint64_t slow_us;      /* -slow-statement; 0: off */
         bool slow_values;      /* -slow-statement-values */
         uint64_t read_memory_bytes; /* -max-read-memory */
+        uint64_t cache_bytes;       /* -cache-size */
         uint64_t skip_index;   /* -skip-entry; 0: none */
         uint64_t changes_bytes_max; /* -changes-limit */
         uint64_t history_bytes_max; /* -history-limit: pages and changes of rows together, */
