@@ -31,6 +31,7 @@ CLANG_TIDY = "clang-tidy-14"
 class Tree(NamedTuple):
     root: pathlib.Path
     build: pathlib.Path  # has compile_commands.json and the generated headers
+    analyzer: bool = True  # clang-tidy includes the static analyzer, which takes most of its time
 
 
 class Tool(NamedTuple):
@@ -76,10 +77,12 @@ def clang_tidy(tree: Tree, names: list[str]) -> str:
 
     commands = json.loads((tree.build / "compile_commands.json").read_text())
 
+    checks = [] if tree.analyzer else ["--checks=-clang-analyzer-*"]
+
     def check(name: str) -> str:
         # Compiler warnings are the build's job.
         output = complaints([CLANG_TIDY, "--quiet", "--config-file", ROOT / ".clang-tidy", "-p", tree.build, "--extra-arg=-w",
-                             *include_flags(tree.root / name, commands), name], tree.root)
+                             *checks, *include_flags(tree.root / name, commands), name], tree.root)
         return without_cleanup_variables(output, (tree.root / name).read_text())
 
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("RQ_TEST_CORES") or len(os.sched_getaffinity(0)))) as pool:
@@ -184,10 +187,11 @@ def main() -> int:
     parser.add_argument("paths", metavar="PATH", nargs="*", help="check only the new files among these files and directories")
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build-check", help="a finished build with -DRQ_TESTS=ON (default: build-check)")
     parser.add_argument("--changed", action="store_true", help="run clang-tidy and go vet only on the new files that changed since the latest release")
+    parser.add_argument("--no-analyzer", action="store_true", help="run clang-tidy without its static analyzer")
     args = parser.parse_args()
     if absent := [path for path in args.paths if not os.path.exists(path)]:
         parser.error("no such file or directory: %s" % ", ".join(absent))
-    return check(Tree(ROOT, args.build.resolve()), BASE, [os.path.realpath(path) for path in args.paths], LATEST_RELEASE if args.changed else None)
+    return check(Tree(ROOT, args.build.resolve(), not args.no_analyzer), BASE, [os.path.realpath(path) for path in args.paths], LATEST_RELEASE if args.changed else None)
 
 
 if __name__ == "__main__":

@@ -68,12 +68,12 @@ def repository(root):
     return commit(root)
 
 
-def lint(root, base, release=None):
+def lint(root, base, release=None, analyzer=True):
     build = root.parent / "build"
     commands = [{"directory": str(root), "file": str(path), "arguments": ["cc", "-I", str(new_code.ROOT / "common"), "-c", str(path)]} for path in root.rglob("*.c")]
     write(build, {"compile_commands.json": json.dumps(commands)})
     with contextlib.redirect_stdout(io.StringIO()) as output:
-        code = new_code.check(new_code.Tree(root, build), base, [], release)
+        code = new_code.check(new_code.Tree(root, build, analyzer), base, [], release)
     return code, output.getvalue()
 
 
@@ -135,6 +135,13 @@ def clang_tidy_can_omit_released_files(root):
     expect("only changed files are checked", code == 1 and "edited.c" in output and "added.c" in output and "released.c" not in output, output)
 
 
+def clang_tidy_can_omit_the_analyzer(root):
+    base = repository(root)
+    write(root, {"c/bad.c": BAD_HEADER + BAD_C})
+    code, output = lint(root, base, analyzer=False)
+    expect("only the other checks run", code == 1 and "bugprone-macro-parentheses" in output and "clang-analyzer" not in output, output)
+
+
 def an_archive_has_the_files_of_its_checkout(root):
     write(root, {".gitignore": (new_code.ROOT / ".gitignore").read_text(), "build-notes": "", "c/build/kept.c": "", "build-check/made.c": "", "c/__pycache__/x": ""})
     repository(root)
@@ -148,6 +155,7 @@ def main():
         directory = pathlib.Path(name).resolve()
         age_follows_a_file(directory / "ages")
         clang_tidy_can_omit_released_files(directory / "release")
+        clang_tidy_can_omit_the_analyzer(directory / "analyzer")
         an_archive_has_the_files_of_its_checkout(directory / "files")
         skipped = tools_judge_new_files_only(directory / "tools")
     print("%d passed, %d failed, %d skipped" % (sum(results), len(results) - sum(results), skipped))
