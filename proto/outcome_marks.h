@@ -11,7 +11,7 @@
 
 enum {
         OUTCOME_MARK_ENTRIES  = 1024,            /* each multiple of it is marked, */
-        OUTCOME_MARK_CLOCK_US = 5 * 1000 * 1000, /* and the first entry of each such span of the entry clock */
+        OUTCOME_MARK_CLOCK_US = 1000 * 1000,     /* and the first entry of each such span of the entry clock */
         OUTCOME_MARKS_MAX     = 256,
 };
 

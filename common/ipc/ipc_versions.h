@@ -31,6 +31,7 @@ enum {
         IPC_MINOR_ARCHIVES       = 18,
         IPC_MINOR_STRICT_UNDO    = 18, /* an older store would ignore the option */
         IPC_MINOR_NAMED_HORIZON  = 18, /* an older service would use the default database's horizon */
+        IPC_MINOR_DATABASE_MARKS = 18, /* an older service would take all marks for the default database's */
 };
 
 #endif

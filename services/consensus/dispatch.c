@@ -41,8 +41,8 @@
 #include "storage.h"
 #include "write_check.h"
 
-enum { GOODBYE_MS = 200, SMALL_BODY_BYTES = 256, SNAPSHOT_BODY_BYTES = 512, MARKS_MAX = 8,
-       APPLIED_BODY_BYTES = 4096, FULL_BODY_BYTES = 16 * 1024,
+enum { GOODBYE_MS = 200, SMALL_BODY_BYTES = 256, SNAPSHOT_BODY_BYTES = 512, MARKS_MAX = 64,
+       APPLIED_BODY_BYTES = 8192, FULL_BODY_BYTES = 16 * 1024,
        ADDRESSES_BYTES_MAX = 8192 + 64 /* the list, and the rest of the body */ };
 
 static uint64_t deadline_of(uint64_t timeout_us) {
@@ -385,11 +385,11 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (body == NULL)
                 return RQ_EPROTO;
         raft_index applied = body->applied_index, checkpoint = body->checkpoint_index;
-        outcome_mark marks[MARKS_MAX];
+        database_mark marks[MARKS_MAX];
         size_t mark_count = 0;
         for (; mark_count < body->n_marks && mark_count < MARKS_MAX; mark_count++)
-                marks[mark_count] = (outcome_mark) { .index = body->marks[mark_count]->index,
-                                                    .hash = body->marks[mark_count]->hash };
+                marks[mark_count] = (database_mark) { body->marks[mark_count]->database, body->marks[mark_count]->index,
+                                                      body->marks[mark_count]->hash };
         applied_ranges ranges;
         read_ranges(body, &ranges);
         c->store_full = body->disk_full;

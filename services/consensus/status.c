@@ -117,9 +117,9 @@ static json_t *node(const consensus *c, const member *m, const consensus_probe *
                 (void) json_object_set_new(o, "tls", json_boolean(view.tls));
         divergence_view compared = {0};
         if (divergence_view_of(c->divergence, id, &compared)) {
-                (void) json_object_set_new(o, "outcomes",
-                                           json_string(divergence_verdict_text(compared.judgement.verdict)));
-                (void) json_object_set_new(o, "outcomes_index", number(compared.judgement.index));
+                const outcomes_judgement summary = divergence_summary_of(c->divergence, id);
+                (void) json_object_set_new(o, "outcomes", json_string(divergence_verdict_text(summary.verdict)));
+                (void) json_object_set_new(o, "outcomes_index", number(summary.index));
         }
         const uint32_t origin = self ? c->origin : compared.origin;
         if (origin != ORIGIN_NONE) {

@@ -108,6 +108,8 @@ static void on_tick(void *arg) {
                     named_history_tick(&s->named_history, s->router, &s->db, s->config.history_bytes_max))
                         stream_tell_applied_soon(s, true);
                 horizon_tick(s->horizon);
+                if (outcomes_tick(s))
+                        stream_tell_applied_soon(s, true);
         }
         store_tell_access(s, NULL);
         results_tick(s->results);
@@ -217,6 +219,7 @@ static void store_free(void *state) {
         s->change_links = change_links_free(s->change_links);
         s->router = router_free(s->router);
         rq_buf_done(&s->told_full);
+        mark_table_done(&s->marks.table);
         history_budget_done(&s->named_history.budget);
         database_stop(&s->db);
         rq_task_done(&s->stopped);

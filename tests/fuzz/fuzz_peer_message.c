@@ -126,7 +126,7 @@ static void fuzz_starts(rq_bytes in) {
 /* PROFILE and OUTCOMES have bodies of the same size. */
 static void fuzz_outcomes(rq_bytes in) {
         static uint8_t again[PEER_OUTCOMES_BYTES], marks[PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES];
-        static outcomes_member known;
+        static mark_table known;
         peer_profile profile;
         peer_outcomes outcomes;
         peer_refuted refuted;
@@ -144,10 +144,12 @@ static void fuzz_outcomes(rq_bytes in) {
         rq_assert(memcmp(again, in.data, 28) == 0 && memcmp(marks, payload.data, payload.size) == 0);
         if (outcomes.count == 0) /* of digests: none yet */
                 return;
-        outcomes_take(&known, outcomes.generation, outcomes.marks, outcomes.count);
-        rq_assert(known.marks.count > 0 && known.marks.count <= OUTCOME_MARKS_MAX);
-        rq_assert(outcome_marks_find(&known.marks, outcomes.marks[outcomes.count - 1].index, &hash) &&
-                  hash == outcomes.marks[outcomes.count - 1].hash);
+        const database_mark last = outcomes.marks[outcomes.count - 1];
+        for (uint32_t i = 0; i < outcomes.count; i++)
+                mark_table_add(&known, outcomes.marks[i]);
+        rq_assert(known.count > 0 && known.count <= MARK_TABLE_ROWS_MAX);
+        rq_assert(last.index == MARK_PURGED ||
+                  (mark_table_find(&known, last.database, last.index, &hash) && hash == last.hash));
 }
 
 static void fuzz_founding(rq_bytes in) {

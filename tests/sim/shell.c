@@ -355,7 +355,9 @@ void shell_take_marks(sim_node *n) {
                 return;
         for (size_t i = 0; i < marks->count; i++)
                 if (marks->v[i].index > s->marks_told) {
-                        divergence_on_marks(s->c.divergence, &marks->v[i], 1);
+                        /* The model has one running hash, whose marks are spread over three databases. */
+                        const database_mark mark = { marks->v[i].index % 3, marks->v[i].index, marks->v[i].hash };
+                        divergence_on_marks(s->c.divergence, &mark, 1);
                         s->marks_told = marks->v[i].index;
                 }
         for (size_t i = 0; i < digests->count; i++)

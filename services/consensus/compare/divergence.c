@@ -1,9 +1,11 @@
 #include "compare/divergence.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/rng.h"
 #include "compare/stuck.h"
@@ -16,6 +18,8 @@
 
 enum {
         LOOK_US        = 1000 * 1000,
+        FRAMES_MAX     = 16,                     /* of marks, to one member at a time; */
+        MORE_US        = 50 * 1000,              /* the rest follows after this pause */
         /* A comparison that is undecided for so long is reported: before, a mark may be on its way. */
         UNDECIDED_US   = 10 * 1000 * 1000,
         TRANSFER_US    = 10 * 1000 * 1000,       /* from one attempt to hand over leadership to the next */
@@ -32,7 +36,9 @@ typedef struct told {
         uint64_t profile, generation;
         uint32_t origin;
         uint32_t foreign_keys;      /* of that profile */
-        raft_index index, digest_index; /* of the last mark, and of the last digest, that it was told */
+        mark_cursor marks;
+        raft_index digest_index;    /* of the last digest that it was told */
+        uint64_t its_generation;    /* as of the last marks that it was told */
         uint64_t logged_profile;
         outcomes_verdict logged;
         bool by_content;            /* the member differs by its content: only more digests can take that back */
@@ -45,6 +51,7 @@ struct divergence {
         told told[MEMBERSHIP_COUNT_MAX]; /* this node among them */
         peer_profile profile;       /* of this node's store; digest 0: not known */
         uint64_t generation;        /* of this node's marks; 0: there are none yet */
+        mark_table early_marks;     /* of its store, until the log lists this node as a member */
         uint64_t next_us;
         raft_id anew;               /* the member that is to begin anew, as this leader says; 0: none */
         uint64_t anew_us, transfer_us;
@@ -73,6 +80,10 @@ rq_err divergence_new(consensus *c, divergence **ret_divergence) {
 }
 
 divergence *divergence_free(divergence *d) {
+        if (d == NULL)
+                return NULL;
+        outcomes_done(&d->outcomes);
+        mark_table_done(&d->early_marks);
         free(d);
         return NULL;
 }
@@ -116,6 +127,14 @@ static const char *name_of(const consensus *c, raft_id id) {
 
 /* --- our own store ---------------------------------------------------------- */
 
+static void adopt_early_marks(divergence *d, outcomes_member *self) {
+        outcomes_take(&d->outcomes, self, d->generation, NULL, 0);
+        self->marks = RQ_TAKE(d->early_marks, (mark_table) {0});
+        mark_table_seal(&self->marks);
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+                d->told[i].marks = (mark_cursor) {0};
+}
+
 static outcomes_member *myself(divergence *d) {
         outcomes_member *m = member_of(d, d->c->raft_id);
         if (m != NULL && d->generation != 0) {
@@ -125,7 +144,7 @@ static outcomes_member *myself(divergence *d) {
                 m->foreign_keys = d->profile.foreign_keys;
                 memcpy(m->sqlite_version, d->profile.sqlite_version, sizeof m->sqlite_version);
                 if (m->generation != d->generation)
-                        outcomes_take(m, d->generation, NULL, 0);
+                        adopt_early_marks(d, m);
         }
         return m;
 }
@@ -135,6 +154,7 @@ void divergence_on_fetch(divergence *d, const peer_profile *profile) {
         d->c->store_refuted = false;
         d->dispute.id = 0;
         d->profile = *profile;
+        mark_table_done(&d->early_marks);
         do
                 rq_random_bytes(&d->generation, sizeof d->generation);
         while (d->generation == 0);
@@ -146,10 +166,14 @@ void divergence_on_switch(divergence *d, uint64_t profile) {
         d->profile.foreign_keys |= PROFILE_KEYS_SWITCHED;
 }
 
-void divergence_on_marks(divergence *d, const outcome_mark *marks, size_t count) {
+void divergence_on_marks(divergence *d, const database_mark *marks, size_t count) {
+        if (count == 0 || d->generation == 0)
+                return;
         outcomes_member *m = myself(d);
-        if (m != NULL && d->generation != 0)
-                outcomes_take(m, d->generation, marks, count);
+        if (m != NULL)
+                outcomes_take(&d->outcomes, m, d->generation, marks, count);
+        for (size_t i = 0; m == NULL && i < count; i++)
+                mark_table_add(&d->early_marks, marks[i]);
 }
 
 /* Has the members looked at now. This happens seldom, and a node that differs is to serve nothing
@@ -244,10 +268,13 @@ static void on_outcomes(void *arg, const peer_outcomes *said) {
                 return;
         m->origin = said->origin;
         if (said->content) {
-                outcomes_take_digests(m, said->generation, said->marks, said->count);
+                outcome_mark pieces[PEER_OUTCOMES_MARKS_MAX];
+                for (uint32_t i = 0; i < said->count; i++)
+                        pieces[i] = (outcome_mark) { said->marks[i].index, said->marks[i].hash };
+                outcomes_take_digests(m, said->generation, pieces, said->count);
                 look_soon(d);
         } else {
-                outcomes_take(m, said->generation, said->marks, said->count);
+                outcomes_take(&d->outcomes, m, said->generation, said->marks, said->count);
         }
 }
 
@@ -299,26 +326,49 @@ static bool reach(divergence *d, raft_id id, told **ret_told) {
                 return false;
         if (t->since_us != view.since_us) { /* behind a new connection may be another process */
                 t->since_us = view.since_us;
-                t->profile = t->generation = t->index = t->digest_index = 0;
+                t->profile = t->generation = 0;
         }
         *ret_told = t;
         return true;
 }
 
-/* Sends the marks behind *told_index, and moves that on. */
-static void tell_marks(divergence *d, const told *t, bool content, const outcome_marks *marks, raft_index *told_index) {
-        peer_outcomes message = {
+static peer_outcomes message_to(const divergence *d, const told *t, bool content) {
+        return (peer_outcomes) {
                 .from = d->c->raft_id, .to = t->id, .generation = d->generation, .origin = t->origin, .content = content
         };
+}
+
+/* A member of version 0.4 gets only the marks of the default database. */
+static void tell_marks(divergence *d, told *t, const mark_table *marks, bool of_all_databases) {
+        const uint64_t its_generation = outcomes_find(&d->outcomes, t->id)->generation;
+        peer_outcomes message = message_to(d, t, false);
+        if (t->its_generation != its_generation) /* a node that joins discards marks until it knows the members */
+                t->marks = (mark_cursor) {0};
+        t->its_generation = its_generation;
+        for (int frames = 0; frames < FRAMES_MAX && mark_table_has_unread(marks, &t->marks); frames++) {
+                mark_cursor next = t->marks;
+                message.count = (uint32_t) mark_table_read(marks, &next, message.marks, PEER_OUTCOMES_MARKS_MAX);
+                while (!of_all_databases && message.count > 0 && message.marks[message.count - 1].database != 0)
+                        message.count--;
+                if (message.count > 0 && peers_send_outcomes(d->c->peers, &message) < 0)
+                        return; /* sent at the next look */
+                t->marks = next;
+        }
+        if (mark_table_has_unread(marks, &t->marks))
+                d->next_us = rq_clock_mono_us() + MORE_US;
+}
+
+static void tell_digests(divergence *d, told *t, const outcome_marks *pieces) {
+        peer_outcomes message = message_to(d, t, true);
         size_t i = 0;
-        while (i < marks->count && marks->v[i].index <= *told_index)
+        while (i < pieces->count && pieces->v[i].index <= t->digest_index)
                 i++;
-        while (i < marks->count) {
-                for (message.count = 0; i < marks->count && message.count < PEER_OUTCOMES_MARKS_MAX; i++)
-                        message.marks[message.count++] = marks->v[i];
+        while (i < pieces->count) {
+                for (message.count = 0; i < pieces->count && message.count < PEER_OUTCOMES_MARKS_MAX; i++)
+                        message.marks[message.count++] = (database_mark) { 0, pieces->v[i].index, pieces->v[i].hash };
                 if (peers_send_outcomes(d->c->peers, &message) < 0)
                         return; /* sent at the next look */
-                *told_index = message.marks[message.count - 1].index;
+                t->digest_index = message.marks[message.count - 1].index;
         }
 }
 
@@ -347,34 +397,38 @@ static void tell(divergence *d, raft_id id, const outcomes_member *self) {
                                                 .content = true };
                 if (knows_digests && peers_send_outcomes(d->c->peers, &nothing) < 0)
                         return;
-                t->index = t->digest_index = 0;
+                t->marks = (mark_cursor) {0};
+                t->digest_index = 0;
         }
         t->generation = d->generation;
         t->origin = self->origin;
-        tell_marks(d, t, false, &self->marks, &t->index);
+        tell_marks(d, t, &self->marks, knows_digests && view.protocol_minor >= PEER_MINOR_DATABASE_MARKS);
         if (knows_digests)
-                tell_marks(d, t, true, &self->digests, &t->digest_index);
+                tell_digests(d, t, &self->digests);
 }
 
 /* --- what is said of it ----------------------------------------------------- */
 
 static void log_verdict(divergence *d, told *t, const outcomes_judgement *j) {
         const consensus *c = d->c;
-        const char *self = t->id == c->raft_id ? " (this one)" : "",
-                   *what = j->content ? "other content as of" : "other outcomes of the log's entries up to";
-        char peer[MEMBERSHIP_NODE_MAX + 32], index[48];
+        const char *self = t->id == c->raft_id ? " (this one)" : "";
+        char peer[MEMBERSHIP_NODE_MAX + 32], index[48], outcomes[96] = "outcomes of the log's entries up to";
+        if (j->database != 0)
+                (void) snprintf(outcomes, sizeof outcomes, "outcomes in the database with ID %" PRIu64 " up to",
+                                j->database);
+        const char *what = j->content ? "content as of" : outcomes;
         const char *fields[] = { RQ_MSG_DIVERGED,
                                  rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, name_of(c, t->id)),
                                  rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, j->index), NULL };
         if (j->verdict == OUTCOMES_DIFFERENT && !outcomes_is_refuted(j))
                 rq_log_write(LOG_ERR, fields,
-                             "Node \"%s\"%s has %s index %" PRIu64 " than a majority of the nodes (%016" PRIx64
+                             "Node \"%s\"%s has other %s index %" PRIu64 " than a majority of the nodes (%016" PRIx64
                              ", not %016" PRIx64 "), but not the same SQLite, extensions, -fk and kind of processor as "
                                                  "these: make them equal, then it is seeded anew by itself",
                              name_of(c, t->id), self, what, j->index, j->own, j->majority);
         else if (j->verdict == OUTCOMES_DIFFERENT)
                 rq_log_write(LOG_ERR, fields,
-                             "Node \"%s\"%s has %s index %" PRIu64 " than a majority of the nodes (%016" PRIx64
+                             "Node \"%s\"%s has other %s index %" PRIu64 " than a majority of the nodes (%016" PRIx64
                              ", not %016" PRIx64 "): its database is to be kept aside, and seeded anew",
                              name_of(c, t->id), self, what, j->index, j->own, j->majority);
         else if (j->verdict == OUTCOMES_UNDECIDED)
@@ -382,8 +436,7 @@ static void log_verdict(divergence *d, told *t, const outcomes_judgement *j) {
                              "The nodes have different %s index %" PRIu64 ", node \"%s\"%s %016" PRIx64
                              ", and no majority agrees: "
                              "nothing is done about it. Compare the databases, and remove the nodes whose is wrong",
-                             j->content ? "content as of" : "outcomes of the log's entries up to", j->index,
-                             name_of(c, t->id), self, j->own);
+                             what, j->index, name_of(c, t->id), self, j->own);
         else
                 rq_log_write(LOG_NOTICE, fields,
                              "Node \"%s\"%s agrees with a majority of the nodes again, at index %" PRIu64,
@@ -428,7 +481,7 @@ static void note_dispute(divergence *d, const outcomes_judgement *own) {
                 const outcomes_member *m = &d->outcomes.members[i];
                 uint64_t hash;
                 if (m->id != 0 && d->dispute.id == 0 && own->verdict == OUTCOMES_UNDECIDED &&
-                    outcome_marks_find(own->content ? &m->digests : &m->marks, own->index, &hash) && hash != own->own) {
+                    outcomes_hash_at(m, own, &hash) && hash != own->own) {
                         d->dispute.id = m->id;
                         d->dispute.generation = m->generation;
                         d->dispute.own = (outcome_mark) { .index = own->index, .hash = own->own };
@@ -655,7 +708,6 @@ bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_vi
         if (m == NULL)
                 return false;
         *ret_view = (divergence_view) {
-                .judgement = outcomes_judge(&d->outcomes, id),
                 .generation = m->generation,
                 .origin = m->origin,
                 .profile = m->profile,
@@ -663,6 +715,14 @@ bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_vi
                 .sqlite_version = m->sqlite_version,
         };
         return true;
+}
+
+outcomes_judgement divergence_summary_of(const divergence *d, raft_id id) {
+        outcomes_judgement j = outcomes_summarize(&d->outcomes, d->c->raft_id, id);
+        const raft_index applied = driver_stream(d->c->driver)->applied;
+        if (j.verdict == OUTCOMES_EQUAL && j.index > applied) /* a database is still running an earlier write */
+                j.index = applied;
+        return j;
 }
 
 bool divergence_same_extensions(const divergence *d, raft_id id) {

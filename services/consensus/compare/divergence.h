@@ -1,7 +1,7 @@
 /* Notices nodes that compute other outcomes, and lets the one that is wrong begin anew (hazard 28,
  * docs/decisions/0023).
  *
- * Each member tells all others the marks of its running hash, and each judges by itself. The leader
+ * Each member tells all others the marks of its databases, and each judges by itself. The leader
  * says which member begins anew, one at a time. That member does so if it sees the same: a strict
  * majority of the voters has another outcome, with the same SQLite, machine and extensions as its
  * own. Without such a majority the difference is only reported. */
@@ -25,7 +25,7 @@ peers_outcomes divergence_peers(consensus *c);
 void divergence_on_fetch(divergence *d, const peer_profile *profile);
 /* The store has applied a switch of foreign keys, and has this profile now. */
 void divergence_on_switch(divergence *d, uint64_t profile);
-void divergence_on_marks(divergence *d, const outcome_mark *marks, size_t count);
+void divergence_on_marks(divergence *d, const database_mark *marks, size_t count);
 void divergence_on_digest(divergence *d, outcome_mark digest); /* the digest of a piece of the content */
 /* A connected member whose content a majority refutes, by the piece at *ret_index. 0: there is
  * none. */
@@ -42,7 +42,6 @@ uint64_t divergence_deadline_us(const divergence *d); /* UINT64_MAX: none */
 
 /* For status. False: id isn't a member. */
 typedef struct divergence_view {
-        outcomes_judgement judgement;
         uint64_t generation;        /* of its marks; 0: it has told none */
         uint32_t origin;
         uint64_t profile;           /* 0: not known */
@@ -50,6 +49,8 @@ typedef struct divergence_view {
         const char *sqlite_version; /* ""; borrowed */
 } divergence_view;
 bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_view);
+/* See outcomes_summarize(). */
+outcomes_judgement divergence_summary_of(const divergence *d, raft_id id);
 /* Whether our store, which asks for what follows index, is to get nothing of the log for now. That
  * is so for a learner with other extensions than the leader, since it would come to other results.
  * The store gets the log when that has changed, or when it is known not to be so. An empty store that would replay

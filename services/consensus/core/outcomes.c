@@ -29,10 +29,20 @@ static void add(outcomes_table *o, raft_id id) {
                 }
 }
 
+static void forget(outcomes_member *m) {
+        mark_table_done(&m->marks);
+        m->id = 0;
+}
+
+void outcomes_done(outcomes_table *o) {
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+                forget(&o->members[i]);
+}
+
 void outcomes_set_members(outcomes_table *o, const membership *m) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 if (o->members[i].id != 0 && membership_find(m, o->members[i].id) == NULL)
-                        o->members[i].id = 0;
+                        forget(&o->members[i]);
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 if (find(o, id) == NULL && !m->members[i].witness) /* it has no outcomes, and no voice in them */
@@ -76,25 +86,51 @@ bool outcomes_is_majority(const outcomes_table *o, outcomes_set set) {
         return 2 * lineages > outcomes_count_independent(o, voters) && (lineages >= 2 || voter_count == 1);
 }
 
-static void add_marks(outcomes_member *m, uint64_t generation, outcome_marks *to, const outcome_mark *marks,
-                      size_t count) {
-        if (generation != m->generation)
-                m->marks.count = m->digests.count = 0;
+static void set_generation(outcomes_member *m, uint64_t generation) {
+        if (generation == m->generation)
+                return;
+        mark_table_done(&m->marks);
+        m->digests.count = 0;
         m->generation = generation;
-        for (size_t i = 0; i < count; i++)
-                outcome_marks_add(to, marks[i]);
 }
 
-void outcomes_take(outcomes_member *m, uint64_t generation, const outcome_mark *marks, size_t count) {
-        add_marks(m, generation, &m->marks, marks, count);
+static void clear_cache(outcomes_table *o, uint64_t database) {
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+                mark_row *row = o->members[i].id != 0 ? mark_table_row(&o->members[i].marks, database) : NULL;
+                if (row != NULL)
+                        row->cached.key = 0;
+        }
+}
+
+void outcomes_take(outcomes_table *o, outcomes_member *m, uint64_t generation, const database_mark *marks,
+                   size_t count) {
+        set_generation(m, generation);
+        for (size_t i = 0; i < count; i++) {
+                mark_table_add(&m->marks, marks[i]);
+                clear_cache(o, marks[i].database);
+        }
+        mark_table_seal(&m->marks);
 }
 
 void outcomes_take_digests(outcomes_member *m, uint64_t generation, const outcome_mark *digests, size_t count) {
-        add_marks(m, generation, &m->digests, digests, count);
+        set_generation(m, generation);
+        for (size_t i = 0; i < count; i++)
+                outcome_marks_add(&m->digests, digests[i]);
 }
 
-static const outcome_marks *marks_of(const outcomes_member *m, bool content) {
-        return content ? &m->digests : &m->marks;
+/* Where hashes are compared: a digest, or a mark of one database. */
+typedef struct point {
+        bool content;
+        uint64_t database, index;
+} point;
+
+static bool hash_at(const outcomes_member *m, point at, uint64_t *ret_hash) {
+        return at.content ? outcome_marks_find(&m->digests, at.index, ret_hash)
+                          : mark_table_find(&m->marks, at.database, at.index, ret_hash);
+}
+
+bool outcomes_hash_at(const outcomes_member *m, const outcomes_judgement *at, uint64_t *ret_hash) {
+        return hash_at(m, (point) { at->content, at->database, at->index }, ret_hash);
 }
 
 /* What the voters say of one index. */
@@ -105,7 +141,7 @@ typedef struct poll {
         bool decided;            /* they are a majority */
 } poll;
 
-static poll poll_at(const outcomes_table *o, bool content, uint64_t index) {
+static poll poll_at(const outcomes_table *o, point at) {
         poll p = {0};
         uint64_t said[MEMBERSHIP_COUNT_MAX];
         outcomes_set speakers[MEMBERSHIP_COUNT_MAX], largest = 0;
@@ -115,7 +151,7 @@ static poll poll_at(const outcomes_table *o, bool content, uint64_t index) {
                         continue;
                 p.voters++;
                 speakers[p.spoke] = (outcomes_set) 1 << i;
-                p.spoke += outcome_marks_find(marks_of(m, content), index, &said[p.spoke]);
+                p.spoke += hash_at(m, at, &said[p.spoke]);
         }
         for (uint32_t i = 0; i < p.spoke; i++) {
                 outcomes_set same = 0;
@@ -131,25 +167,25 @@ static poll poll_at(const outcomes_table *o, bool content, uint64_t index) {
         return p;
 }
 
-static uint32_t count_alike(const outcomes_table *o, const outcomes_member *like, bool content, uint64_t index,
-                            uint64_t hash) {
+static uint32_t count_alike(const outcomes_table *o, const outcomes_member *like, point at, uint64_t hash) {
         uint32_t count = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &o->members[i];
                 uint64_t said;
                 count += m->id != 0 && m->voter && like->profile != 0 && m->profile == like->profile &&
-                         outcome_marks_find(marks_of(m, content), index, &said) && said == hash;
+                         hash_at(m, at, &said) && said == hash;
         }
         return count;
 }
 
-/* Judges a member by its marks. A learner is compared, too, but it has no voice. Once a hash has
+/* Judges one database of a member. A learner is compared, too, but it has no voice. Once a hash has
  * gone another way it stays different, so that the newest index says all. */
-static outcomes_judgement judge_marks(const outcomes_table *o, const outcomes_member *m) {
-        outcomes_judgement j = {0};
-        for (size_t i = m != NULL ? m->marks.count : 0; i > 0; i--) {
-                const outcome_mark *mark = &m->marks.v[i - 1];
-                const poll p = poll_at(o, false, mark->index);
+static outcomes_judgement judge_row(const outcomes_table *o, const outcomes_member *m, const mark_row *row) {
+        outcomes_judgement j = { .database = row->database };
+        for (size_t i = row->count; i > 0; i--) {
+                const stored_mark *mark = &row->v[i - 1];
+                const point at = { .database = row->database, .index = mark->index };
+                const poll p = poll_at(o, at);
                 j.voters = p.voters;
                 if (p.decided) {
                         if (j.verdict == OUTCOMES_UNDECIDED && p.hash == mark->hash)
@@ -159,7 +195,7 @@ static outcomes_judgement judge_marks(const outcomes_table *o, const outcomes_me
                         j.majority = p.hash;
                         j.verdict = p.hash == mark->hash ? OUTCOMES_EQUAL : OUTCOMES_DIFFERENT;
                         if (j.verdict == OUTCOMES_DIFFERENT)
-                                j.alike = count_alike(o, m, false, mark->index, p.hash);
+                                j.alike = count_alike(o, m, at, p.hash);
                         return j;
                 }
                 const bool differs = p.spoke > 0 && (p.largest < p.spoke || p.hash != mark->hash);
@@ -172,13 +208,57 @@ static outcomes_judgement judge_marks(const outcomes_table *o, const outcomes_me
         return j;
 }
 
+/* Changes with everything that a verdict depends on, except new marks. Never 0. */
+static uint64_t cache_key(const outcomes_table *o) {
+        uint64_t key = 0;
+        for (const outcomes_member *m = o->members; m < o->members + MEMBERSHIP_COUNT_MAX; m++)
+                if (m->id != 0)
+                        key = rq_hash_mix(rq_hash_mix(rq_hash_mix(key, m->id), m->generation),
+                                          (uint64_t) m->origin << 1 | m->voter);
+        return key | 1;
+}
+
+/* An idle database is not judged again. A difference is never cached. */
+static outcomes_judgement judge_cached(const outcomes_table *o, const outcomes_member *m, mark_row *row, uint64_t key) {
+        if (row->cached.key != key) {
+                const outcomes_judgement j = judge_row(o, m, row);
+                if (j.verdict != OUTCOMES_EQUAL && j.verdict != OUTCOMES_UNKNOWN)
+                        return j;
+                row->cached.key = key;
+                row->cached.mark = (outcome_mark) { j.index, j.own };
+        }
+        const outcome_mark equal = row->cached.mark;
+        return (outcomes_judgement) {
+                .verdict = equal.index != 0 ? OUTCOMES_EQUAL : OUTCOMES_UNKNOWN,
+                .database = row->database, .index = equal.index, .own = equal.hash, .majority = equal.hash,
+        };
+}
+
+static int severity(const outcomes_judgement *j) {
+        static const int ranks[] = { [OUTCOMES_EQUAL] = 1, [OUTCOMES_UNDECIDED] = 2, [OUTCOMES_DIFFERENT] = 3 };
+        return ranks[j->verdict] + outcomes_is_refuted(j);
+}
+
+/* The most severe judgement among the member's databases. */
+static outcomes_judgement judge_marks(const outcomes_table *o, const outcomes_member *m) {
+        const uint64_t key = cache_key(o);
+        outcomes_judgement worst = {0};
+        for (size_t i = 0; m != NULL && i < m->marks.count; i++) {
+                const outcomes_judgement j = judge_cached(o, m, &m->marks.rows[i], key);
+                if (severity(&j) > severity(&worst))
+                        worst = j;
+        }
+        return worst;
+}
+
 /* Judges a member by its digests. Each digest is of another piece: that one is equal says nothing
  * of the others. */
 static outcomes_judgement judge_digests(const outcomes_table *o, const outcomes_member *m) {
         outcomes_judgement found = {0};
         for (size_t i = m != NULL ? m->digests.count : 0; i > 0; i--) {
                 const outcome_mark *mark = &m->digests.v[i - 1];
-                const poll p = poll_at(o, true, mark->index);
+                const point at = { .content = true, .index = mark->index };
+                const poll p = poll_at(o, at);
                 const bool decided = p.decided, equal = p.spoke == 0 || p.hash == mark->hash;
                 const outcomes_judgement j = {
                         .verdict = decided                         ? (equal ? OUTCOMES_EQUAL : OUTCOMES_DIFFERENT)
@@ -189,7 +269,7 @@ static outcomes_judgement judge_digests(const outcomes_table *o, const outcomes_
                         .majority = decided ? p.hash : 0,
                         .voters = p.voters,
                         .content = true,
-                        .alike = decided && !equal ? count_alike(o, m, true, mark->index, p.hash) : 0,
+                        .alike = decided && !equal ? count_alike(o, m, at, p.hash) : 0,
                 };
                 if (j.verdict == OUTCOMES_DIFFERENT)
                         return j;
@@ -208,6 +288,23 @@ outcomes_judgement outcomes_judge(const outcomes_table *o, raft_id id) {
         return content.verdict == OUTCOMES_DIFFERENT || content.verdict > entries.verdict ? content : entries;
 }
 
+outcomes_judgement outcomes_summarize(const outcomes_table *o, raft_id self, raft_id id) {
+        const outcomes_member *own = find(o, self), *m = find(o, id);
+        const uint64_t key = cache_key(o);
+        outcomes_judgement all = outcomes_judge(o, id);
+        for (size_t i = 0; all.verdict == OUTCOMES_EQUAL && own != NULL && i < own->marks.count; i++) {
+                const stored_mark *last = mark_row_last(&own->marks.rows[i]);
+                if (last->index == MARK_PURGED)
+                        continue;
+                mark_row *row = mark_table_row(&m->marks, own->marks.rows[i].database);
+                const outcomes_judgement j = row != NULL ? judge_cached(o, m, row, key) : (outcomes_judgement) {0};
+                const bool has_later_outcomes = j.index < last->index && j.own != last->hash;
+                if (j.verdict != OUTCOMES_EQUAL || (has_later_outcomes && j.index < all.index))
+                        all = j;
+        }
+        return all;
+}
+
 bool outcomes_is_refuted(const outcomes_judgement *j) {
         return j->verdict == OUTCOMES_DIFFERENT && 2 * j->alike > j->voters;
 }
@@ -222,6 +319,6 @@ bool outcomes_confirms(const outcomes_table *o, raft_id self, raft_id leader, ui
 bool outcomes_has(const outcomes_table *o, raft_id id, uint64_t index, uint64_t hash) {
         const outcomes_member *m = find(o, id);
         uint64_t said;
-        return m != NULL && ((outcome_marks_find(&m->marks, index, &said) && said == hash) ||
+        return m != NULL && (mark_table_search(&m->marks, (outcome_mark) { index, hash }) != NULL ||
                              (outcome_marks_find(&m->digests, index, &said) && said == hash));
 }

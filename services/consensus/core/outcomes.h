@@ -1,4 +1,4 @@
-/* Tells which members agree: it compares the marks of each member's running hash of outcomes. Pure;
+/* Tells which members agree: it compares the marks of each database's running hash of outcomes. Pure;
  * docs/decisions/0023 has the reasons. A member can only spoil its own marks. A verdict on a node
  * needs a strict majority of all voters that have said the same.
  *
@@ -7,7 +7,7 @@
 #define RQ_CONSENSUS_OUTCOMES_H
 
 #include "core/membership.h"
-#include "outcome_marks.h"
+#include "mark_table.h"
 
 enum { OUTCOMES_VERSION_MAX = 31 };
 
@@ -28,7 +28,7 @@ typedef struct outcomes_member {
         uint32_t foreign_keys;       /* peer_profile.foreign_keys */
         char sqlite_version[OUTCOMES_VERSION_MAX + 1];
         uint64_t generation; /* that of its marks: marks of another generation are of a database that it has no more */
-        outcome_marks marks;
+        mark_table marks;
         outcome_marks digests;       /* of pieces of its content; each stands for itself */
 } outcomes_member;
 
@@ -36,6 +36,8 @@ typedef struct outcomes_member {
 typedef struct outcomes_table {
         outcomes_member members[MEMBERSHIP_COUNT_MAX];
 } outcomes_table;
+
+void outcomes_done(outcomes_table *o);
 
 /* Sets the members and the voters, by what is decided; of a joint membership the new voters count.
  * Nodes that aren't members any more are forgotten. */
@@ -54,7 +56,8 @@ uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set);
 bool outcomes_is_majority(const outcomes_table *o, outcomes_set set);
 
 /* Adds a member's marks. Those of another generation are forgotten. */
-void outcomes_take(outcomes_member *m, uint64_t generation, const outcome_mark *marks, size_t count);
+void outcomes_take(outcomes_table *o, outcomes_member *m, uint64_t generation, const database_mark *marks,
+                   size_t count);
 void outcomes_take_digests(outcomes_member *m, uint64_t generation, const outcome_mark *digests, size_t count);
 
 typedef enum outcomes_verdict {
@@ -66,15 +69,23 @@ typedef enum outcomes_verdict {
 
 typedef struct outcomes_judgement {
         outcomes_verdict verdict;
+        uint64_t database;           /* unless it was judged by content */
         uint64_t index;              /* the newest index at which something can be said */
         uint64_t own, majority;      /* the hashes there; majority: with EQUAL and DIFFERENT */
         uint32_t alike;              /* with DIFFERENT: voters of that majority that have the member's profile */
-        uint32_t voters;             /* the number of all voters */
+        uint32_t voters;             /* with DIFFERENT: the number of all voters */
         bool content;                /* it was judged by a digest of content, not by outcomes of entries */
 } outcomes_judgement;
 /* Judges a member. A difference counts before anything else, and then what may be one, wherever it
  * is found. */
 outcomes_judgement outcomes_judge(const outcomes_table *o, raft_id id);
+
+/* Like outcomes_judge(), for a status. The member is EQUAL only if it was compared in every database that `self` has,
+ * and the index is then one up to which that holds for all of them. */
+outcomes_judgement outcomes_summarize(const outcomes_table *o, raft_id self, raft_id id);
+
+/* The member's hash at the point of a judgement. False: it has reported none. */
+bool outcomes_hash_at(const outcomes_member *m, const outcomes_judgement *at, uint64_t *ret_hash);
 
 /* Whether the member is refuted: a strict majority, of nodes that compute as it does, has another
  * outcome (hazard 28). */
@@ -85,7 +96,7 @@ bool outcomes_is_refuted(const outcomes_judgement *j);
 bool outcomes_confirms(const outcomes_table *o, raft_id self, raft_id leader, uint64_t index, uint64_t own,
                        uint64_t majority);
 
-/* Whether this member has told this hash for index. */
+/* Whether this member has told this hash for index, in any database. */
 bool outcomes_has(const outcomes_table *o, raft_id id, uint64_t index, uint64_t hash);
 
 #endif

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+enum { SHORT_MARK_BYTES = 16 }; /* without the database, in a frame that has only marks of database 0 */
+
 static void put_head(uint8_t *out, raft_id from, raft_id to) {
         rq_put_u64(out, from);
         rq_put_u64(out + 8, to);
@@ -38,20 +40,27 @@ size_t peer_outcomes_encode(const peer_outcomes *outcomes, uint8_t out[static PE
         rq_put_u64(out + 16, outcomes->generation);
         rq_put_u32(out + 24, outcomes->count);
         rq_put_u32(out + 28, outcomes->origin);
+        const bool is_short = outcomes->count == 0 || outcomes->marks[outcomes->count - 1].database == 0;
+        const size_t mark_bytes = is_short ? SHORT_MARK_BYTES : PEER_OUTCOMES_MARK_BYTES;
         for (uint32_t i = 0; i < outcomes->count; i++) {
-                rq_put_u64(payload + i * PEER_OUTCOMES_MARK_BYTES, outcomes->marks[i].index);
-                rq_put_u64(payload + i * PEER_OUTCOMES_MARK_BYTES + 8, outcomes->marks[i].hash);
+                uint8_t *at = payload + i * mark_bytes;
+                rq_put_u64(at, outcomes->marks[i].index);
+                rq_put_u64(at + 8, outcomes->marks[i].hash);
+                if (!is_short)
+                        rq_put_u64(at + 16, outcomes->marks[i].database);
         }
-        return outcomes->count * PEER_OUTCOMES_MARK_BYTES;
+        return outcomes->count * mark_bytes;
 }
 
 rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_outcomes) {
         const uint8_t *in = body.data;
-        uint64_t previous = 0;
+        database_mark previous = {0};
         if (body.size != PEER_OUTCOMES_BYTES)
                 return RQ_EPROTO;
         const uint32_t count = rq_get_u32(in + 24);
-        if (count > PEER_OUTCOMES_MARKS_MAX || payload.size != count * PEER_OUTCOMES_MARK_BYTES)
+        const bool is_short = payload.size == (size_t) count * SHORT_MARK_BYTES;
+        const size_t mark_bytes = is_short ? SHORT_MARK_BYTES : PEER_OUTCOMES_MARK_BYTES;
+        if (count > PEER_OUTCOMES_MARKS_MAX || payload.size != count * mark_bytes)
                 return RQ_EPROTO;
         ret_outcomes->content = false;
         ret_outcomes->from = rq_get_u64(in);
@@ -60,13 +69,14 @@ rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_
         ret_outcomes->origin = rq_get_u32(in + 28);
         ret_outcomes->count = count;
         for (uint32_t i = 0; i < count; i++) {
-                const uint8_t *at = payload.data + i * PEER_OUTCOMES_MARK_BYTES;
-                ret_outcomes->marks[i] = (outcome_mark) { .index = rq_get_u64(at), .hash = rq_get_u64(at + 8) };
-                if (ret_outcomes->marks[i].index <= previous)
+                const uint8_t *at = payload.data + i * mark_bytes;
+                const database_mark mark = { is_short ? 0 : rq_get_u64(at + 16), rq_get_u64(at), rq_get_u64(at + 8) };
+                if (mark.database == previous.database ? mark.index <= previous.index
+                                                       : mark.database < previous.database)
                         return RQ_EPROTO;
-                previous = ret_outcomes->marks[i].index;
+                ret_outcomes->marks[i] = previous = mark;
         }
-        return RQ_OK;
+        return is_short || previous.database != 0 ? RQ_OK : RQ_EPROTO;
 }
 
 void peer_refuted_encode(const peer_refuted *refuted, uint8_t out[static PEER_REFUTED_BYTES]) {

@@ -11,7 +11,7 @@
 enum {
         PEER_PROFILE_BYTES       = 32,
         PEER_OUTCOMES_BYTES      = 32,
-        PEER_OUTCOMES_MARK_BYTES = 16,
+        PEER_OUTCOMES_MARK_BYTES = 24, /* at most */
         PEER_OUTCOMES_MARKS_MAX  = 64, /* in one frame */
         PEER_REFUTED_BYTES       = 48,
         PEER_CLOCK_BYTES         = 24,
@@ -41,7 +41,8 @@ typedef struct peer_outcomes {
         uint32_t origin;           /* of the sender's database; version 0.3 sends ORIGIN_NONE */
         /* At most PEER_OUTCOMES_MARKS_MAX. 0, for DIGESTS only: what was known is forgotten. */
         uint32_t count;
-        outcome_mark marks[PEER_OUTCOMES_MARKS_MAX]; /* by rising index */
+        /* By rising database, and then index. Digests, and all marks before minor 9, have database 0. */
+        database_mark marks[PEER_OUTCOMES_MARKS_MAX];
 } peer_outcomes;
 /* Returns the size of the payload. */
 size_t peer_outcomes_encode(const peer_outcomes *outcomes, uint8_t out[static PEER_OUTCOMES_BYTES],

@@ -32,6 +32,7 @@ enum {
         PEER_MINOR_LAGS             = 8, /* a PONG may have a payload */
         PEER_MINOR_HORIZON          = 8,
         PEER_MINOR_NAMED_HORIZON    = 9, /* for a named database, an older node counts as unreachable */
+        PEER_MINOR_DATABASE_MARKS   = 9,
 };
 
 #endif

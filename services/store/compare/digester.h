@@ -25,7 +25,7 @@ rq_err digester_new(files *f, rq_wake *wake, digester **ret_digester);
 digester *digester_free(digester *d); /* ends the piece at hand; accepts NULL */
 
 /* Begins to digest the piece that body names (digest_entry.h). To be called between the commit of
- * index and the next one, on the writer's thread. outcome_hash: of a named database, whose outcomes are compared in no
+ * index and the next one, on the writer's thread. outcome_hash: of a named database, whose outcomes 0.4 compares in no
  * other way, and go into the first piece of a pass; 0 for the default one. */
 void digester_begin(digester *d, uint64_t index, uint64_t outcome_hash, rq_bytes body);
 

@@ -62,7 +62,8 @@ static rq_err open_files(database *d, rq_buf *problem) {
 rq_err database_open(database *d) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         const char *path = d->options.folder_path;
-        d->marks.count = d->marks_made.count = d->digests.count = 0;
+        d->digests.count = 0;
+        d->open_count++;
         rq_err r = open_files(d, &problem);
         if ((r == RQ_EDIVERGED || r == RQ_ECORRUPT) && !d->options.applier.named &&
             quarantine(path, d->options.folder_fd, &problem))

@@ -42,8 +42,8 @@ typedef struct database {
         uint64_t opened_index;  /* state.index when it was opened */
         uint64_t wanted_index;  /* another node's copy, as of this entry or later, is to replace it; 0: no */
         uint64_t forgotten_us;  /* applier_forgotten_us(), as of the last output */
-        outcome_marks marks;    /* those that consensus has not been sent yet */
-        outcome_marks marks_made, digests; /* all marks, and all digests of its content, since it was opened */
+        uint32_t open_count;    /* how often it has been opened */
+        outcome_marks digests;  /* of content, since it was opened */
 
         /* While it is running. */
         apply_thread *writer;

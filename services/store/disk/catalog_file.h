@@ -30,6 +30,8 @@ void database_directory_name(uint64_t number, const char *suffix, char ret_name[
 bool database_directories_exist(int folder_fd);
 /* The lowest number above `number` that has a directory. Errors: RQ_ENOENT (there is none), RQ_EIO. */
 rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret_number);
+/* Reads the position from a database's *state*. False: it cannot be read. */
+bool database_directory_position(int databases_fd, uint64_t number, store_state *ret_position);
 /* Raises the position to that of the furthest *state* among the directories. One that cannot be read is passed over. */
 void database_directories_raise(const files_io *io, int databases_fd, store_state *position);
 /* Deletes the directories that belong to no database of the durable catalog, up to its index. Errors are logged. */

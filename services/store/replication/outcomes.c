@@ -2,6 +2,9 @@
 
 #include "base/assert.h"
 #include "consensus.pb-c.h"
+#include "disk/catalog_file.h"
+
+enum { OLD_MARKS_MAX = 8 }; /* in one APPLIED, before IPC_MINOR_DATABASE_MARKS */
 
 static uint64_t number_after(const database_catalog *c, uint64_t number) {
         for (size_t i = 0; i < c->count; i++)
@@ -41,16 +44,85 @@ void store_digested(store *s, digest_result *result) {
         content_piece_done(&result->piece);
 }
 
+/* --- marks (decision 0225) -------------------------------------------------------------------- */
+
+static void note_position(store *s, uint64_t number, const store_state *state) {
+        mark_table_advance(&s->marks.table, (database_mark) { number, state->index, state->outcome_hash });
+}
+
 void outcomes_note(store *s, database *d, const apply_output *out) {
-        (void) s;
-        for (size_t i = 0; i < out->marks.count; i++) {
-                outcome_marks_add(&d->marks, out->marks.v[i]);
-                outcome_marks_add(&d->marks_made, out->marks.v[i]);
+        for (size_t i = 0; i < out->marks.count; i++)
+                mark_table_add(&s->marks.table,
+                               (database_mark) { d->options.number, out->marks.v[i].index, out->marks.v[i].hash });
+}
+
+static bool exists(const store *s, uint64_t number) {
+        return number == DEFAULT_DATABASE || catalog_find(router_catalog(s->router), number) != NULL;
+}
+
+static void note_open(void *arg, database *d) {
+        if (exists(arg, d->options.number))
+                note_position(arg, d->options.number, &d->state);
+}
+
+/* Databases that were closed since the last tick, or that this process has never opened. */
+static void note_closed(store *s) {
+        const database_catalog *c = router_catalog(s->router);
+        for (size_t i = 0; i < c->count; i++) {
+                const catalog_entry *e = &c->entries[i];
+                const mark_row *row = mark_table_row(&s->marks.table, e->number);
+                store_state state;
+                if (e->durable_index > (row != NULL ? mark_row_last(row)->index : 0) &&
+                    database_directory_position(registry_directory_fd(s->registry), e->number, &state))
+                        note_position(s, e->number, &state);
         }
+}
+
+static void note_purged(store *s) {
+        mark_table *t = &s->marks.table;
+        for (size_t i = 0; i < t->count; i++)
+                if (mark_row_last(&t->rows[i])->index != MARK_PURGED && !exists(s, t->rows[i].database))
+                        mark_table_add(t, (database_mark) { t->rows[i].database, MARK_PURGED, 0 });
+}
+
+bool outcomes_tick(store *s) {
+        mark_table *t = &s->marks.table;
+        /* Until then, the files may have entries of another log. */
+        if (s->stream.phase != STREAM_RUNNING || s->reopening || s->stream.index < s->furthest.index)
+                return false;
+        note_open(s, &s->db);
+        registry_visit(s->registry, note_open, s);
+        if (t->sequence != t->sealed || s->marks.floor_index != router_floor_index(s->router)) {
+                s->marks.floor_index = router_floor_index(s->router);
+                note_closed(s);
+                note_purged(s);
+        }
+        mark_table_seal(t);
+        return outcomes_are_pending(s);
+}
+
+void outcomes_on_fetch(store *s) {
+        if (s->marks.open_count != s->db.open_count) /* a snapshot may have replaced all databases */
+                mark_table_done(&s->marks.table);
+        s->marks.open_count = s->db.open_count;
+        s->marks.told = (mark_cursor) {0};
+}
+
+bool outcomes_are_pending(const store *s) {
+        return s->stream.phase == STREAM_RUNNING && mark_table_has_unread(&s->marks.table, &s->marks.told);
+}
+
+size_t outcomes_take_marks(store *s, database_mark ret_marks[static APPLIED_MARKS_MAX]) {
+        const bool is_old = ipc_link_protocol_minor(s->consensus) < IPC_MINOR_DATABASE_MARKS;
+        size_t count = mark_table_read(&s->marks.table, &s->marks.told, ret_marks,
+                                       is_old ? OLD_MARKS_MAX : APPLIED_MARKS_MAX);
+        while (is_old && count > 0 && ret_marks[count - 1].database != DEFAULT_DATABASE)
+                count--;
+        return count;
 }
 
 bool outcomes_are_own(const store *s, uint64_t index, uint64_t own_hash, bool *ret_is_content) {
         uint64_t hash;
         *ret_is_content = outcome_marks_find(&s->db.digests, index, &hash) && hash == own_hash;
-        return *ret_is_content || (outcome_marks_find(&s->db.marks_made, index, &hash) && hash == own_hash);
+        return *ret_is_content || mark_table_search(&s->marks.table, (outcome_mark) { index, own_hash }) != NULL;
 }

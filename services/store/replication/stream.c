@@ -2,6 +2,7 @@
 
 #include "disk/place.h"
 #include "log/log.h"
+#include "replication/outcomes.h"
 #include "replication/repair.h"
 #include "replication/size_limits.h"
 #include "requests/messages.h"
@@ -87,12 +88,10 @@ void stream_fetch_if_wanted(store *s) {
         if (s->is_moved) /* consensus responds with MISFIT if the database doesn't belong to its log */
                 reads_alone_soon(s->reads);
         s->is_moved = false;
-        s->db.marks = s->db.marks_made; /* all marks are told again, since consensus may be another process */
+        outcomes_on_fetch(s);
         commit_stream_asked(&s->stream, from.index, from.term);
         if (router_is_active(s->router)) {
                 store_tell_full_databases(s, true);
-                stream_tell_applied_soon(s, true);
-        } else if (s->db.marks.count > 0) {
                 stream_tell_applied_soon(s, true);
         }
         s->told_stuck_index = s->told_large_index = 0;
@@ -227,10 +226,12 @@ static void tell_applied(void *arg) {
         }
         s->told_disk_full = report.disk_full = s->disk_full;
         /* Before FETCH, consensus couldn't use it. */
-        if (s->consensus != NULL && s->stream.phase != STREAM_NONE)
-                send_applied(s->consensus, &report, &s->db.marks);
+        if (s->consensus != NULL && s->stream.phase != STREAM_NONE) {
+                database_mark marks[APPLIED_MARKS_MAX];
+                send_applied(s->consensus, &report, marks, outcomes_take_marks(s, marks));
+        }
         s->shortage = (load_shortage) {0};
-        if (s->consensus != NULL && s->db.marks.count > 0)
+        if (outcomes_are_pending(s))
                 stream_tell_applied_soon(s, true);
 }
 

@@ -124,10 +124,11 @@ static size_t pack_ranges(const applied_report *report, uint8_t *out) {
         return rq__applied__pack(&message, out);
 }
 
-void send_applied(ipc_link *link, const applied_report *report, outcome_marks *marks) {
+void send_applied(ipc_link *link, const applied_report *report, const database_mark *marks, size_t mark_count) {
+        enum { MARK_BYTES_MAX = 40 };
         const store_state *state = report->state;
         const load_shortage *shortage = report->shortage;
-        uint8_t body[BODY_BYTES_MAX + REGISTRY_RANGES_MAX * RANGE_BYTES_MAX];
+        uint8_t body[BODY_BYTES_MAX + REGISTRY_RANGES_MAX * RANGE_BYTES_MAX + APPLIED_MARKS_MAX * MARK_BYTES_MAX];
         Rq__OutcomeMark list[APPLIED_MARKS_MAX], *pointers[APPLIED_MARKS_MAX];
         Rq__Applied message = RQ__APPLIED__INIT;
         message.applied_index = report->routed != NULL ? report->routed->applied_index : state->index;
@@ -143,11 +144,12 @@ void send_applied(ipc_link *link, const applied_report *report, outcome_marks *m
         message.short_database = shortage->database;
         message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */
         message.free_mib = (uint32_t) (shortage->free >> 20);
-        for (; message.n_marks < marks->count && message.n_marks < APPLIED_MARKS_MAX; message.n_marks++) {
+        for (; message.n_marks < mark_count; message.n_marks++) {
                 Rq__OutcomeMark *mark = &list[message.n_marks];
                 rq__outcome_mark__init(mark);
-                mark->index = marks->v[message.n_marks].index;
-                mark->hash = marks->v[message.n_marks].hash;
+                mark->database = marks[message.n_marks].database;
+                mark->index = marks[message.n_marks].index;
+                mark->hash = marks[message.n_marks].hash;
                 pointers[message.n_marks] = mark;
         }
         message.marks = pointers;
@@ -155,5 +157,4 @@ void send_applied(ipc_link *link, const applied_report *report, outcome_marks *m
         if (report->routed != NULL)
                 size += pack_ranges(report, body + size);
         send_body(link, IPC_APPLIED, 0, rq_bytes_of(body, size));
-        outcome_marks_drop_first(marks, message.n_marks);
 }

@@ -9,7 +9,7 @@
 #include "core/store_state.h"
 #include "ipc/ipc_link.h"
 #include "load/load_room.h"
-#include "outcome_marks.h"
+#include "mark_table.h"
 #include "registry/registry.h"
 #include "result.h"
 
@@ -33,7 +33,7 @@ void send_stuck(ipc_link *link, uint64_t index, Rq__Stuck__Why why);
 void send_horizon_request(ipc_link *link, uint64_t token, uint64_t number);
 void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reached);
 
-enum { APPLIED_MARKS_MAX = 8 }; /* an older consensus takes bodies of at most 256 bytes */
+enum { APPLIED_MARKS_MAX = 64 };
 typedef struct applied_report {
         const store_state *state;       /* of the default database */
         uint64_t checkpoint_index, forgotten_us;
@@ -43,7 +43,6 @@ typedef struct applied_report {
         const registry_summary *routed; /* of all databases; NULL: there is only the default one */
         uint64_t taken_index;           /* with routed */
 } applied_report;
-/* Takes the marks that it has sent out of the list. */
-void send_applied(ipc_link *link, const applied_report *report, outcome_marks *marks);
+void send_applied(ipc_link *link, const applied_report *report, const database_mark *marks, size_t mark_count);
 
 #endif

@@ -7,6 +7,7 @@
 #include "database/database.h"
 #include "execute/temporaries.h"
 #include "ipc/ipc_endpoint.h"
+#include "mark_table.h"
 #include "registry/router.h"
 #include "requests/gateways.h"
 #include "requests/reads.h"
@@ -63,6 +64,12 @@ typedef struct store {
         bool disk_full, told_disk_full; /* the next entry can't be applied for lack of space; and consensus knows it */
         load_shortage shortage;  /* of room for a load; consensus is to be told */
         uint64_t told_checkpoint_index;
+        struct {
+                mark_table table;
+                mark_cursor told;     /* to consensus, since the last FETCH */
+                uint32_t open_count;  /* of the default database, at that FETCH */
+                uint64_t floor_index; /* when the catalog was last checked */
+        } marks;                      /* replication/outcomes.c */
         execution_profile profile;
         bool is_moved;       /* the directory may be another node's (disk/place.h), and consensus hasn't seen it yet */
         bool place_recorded; /* in this run */

@@ -33,8 +33,17 @@ static world *world_of(uint32_t voters, uint32_t learners) {
         return w;
 }
 
+static void world_free(world *w) {
+        outcomes_done(&w->table);
+        free(w);
+}
+
+static void take(world *w, size_t who, uint64_t generation, database_mark one) {
+        outcomes_take(&w->table, outcomes_find(&w->table, w->ids[who]), generation, &one, 1);
+}
+
 static void mark(world *w, size_t who, uint64_t index, uint64_t hash) {
-        outcomes_take(outcomes_find(&w->table, w->ids[who]), 1, &(outcome_mark) { index, hash }, 1);
+        take(w, who, 1, (database_mark) { 0, index, hash });
 }
 
 static void all_say(world *w, uint64_t index, uint64_t hash) {
@@ -77,13 +86,13 @@ static void test_one_of_three_is_wrong(void **state) {
         mark(w, 1, 3072, WRONG);
         assert_true(refuted(w, 1));
         /* It begins anew: nothing of it is known, then it is equal. */
-        outcomes_take(outcomes_find(&w->table, w->ids[1]), 2, NULL, 0);
+        outcomes_take(&w->table, outcomes_find(&w->table, w->ids[1]), 2, NULL, 0);
         assert_int_equal(verdict(w, 1), OUTCOMES_UNKNOWN);
         for (size_t i = 0; i < 3; i++)
-                outcomes_take(outcomes_find(&w->table, w->ids[i]), i == 1 ? 2 : 1, &(outcome_mark) { 4096, RIGHT }, 1);
+                take(w, i, i == 1 ? 2 : 1, (database_mark) { 0, 4096, RIGHT });
         assert_int_equal(verdict(w, 1), OUTCOMES_EQUAL);
         assert_int_equal(verdict(w, 0), OUTCOMES_EQUAL);
-        free(w);
+        world_free(w);
 }
 
 static void digest(world *w, size_t who, uint64_t index, uint64_t hash) {
@@ -106,16 +115,16 @@ static void test_a_piece_of_content_that_differs(void **state) {
         assert_true(j.index == 1100 && j.own == WRONG && j.majority == RIGHT);
         assert_true(outcomes_confirms(&w->table, w->ids[1], w->ids[0], 1100, WRONG, RIGHT));
         assert_false(outcomes_confirms(&w->table, w->ids[2], w->ids[0], 1100, RIGHT, WRONG));
-        outcomes_take(outcomes_find(&w->table, w->ids[1]), 2, NULL, 0); /* another database */
+        outcomes_take(&w->table, outcomes_find(&w->table, w->ids[1]), 2, NULL, 0); /* another database */
         assert_int_equal(verdict(w, 1), OUTCOMES_UNKNOWN);
-        free(w);
+        world_free(w);
         w = world_of(2, 0);
         digest(w, 0, 1100, RIGHT);
         assert_int_equal(verdict(w, 0), OUTCOMES_UNKNOWN); /* the other one hasn't spoken */
         digest(w, 1, 1100, WRONG);
         assert_true(verdict(w, 0) == OUTCOMES_UNDECIDED && verdict(w, 1) == OUTCOMES_UNDECIDED && !refuted(w, 0) &&
                     !refuted(w, 1));
-        free(w);
+        world_free(w);
 }
 
 static void test_without_a_majority_nobody_is_refuted(void **state) {
@@ -126,20 +135,20 @@ static void test_without_a_majority_nobody_is_refuted(void **state) {
         assert_int_equal(verdict(w, 0), OUTCOMES_UNDECIDED);
         assert_int_equal(verdict(w, 1), OUTCOMES_UNDECIDED);
         assert_false(refuted(w, 0) || refuted(w, 1));
-        free(w);
+        world_free(w);
         w = world_of(3, 0);
         mark(w, 0, 1024, RIGHT);
         mark(w, 1, 1024, WRONG);
         mark(w, 2, 1024, OTHER);
         for (size_t i = 0; i < 3; i++)
                 assert_true(verdict(w, i) == OUTCOMES_UNDECIDED && !refuted(w, i));
-        free(w);
+        world_free(w);
         w = world_of(4, 0); /* two against two */
         for (size_t i = 0; i < 4; i++)
                 mark(w, i, 1024, i < 2 ? RIGHT : WRONG);
         for (size_t i = 0; i < 4; i++)
                 assert_true(verdict(w, i) == OUTCOMES_UNDECIDED && !refuted(w, i));
-        free(w);
+        world_free(w);
         w = world_of(5, 0); /* two agree, the others haven't said */
         mark(w, 0, 1024, RIGHT);
         mark(w, 1, 1024, RIGHT);
@@ -147,7 +156,7 @@ static void test_without_a_majority_nobody_is_refuted(void **state) {
         assert_int_equal(verdict(w, 2), OUTCOMES_UNDECIDED);
         mark(w, 3, 1024, RIGHT);
         assert_true(refuted(w, 2));
-        free(w);
+        world_free(w);
 }
 
 static void set_origin(world *w, size_t who, uint32_t origin) {
@@ -168,7 +177,7 @@ static void test_unverified_copies_outvote_nobody(void **state) {
                         assert_int_equal(verdict(w, who), OUTCOMES_UNDECIDED);
                 set_origin(w, 2, ORIGIN_NONE);
                 assert_true(refuted(w, 1));
-                free(w);
+                world_free(w);
         }
 }
 
@@ -187,7 +196,7 @@ static void test_a_lineage_counts_once(void **state) {
         set_origin(w, 3, outcomes_origin_of("a"));
         set_origin(w, 4, outcomes_origin_of("a"));
         assert_false(outcomes_is_majority(&w->table, 0x1f)); /* the learner has the only other database */
-        free(w);
+        world_free(w);
 }
 
 static void test_learners_are_compared_and_have_no_voice(void **state) {
@@ -199,7 +208,7 @@ static void test_learners_are_compared_and_have_no_voice(void **state) {
                 assert_int_equal(verdict(w, i), OUTCOMES_EQUAL);
         for (size_t i = 3; i < 6; i++)
                 assert_true(refuted(w, i));
-        free(w);
+        world_free(w);
 }
 
 /* Hazard 28: another SQLite may be why. */
@@ -217,7 +226,7 @@ static void test_another_profile_is_told_only(void **state) {
         outcomes_find(&w->table, w->ids[1])->profile = SAME_PROFILE;
         outcomes_find(&w->table, w->ids[2])->profile = 0; /* not said */
         assert_false(refuted(w, 2));
-        free(w);
+        world_free(w);
 }
 
 /* A leader alone can't make a node throw its database away, nor can any minority. */
@@ -247,9 +256,9 @@ static void test_a_leader_is_not_believed_alone(void **state) {
         /* It was so before, and they have begun anew since: what counts is the newest. */
         mark(w, self, 4096, RIGHT);
         for (size_t i = 0; i < 3; i++)
-                outcomes_take(outcomes_find(&w->table, w->ids[i]), 2, &(outcome_mark) { 4096, RIGHT }, 1);
+                take(w, i, 2, (database_mark) { 0, 4096, RIGHT });
         assert_false(outcomes_confirms(o, w->ids[self], w->ids[leader], 2048, RIGHT, WRONG));
-        free(w);
+        world_free(w);
 }
 
 static void test_members_come_and_go(void **state) {
@@ -269,13 +278,13 @@ static void test_members_come_and_go(void **state) {
         w->members.members[2].voter = false;
         outcomes_set_members(&w->table, &w->members);
         assert_false(outcomes_find(&w->table, w->ids[2])->voter);
-        free(w);
+        world_free(w);
 }
 
 static peer_outcomes sample(void) {
         peer_outcomes m = { .from = 3, .to = 5, .generation = 77, .count = 3 };
         for (uint32_t i = 0; i < m.count; i++)
-                m.marks[i] = (outcome_mark) { 1024 * (i + 1), 0xf00d + i };
+                m.marks[i] = (database_mark) { 0, 1024 * (i + 1), 0xf00d + i };
         return m;
 }
 
@@ -332,6 +341,118 @@ static void test_profiles_and_refutations_are_strict(void **state) {
         assert_int_equal(peer_refuted_decode(rq_bytes_of(refuted_body, sizeof refuted_body - 1), &got_r), RQ_EPROTO);
 }
 
+static void test_databases_are_compared_separately(void **state) {
+        (void) state;
+        world *w = world_of(3, 0);
+        for (size_t who = 0; who < 3; who++)
+                for (uint64_t database = 0; database < 1000; database++) /* one entry may go to all databases */
+                        take(w, who, 1, (database_mark) { database, 2000, database });
+        assert_int_equal(verdict(w, 1), OUTCOMES_EQUAL);
+        take(w, 1, 1, (database_mark) { 500, 2001, WRONG });
+        assert_int_equal(verdict(w, 1), OUTCOMES_EQUAL);
+        take(w, 0, 1, (database_mark) { 500, 2001, RIGHT });
+        assert_int_equal(verdict(w, 1), OUTCOMES_UNDECIDED);
+        take(w, 2, 1, (database_mark) { 500, 2001, RIGHT });
+        for (uint64_t index = 3000; index < 3000 + MARK_TABLE_RECENT; index++)
+                all_say(w, index, RIGHT);
+        assert_true(refuted(w, 1) && !refuted(w, 0) && !refuted(w, 2));
+        assert_int_equal(outcomes_judge(&w->table, w->ids[1]).database, 500);
+        assert_true(outcomes_confirms(&w->table, w->ids[1], w->ids[0], 2001, WRONG, RIGHT));
+        take(w, 1, 1, (database_mark) { 500, MARK_PURGED, 0 });
+        assert_int_equal(verdict(w, 1), OUTCOMES_EQUAL);
+        world_free(w);
+}
+
+static uint64_t equal_until(const world *w, size_t who) {
+        const outcomes_judgement j = outcomes_summarize(&w->table, w->ids[0], w->ids[who]);
+        assert_int_equal(j.verdict, j.index != 0 ? OUTCOMES_EQUAL : OUTCOMES_UNKNOWN);
+        return j.index;
+}
+
+static void test_the_summary_claims_only_what_was_compared(void **state) {
+        (void) state;
+        world *w = world_of(3, 0);
+        all_say(w, 100, RIGHT);
+        take(w, 0, 1, (database_mark) { 7, 20, RIGHT });
+        assert_int_equal(equal_until(w, 0), 0);
+        take(w, 1, 1, (database_mark) { 7, 20, RIGHT });
+        assert_int_equal(equal_until(w, 0), 100);
+        assert_int_equal(equal_until(w, 2), 0); /* like a member of version 0.4 */
+        take(w, 0, 1, (database_mark) { 7, 30, RIGHT }); /* a marker that only this node has */
+        assert_int_equal(equal_until(w, 1), 100);
+        take(w, 0, 1, (database_mark) { 7, 40, OTHER });
+        assert_int_equal(equal_until(w, 1), 20);
+        take(w, 1, 2, (database_mark) { 0, 100, RIGHT }); /* a restart withdraws its confirmation */
+        assert_int_equal(equal_until(w, 0), 0);
+        take(w, 0, 1, (database_mark) { 7, MARK_PURGED, 0 });
+        assert_int_equal(equal_until(w, 2), 100);
+        world_free(w);
+}
+
+/* Relays up to `frames` messages from a store's table, through the wire format. */
+static void relay(world *w, size_t who, const mark_table *store, mark_cursor *cursor, int frames) {
+        uint8_t body[PEER_OUTCOMES_BYTES], payload[PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES];
+        for (peer_outcomes m = {0}, got; frames > 0 && mark_table_has_unread(store, cursor); frames--) {
+                m.count = (uint32_t) mark_table_read(store, cursor, m.marks, 7);
+                const rq_bytes marks = rq_bytes_of(payload, peer_outcomes_encode(&m, body, payload));
+                assert_int_equal(peer_outcomes_decode(rq_bytes_of(body, sizeof body), marks, &got), RQ_OK);
+                outcomes_take(&w->table, outcomes_find(&w->table, w->ids[who]), 1, got.marks, got.count);
+        }
+}
+
+/* Each node seals and sends at its own times. wrong_index: node 1 has another outcome there; 0: nowhere. */
+static void run_random_log(unsigned seed, uint64_t wrong_index) {
+        enum { DATABASES = 40, ENTRIES = 600 };
+        world *w = world_of(3, 0);
+        mark_table stores[3] = {0};
+        mark_cursor cursors[3] = {0};
+        uint64_t hashes[3][DATABASES] = {0}, positions[DATABASES] = {0};
+        for (uint64_t index = 1; index <= ENTRIES; index++) {
+                const uint64_t database = (uint64_t) rand_r(&seed) % DATABASES;
+                positions[database] = index;
+                for (size_t who = 0; who < 3; who++) {
+                        hashes[who][database] += index + (who == 1 && index == wrong_index);
+                        const bool ticks = rand_r(&seed) % 30 == 0 || index == ENTRIES;
+                        for (uint64_t d = 0; d < DATABASES; d++)
+                                if (ticks || (d == database && index % 50 == 0))
+                                        mark_table_advance(&stores[who],
+                                                           (database_mark) { d, positions[d], hashes[who][d] });
+                        if (ticks)
+                                mark_table_seal(&stores[who]);
+                        relay(w, who, &stores[who], &cursors[who], index == ENTRIES ? ENTRIES : rand_r(&seed) % 9 == 0);
+                        assert_true(!refuted(w, who) || (who == 1 && wrong_index != 0 && index >= wrong_index));
+                }
+        }
+        for (size_t who = 0; who < 3; who++) {
+                assert_true(who == 1 && wrong_index != 0 ? refuted(w, who) : equal_until(w, who) > 0);
+                mark_table_done(&stores[who]);
+        }
+        world_free(w);
+}
+
+static void test_exactly_the_wrong_node_is_refuted(void **state) {
+        (void) state;
+        for (unsigned seed = 0; seed <= 10; seed++)
+                run_random_log(seed, seed % 2 == 0 ? 60 * seed : 0);
+}
+
+static void test_a_table_is_bounded(void **state) {
+        (void) state;
+        mark_table t = {0};
+        size_t count = 0;
+        for (uint64_t index = 1; index <= 3 * MARK_TABLE_RECENT; index++)
+                mark_table_add(&t, (database_mark) { index % 500, index, RIGHT });
+        for (size_t i = 0; i < t.count; i++)
+                count += t.rows[i].capacity;
+        assert_in_range(count, 500 * MARK_ROW_KEPT, 500 * MARK_ROW_KEPT + MARK_TABLE_RECENT);
+        for (uint64_t database = 500; database < MARK_TABLE_ROWS_MAX + 10; database++)
+                mark_table_add(&t, (database_mark) { database, MARK_PURGED, 0 });
+        assert_int_equal(t.count, MARK_TABLE_ROWS_MAX);
+        for (uint64_t database = 0; database < 500; database++)
+                assert_non_null(mark_table_row(&t, database));
+        mark_table_done(&t);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_one_of_three_is_wrong),
@@ -342,6 +463,10 @@ int main(void) {
                 cmocka_unit_test(test_learners_are_compared_and_have_no_voice),
                 cmocka_unit_test(test_another_profile_is_told_only),
                 cmocka_unit_test(test_a_leader_is_not_believed_alone),
+                cmocka_unit_test(test_databases_are_compared_separately),
+                cmocka_unit_test(test_the_summary_claims_only_what_was_compared),
+                cmocka_unit_test(test_exactly_the_wrong_node_is_refuted),
+                cmocka_unit_test(test_a_table_is_bounded),
                 cmocka_unit_test(test_members_come_and_go),
                 cmocka_unit_test(test_marks_on_the_wire_are_strict),
                 cmocka_unit_test(test_profiles_and_refutations_are_strict),

@@ -152,8 +152,8 @@ static void add_outcomes(rq_buf *out) {
                 &(peer_profile) { .from = 3, .to = 5, .digest = 0x1234567890abcdef,
                                   .extensions = 0x600dcafe }, profile);
         add_frame(out, PEER_PROFILE, rq_bytes_of(profile, sizeof profile), rq_bytes_text("3.40.1"));
-        said.marks[0] = (outcome_mark) { 1024, 0xfeedface };
-        said.marks[1] = (outcome_mark) { 1501, 0xdeadbeef };
+        said.marks[0] = (database_mark) { 0, 1024, 0xfeedface };
+        said.marks[1] = (database_mark) { 0, 1501, 0xdeadbeef };
         const size_t size = peer_outcomes_encode(&said, outcomes, marks);
         add_frame(out, PEER_OUTCOMES, rq_bytes_of(outcomes, sizeof outcomes), rq_bytes_of(marks, size));
         peer_refuted_encode(

@@ -11,7 +11,8 @@ static void test_which_entries_are_marked(void **state) {
         const uint64_t clock_us = UINT64_C(1700000000) * 1000000; /* on a border */
         assert_true(outcome_mark_is_due(1, clock_us + 1, 0)); /* nothing before it */
         assert_false(outcome_mark_is_due(2, clock_us + 2, clock_us + 1));
-        assert_false(outcome_mark_is_due(1023, clock_us + 4999999, clock_us));
+        assert_false(outcome_mark_is_due(1023, clock_us + 999999, clock_us));
+        assert_true(outcome_mark_is_due(1023, clock_us + 1000000, clock_us));
         assert_true(outcome_mark_is_due(1023, clock_us + 5000000, clock_us + 4999999));
         assert_true(outcome_mark_is_due(1024, clock_us + 2, clock_us + 1));
         assert_false(outcome_mark_is_due(1025, clock_us + 3, clock_us + 2));

@@ -162,7 +162,8 @@ static inline rq_err node_on_applied(void *arg, ipc_link *link, const ipc_frame 
         n->checkpoint = m->checkpoint_index;
         n->outcome_hash = m->outcome_hash;
         for (size_t i = 0; i < m->n_marks; i++)
-                outcome_marks_add(&n->marks, (outcome_mark) { m->marks[i]->index, m->marks[i]->hash });
+                if (m->marks[i]->database == 0)
+                        outcome_marks_add(&n->marks, (outcome_mark) { m->marks[i]->index, m->marks[i]->hash });
         n->taken = m->taken_index;
         n->ranges_index = m->ranges_index;
         n->skipped = m->skipped_index;
@@ -438,7 +439,7 @@ static inline void node_nothing(void *arg, ipc_link *link) {
 static inline void node_connect_consensus(node *n) {
         static const ipc_rule rules[] = {
                 { IPC_FETCH, IPC_STORE, 256, 0, node_on_fetch },
-                { IPC_APPLIED, IPC_STORE, 4096, 0, node_on_applied },
+                { IPC_APPLIED, IPC_STORE, 8192, 0, node_on_applied },
                 { IPC_DATABASES_FULL, IPC_STORE, 256, 0, node_on_full },
                 { IPC_STUCK, IPC_STORE, 256, 0, node_on_stuck },
         };

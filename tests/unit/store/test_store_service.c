@@ -243,7 +243,7 @@ static void test_marks_are_told_again_to_another_consensus(void **state) {
                 node_feed(n);
                 NODE_UNTIL(n, n->applied == n->sent_index);
         }
-        NODE_UNTIL(n, n->marks.count >= SHORT_OR(3, 12));
+        NODE_UNTIL(n, n->marks.count >= SHORT_OR(3, 12) && n->marks.v[n->marks.count - 1].index == n->applied);
         if (!test_short()) /* then no checkpoint is left that would bring the marks along */
                 NODE_UNTIL(n, n->checkpoint == n->applied);
         const outcome_marks before = n->marks;
