@@ -40,9 +40,17 @@ class Selection(NamedTuple):
         return TIERS.index(row.get("tier", "default")) <= TIERS.index(self.reach)
 
 
+def named_form(row: dict[str, Any]) -> dict[str, Any]:
+    """The suite's second run, against a named database."""
+    commands = {key: "%s %s" % (row[key], row["named"]) for key in ("run", "long") if key in row}
+    return {**row, **commands, "name": row["name"] + " (named database)", "tier": max("full", row.get("tier", "full"), key=TIERS.index)}
+
+
 def read_suites() -> dict[str, Any]:
     with open(ROOT / "tests/suites.toml", "rb") as f:
-        return tomllib.load(f)
+        table = tomllib.load(f)
+    table["suite"] += [named_form(row) for row in table["suite"] if "named" in row]
+    return table
 
 
 def command_of(row: dict[str, Any], wanted: Selection) -> str:

@@ -54,10 +54,19 @@ def tiers():
         expect("the seed of ./check " + words, (len(seeds) == 1) == is_fixed, seeds)
 
 
+def named_forms():
+    def commands(tier):
+        jobs = plan.jobs_for(plan.read_suites(), plan.Selection(tier, [], 1))
+        return {one.name: one.command for one in jobs if one.name.startswith("mirrors")}
+    expect("the default tier has no named form", list(commands("default")) == ["mirrors"], commands("default"))
+    for found in map(commands, ("full", "long")):
+        expect("both forms run", found["mirrors (named database)"] == [*found["mirrors"], "--named"], found)
+
+
 def real_table():
     table = plan.read_suites()
     rows = table["build"] + table["suite"]
-    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "long", "needs", "whole_needs", "parallel", "alone", "fills", "apart", "outside"}
+    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "long", "needs", "whole_needs", "parallel", "alone", "fills", "apart", "outside"}
     expect("suites.toml has only known keys", not unknown, unknown)
     expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
     expect("--long runs every suite", sum(j.is_suite for j in planned("--long", table)) == len(table["suite"]), None)
@@ -134,6 +143,7 @@ def orphans():
 
 def main():
     tiers()
+    named_forms()
     real_table()
     scheduling()
     orphans()

@@ -17,8 +17,9 @@ USER_TABLE = re.compile(rb"CREATE TABLE (?!\W?sqlite_)")
 is_on = False   # set once, before the first case
 
 
-def name():
-    return NAME if is_on else "default"
+def field():
+    """The member that names the database in JSON documents. They omit it for the default one."""
+    return {"database": NAME} if is_on else {}
 
 
 def base():

@@ -53,7 +53,7 @@ class Case(cases.Case):
 
     def command(self, *words, node=None, others=()):
         which = ["-H", "http://%s" % node.address()] if node else []
-        if named_form.is_on:
+        if named_form.is_on and (node or "-H" in words):
             which += ["--database", named_form.NAME]
         if others:
             which += ["-a", ",".join(n.address() for n in others)]

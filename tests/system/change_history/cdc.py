@@ -113,10 +113,6 @@ class Webhook:
         self.server.server_close()
 
 
-def database_setting():
-    return {"database": named_form.NAME} if named_form.is_on else {}
-
-
 def started_sending(start, flags):
     """Returns the nodes of start(flags). A named database is created before -cdc-config applies, or rq-cdc would report a gap."""
     if not named_form.is_on:
@@ -153,7 +149,7 @@ class Case(cases.Case):
 
     def flags(self, **more):
         config = {"endpoint": self.webhook.url, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "1m",
-                  "transmit_min_backoff": "20ms", "transmit_max_backoff": "100ms", **database_setting(), **more}
+                  "transmit_min_backoff": "20ms", "transmit_max_backoff": "100ms", **named_form.field(), **more}
         return ["-cdc-config", self.write("cdc.json", json.dumps(config).encode())]
 
     def sending(self, *flags):

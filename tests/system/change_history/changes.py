@@ -20,7 +20,8 @@ from collections import Counter
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from change_history.cdc import HANG, RESET, database_setting, started_sending
+import named_form
+from change_history.cdc import HANG, RESET, started_sending
 from change_history.change_copies import Hook, Reader, Stream
 from cluster_nodes import ask, execute, led, query, wait_for
 from rqnode import HttpFailure, NodeError, send_signal
@@ -162,7 +163,7 @@ class Seeds:
         config = os.path.join(folder, "cdc.json")
         with open(config, "w", encoding="ascii") as f:
             json.dump({"endpoint": self.hook.url, "all_events": True, "max_batch_delay": "20ms", "high_watermark_interval": "100ms", "transmit_timeout": "300ms",
-                       "transmit_min_backoff": "20ms", **database_setting()}, f)
+                       "transmit_min_backoff": "20ms", **named_form.field()}, f)
         self.nodes = started_sending(lambda flags: c.started(3, flags),
                                      ["-cdc-config", config, "-fk", "-raft-heartbeat-timeout", "250ms", "-raft-snap", "200", "-raft-snap-int", "500ms"]).nodes
         self.first = patiently(60, lambda: switch_on(self.nodes[0])) + 1

@@ -527,7 +527,7 @@ def full_disk_by_small_writes(c):
 
 def full_disk_before_old_writes(c):
     """After a power cut the store applies a write again that was answered, and now there is no room for it: it is never left out."""
-    cluster = c.formed(size=1)
+    cluster = c.formed(size=1, flags=["-raft-snap-int", "1h", "-raft-snap-wal-size", "64MiB"])  # a checkpoint would sync the WAL
     node, place = cluster[0], c.disks.places[0]
     c.check(ask(node, "POST", "/snapshot").status == 200, "a checkpoint")
     execute(node, large_write(8000), params="timeout=60s")

@@ -6,6 +6,7 @@ dashboard must have a result in a Prometheus that reads a cluster with TLS and a
 """
 
 import argparse
+import contextlib
 import http.server
 import json
 import os
@@ -15,12 +16,15 @@ import sys
 import tempfile
 import threading
 import time
+from collections import Counter
 from urllib.parse import urlencode
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from cluster_nodes import Cluster, execute, query, wait_for
+import cases
+import named_form
+from cluster_nodes import ask, execute, query, wait_for
 from replication.node_tls import make_certificates
-from rqnode import HOST, Client, HttpFailure, Node, Tally, exit_on_sigterm, free_port
+from rqnode import HOST, Client, HttpFailure, NodeError, free_port
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 SHIPPED = os.path.join(SOURCE, "packaging", "monitoring")
@@ -29,22 +33,60 @@ RULES = os.path.join(SHIPPED, "rq-alerts.yml")
 TESTS = os.path.join(SOURCE, "tests", "system", "operating/monitoring_rules.yml")
 
 
-def request_ids(node, t):
-    client = node.client()
+def node_with_table(t, *flags):
+    node = t.node("n1", *flags)
+    node.wait_ready()
+    execute(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
+    wait_for("the first metrics", LONG, lambda: b"rq_applied_index" in ask(node, "GET", "/metrics").body)
+    return node
+
+
+def request_ids(t):
+    client = node_with_table(t).client()
     for sent, expected in (("order-4711", "order-4711"), ("a b", None), ("x" * 129, None), ("y" * 128, "y" * 128), ("ä", None)):
         answer = client.request("GET", "/db/query?q=SELECT%201", None, {"X-Request-Id": sent})
         t.check(answer.status == 200 and answer.get("X-Request-Id") == expected, f"the answer to X-Request-Id {sent!r} has {answer.get('X-Request-Id')!r}")
     t.check(client.request("GET", "/readyz").get("X-Request-Id") is None, "the next answer has none")
 
 
-def audit(node, t):
+def audit(t):
+    node = node_with_table(t)
     client = node.client()
     client.request("DELETE", "/remove", '{"id":"n9"}', {"X-Request-Id": "a-1"})
     client.request("GET", "/db/backup")
     client.request("GET", "/status")
     t.check(node.log_says('asked for DELETE /remove {"id":"n9"}: answered with 200'), "the journal tells of an administrator's request")
-    t.check("RQ_REQUEST_ID=a-1" in node.log() and node.log_says("asked for GET /db/backup: answered with 200"), "and of a copy of the database")
+    t.check("RQ_REQUEST_ID=a-1" in node.log() and node.log_says("asked for GET %s: answered with 200" % named_form.target("/db/backup")), "and of a copy of the database")
     t.check("GET /status" not in node.log(), "but not of one who only looks")
+
+
+def metrics_follow_the_database(t):
+    node = node_with_table(t)
+
+    def totals():
+        found = Counter()
+        for name, value in re.findall(r"^(\w+)\S* (\S+)$", ask(node, "GET", "/metrics").body.decode(), re.M):
+            found[name] += float(value)
+        return found
+    ask(node, "PUT", "/db/changes")
+    before = totals()
+    for _ in range(10):
+        execute(node, "INSERT INTO t(a) VALUES(randomblob(100000))")
+        query(node, "SELECT count(*) FROM t", "weak")
+    ask(node, "POST", "/db/execute", ["INSERT INTO t(id) VALUES(1)"])
+    ask(node, "POST", "/db/query", ["SELECT * FROM missing"])
+
+    def expect_growth(**least):
+        def short():
+            now = totals()
+            return {name: now[name] - before[name] for name in least if now[name] - before[name] < least[name]}
+        with contextlib.suppress(NodeError):
+            wait_for("the metrics", LONG, lambda: not short(), 0.1)
+        t.check(not short(), f"these grew too little: {short()}")
+    expect_growth(rq_store_writes_total=10, rq_store_write_errors_total=1, rq_store_reads_total=10, rq_store_read_errors_total=1,
+                  rq_store_errors_total=2, rq_changes_size_bytes=500000)
+    ask(node, "POST", "/snapshot")
+    expect_growth(rq_store_checkpoints_total=1, **{"rq_named_databases_size_bytes" if named_form.is_on else "rq_database_size_bytes": 900000})
 
 
 def promtool(t, what, *arguments, text=None):
@@ -52,6 +94,17 @@ def promtool(t, what, *arguments, text=None):
     t.check(result.returncode == 0 and (text is None or not result.stdout + result.stderr), f"promtool {what}: {(result.stdout + result.stderr).decode()[-2000:]}")
 
 
+def promtool_accepts_the_metrics(t):
+    promtool(t, "check metrics", "check", "metrics", text=ask(node_with_table(t), "GET", "/metrics").body)
+
+
+@named_form.default_only("it starts no node")
+def promtool_accepts_the_rules(t):
+    promtool(t, "check rules", "check", "rules", RULES)
+    promtool(t, "test rules", "test", "rules", TESTS)
+
+
+@named_form.default_only("it starts no node")
 def rules_are_tested(t):
     """Each alert comes in one test, and doesn't in another."""
     with open(RULES, encoding="utf-8") as rules, open(TESTS, encoding="utf-8") as tests:
@@ -99,19 +152,16 @@ def backup_config(folder):
     return path
 
 
-def dashboard(rqd, t):
+def dashboard(t):
     with tempfile.TemporaryDirectory(prefix="rqtest-monitoring-") as folder:
         tls = os.path.join(folder, "tls")
         make_certificates(tls)
-        cluster = Cluster(rqd, 3, flags=["-node-cert", f"{tls}/n1.pem", "-node-key", f"{tls}/n1-key.pem", "-node-ca-cert", f"{tls}/ca.pem",
-                                         "-auto-backup", backup_config(folder)])
+        cluster = t.started(3, ["-node-cert", f"{tls}/n1.pem", "-node-key", f"{tls}/n1-key.pem", "-node-ca-cert", f"{tls}/ca.pem",
+                                "-auto-backup", backup_config(folder)])
         try:
-            cluster.start()
-            cluster.wait_ready()
             read_by_prometheus(list(cluster), folder, t)
         finally:
             cluster.kill()
-            cluster.remove()
 
 
 def read_by_prometheus(nodes, folder, t):
@@ -161,61 +211,35 @@ class Collector(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def pushed(rqd, t):
+def pushed(t):
     """-otlp-endpoint: the collector gets the same names as who reads /metrics."""
     server = http.server.ThreadingHTTPServer((HOST, 0), Collector)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    node = Node(rqd, flags=["-otlp-endpoint", f"{HOST}:{server.server_port}", "-otlp-insecure", "-otlp-interval", "500ms"])
-    try:
-        node.start()
-        node.wait_ready()
-        before = len(Collector.got)
-        wait_for("pushed metrics", LONG, lambda: len(Collector.got) >= before + 3)
-        path, kind, request = Collector.got[-1]
-        t.check((path, kind) == ("/v1/metrics", "application/json"), f"path and type: {path} {kind}")
-        metrics = {m["name"]: m for m in request["resourceMetrics"][0]["scopeMetrics"][0]["metrics"]}
-        text = node.client().request("GET", "/metrics").body.decode()
-        named = {line.split()[2] for line in text.splitlines() if line.startswith("# TYPE ")}
-        t.check(named - set(metrics) <= {"rq_http_request_duration_seconds"}, f"not pushed: {named - set(metrics)}")
-        point = metrics["rq_stage_duration_seconds"]["histogram"]["dataPoints"][0]
-        t.check(len(point["bucketCounts"]) == len(point["explicitBounds"]) + 1 and point["count"] == str(sum(map(int, point["bucketCounts"]))), f"a histogram: {point}")
-        server.shutdown()
-        server.server_close()
-        t.check(node.log_says("Cannot push metrics to"), "a collector that is gone is told of once")
-        execute(node, "CREATE TABLE t(a)")
-        t.check(node.log().count("Cannot push metrics to") == 1, "and only once")
-    finally:
-        node.kill_tree()
-        node.remove()
+    node = node_with_table(t, "-otlp-endpoint", f"{HOST}:{server.server_port}", "-otlp-insecure", "-otlp-interval", "500ms")
+    before = len(Collector.got)
+    wait_for("pushed metrics", LONG, lambda: len(Collector.got) >= before + 3)
+    path, kind, request = Collector.got[-1]
+    t.check((path, kind) == ("/v1/metrics", "application/json"), f"path and type: {path} {kind}")
+    metrics = {m["name"]: m for m in request["resourceMetrics"][0]["scopeMetrics"][0]["metrics"]}
+    text = node.client().request("GET", "/metrics").body.decode()
+    named = {line.split()[2] for line in text.splitlines() if line.startswith("# TYPE ")}
+    t.check(named - set(metrics) <= {"rq_http_request_duration_seconds"}, f"not pushed: {named - set(metrics)}")
+    point = metrics["rq_stage_duration_seconds"]["histogram"]["dataPoints"][0]
+    t.check(len(point["bucketCounts"]) == len(point["explicitBounds"]) + 1 and point["count"] == str(sum(map(int, point["bucketCounts"]))), f"a histogram: {point}")
+    server.shutdown()
+    server.server_close()
+    t.check(node.log_says("Cannot push metrics to"), "a collector that is gone is told of once")
+    execute(node, "INSERT INTO t(a) VALUES(1)")
+    t.check(node.log().count("Cannot push metrics to") == 1, "and only once")
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rqd", required=True)
+    parser = cases.arguments(__doc__)
     parser.add_argument("--prometheus", action=argparse.BooleanOptionalAction, default=True, help="run the tests that need Prometheus")
     args = parser.parse_args()
-    exit_on_sigterm()
-    t = Tally()
-    node = Node(args.rqd)
-    try:
-        node.start()
-        node.wait_ready()
-        execute(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
-        wait_for("the first figures", LONG, lambda: b"rq_applied_index" in node.client().request("GET", "/metrics").body)
-        request_ids(node, t)
-        audit(node, t)
-        if args.prometheus:
-            promtool(t, "check metrics", "check", "metrics", text=node.client().request("GET", "/metrics").body)
-            promtool(t, "check rules", "check", "rules", RULES)
-            promtool(t, "test rules", "test", "rules", TESTS)
-        rules_are_tested(t)
-    finally:
-        node.kill_tree()
-        node.remove()
-    if args.prometheus:
-        dashboard(args.rqd, t)
-    pushed(args.rqd, t)
-    return t.finish()
+    tests = [request_ids, audit, metrics_follow_the_database, rules_are_tested, pushed]
+    with_prometheus = [promtool_accepts_the_metrics, promtool_accepts_the_rules, dashboard]
+    return cases.main(tests + (with_prometheus if args.prometheus else []), cases.Case, args)
 
 
 if __name__ == "__main__":

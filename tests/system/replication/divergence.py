@@ -169,14 +169,15 @@ def it_differs_again(c):
     wait_for("all are equal again", LONG, lambda: equal_everywhere(cluster), 0.3)
     change_behind_its_back(c, victim, ready=False)
     wait_for("it stays out", LONG, lambda: "The database has diverged again" in victim.log(), 0.2)
+    row = 'differs from those of a majority: %stable "odd", rowid 8' % ('database "%s", ' % named_form.NAME if named_form.is_on else "")
     for _ in range(2):
         for level in ("none", "weak", "linearizable", "strong"):
             answer = ask(victim, "GET", "/db/query?level=%s&q=SELECT%%20count(*)%%20FROM%%20odd" % level, timeout=10.0)
             c.check(b"results" not in answer.body or b"error" in answer.body, "level %s is served: %s" % (level, answer.body[:200]))
         c.check(ask(victim, "GET", "/readyz").status == 503, "it says that it is ready")
         execute(others[0], "INSERT INTO ticks(v) VALUES('tick')") # the others go on, and it applies that
-        wait_for("the row is named", LONG, lambda: all('differs from those of a majority: table "odd", rowid 8' in n.log() for n in (victim, leader_of(others))), 0.3)
-        c.check(compare_now(others[0]) == [{"table": "odd", "nodes": [victim.node_id], "majority": True}], "/consistency: %s" % compare_now(others[0]))
+        wait_for("the row is named", LONG, lambda: all(row in n.log() for n in (victim, leader_of(others))), 0.3)
+        c.check(compare_now(others[0]) == [{**named_form.field(), "table": "odd", "nodes": [victim.node_id], "majority": True}], "/consistency: %s" % compare_now(others[0]))
         victim.stop()
         if os.path.exists(os.path.join(victim.data_dir, "store", "aside", "2")):
             c.check(False, "it was thrown away once more")
