@@ -35,6 +35,7 @@
 #include "relay.h"
 #include "request.h"
 #include "shipping.h"
+#include "size_limit.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
 #include "status.h"
@@ -112,7 +113,7 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
                 break;
         case RQ_EACCES:
                 a.reason = REASON_DATABASE_FULL;
-                a.text = "the database is larger than its size limit: delete rows, drop tables, or raise the limit";
+                a.text = SIZE_LIMIT_EXCEEDED_TEXT;
                 break;
         /* Some member doesn't know such entries yet; a gateway keeps queued writes until all
          * members do. */

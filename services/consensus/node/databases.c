@@ -4,7 +4,6 @@
 
 #include "base/cleanup.h"
 #include "catalog.h"
-#include "load_chunk.h"
 #include "log_entry.pb-c.h"
 #include "size_limit.h"
 
@@ -40,19 +39,12 @@ static bool entry_may_grow(consensus *c, rq_bytes body) {
         return grows;
 }
 
-/* A file replaces the database, and may be smaller. A load that has begun may end. */
-static bool load_may_grow(rq_bytes body) {
-        load_chunk chunk;
-        rq_bytes data;
-        return load_chunk_decode(body, &chunk, &data) >= 0 && chunk.text && chunk.number == 0;
-}
-
+/* The gateway applies the limit to loads, because it sees all of their chunks. */
 bool databases_is_too_full(consensus *c, uint64_t database, uint8_t kind, rq_bytes body) {
         const full_databases *full = c->full_databases;
         for (size_t i = 0; i < full->count; i++)
                 if (full->numbers[i] == database)
-                        return kind == RECORD_SQL ? entry_may_grow(c, body)
-                                                  : kind == RECORD_LOAD_CHUNK && load_may_grow(body);
+                        return kind == RECORD_SQL && entry_may_grow(c, body);
         return false;
 }
 

@@ -10,7 +10,7 @@ full_databases *full_databases_new(void); /* NULL: out of memory. Freed with fre
 /* DATABASES_FULL of this node's store. Errors: RQ_EPROTO. */
 rq_err databases_on_full(void *arg, ipc_link *link, const ipc_frame *frame);
 
-/* Whether the database is above its size limit, and this record may make it larger. */
+/* Whether the database is above its size limit, and this record has SQL that may make it larger. */
 bool databases_is_too_full(consensus *c, uint64_t database, uint8_t kind, rq_bytes body);
 
 /* driver_propose() for the database with this number. proposal->kind is that of the inner record. Errors: also

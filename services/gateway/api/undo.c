@@ -224,6 +224,8 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 rq__changes__free_unpacked(m, NULL);
                 return RQ_OK;
         }
+        if (r->form != RQ__CHANGES_READ__FORM__SUMS)
+                load_set_growth(ex, m->growth_bytes);
         r->unflushed_bytes += frame->payload.size;
         if (r->form == RQ__CHANGES_READ__FORM__SUMS)
                 answer_sums(ex, m, frame->payload);

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "cluster/backend.h"
 #include "json/json_seconds.h"
+#include "load/load_limit.h"
 #include "load/load_preview.h"
 #include "load/load_source.h"
 #include "load/load_table.h"
@@ -55,7 +56,8 @@ struct load {
         uint32_t ask_ms;      /* until it is asked again */
         bool last_sent, aborting;
         rq_buf data, flying;  /* not sent yet; sent */
-        uint64_t database, size_limit; /* 0: none */
+        uint64_t database;
+        load_limit limit;
         uint64_t group, bytes;
         uint64_t expected;    /* of all pieces, as far as the first one can tell; 0: not known */
         uint32_t number, crc;
@@ -91,6 +93,7 @@ static void load_free(load *l) {
         rq_buf_done(&l->flying);
         rq_buf_done(&l->key);
         rq_buf_done(&l->known);
+        load_limit_done(&l->limit);
         free(l);
 }
 
@@ -413,18 +416,10 @@ static bool may_boot(load *l) {
 /* How many bytes the load will have; 0: not known. A packed database tells by its header: pages and
  * their size. */
 static uint64_t expected_bytes(const load *l) {
-        enum { PAGE_BYTES_AT = 16, PAGES_AT = 28, HEADER_BYTES = 100 };
         const http_request *request = http_conn_request(l->client->conn);
-        const uint8_t *p = l->data.data;
         if (l->feed == NULL && !load_source_is_packed(l->source))
                 return request->has_length ? request->content_length : 0;
-        if (kind_of(l) != LOAD_DATABASE || l->data.size < HEADER_BYTES)
-                return 0;
-        const uint64_t page_bytes = (uint64_t) p[PAGE_BYTES_AT] << 8 | p[PAGE_BYTES_AT + 1];
-        uint64_t pages = 0;
-        for (size_t i = 0; i < sizeof(uint32_t); i++)
-                pages = pages << 8 | p[PAGES_AT + i];
-        return pages * (page_bytes == 1 ? 65536 : page_bytes);
+        return kind_of(l) == LOAD_DATABASE ? load_file_bytes(rq_buf_bytes(&l->data)) : 0;
 }
 
 /* Whether the next piece is the last one. The store checks a file of more than one piece before the
@@ -434,21 +429,28 @@ static bool next_is_last(const load *l) {
         return l->gathered && (!waits_for_check || (l->is_checked_there && l->data.size == 0));
 }
 
-/* A file replaces the database, so its size is what the database will have. */
-static bool exceeds_limit(const load *l) {
-        return l->size_limit != 0 && kind_of(l) == LOAD_DATABASE &&
-               (l->expected > l->size_limit || l->bytes + l->data.size > l->size_limit);
+/* Counts the next chunk against the size limit. False: the load has failed. */
+static bool fits_limit(load *l) {
+        char problem[LOAD_LIMIT_PROBLEM_BYTES], text[LOAD_LIMIT_PROBLEM_BYTES + 64];
+        if (kind_of(l) == LOAD_DATABASE) {
+                load_limit_take_file(&l->limit, l->bytes, rq_buf_bytes(&l->data), l->expected);
+        } else if (l->table != NULL) {
+                load_limit_set_growth(&l->limit, load_table_stored_bytes(l->table));
+        } else if (l->feed == NULL && load_limit_take_sql(&l->limit, rq_buf_bytes(&l->data), l->gathered) < 0) {
+                fail_busy(l, "out of memory, nothing was loaded");
+                return false;
+        }
+        if (!load_limit_refuses(&l->limit, problem))
+                return true;
+        (void) snprintf(text, sizeof text, "%.48s: %s", nothing_done(l), problem);
+        fail(l, 507, ERROR_DATABASE_FULL, text);
+        return false;
 }
 
 static void send_next(load *l) {
         l->expected = l->number == 0 ? expected_bytes(l) : 0;
-        if (exceeds_limit(l)) {
-                char text[128];
-                (void) snprintf(text, sizeof text, "%.32s: the file is larger than the size limit of %llu bytes",
-                                nothing_done(l), (unsigned long long) l->size_limit);
-                fail(l, 507, ERROR_DATABASE_FULL, text);
+        if (l->limit.limit_bytes != 0 && !fits_limit(l))
                 return;
-        }
         l->last_sent = next_is_last(l);
         rq_buf empty = RQ_TAKE(l->flying, (rq_buf) {0});
         l->flying = RQ_TAKE(l->data, empty);
@@ -587,7 +589,7 @@ static load *new_load(exchange *ex, bool is_boot, load_feed feed) {
         rq_uuid group = rq_uuid_random();
         l->client = ex;
         l->database = ex->params.database;
-        l->size_limit = ex->op->size_limit;
+        l->limit = (load_limit) { .limit_bytes = ex->op->size_limit, .is_exceeded = ex->op->is_above_limit };
         l->group = rq_get_u64(group.bytes);
         l->user = ex->op->key_use.user;
         const params *p = &ex->params;
@@ -656,6 +658,8 @@ void load_begin_fed_file(exchange *ex, load_feed feed, const char *nothing_done,
 }
 
 rq_err load_fed(exchange *ex, rq_bytes data) { return rq_buf_append_bytes(&load_of(ex)->text, data); }
+
+void load_set_growth(exchange *ex, uint64_t bytes) { load_limit_set_growth(&load_of(ex)->limit, bytes); }
 
 void load_go_on(exchange *ex, load_next next) {
         load *l = load_of(ex);

@@ -30,6 +30,8 @@ void load_begin_fed(exchange *ex, rq_bytes begin, load_feed feed, const char *no
  * Idempotency-Key is not the load's. */
 void load_begin_fed_file(exchange *ex, load_feed feed, const char *nothing_done, void (*on_loaded)(exchange *ex));
 rq_err load_fed(exchange *ex, rq_bytes data); /* copied. Errors: RQ_ENOMEM */
+/* What the whole load adds to the database, for its size limit. */
+void load_set_growth(exchange *ex, uint64_t bytes);
 
 typedef enum load_next {
         LOAD_MORE,

@@ -646,9 +646,7 @@ void queue_accept(exchange *ex) {
                 return;
         }
         if (ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements))) {
-                api_refuse(ex, 507, ERROR_DATABASE_FULL,
-                           "nothing was done: the database is larger than its size limit: delete rows, drop tables, "
-                           "or raise the limit");
+                api_refuse(ex, 507, ERROR_DATABASE_FULL, "nothing was done: " SIZE_LIMIT_EXCEEDED_TEXT);
                 return;
         }
         queue_state *q = find_or_add(gw, ex->params.database);

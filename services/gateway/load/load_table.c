@@ -161,3 +161,5 @@ rq_err load_table_read(load_table *t, rq_buf *text, bool last, rq_buf *out, size
         *ret_done = t->is_done;
         return r;
 }
+
+uint64_t load_table_stored_bytes(const load_table *t) { return rows_writer_stored_bytes(t->rows); }

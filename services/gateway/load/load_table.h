@@ -20,6 +20,9 @@ load_table *load_table_free(load_table *t);
 rq_err load_table_read(load_table *t, rq_buf *text, bool last, rq_buf *out, size_t out_max, bool *ret_done,
                        char ret_problem[static LOAD_TABLE_PROBLEM_BYTES]);
 
+/* See rows_writer_stored_bytes(). */
+uint64_t load_table_stored_bytes(const load_table *t);
+
 /* Ends the stream behind the rows that are there: for a look at the beginning of a file. Errors: RQ_ENOMEM. */
 rq_err load_table_end(load_table *t, rq_buf *out);
 

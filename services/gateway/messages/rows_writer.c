@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "size_limit.h"
+
 enum {
         VERSIONS = 64, /* whole parts that a version may have */
         INTEGER_DIGITS_MAX = 18, /* always within 64 bits */
@@ -28,6 +30,7 @@ typedef struct column {
 } column;
 
 struct rows_writer {
+        uint64_t stored_bytes;
         column *columns;
         uint32_t count, expected; /* the column that is asked for next, most likely */
         bool has_notations;
@@ -188,6 +191,7 @@ void rows_writer_text(rows_writer *w, rq_bytes text, bool may_be_number) {
                 c->has_text = true;
         else if (!c->has_text)
                 look_at(c, text, true);
+        w->stored_bytes += stored_text_bytes(text);
         put_tag(w, LOAD_ROWS_TEXT);
         put_bytes(w, text);
 }
@@ -218,6 +222,7 @@ bool rows_writer_has_groups(const rows_writer *w, bool likely, rq_bytes *ret_col
 
 void rows_writer_blob(rows_writer *w, rq_bytes bytes) {
         w->columns[w->at++].has_blob = true;
+        w->stored_bytes += bytes.size;
         put_tag(w, LOAD_ROWS_BLOB);
         put_bytes(w, bytes);
 }
@@ -248,7 +253,12 @@ void rows_writer_explicit_null(rows_writer *w) {
         put_real(w, (double) NAN);
 }
 
-rq_err rows_writer_end(rows_writer *w) { return end_record(w); }
+rq_err rows_writer_end(rows_writer *w) {
+        w->stored_bytes += STORED_ROW_BYTES + (uint64_t) w->at * STORED_VALUE_BYTES;
+        return end_record(w);
+}
+
+uint64_t rows_writer_stored_bytes(const rows_writer *w) { return w->stored_bytes; }
 
 rq_err rows_writer_bad(rows_writer *w, rq_buf *out, uint64_t line, const char *why) {
         begin_record(w, out, LOAD_ROWS_BAD);

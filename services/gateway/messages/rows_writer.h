@@ -41,6 +41,9 @@ void rows_writer_integer(rows_writer *w, int64_t value);
 void rows_writer_real(rows_writer *w, double value);
 rq_err rows_writer_end(rows_writer *w);
 
+/* A lower bound of the space that the rows so far take in a database. */
+uint64_t rows_writer_stored_bytes(const rows_writer *w);
+
 /* Writes, instead of a row, why the line isn't one. */
 rq_err rows_writer_bad(rows_writer *w, rq_buf *out, uint64_t line, const char *why);
 

@@ -109,6 +109,7 @@ void change_plans_answer(const change_ask *ask, Rq__Changes *response) {
                             : p != NULL                ? outcomes[p->state]
                                                        : RQ__CHANGES__OUTCOME__RETRY;
         response->next_index = p != NULL ? planner_index(p->planner) : 0;
+        response->growth_bytes = p != NULL ? planner_growth_bytes(p->planner) : 0;
 }
 
 void change_plans_release(change_ask *ask) {

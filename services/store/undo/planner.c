@@ -6,6 +6,7 @@
 #include "core/sql_start.h"
 #include "load_changes.h"
 #include "log/log.h"
+#include "size_limit.h"
 #include "undo/later_changes.h"
 #include "undo/lineage.h"
 #include "undo/plan_format.h"
@@ -41,6 +42,7 @@ struct planner {
         uint64_t statements;   /* schema changes since the patch began */
         uint64_t surveyed;     /* the last entry that the lineage knows */
         uint64_t patch_rows;
+        uint64_t added_bytes, removed_bytes; /* by executing the plan */
 
         rq_buf piece, tables;  /* tables: piece_table */
         uint32_t copied_tables;
@@ -116,6 +118,25 @@ planner *planner_free(planner *p) {
 }
 
 uint64_t planner_index(const planner *p) { return p->failed_index; }
+
+uint64_t planner_growth_bytes(const planner *p) {
+        return p->phase == CONDENSE && p->added_bytes > p->removed_bytes ? p->added_bytes - p->removed_bytes : 0;
+}
+
+static uint64_t stored_bytes(const catalog_table *t, const row_image *row) {
+        uint64_t bytes = STORED_ROW_BYTES;
+        if (row->cells == NULL)
+                return 0;
+        for (const change_cell *c = row->cells; c < row->cells + t->column_count; c++)
+                bytes += STORED_VALUE_BYTES + (c->kind == VALUE_TEXT || c->kind == VALUE_BLOB ? c->bytes.size : 0);
+        return bytes;
+}
+
+static void count_growth(planner *p, const row_change *recorded) {
+        const row_change change = is_branch(p) ? *recorded : row_change_inverse(recorded);
+        p->added_bytes += stored_bytes(change.layout->table, &change.to);
+        p->removed_bytes += stored_bytes(change.layout->table, &change.from);
+}
 
 /* --- sections ------------------------------------------------------------------------------ */
 
@@ -294,6 +315,7 @@ static void take_row(planner *p, const change_walk *walk, const change_item *ite
         if (role == LINEAGE_PATCH) {
                 lineage_check_values(p->lineage, t->version, item, &p->omitted);
                 put_row(p, walk, item, item->kind, t, out);
+                count_growth(p, &change);
         } else if (role == LINEAGE_KEEP) {
                 note(p, later_changes_add(p->later, item, &change));
                 if (layout->table->owner != NULL)

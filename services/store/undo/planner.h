@@ -45,5 +45,7 @@ typedef enum planner_state {
  * finish: end the plan if it is caught up and the remainder fits into one chunk of a load. */
 planner_state planner_step(planner *p, const change_filter *filter, bool finish, rq_buf *out);
 uint64_t planner_index(const planner *p);
+/* The size of the rows that the plan writes, minus those that it removes. 0 if that is negative, or not known yet. */
+uint64_t planner_growth_bytes(const planner *p);
 
 #endif

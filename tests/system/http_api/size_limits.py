@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+"""A size limit applies to every kind of write and load, and always admits deletion: directly and through rq-proxy."""
+
+import gzip
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+import rqproxy
+from cluster_nodes import wait_for
+from http_api.base_urls import READ, WRITE, Base, refusal, started
+from http_api.lifecycle import BLOBS, made
+
+LIMIT, FULL, VALUE = 200_000, (507, "DATABASE_FULL"), "v" * 10_000
+
+
+def loads(b, rows):
+    """By name, functions that add this many values of 10 kB."""
+    sql = "INSERT INTO t(v) VALUES('%s');\n" % VALUE * rows
+
+    def branch():
+        name = b.json("POST", "/db/branches")["branch"]
+        b.execute(BLOBS % rows, params="branch=" + name)
+        return b.ask("POST", "/db/branches/%s/apply" % name)
+    return {"SQL": lambda: b.ask("POST", "/db/load", sql), "gzip": lambda: b.ask("POST", "/db/load", gzip.compress(sql.encode())),
+            "CSV": lambda: b.ask("POST", "/db/load?table=t", "v\n" + (VALUE + "\n") * rows),
+            "JSON": lambda: b.ask("POST", "/db/load?table=t", json.dumps([{"v": VALUE}] * rows)), "branch": branch}
+
+
+def count(b):
+    return b.values("SELECT count(*) FROM t")[0]
+
+
+def write(b, sql):
+    return b.execute(sql, params="raft_index")["raft_index"]
+
+
+def wait_until_full(b, is_full=True):
+    wait_for("the limit", 60, lambda: (refusal(b.ask("POST", "/db/execute", ["UPDATE t SET v = 1 WHERE 0"])) == FULL) == is_full)
+
+
+def loads_count_the_bytes_in_use(c):
+    node = started(c)
+    root, b = Base(node), made(node, "shop", size_limit=LIMIT)
+    for rows, wanted, total in ((21, FULL, 0), (2, (200, None), 10)):
+        for name, load in loads(b, rows).items():
+            c.check(refusal(load()) == wanted, "%s with %d rows" % (name, rows))
+        c.check(count(b) == total, "only accepted loads add rows")
+    write(b, "INSERT INTO t VALUES(20, randomblob(60000)), (21, zeroblob(1500000))")
+    index = write(b, "DELETE FROM t WHERE id = 21")
+    wait_until_full(b, False)
+    c.check(refusal(b.ask("POST", "/db/undo?from=%d" % index)) == FULL, "an undo that restores more than the limit")
+    c.check(root.ask("POST", "/databases/shop/fork/past?as_of=%d" % index).status == 201, "free pages don't count in a fork")
+    c.check(root.ask("PUT", "/databases/copy", {"size_limit": LIMIT}).status == 201, "an empty database")
+    copy, file, dump = Base(node, "copy"), b.ask("GET", "/db/backup").body, b.ask("GET", "/db/backup?fmt=sql").body
+    c.need(min(len(file), len(dump)) > LIMIT, "both backups are larger than the limit")
+    for body in (dump, file, gzip.compress(file)):
+        c.check(copy.ask("POST", "/db/load", body).status == 200 and count(copy) == 11, "its own backup fits")
+    root.execute(BLOBS % 50)
+    large = root.ask("GET", "/db/backup").body
+    c.check(copy.ask("POST", "/db/load", large[:36] + (100).to_bytes(4, "big") + large[40:]).status == 400, "a header that claims free pages")
+    root.json("PUT", "/databases/shop/size-limit", {"size_limit": 1_500_000})
+    c.check(refusal(loads(b, 160)["SQL"]()) == FULL and count(b) == 11, "a load that passes the limit in its second chunk")
+    c.check(loads(b, 1)["SQL"]().status == 200, "the next load runs")
+
+
+def deletions(b):
+    sql = "DELETE FROM t WHERE id = (SELECT min(id) FROM t)"
+
+    def transaction():
+        name = b.json("POST", "/db/tx", ["WITH n AS (SELECT 1) SELECT * FROM n", sql])["transaction"]
+        return b.ask("POST", "/db/tx/%s/commit" % name)
+
+    def branch():
+        name = b.json("POST", "/db/branches")["branch"]
+        b.execute(sql, params="branch=" + name)
+        return b.ask("POST", "/db/branches/%s/apply" % name)
+    return {"keyed": lambda: b.ask("POST", "/db/execute", [sql], Idempotency_Key="key"), "transaction": transaction, "branch": branch,
+            "WITH": lambda: b.ask("POST", "/db/request?transaction", [READ, "WITH n AS (SELECT 1) " + sql]),
+            "queued": lambda: b.ask("POST", "/db/execute?queue&wait", [sql]), "load": lambda: b.ask("POST", "/db/load", "BEGIN; %s; COMMIT;" % sql),
+            "Hrana": lambda: b.pipeline(sql, close=True),
+            "Hrana transaction": lambda: b.pipeline(sql, "COMMIT", baton=json.loads(b.pipeline("BEGIN IMMEDIATE", READ).body)["baton"], close=True)}
+
+
+def a_full_database_admits_only_deletion(c):
+    node = started(c)
+    for name, at in (("direct", node), ("proxied", rqproxy.started(c, [node]))):
+        b = made(at, name, size_limit=LIMIT)
+        b.execute(BLOBS % 10, "CREATE TABLE wide(a, b)")
+        index = write(b, BLOBS % 50)
+        wait_until_full(b)
+        for kind, load in loads(b, 1).items():
+            c.check(refusal(load()) == FULL, "%s: %s is refused" % (name, kind))
+        tx = b.json("POST", "/db/tx", [WRITE])["transaction"]
+        c.check(refusal(b.ask("POST", "/db/tx/%s/commit" % tx)) == FULL, name + ": a transaction is refused")
+        for kind, delete in deletions(b).items():
+            before, response = count(b), delete()
+            c.check(count(b) == before - 1, "%s: %s deletes: %s" % (name, kind, response.body))
+        b.execute("ALTER TABLE wide DROP COLUMN b")
+        c.check(b.ask("POST", "/db/undo?from=%d&to=%d" % (index, index)).status == 200 and count(b) == 2, name + ": the large write is undone")
+        wait_until_full(b, False)
+
+
+TESTS = [loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
+
+if __name__ == "__main__":
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
