@@ -441,6 +441,9 @@ static const row rows[] = {
           "journalctl -t rq-store names the database and the cause, usually disk space. Before the disk is full, "
           "remove the cause, or run rqctl database drop NAME and rqctl database purge NAME",
           .source = STORE, .level = RQ_HEALTH_WARNING },
+        { "database_near_limit", "a named database uses at least 90 % of its size limit",
+          "rqctl database list shows the sizes. Delete data, or run rqctl database limit NAME SIZE",
+          .source = STORE, .level = RQ_HEALTH_WARNING },
         { "database_unverified", "the database is a copy that no independent database has confirmed",
           "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
           "\"When nodes differ\" in the manual",

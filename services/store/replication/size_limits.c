@@ -25,3 +25,13 @@ void store_tell_full_databases(store *s, bool again) {
         rq_buf_done(&s->told_full);
         s->told_full = RQ_TAKE(body, (rq_buf) {0});
 }
+
+bool store_nears_size_limit(const store *s) {
+        const database_catalog *c = router_catalog(s->router);
+        for (size_t i = 0; i < c->count; i++) {
+                const catalog_entry *e = &c->entries[i];
+                if (e->state == DATABASE_LIVE && e->size_limit != 0 && e->bytes >= e->size_limit - e->size_limit / 10)
+                        return true;
+        }
+        return false;
+}

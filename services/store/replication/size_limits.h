@@ -7,4 +7,7 @@
 /* Tells consensus which databases are above their size limit, if that has changed, or `again`. */
 void store_tell_full_databases(store *s, bool again);
 
+/* Whether a live database uses at least 90 % of its size limit. */
+bool store_nears_size_limit(const store *s);
+
 #endif

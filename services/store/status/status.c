@@ -16,6 +16,7 @@
 #include "history/history.h"
 #include "json/json_figures.h"
 #include "record.h"
+#include "replication/size_limits.h"
 #include "snapshots/snapshots.h"
 #include "sqlite/connection.h"
 #include "sqlite/sqlite_memory.h"
@@ -376,7 +377,8 @@ static json_t *stages(const store *s) {
 static json_t *alarms(const store *s, const apply_status *apply) {
         const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->named.stopped ||
                            s->named.damaged_count > 0;
-        return json_pack("{s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
+        return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
+                         "database_near_limit", (int) store_nears_size_limit(s),
                          "apply_stopped", (int) stuck, "fork_disk_full", (int) s->named.fork_lacks_space,
                          "database_refused", s->misfit[0] != '\0', "database_blocked", s->named.blocked_count > 0);
 }

@@ -103,7 +103,16 @@ def a_full_database_admits_only_deletion(c):
         wait_until_full(b, False)
 
 
-TESTS = [loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
+def an_alarm_precedes_the_limit(c):
+    node = started(c)
+    root, b = Base(node), made(node, "shop", size_limit=1_000_000)
+    for sql, is_raised in ((BLOBS % 80, False), (BLOBS % 12, True), (WRITE, True), ("DELETE FROM t", False)):
+        b.execute(sql)
+        wait_for("the alarm's state", 60, lambda wanted=is_raised: (b"database_near_limit" in root.ask("GET", "/status?key=alarms").body) == wanted)
+        c.check(root.ask("GET", "/readyz").status == 200, "the node stays ready")
+
+
+TESTS = [an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
