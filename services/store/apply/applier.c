@@ -817,6 +817,11 @@ static bool still_lacks_room(const applier *a, uint64_t next) {
                rq_clock_mono_us() < a->large.again_us;
 }
 
+/* Version 0.4 has no marks for a named database, and compares its outcomes as a part of its rows. */
+static uint64_t outcomes_for_digest(const applier *a) {
+        return a->options.named && a->state.feature_level < SQL_RULES_0_5 ? a->state.outcome_hash : 0;
+}
+
 rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wanted_arg,
                    apply_output *out, size_t *ret_applied, size_t *ret_bytes) {
         rq_err r;
@@ -855,8 +860,7 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         if (r < 0)
                 return r;
         if (a->digest.size > 0 && a->options.digester != NULL)
-                digester_begin(a->options.digester, a->state.index, a->options.named ? a->state.outcome_hash : 0,
-                               a->digest);
+                digester_begin(a->options.digester, a->state.index, outcomes_for_digest(a), a->digest);
         out->forks = b.forks;
         if (b.forks)
                 (void) files_open_snapshot(a->files, &out->fork_reader);
