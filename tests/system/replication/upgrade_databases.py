@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from cluster_nodes import PATIENT, Cluster, execute, query, state_of, wait_for, wait_links
-from replication.divergence import compare_now, equal_everywhere, make_leader, set_aside
+from replication.divergence import compare_now, equal_everywhere, make_leader, set_aside, status_nodes, verdicts
 from replication.graceful import Client
 from replication.upgrade import RELEASED, WithHeaders, build_released, check_clients, manage, rows_of, upgrade
 
@@ -37,12 +37,22 @@ def old_cluster(c):
     return cluster
 
 
+def agree(c, cluster, index):
+    """Version 0.4 reports only the default database's outcomes, so upgraded nodes may say "unknown" while it is a member."""
+    old = [node for node in cluster if node.binary != c.args.rqd]
+    if not old:
+        return equal_everywhere(cluster, index)
+    seen = {verdict for node in cluster for verdict in verdicts(node).values()}
+    c.need(seen <= {"equal", "unknown", None}, "verdicts in the mixed cluster: %s" % seen)
+    return all(member.get("outcomes") == "equal" and member["outcomes_index"] > index for node in old for member in status_nodes(node).values())
+
+
 def expect_agreement(c, cluster, clients, when):
     """Every client makes progress. Then the nodes compare the outcomes of those writes, and all content."""
     before = {client: len(client.done) for client in clients}
     wait_for("requests of every client " + when, LONG, lambda: all(len(client.done) >= count + 10 for client, count in before.items()))
     index = max(int(state_of(node)["commit_index"]) for node in cluster)
-    wait_for("equal outcomes " + when, LONG, lambda: equal_everywhere(cluster, index), 0.3)
+    wait_for("equal outcomes " + when, LONG, lambda: agree(c, cluster, index), 0.3)
     differences = compare_now(cluster.leader())
     c.check(differences == [], "/consistency %s: %s" % (when, differences))
 
