@@ -213,7 +213,8 @@ static void on_database_known(exchange *ex, const failure_answer *refusal) {
         }
         const bool was_held = RQ_TAKE(ex->awaits_database, false);
         if (refusal == NULL) {
-                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE && ex->endpoint->functions != &status_endpoint)
+                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE && ex->endpoint->functions != &status_endpoint &&
+                    ex->endpoint->functions != &readyz_endpoint)
                         ex->params.database = DEFAULT_DATABASE;
                 begin_endpoint(ex);
         } else if (refusal->status == 503 && ex->endpoint->functions == &changes_endpoint &&

@@ -3,17 +3,22 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "change_readers/change_links.h"
 #include "disk/catalog_file.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "replication/outcomes.h"
-#include "service.h"
+#include "replication/stream.h"
+#include "snapshots/snapshots.h"
 #include "transfer/cuts.h"
 
 static void on_output(void *arg, database *d, apply_output *out) {
         store *s = arg;
-        if (d != NULL)
+        if (d != NULL) {
                 outcomes_note(s, d, out);
+                change_links_applied(s->change_links, d->options.number);
+        }
+        stream_report_soon(s, true);
         results_deliver(s->results, out);
         if (out->shortage.group != 0)
                 s->shortage = out->shortage;
@@ -24,17 +29,46 @@ static void on_digest(void *arg, digest_result *take_result) { store_digested(ar
 _Static_assert(TRANSACTION_DATABASES_MAX + CUTS_MAX * (CUT_KEPT_OPEN_MAX + 1) < REGISTRY_OPEN_MAX,
                "transactions and backups never keep all slots");
 
+void store_stop_if_done(store *s) {
+        if (s->stopping && reads_count(s->reads) == 0 && registry_has_finished(s->registry))
+                rq_task_post(&s->stopped);
+}
+
 static void on_progress(void *arg) {
         store *s = arg;
+        if (s->db->writer == NULL) /* it couldn't be reopened, and the service ends */
+                return;
         store_share_transactions(s);
         router_progress(s->router);
         reads_routed(s->reads);
-        store_progressed(s);
+        snapshots_applied(s->snapshots);
+        stream_progressed(s);
+        store_stop_if_done(s);
+}
+
+static void on_vacated(void *arg) {
+        const store *s = arg;
+        if (s->reads != NULL)
+                reads_disconnect(s->reads);
+}
+
+/* The store cannot run without it. At the start, the caller has the error. */
+static void on_default_damaged(const store *s, const char *why) {
+        if (s->listener == NULL)
+                return;
+        rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
+                     "Cannot use the database in %s: %s. Restarting. If that doesn't help, move the directory away, "
+                     "so that another node fills it", rq_service_folder_path(s->service), why);
+        rq_service_fail(s->service, RQ_EXIT_FAILURE);
 }
 
 static void on_damaged(void *arg, uint64_t number, const char *why) {
         const store *s = arg;
         const catalog_entry *entry = catalog_find(router_catalog(s->router), number);
+        if (number == DEFAULT_DATABASE) {
+                on_default_damaged(s, why);
+                return;
+        }
         rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
                      "Cannot use the database \"%s\" in %s/" DATABASES_DIRECTORY "/%" PRIu64 ": %s. This node refuses "
                      "its requests until another node has sent a snapshot. The log grows meanwhile. Without "
@@ -47,13 +81,42 @@ static void on_broken(void *arg) {
         rq_service_fail(s->service, RQ_EXIT_FAILURE);
 }
 
+static database_options options_of_database(store *s) {
+        transaction_limits limits = s->config.transactions;
+        limits.budget = &s->transaction_budget;
+        const int folder_fd = rq_service_folder_fd(s->service);
+        return (database_options) {
+                .folder_fd = folder_fd,
+                .folder_path = rq_service_folder_path(s->service),
+                .run_dir_fd = rq_service_run_dir_fd(s->service),
+                .branch_count = &s->branch_count,
+                .files = s->config.files,
+                .applier = { .spill_dir_fd = folder_fd,
+                             .figures = s->figures,
+                             .skip_index = s->config.skip_index,
+                             .temporaries = s->temporaries,
+                             .cuts = s->cuts,
+                             .changes_bytes_max = s->config.changes_bytes_max,
+                             .history_changes_bytes_max = s->config.history_changes_bytes_max,
+                             .history_share = &s->named_history.budget.share,
+                             .new_keeps_history = true },
+                .transactions = limits,
+        };
+}
+
+
 rq_err store_databases_new(store *s) {
+        const rq_config *config = rq_service_config(s->service);
         const registry_options options = {
-                .loop = rq_service_loop(s->service), .main = &s->db,
-                .events = { on_output, on_digest, on_progress, on_damaged, on_broken, s },
+                .loop = rq_service_loop(s->service), .database = options_of_database(s),
+                .declares_no_extensions = rq_config_is_set(config, "extensions-path") &&
+                                          rq_config_string(config, "extensions-path")[0] == '\0',
+                .events = { on_output, on_digest, on_progress, on_damaged, on_broken, s, on_vacated },
         };
         const rq_err r = router_new(&options, &s->router);
-        if (r >= 0)
-                s->registry = router_registry(s->router);
-        return r;
+        if (r < 0)
+                return r;
+        s->registry = router_registry(s->router);
+        s->db = registry_default(s->registry);
+        return RQ_OK;
 }

@@ -75,17 +75,11 @@ static rq_err on_leave_out(void *arg, ipc_link *link, const ipc_frame *frame) {
         Rq__LeaveOut *m = rq__leave_out__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        const bool heard = link == s->consensus && (!s->reopening || router_is_active(s->router));
-        for (size_t i = 0; i < m->n_indexes && r >= 0 && heard; i++) {
-                const bool for_room = i < 32 && (m->for_room >> i & 1) != 0;
-                r = apply_thread_leave_out(s->db.writer, m->indexes[i], for_room);
-                if (r >= 0)
-                        r = registry_leave_out(s->registry, m->indexes[i], for_room);
-        }
-        if (m->hold != 0 && heard) {
-                apply_thread_hold(s->db.writer, m->hold);
+        const bool heard = link == s->consensus && !s->replacing;
+        for (size_t i = 0; i < m->n_indexes && r >= 0 && heard; i++)
+                r = registry_leave_out(s->registry, m->indexes[i], i < 32 && (m->for_room >> i & 1) != 0);
+        if (m->hold != 0 && heard)
                 registry_hold(s->registry, m->hold);
-        }
         rq__leave_out__free_unpacked(m, NULL);
         return r;
 }
@@ -110,7 +104,7 @@ static rq_err on_read_at(void *arg, ipc_link *link, const ipc_frame *frame) {
                 return RQ_EPROTO;
         }
         const read_ask ask = {
-                .request_id = frame->request_id, .default_database = &s->db, .query = frame->payload,
+                .request_id = frame->request_id, .query = frame->payload,
                 .index = m->index, .timeout_us = m->timeout_us, .ordered = true,
                 .may_be_lowered = link == s->consensus,
         };
@@ -118,9 +112,7 @@ static rq_err on_read_at(void *arg, ipc_link *link, const ipc_frame *frame) {
 
         /* If the gateway isn't connected (any more, or yet), it asks again if anybody still waits. */
         gateway *gw = gateways_find(&s->gateways, &incarnation);
-        const rq_err r = gw == NULL ? RQ_OK : reads_start(s->reads, gw, &ask);
-        horizon_read_started(s->horizon);
-        return r;
+        return gw == NULL ? RQ_OK : reads_start(s->reads, gw, &ask);
 }
 
 static rq_err on_horizon(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -136,7 +128,7 @@ static rq_err on_visible(void *arg, ipc_link *link, const ipc_frame *frame) {
 static rq_err on_query(void *arg, ipc_link *link, const ipc_frame *frame) {
         store *s = arg;
         gateway *gw = gateways_of_link(link);
-        const read_ask ask = { .request_id = frame->request_id, .default_database = &s->db, .query = frame->payload };
+        const read_ask ask = { .request_id = frame->request_id, .query = frame->payload };
         return gw == NULL ? RQ_OK : reads_start(s->reads, gw, &ask);
 }
 
@@ -174,7 +166,7 @@ static rq_err on_checkpoint(void *arg, ipc_link *link, const ipc_frame *frame) {
         store *s = arg;
         (void) link;
         (void) frame;
-        apply_thread_checkpoint(s->db.writer);
+        apply_thread_checkpoint(s->db->writer);
         router_checkpoint(s->router);
         return RQ_OK;
 }
@@ -222,7 +214,6 @@ static void gateway_up(store *s, ipc_link *link) {
                 ipc_link_close(link);
                 return;
         }
-        apply_thread_gateway(s->db.writer, &gw->incarnation, true);
         registry_gateway(s->registry, &gw->incarnation, true);
         store_tell_access(s, link);
         results_gateway_up(s->results, gw);
@@ -243,7 +234,6 @@ static void gateway_down(store *s, ipc_link *link) {
         gateways_remove(gw);
         if (gateways_find(&s->gateways, &incarnation) != NULL)
                 return;
-        apply_thread_gateway(s->db.writer, &incarnation, false);
         registry_gateway(s->registry, &incarnation, false);
 }
 

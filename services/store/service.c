@@ -1,11 +1,9 @@
 #include "service.h"
 
-#include <inttypes.h>
 #include <sqlite_patch_set.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -38,88 +36,25 @@ enum {
         STOP_EXTEND_US      = 30 * 1000 * 1000,
 };
 
-/* --- news of the writer's thread ---------------------------------------------------------- */
-
-static void stop_if_done(store *s) {
-        if (s->stopping && s->finished && reads_count(s->reads) == 0 && registry_has_finished(s->registry))
-                rq_task_post(&s->stopped);
-}
-
-void store_progressed(store *s) {
-        stream_tell_applied_soon(s, true);
-        stop_if_done(s);
-}
-
-static void on_applied(void *arg) {
-        store *s = arg;
-        apply_status status;
-        bool went_on = false;
-        apply_thread_status(s->db.writer, &status);
-        const bool has_ended = status.condition == APPLY_ENDED; /* so the following output is its last */
-        for (apply_output *out = apply_thread_take(s->db.writer), *next; out != NULL; out = next) {
-                next = out->next;
-                out->next = NULL;
-                if (out->replaced) /* before any answer, so that no read that follows it sees the old database */
-                        store_reopen(s);
-                results_deliver(s->results, out);
-                s->db.state = out->state;
-                if (out->forks)
-                        registry_fork_from(s->registry, &s->db, out);
-                outcomes_note(s, &s->db, out);
-                if (out->shortage.group != 0)
-                        s->shortage = out->shortage;
-                went_on = true;
-                apply_thread_recycle(s->db.writer, out);
-        }
-        for (digest_result digest; apply_thread_digest(s->db.writer, &digest);)
-                store_digested(s, &digest);
-        s->db.forgotten_us = applier_forgotten_us(s->db.applier);
-        apply_thread_status(s->db.writer, &status);
-        s->disk_full = store_lacks_space(s, &status);
-        stream_tell_applied_soon(s, went_on);
-        reads_applied(s->reads, s->db.state.index);
-        reads_disk_full(s->reads, s->disk_full);
-        router_progress(s->router);
-        reads_routed(s->reads);
-        stream_fetch_if_wanted(s);
-        stream_tell_stuck(s);
-        snapshots_applied(s->snapshots);
-        change_links_applied(s->change_links);
-
-        apply_thread_status(s->db.writer, &status);
-        if (status.condition == APPLY_SWAPPED)
-                store_reopen(s);
-        if (status.condition != APPLY_WORKING)
-                store_tell_condition(s);
-        if (status.condition == APPLY_STOPPED && files_broken(s->db.files)) {
-                rq_log_warning("The database's files must be opened anew: restarting");
-                rq_service_fail(s->service, RQ_EXIT_FAILURE);
-        }
-        s->finished = has_ended || status.condition == APPLY_SWAPPED;
-        stop_if_done(s);
-}
-
 static void on_tick(void *arg) {
         store *s = arg;
-        if (s->db.writer != NULL) {
-                watchdog_tick(s);
-                router_tick(s->router);
-                if (!s->stopping &&
-                    named_history_tick(&s->named_history, s->router, &s->db, s->config.history_bytes_max))
-                        stream_tell_applied_soon(s, true);
-                horizon_tick(s->horizon);
-                if (outcomes_tick(s))
-                        stream_tell_applied_soon(s, true);
-        }
+        if (s->db->writer == NULL) /* it couldn't be reopened, and the service ends */
+                return;
+        watchdog_tick(s);
+        router_tick(s->router);
+        if (!s->stopping && named_history_tick(&s->named_history, s->router, s->db, s->config.history_bytes_max))
+                stream_report_soon(s, true);
+        if (outcomes_tick(s))
+                stream_report_soon(s, true);
+        horizon_tick(s->horizon);
         store_tell_access(s, NULL);
         results_tick(s->results);
         reads_tick(s->reads);
-        database_tend(&s->db);
         store_forget_aside(s);
         store_tell_condition(s);
         if (s->stopping && rq_clock_mono_us() >= s->stop_by_us)
                 reads_interrupt(s->reads);
-        stop_if_done(s);
+        store_stop_if_done(s);
         rq_timer_set(&s->tick, s->stopping ? TICK_US / 20 : TICK_US);
 }
 
@@ -144,42 +79,14 @@ static rq_err open_extensions(store *s) {
         return RQ_OK;
 }
 
-static database_options options_of_database(store *s) {
-        transaction_limits limits = s->config.transactions;
-        limits.budget = &s->transaction_budget;
-        const int folder_fd = rq_service_folder_fd(s->service);
-        return (database_options) {
-                .folder_fd = folder_fd,
-                .folder_path = rq_service_folder_path(s->service),
-                .run_dir_fd = rq_service_run_dir_fd(s->service),
-                .branch_count = &s->branch_count,
-                .files = s->config.files,
-                .applier = { .spill_dir_fd = folder_fd,
-                             .figures = s->figures,
-                             .skip_index = s->config.skip_index,
-                             .temporaries = s->temporaries,
-                             .cuts = s->cuts,
-                             .changes_bytes_max = s->config.changes_bytes_max,
-                             .history_changes_bytes_max = s->config.history_changes_bytes_max,
-                             .history_share = &s->named_history.budget.share,
-                             .new_keeps_history = true },
-                .transactions = limits,
-                .applied = &s->applied,
-        };
-}
-
 static rq_err start_parts(store *s) {
         rq_loop *loop = rq_service_loop(s->service);
         const ipc_identity self = { .role = IPC_STORE, .incarnation = *rq_service_incarnation(s->service) };
         const ipc_handlers handlers = dispatch_handlers(s);
 
-        rq_err r = rq_wake_init(&s->applied, loop, on_applied, s);
-        if (r >= 0)
-                r = rq_timer_init(&s->tick, loop, on_tick, s);
+        rq_err r = rq_timer_init(&s->tick, loop, on_tick, s);
         if (r >= 0)
                 r = stream_init(s);
-        if (r >= 0)
-                r = store_reopen_init(s);
         if (r >= 0)
                 r = snapshots_new(s, &s->snapshots);
         if (r >= 0)
@@ -187,20 +94,13 @@ static rq_err start_parts(store *s) {
         if (r >= 0)
                 r = results_new(&s->gateways, &s->results);
         if (r >= 0)
-                r = database_start(&s->db);
-        if (r >= 0)
-                r = store_databases_new(s);
-        if (r >= 0)
-                r = reads_new(loop, &s->db, s->router, s->config.readers_max, &s->reads);
+                r = reads_new(loop, s->router, s->config.readers_max, &s->reads);
         if (r >= 0)
                 r = horizon_new(s, &s->horizon);
         if (r >= 0)
                 r = change_links_new(s, &s->change_links);
         if (r < 0)
                 return rq_log_error(r, "Cannot start");
-        r = store_open_databases(s);
-        if (r < 0)
-                return r;
         r = ipc_listen(loop, rq_service_run_dir_fd(s->service), IPC_SOCKET_STORE, &self, &handlers, &s->listener);
         return r < 0 ? rq_log_error(r, "Cannot listen on %s", IPC_SOCKET_STORE) : RQ_OK;
 }
@@ -221,18 +121,12 @@ static void store_free(void *state) {
         rq_buf_done(&s->told_full);
         mark_table_done(&s->marks.table);
         history_budget_done(&s->named_history.budget);
-        database_stop(&s->db);
         rq_task_done(&s->stopped);
         rq_timer_done(&s->tick);
         rq_timer_done(&s->refetch);
         rq_timer_done(&s->tell);
-        rq_timer_done(&s->reopen);
-        crash_watch(NULL);
-        if (s->applied.event != NULL)
-                rq_wake_done(&s->applied);
         s->figures = statement_figures_free(s->figures);
         s->temporaries = temporaries_free(s->temporaries);
-        database_close(&s->db);
         s->cuts = cuts_free(s->cuts);
         s->extensions = extensions_free(s->extensions);
         free(s);
@@ -260,16 +154,13 @@ static rq_err store_start(rq_service *service, void **ret_state) {
                 r = statement_figures_new(s->config.slow_us, s->config.slow_values, &s->figures);
         if (r >= 0)
                 r = open_extensions(s);
-        s->db.options = options_of_database(s);
         incoming_discard(rq_service_folder_fd(service));
         if (r >= 0)
-                r = store_finish_install(s);
+                r = store_databases_new(s);
         if (r >= 0)
-                r = database_quarantine_if_marked(&s->db);
+                r = store_open_databases(s);
         if (r >= 0)
-                r = store_open_database(s);
-        if (r >= 0)
-                r = execution_profile_of(RQ_SQLITE_PATCH_SET, s->extensions, files_foreign_keys(s->db.files),
+                r = execution_profile_of(RQ_SQLITE_PATCH_SET, s->extensions, files_foreign_keys(s->db->files),
                                          &s->profile);
         if (r >= 0)
                 r = start_parts(s);
@@ -282,7 +173,7 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         /* If an empty database replaces one that couldn't be used, it has nothing to serve by
          * itself. */
         const bool is_empty =
-                s->db.wanted_index > 0 || (s->db.state.index == 0 && aside_is_there(rq_service_folder_fd(service)));
+                s->wanted_index > 0 || (s->db->state.index == 0 && aside_is_there(rq_service_folder_fd(service)));
         s->is_moved = !is_empty && place_has_changed(rq_service_folder_fd(service), rq_service_folder_path(service));
         if (is_empty || s->is_moved)
                 reads_never_alone(s->reads);
@@ -302,13 +193,10 @@ static void store_shutdown(void *state) {
         s->stop_by_us = rq_clock_mono_us() + STOP_READS_US;
         rq_service_extend(s->service, STOP_EXTEND_US);
         reads_stop(s->reads);
-        apply_thread_forgive(s->db.writer);
-        s->finished = s->reopening; /* the writer's thread has ended */
-        apply_thread_finish(s->db.writer, STOP_APPLY_US);
         registry_finish(s->registry, STOP_APPLY_US);
         rq_timer_set(&s->tick, TICK_US / 20);
         store_tell_condition(s);
-        stop_if_done(s);
+        store_stop_if_done(s);
 }
 
 /* --check-config: whether the extensions are there and can be loaded. */
@@ -323,7 +211,7 @@ static rq_err store_check(const rq_config *config, char *const *argv, rq_buf *pr
 static rq_err store_next(void *state, const rq_config *config, rq_buf *problem) {
         const store *s = state;
         const bool created_with = s->profile.foreign_keys;
-        if (s->db.state.foreign_keys.switched || rq_config_bool(config, "fk") == created_with)
+        if (s->db->state.foreign_keys.switched || rq_config_bool(config, "fk") == created_with)
                 return store_config_next(config, problem);
         return rq_buf_printf(problem, "the database was created with fk = %s: restore that value, or run rqctl "
                                       "foreign-keys %s", created_with ? "true" : "false",

@@ -6,7 +6,4 @@
 
 extern const rq_service_def store_service;
 
-/* A database, or the floor, has moved. */
-void store_progressed(store *s);
-
 #endif

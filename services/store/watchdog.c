@@ -89,7 +89,4 @@ static void watch(void *arg, database *d) {
         watch_progress(arg, d);
 }
 
-void watchdog_tick(store *s) {
-        watch(s, &s->db);
-        registry_visit(s->registry, watch, s);
-}
+void watchdog_tick(store *s) { registry_visit(s->registry, watch, s); }

@@ -149,6 +149,7 @@ ROOMS = {
 
 # The service's own files, in the same way.
 FILES = {
+    "store": ["main", "service", "dispatch", "watchdog", "databases"],
     "gateway": ["main", "service", "dispatch", "links"],
     "consensus": ["main", "service", "condition", "dispatch", "handover", "members", "folder", "write_check", "node_state", "status", "probes", "relay", "purge", "feed", "shipping",
                   "storage", "room"],

@@ -4,7 +4,7 @@
 
 #include "request/endpoint.h"
 
-extern const endpoint_functions backup_endpoint, status_endpoint;
+extern const endpoint_functions backup_endpoint, readyz_endpoint, status_endpoint;
 
 /* The endpoint that takes this method at this path. If none does, it is one of that path, which
  * knows the allowed methods. NULL: there is no such path. path: percent-decoded. */
@@ -14,7 +14,7 @@ const endpoint *endpoint_find(rq_bytes path, unsigned method);
 typedef enum endpoint_scope {
         SCOPE_CLUSTER,    /* refuses it */
         SCOPE_CATALOG,    /* finds the names in its own path */
-        SCOPE_NODE,       /* touches no data, and only needs the name to exist. Only /status gets its number */
+        SCOPE_NODE,       /* touches no data, and needs the name to exist. Only /status and /readyz get its number */
         SCOPE_DATABASE,   /* gets a confirmed number in params.database */
         SCOPE_STATEMENTS, /* may get a hint (cluster/database_names.h) */
 } endpoint_scope;

@@ -97,13 +97,13 @@ static void on_sync_checked(exchange *ex, unsigned status, rq_bytes result) {
  * others isn't ready. One that works on a long write, like all others, is. */
 static void check_db(exchange *ex) {
         exchange_end_wait(ex);
+        ex->op->checks_readiness = true;
         if (ex->params.sync) {
                 backend_start_internal(ex, WAY_READ, READ_LINEARIZABLE, "SELECT 1", on_sync_checked);
                 return;
         }
         if (!ex->params.has_timeout)
                 ex->deadline_us = rq_clock_mono_us() + READY_WAIT_MS * 1000;
-        ex->op->checks_readiness = true;
         backend_start_internal(ex, WAY_READ, READ_WEAK, "SELECT 1", on_db_checked);
 }
 

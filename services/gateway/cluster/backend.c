@@ -224,7 +224,7 @@ static bool may_be_stale(const exchange *ex) {
 static message_wait wait_of(const exchange *ex) {
         const params *p = &ex->params;
         if (ex->op->checks_readiness)
-                return WAIT_READINESS;
+                return p->sync ? WAIT_SYNC : WAIT_READINESS;
         if (ex->op->reads_users)
                 return WAIT_VISIBLE;
         if (ex->op->is_barrier && knows_databases(ex->gw->store))

@@ -71,7 +71,7 @@ typedef enum message_branch_step { BRANCH_READ, BRANCH_WRITE, BRANCH_MAKE, BRANC
 
 /* Request.Wait of store.proto. */
 typedef enum message_wait {
-        WAIT_COMMITTED = 0, WAIT_VISIBLE = 1, WAIT_READINESS = 2, WAIT_EVERY_DATABASE = 3
+        WAIT_COMMITTED = 0, WAIT_VISIBLE = 1, WAIT_READINESS = 2, WAIT_EVERY_DATABASE = 3, WAIT_SYNC = 4
 } message_wait;
 
 typedef struct message_query {     /* the Request of READ and QUERY */

@@ -490,6 +490,8 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 return r;
         if (rec->header.kind == RECORD_LOAD_CHUNK || rec->header.kind == RECORD_ABORT_GROUP)
                 r = load_record_apply(a, rec, b, &outcome);
+        else if (a->options.named && record_is_marker(&rec->header) && marker_outcome(&rec->header) == MARKER_ENDS_LOAD)
+                b->load.open = false;
         else
                 load_other_entry(&b->load, rec->header.clock_us);
         if (rec->header.kind == RECORD_SQL)

@@ -28,11 +28,12 @@ struct change_subscribers {
         store *store;
         rq_wake wake;
         change_asks *asks;  /* made for the first subscriber */
+        database_use use;   /* of the default database, from then on */
         rq_list all;
 };
 
 static change_log *log_of(const change_subscribers *n) {
-        return database_changes(&n->store->db);
+        return database_changes(n->store->db);
 }
 
 static void forget(subscriber *s) {
@@ -133,6 +134,7 @@ static rq_err make_ask(const subscriber *s, change_ask **ret_ask) {
 static void ask_on(change_subscribers *n, subscriber *s) {
         if (s->ask != NULL || s->link == NULL || !ipc_link_is_up(s->link) || s->topics.size == 0 ||
             ipc_link_queued_bytes(s->link) >= QUEUE_BYTES_MAX || n->store->stopping ||
+            registry_enter(&n->use) == NULL ||
             (s->is_off && !change_log_followed_get(log_of(n)).on))
                 return;
         s->is_off = false;
@@ -204,6 +206,8 @@ static subscriber *find(const change_subscribers *n, const ipc_link *link) {
 rq_err change_subscribers_add(change_subscribers *n, ipc_link *link, rq_bytes topic) {
         subscriber *s = find(n, link);
         size_t at;
+        if (n->use.slot == NULL && registry_use(n->store->registry, DEFAULT_DATABASE, &n->use) < 0)
+                return RQ_ENOMEM;
         if (s == NULL) {
                 s = calloc(1, sizeof *s);
                 if (s == NULL)
@@ -216,7 +220,7 @@ rq_err change_subscribers_add(change_subscribers *n, ipc_link *link, rq_bytes to
         if (s->topics.size + sizeof topic.size + topic.size > TOPICS_BYTES_MAX)
                 return RQ_ETOOBIG;
         if (s->topics.size == 0)
-                s->from = (change_cursor) { .index = n->store->db.state.index + 1 };
+                s->from = (change_cursor) { .index = n->store->db->state.index + 1 };
         rq_err r = rq_buf_reserve(&s->topics, sizeof topic.size + topic.size);
         if (r < 0)
                 return r;
@@ -254,14 +258,6 @@ void change_subscribers_down(change_subscribers *n, const ipc_link *link) {
                 forget(s);
 }
 
-void change_subscribers_applied(change_subscribers *n) {
-        if (rq_list_empty(&n->all))
-                return;
-        ask_all(n); /* changes may have been switched on */
-        if (n->asks != NULL)
-                change_asks_look(n->asks);
-}
-
 size_t change_subscribers_count(const change_subscribers *n) {
         size_t count = 0;
         for (const rq_list *at = n->all.next; at != &n->all; at = at->next)
@@ -271,9 +267,7 @@ size_t change_subscribers_count(const change_subscribers *n) {
 
 /* --- life -------------------------------------------------------------------------------------------------- */
 
-void change_subscribers_open(change_subscribers *n) { ask_all(n); }
-
-void change_subscribers_close(change_subscribers *n) {
+static void end_asks(change_subscribers *n) {
         if (n->asks == NULL)
                 return;
         change_asks *asks = n->asks;
@@ -291,11 +285,24 @@ void change_subscribers_close(change_subscribers *n) {
         n->asks = change_asks_free(asks);
 }
 
+static void on_use_event(database_use *use, use_event event) {
+        change_subscribers *n = RQ_LIST_ENTRY(use, change_subscribers, use);
+        if (event == USE_FAILED || registry_must_leave(use)) { /* after a failure the service ends */
+                end_asks(n);
+                registry_leave(use);
+                return;
+        }
+        ask_all(n); /* changes may have been switched on */
+        if (n->asks != NULL)
+                change_asks_look(n->asks);
+}
+
 rq_err change_subscribers_new(store *s, change_subscribers **ret_subscribers) {
         change_subscribers *n = calloc(1, sizeof *n);
         if (n == NULL)
                 return RQ_ENOMEM;
         n->store = s;
+        n->use.on_event = on_use_event;
         rq_list_init(&n->all);
         rq_err r = rq_wake_init(&n->wake, rq_service_loop(s->service), on_answers, n);
         if (r < 0) {
@@ -309,7 +316,8 @@ rq_err change_subscribers_new(store *s, change_subscribers **ret_subscribers) {
 change_subscribers *change_subscribers_free(change_subscribers *n) {
         if (n == NULL)
                 return NULL;
-        change_subscribers_close(n);
+        end_asks(n);
+        registry_release(&n->use);
         while (!rq_list_empty(&n->all))
                 forget(RQ_LIST_ENTRY(n->all.next, subscriber, node));
         if (n->wake.event != NULL)

@@ -13,16 +13,11 @@ typedef struct change_subscribers change_subscribers;
 rq_err change_subscribers_new(store *s, change_subscribers **ret_subscribers);
 change_subscribers *change_subscribers_free(change_subscribers *n); /* accepts NULL, returns NULL */
 
-/* The files are about to be opened anew, and are open again. */
-void change_subscribers_close(change_subscribers *n);
-void change_subscribers_open(change_subscribers *n);
-
 /* topic: what the names of tables begin with. Errors: RQ_ETOOBIG (too many), RQ_ENOMEM. */
 rq_err change_subscribers_add(change_subscribers *n, ipc_link *link, rq_bytes topic);
 void change_subscribers_remove(change_subscribers *n, const ipc_link *link, rq_bytes topic);
 void change_subscribers_written(change_subscribers *n, const ipc_link *link); /* its queue is empty */
 void change_subscribers_down(change_subscribers *n, const ipc_link *link);
-void change_subscribers_applied(change_subscribers *n);
 size_t change_subscribers_count(const change_subscribers *n);
 
 #endif

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log.h"
 
@@ -34,6 +35,7 @@ struct change_asks {
         change_ask *todo, *answered;
         size_t count;          /* of all that aren't answered */
         bool look, quit;
+        bool is_asleep;
 
         /* The thread's. */
         const change_ask *reader; /* it reads much, and to its end: others that do wait for that. NULL: none does */
@@ -239,8 +241,9 @@ static void *run(void *arg) {
         (void) pthread_setname_np(pthread_self(), "rq-changes");
         (void) pthread_mutex_lock(&a->mutex);
         while (!a->quit) {
-                a->look = false;
+                a->look = a->is_asleep = false;
                 const uint64_t until_us = go_through(a);
+                a->is_asleep = true;
                 while (!a->look && !a->quit && rq_clock_mono_us() < until_us) {
                         const struct timespec until = rq_clock_wait_time(until_us);
                         if (until_us == UINT64_MAX)
@@ -294,6 +297,18 @@ void change_asks_stop(change_asks *a) {
                 ask->next = a->answered;
                 a->answered = ask;
         }
+}
+
+bool change_asks_withdraw(change_asks *a) {
+        (void) pthread_mutex_lock(&a->mutex);
+        const bool all_wait = a->is_asleep && !a->look && a->answered == NULL;
+        for (change_ask *ask = all_wait ? RQ_TAKE(a->todo, NULL) : NULL; ask != NULL; ask = ask->next) {
+                ask->place = (change_place) {0};
+                ask->span = (change_log_span) {0};
+                a->count--;
+        }
+        (void) pthread_mutex_unlock(&a->mutex);
+        return all_wait;
 }
 
 change_asks *change_asks_free(change_asks *a) {

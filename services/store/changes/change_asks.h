@@ -50,6 +50,8 @@ rq_err change_asks_new(change_log *log, rq_wake *wake, change_asks **ret_asks);
 /* Ends the thread. Asks that have no answer yet are answered: nothing was read, and `from` says where
  * to go on (index 0: as was asked). */
 void change_asks_stop(change_asks *asks);
+/* If all asks only wait for new changes, gives them back unanswered, and returns true. They can be added again. */
+bool change_asks_withdraw(change_asks *asks);
 change_asks *change_asks_free(change_asks *asks); /* accepts NULL, returns NULL */
 
 void change_asks_add(change_asks *asks, change_ask *take_ask);

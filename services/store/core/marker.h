@@ -10,6 +10,8 @@ static inline bool record_is_marker(const record_header *h) { return record_kind
 
 /* In place of an outcome: the record changes no content, so it makes no backup due. */
 enum { MARKER_NO_CHANGE = 1 };
+/* Likewise, for a named database: its unfinished load is given up. */
+enum { MARKER_ENDS_LOAD = 2 };
 
 /* The hash of a catalog change's outcome. */
 static inline uint64_t marker_outcome(const record_header *h) { return h->chunk_hash; }

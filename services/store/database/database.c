@@ -63,7 +63,6 @@ rq_err database_open(database *d) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         const char *path = d->options.folder_path;
         d->digests.count = 0;
-        d->open_count++;
         rq_err r = open_files(d, &problem);
         if ((r == RQ_EDIVERGED || r == RQ_ECORRUPT) && !d->options.applier.named &&
             quarantine(path, d->options.folder_fd, &problem))

@@ -40,9 +40,7 @@ typedef struct database {
         files *files;           /* shared; includes the history */
         store_state state;      /* as of the last output that the loop has taken from the writer */
         uint64_t opened_index;  /* state.index when it was opened */
-        uint64_t wanted_index;  /* another node's copy, as of this entry or later, is to replace it; 0: no */
         uint64_t forgotten_us;  /* applier_forgotten_us(), as of the last output */
-        uint32_t open_count;    /* how often it has been opened */
         outcome_marks digests;  /* of content, since it was opened */
 
         /* While it is running. */
@@ -55,6 +53,7 @@ typedef struct database {
                 uint64_t index, since_us; /* the write that ran at the last tick, and since when; 0: none ran */
                 uint64_t tell_us;         /* the journal tells of that write when it has run so long */
                 pulse_watch progress;
+                uint64_t cpu_ns, worked_us; /* CPU time of the writer's threads; when it last grew, or it was idle */
         } running;
         sqlite3 *status_db;         /* the loop's own connection, for /status */
         struct {

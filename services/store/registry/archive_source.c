@@ -36,7 +36,7 @@ static rq_err begin(archive_source *s, cuts *all, const Rq__Archive *options) {
         };
         if (numbers == NULL || s->entries == NULL || s->content.databases == NULL)
                 return RQ_ENOMEM;
-        add(s, &(catalog_entry) { .number = DEFAULT_DATABASE, .name = DEFAULT_DATABASE_NAME }, numbers);
+        add(s, registry_entry(router_registry(s->router), DEFAULT_DATABASE), numbers);
         for (size_t i = 0; i < c->count; i++)
                 if (c->entries[i].state == DATABASE_LIVE)
                         add(s, &c->entries[i], numbers);

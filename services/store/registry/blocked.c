@@ -11,7 +11,7 @@ static rq_err cause_of(const slot *s) {
                 return s->blocked_by;
         if (!slot_awaits_source(s))
                 return atomic_load(&s->retried);
-        const slot *source = rq_table_get(&s->registry->slots, s->entry.source);
+        const slot *source = slot_find(s->registry, s->entry.source);
         return source != NULL ? source->blocked_by : RQ_OK;
 }
 
@@ -43,7 +43,69 @@ static bool may_restart(const registry *r) {
         EACH_SLOT(&r->open, s)
                 if (slot_has_writer(s) && runs_long_write(&s->db, now_us))
                         return false;
-        return !runs_long_write(r->options.main, now_us);
+        return true;
+}
+
+static void fail_if_source_has_failed(slot *s) {
+        const slot *source = slot_awaits_source(s) ? slot_find(s->registry, s->entry.source) : NULL;
+        if (source != NULL && source->phase == SLOT_FAILED)
+                slot_fail(s, "it is a fork of a database that is damaged");
+}
+
+/* Whether it exists, or an unfinished fork that descends from it does. */
+static bool is_needed(const registry *r, const slot *s) {
+        if (!slot_is_gone(s))
+                return true;
+        EACH_SLOT(&r->others, fork)
+                for (const slot *at = fork; !slot_is_gone(fork) && at != NULL && slot_awaits_source(at);
+                     at = slot_find(r, at->entry.source))
+                        if (at->entry.source == s->entry.number)
+                                return true;
+        return false;
+}
+
+/* Its task then fails instead of trying again. A fork releases the checkpoints of its source. */
+static void cancel_if_purged(slot *s) {
+        if (atomic_load(&s->retried) != RQ_OK && !is_needed(s->registry, s))
+                atomic_store(&s->stop, true);
+}
+
+/* The floor that the databases allow, apart from those that have failed and are purged. */
+static uint64_t floor_of_the_rest(const registry *r) {
+        const rq_list *const lists[] = { &r->others, &r->open, &r->waiting };
+        uint64_t index = UINT64_MAX;
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+                EACH_SLOT(lists[i], s)
+                        if (s->gone_index == 0 && slot_floor(s) < index)
+                                index = slot_floor(s);
+        return index;
+}
+
+/* Gives up the unapplied entries of failed databases that are purged. The floor must pass the purge in one step: a
+ * catalog file from before it would list a database that lacks entries below the floor. */
+static void release_purged(registry *r) {
+        uint64_t needed = 0;
+        EACH_SLOT(&r->open, s)
+                cancel_if_purged(s);
+        EACH_SLOT(&r->others, s) {
+                cancel_if_purged(s);
+                fail_if_source_has_failed(s);
+                if (s->phase == SLOT_FAILED && s->gone_index == 0 && slot_is_gone(s))
+                        s->gone_index = r->catalog->index;
+                needed = s->gone_index > needed ? s->gone_index : needed;
+        }
+        if (needed == 0 || floor_of_the_rest(r) < needed)
+                return;
+        EACH_SLOT(&r->others, s) {
+                if (s->gone_index == 0)
+                        continue;
+                if (slot_is_busy(s) && r->skipped_index < s->last_index) /* these entries get no results */
+                        r->skipped_index = s->last_index;
+                s->last_index = 0;
+                if (s->db.files == NULL) /* else a read may still run on them */
+                        slot_free(s);
+        }
+        r->options.events.on_progress(r->options.events.arg);
 }
 
 void blocked_slots_tick(registry *r) {
@@ -52,6 +114,7 @@ void blocked_slots_tick(registry *r) {
         const slot *ready = NULL;
         uint64_t bytes = 0;
         bool has_changed = false;
+        release_purged(r);
         for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
                 EACH_SLOT(lists[i], s) {
                         has_changed |= note_cause(s);

@@ -1,5 +1,6 @@
-/* The named databases of this store that are open, or have records waiting. It opens and closes them on other threads,
- * queues their records, and knows how far each has got. The default database isn't among them. It knows no messages.
+/* The databases of this store that are open, or have records waiting. It opens and closes them, queues their records,
+ * takes their writers' output, and knows how far each has got. The default database is number 0, and is always open.
+ * It knows no messages.
  * All calls are the loop's. Only the calls for the router, and registry_close(), may run callbacks: on_damaged and
  * USE_FAILED. */
 #ifndef RQ_STORE_REGISTRY_H
@@ -27,11 +28,13 @@ typedef struct registry_events {
         void (*on_damaged)(void *arg, uint64_t number, const char *why);
         void (*on_broken)(void *arg);                    /* only a restart helps; the reason was logged */
         void *arg;
+        void (*on_vacated)(void *arg); /* optional: the reader pool must close its connections */
 } registry_events;
 
 typedef struct registry_options {
         rq_loop *loop;
-        database *main;            /* the default database. Named ones are opened with its options */
+        database_options database; /* of the default database. Those of the others derive from them */
+        bool declares_no_extensions; /* as for database_check_extensions() */
         registry_events events;
         uint32_t open_max, workers_max; /* 0: REGISTRY_OPEN_MAX, REGISTRY_WORKERS_MAX */
         uint64_t idle_us;               /* 0: REGISTRY_IDLE_US */
@@ -41,16 +44,25 @@ typedef struct registry_options {
 rq_err registry_new(const registry_options *options, database_catalog *catalog, registry **ret_registry);
 registry *registry_free(registry *r);
 
-/* Makes the directory and the threads. Before that, no database can be used. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
+/* It keeps its address. It is closed until registry_open_default(), and after that has failed. */
+database *registry_default(const registry *r);
+/* Errors, which are logged and reported to on_damaged: those of database_open() and database_start(). */
+rq_err registry_open_default(registry *r);
+/* For a snapshot: no use enters it any more, and those that have entered are evicted soon. It must be running. */
+void registry_retire_default(registry *r);
+bool registry_default_is_entered(const registry *r);
+
+/* Makes the directory and the threads for named databases. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
 rq_err registry_open(registry *r);
-/* Closes all databases, and waits for that. Records that aren't applied are dropped. Each use gets USE_FAILED. */
+/* Closes the named databases, and waits for that. Records that aren't applied are dropped. Each use gets USE_FAILED.
+ * Also closes a retired default database, which no use may have entered. Its uses continue to wait. */
 void registry_close(registry *r);
 int registry_directory_fd(const registry *r); /* while it is open */
 
 /* --- using a database ------------------------------------------------------------------------- */
 
 typedef enum use_event {
-        USE_NEWS,   /* it is running or blocked now, or has applied more, or has made a checkpoint */
+        USE_NEWS,   /* it is running, blocked or replaced now, or has applied more, or has made a checkpoint */
         USE_EVICT,  /* its file was replaced: leave soon. USE_NEWS follows when it runs again */
         USE_FAILED, /* it is damaged, or the registry closes: release the use in the callback */
 } use_event;
@@ -63,6 +75,10 @@ typedef struct database_use {
         bool entered;
 } database_use;
 
+/* NULL: the catalog has no such database; it isn't running. */
+const catalog_entry *registry_entry(const registry *r, uint64_t number);
+database *registry_running(const registry *r, uint64_t number); /* valid for this turn of the loop */
+
 /* Works for every database of the catalog, also a dropped one.
  * Errors: RQ_ENOENT, RQ_EFULL (it has too many uses), RQ_EIO (it is damaged), RQ_ENOMEM. */
 rq_err registry_use(registry *r, uint64_t number, database_use *use);
@@ -71,21 +87,31 @@ rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use 
 /* The running database, until registry_leave() or registry_release(). NULL: wait for USE_NEWS. */
 database *registry_enter(database_use *use);
 reader_cache *registry_readers(const database_use *use); /* while it is entered */
+bool registry_must_leave(const database_use *use);       /* it is entered, and its file was replaced */
 void registry_leave(database_use *use);
 void registry_release(database_use *use); /* accepts one that isn't in use */
 
-/* Whether it has all of its entries up to index, which must be routed; and whether its files have them. */
+/* Whether it has all of its entries up to index. For a named database, that must be routed. */
 bool registry_is_applied(const database_use *use, uint64_t index);
-bool registry_is_durable(const database_use *use, uint64_t index);
 /* Why it is blocked: RQ_ENOSPC, or another error that is retried. RQ_OK: it isn't. */
 rq_err registry_blocked_by(const database_use *use);
 /* Why a use has to wait, as the end of a sentence. */
 const char *registry_waits_for(const database_use *use);
 
-/* For the read horizon. A named database has all of its entries up to the reached index. No entry of a database,
- * which may be the default one, beyond the visible index has taken effect for a client of this store. */
+/* For the read horizon. A database has all of its entries up to the reached index. None of its entries
+ * beyond the visible index has taken effect for a client of this store. */
 uint64_t registry_reached_index(const registry *r, uint64_t number);
 uint64_t registry_visible_index(const registry *r, uint64_t number);
+
+uint64_t registry_queued_bytes(const registry *r, uint64_t number);
+
+/* For readiness. A database *catches up* if it is live, lacks an entry up to index, and can continue by itself. */
+bool registry_catches_up(const registry *r, uint64_t number, uint64_t index);
+/* The lowest number above `after` of one that does; UINT64_MAX: none. */
+uint64_t registry_next_catching_up(const registry *r, uint64_t after, uint64_t index);
+
+/* Whether more than half of the places for open databases are taken or asked for. */
+bool registry_is_crowded(const registry *r);
 
 /* Calls visit for each running database. */
 void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *arg);
@@ -94,21 +120,24 @@ void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *ar
 
 /* Each queues a record for the entry's database, until registry_flush(). Errors: RQ_ENOMEM. */
 rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body);
+rq_err registry_queue_default(registry *r, rq_bytes record); /* as it is, with its checksum */
+rq_err registry_queue_marker(registry *r, const record_header *header, uint64_t outcome, bool forks); /* for that too */
+rq_err registry_end_load(registry *r, uint64_t number, const record_header *header); /* if it has one */
 /* The entry was just created by the record. *ret_copies: the source is the default database, and its marker is to say
  * that it forks. */
 rq_err registry_create(registry *r, const catalog_entry *entry, const record_header *header, bool *ret_copies);
 /* disk_uuid: as in applier_options. */
 void registry_flush(registry *r, const rq_uuid *disk_uuid);
 
-/* To be called with each output of the default database that says `forks`. Takes its reader. */
-void registry_fork_from(registry *r, database *source, apply_output *out);
+/* Gives a whole batch to the default database, without a flush. Errors: RQ_ENOMEM, RQ_EDIVERGED. */
+rq_err registry_submit_default(registry *r, rq_bytes records, uint64_t last_index, const rq_uuid *disk_uuid);
 
 /* To be called about each second. last: the header of the last routed record. */
 void registry_tick(registry *r, const record_header *last);
 
 typedef struct registry_range { uint64_t database, next_index; } registry_range;
 
-/* Of all named databases. An index is UINT64_MAX if none of them limits it. */
+/* Of all databases. An index is UINT64_MAX if none of them limits it. The counts are those of named databases. */
 typedef struct registry_summary {
         uint64_t applied_index, durable_index;
         uint64_t ranges_index; /* up to it, `ranges` lists all that isn't applied */
@@ -134,7 +163,5 @@ bool registry_has_finished(const registry *r);
 
 /* Begins a checkpoint in each running database that has applied entries up to index which aren't durable. */
 void registry_checkpoint(registry *r, uint64_t index);
-/* Tells a new writer which entries are left out. Errors: RQ_ENOMEM. */
-rq_err registry_repeat_left_out(const registry *r, apply_thread *writer);
 
 #endif

@@ -31,10 +31,8 @@ struct router {
         bool halted;              /* at a record that this build cannot apply */
 
         rq_uuid disk_uuid;
-        rq_buf for_main;          /* records and markers of the batch at hand */
         rq_buf marked;            /* a body with stale rights */
-        apply_output results;     /* likewise */
-        uint64_t skipped_index;   /* by the default database */
+        apply_output results;     /* of the batch at hand */
 
         uint64_t wanted_floor;
         uint32_t keep_count;
@@ -65,23 +63,12 @@ uint64_t router_floor_index(const router *r) {
 void router_position_get(const router *r, router_position *ret_position) {
         registry_summary *all = &ret_position->all;
         const uint64_t routed = r->catalog.index, of_main = r->main->state.index;
-        apply_status status;
         registry_summarize(r->registry, all);
-        apply_thread_status(r->main->writer, &status);
-        all->queued_bytes += status.queued_bytes;
-        if (all->longest_queue_bytes < status.queued_bytes)
-                all->longest_queue_bytes = status.queued_bytes;
-        all->applied_index = lower(lower(all->applied_index, of_main), routed);
-        all->durable_index = lower(lower(all->durable_index, files_checkpoint_index(r->main->files)), routed);
+        all->applied_index = lower(all->applied_index, routed);
+        all->durable_index = lower(all->durable_index, routed);
         all->ranges_index = lower(all->ranges_index, routed);
-        if (all->skipped_index < r->skipped_index)
-                all->skipped_index = r->skipped_index;
-        if (of_main < routed && all->range_count == REGISTRY_RANGES_MAX)
-                all->ranges_index = lower(all->ranges_index, all->ranges[--all->range_count].next_index - 1);
-        if (of_main < routed)
-                all->ranges[all->range_count++] = (registry_range) { DEFAULT_DATABASE, of_main + 1 };
         /* The first floor may be above what the default database has applied. It is then an entry of that database. */
-        ret_position->applied_term = all->applied_index == of_main
+        ret_position->applied_term = all->applied_index == of_main || r->durable == NULL
                                              ? r->main->state.term
                                              : durable_catalog_term_at(r->durable, all->applied_index);
         ret_position->floor_index = lower(router_floor_index(r), all->applied_index);
@@ -113,17 +100,11 @@ static bool wants_floor(const router *r) {
         return r->durable != NULL && r->wanted_floor > router_durable_catalog(r)->index;
 }
 
-static void ask_for_checkpoints(router *r) {
-        registry_checkpoint(r->registry, r->wanted_floor);
-        if (files_checkpoint_index(r->main->files) < lower(r->wanted_floor, r->main->state.index))
-                apply_thread_checkpoint(r->main->writer);
-}
-
 /* The checkpoints are asked for when all is applied, so that each database makes only one. */
 void router_progress(router *r) {
         if (!wants_floor(r) || router_applied_index(r) < r->wanted_floor)
                 return;
-        ask_for_checkpoints(r);
+        registry_checkpoint(r->registry, r->wanted_floor);
         save_from(r, r->wanted_floor);
 }
 
@@ -135,11 +116,11 @@ void router_checkpoint(router *r) {
 void router_keep_directories(router *r, bool keep) { r->keep_count = keep ? r->keep_count + 1 : r->keep_count - 1; }
 
 void router_tick(router *r) {
+        registry_tick(r->registry, &r->last);
         if (r->durable == NULL)
                 return;
-        registry_tick(r->registry, &r->last);
         if (wants_floor(r))
-                ask_for_checkpoints(r);
+                registry_checkpoint(r->registry, r->wanted_floor);
         if (durable_catalog_wants_sweep(r->durable) && !durable_catalog_is_busy(r->durable) && r->keep_count == 0 &&
             !registry_has_orphans(r->registry, router_durable_catalog(r)))
                 durable_catalog_sweep(r->durable);
@@ -184,18 +165,26 @@ static rq_err begin_catalog(router *r) {
 
 /* --- records ---------------------------------------------------------------------------------- */
 
-bool router_wants(const router *r, rq_bytes records) {
-        for (size_t at = 0; r->durable == NULL && at < records.size; at += record_peek_bytes(records.data + at)) {
-                const record_kind kind = record_peek_kind(records.data + at);
-                if (kind == RECORD_CATALOG || kind == RECORD_DATABASE)
-                        return true;
+/* The last of the records, if all are the default database's; else NULL. */
+static const uint8_t *last_if_plain(rq_bytes records) {
+        const uint8_t *last = NULL;
+        for (size_t at = 0; at < records.size; at += record_peek_bytes(last)) {
+                last = records.data + at;
+                if (record_kind_is_marker((uint8_t) record_peek_kind(last)))
+                        return NULL;
         }
-        return r->durable != NULL;
+        return last;
 }
 
-void router_passed(router *r, uint64_t index, uint64_t term) {
+static void move_to(router *r, uint64_t index, uint64_t term) {
         r->catalog.index = index;
         r->catalog.term = term;
+}
+
+/* The abort of a load cannot reach a dropped database. Older versions let the load continue after an UNDROP. */
+static bool ends_load(const router *r, const record_header *header, const catalog_outcome *outcome) {
+        const catalog_entry *entry = catalog_find(&r->catalog, outcome->number);
+        return entry != NULL && entry->state == DATABASE_DROPPED && header->feature_level >= CATALOG_RULES_0_5;
 }
 
 static rq_err route_change(router *r, const record_header *header, rq_bytes body) {
@@ -205,6 +194,8 @@ static rq_err route_change(router *r, const record_header *header, rq_bytes body
         rq_err e = catalog_apply(&r->catalog, header, body, &outcome);
         if (e >= 0 && outcome.number == header->index)
                 e = registry_create(r->registry, catalog_find(&r->catalog, outcome.number), header, &copies);
+        if (e >= 0 && ends_load(r, header, &outcome))
+                e = registry_end_load(r->registry, outcome.number, header);
         if (e >= 0)
                 access_journal_write(r->journal, header->index, body, &outcome);
         /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation. */
@@ -212,7 +203,7 @@ static rq_err route_change(router *r, const record_header *header, rq_bytes body
                 r->wanted_floor = header->index;
         if (e >= 0)
                 e = router_result_of_change(&r->results, &r->disk_uuid, header->index, body, &r->catalog, &outcome);
-        return e < 0 ? e : marker_append(&r->for_main, header, outcome.hash, copies);
+        return e < 0 ? e : registry_queue_marker(r->registry, header, outcome.hash, copies);
 }
 
 /* A database that was purged during a comparison is equal on all nodes, and the comparison continues behind it. */
@@ -245,7 +236,7 @@ static rq_err route_inner(router *r, const record_header *header, const database
                             ? registry_queue(r->registry, entry, &unwrapped, body)
                             : router_result_no_database(&r->results, &r->disk_uuid, header->index, inner);
         const uint64_t outcome = inner->kind == RECORD_DIGEST ? MARKER_NO_CHANGE : 0;
-        return e < 0 ? e : marker_append(&r->for_main, header, outcome, false);
+        return e < 0 ? e : registry_queue_marker(r->registry, header, outcome, false);
 }
 
 /* Acts as a PURGE without a name, followed by the same entry for each live database. Nobody gets their results. */
@@ -271,15 +262,12 @@ static rq_err route_forgetting(router *r, const record_header *header) {
 
 /* A record of the default database. Its checksum is verified before a marked copy gets a new one. */
 static rq_err route_main(router *r, rq_bytes record, record_header *header) {
-        uint8_t head[RECORD_HEADER_BYTES];
         rq_bytes body = rq_bytes_of(record.data + RECORD_HEADER_BYTES, header->body_bytes);
         rq_err e = mark_stale_rights(r, header->kind, &body);
         if (e < 0 || body.data != r->marked.data ||
             rq_crc32c(0, record.data + RECORD_HEADER_BYTES, body.size) != header->body_crc)
-                return e < 0 ? e : rq_buf_append_bytes(&r->for_main, record);
-        record_header_encode(head, header, body);
-        e = rq_buf_append(&r->for_main, head, sizeof head);
-        return e < 0 ? e : rq_buf_append_bytes(&r->for_main, body);
+                return e < 0 ? e : registry_queue_default(r->registry, record);
+        return registry_queue(r->registry, registry_entry(r->registry, DEFAULT_DATABASE), header, body);
 }
 
 static bool is_unknown(const router *r, const record_header *header) {
@@ -302,7 +290,7 @@ static rq_err route(router *r, rq_bytes record) {
         const rq_err decoded = header.kind == RECORD_DATABASE ? database_record_decode(body, &inner) : RQ_OK;
         if (is_unknown(r, &header) || decoded == RQ_EVERSION) { /* the default database stops at it, and says so */
                 r->halted = true;
-                return rq_buf_append_bytes(&r->for_main, record);
+                return registry_queue_default(r->registry, record);
         }
         e = durable_catalog_note_term(r->durable, header.index, header.term);
         bool has_expired = false;
@@ -314,7 +302,7 @@ static rq_err route(router *r, rq_bytes record) {
         if (e < 0)
                 return e;
         r->last = header;
-        router_passed(r, header.index, header.term);
+        move_to(r, header.index, header.term);
         if (header.kind == RECORD_CATALOG)
                 return route_change(r, &header, body);
         if (forgets && catalog_record_forgets(&r->catalog, &header, body.data)) /* its token may just have gone */
@@ -322,25 +310,18 @@ static rq_err route(router *r, rq_bytes record) {
         if (header.kind != RECORD_DATABASE)
                 return e < 0 ? e : route_main(r, record, &header);
         /* A malformed record is so on every node, and does nothing. */
-        return decoded >= 0 ? route_inner(r, &header, &inner) : marker_append(&r->for_main, &header, 0, false);
+        return decoded >= 0 ? route_inner(r, &header, &inner) : registry_queue_marker(r->registry, &header, 0, false);
 }
 
-static rq_err flush(router *r) {
-        const rq_err e = database_submit(r->main, rq_buf_bytes(&r->for_main), &r->disk_uuid, &r->skipped_index);
-        if (e == RQ_EDIVERGED)
-                rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
-                             "The database in %s has applied other entries than the log has. Move the directory "
-                             "away, so that another node fills it", r->main->options.folder_path);
-        rq_buf_done(&r->for_main);
+static void flush(router *r) {
         rq_buf_done(&r->marked);
         registry_flush(r->registry, &r->disk_uuid);
         if (r->results.count > 0)
                 r->events.on_output(r->events.arg, NULL, &r->results);
         apply_output_done(&r->results);
-        return e;
 }
 
-rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
+static rq_err route_all(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
         rq_err e = r->durable == NULL ? begin_catalog(r) : RQ_OK;
         if (e < 0)
                 return e;
@@ -350,17 +331,40 @@ rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
                 if (record_peek_index(records.data + at) > r->catalog.index)
                         e = route(r, rq_bytes_of(records.data + at, size));
         }
-        const rq_err flushed = e >= 0 || e == RQ_ECORRUPT ? flush(r) : e;
-        if (flushed >= 0)
+        if (e >= 0 || e == RQ_ECORRUPT) {
+                flush(r);
                 return e;
+        }
         r->halted = true;
         r->catalog.index = lower(r->catalog.index, router_durable_catalog(r)->index); /* nothing counts as applied */
-        return rq_log_error(flushed, "Cannot give entries to their databases: restarting");
+        return rq_log_error(e, "Cannot give entries to their databases: restarting");
 }
 
-rq_err router_resume_main(router *r, rq_bytes queued) {
-        const rq_err e = registry_repeat_left_out(r->registry, r->main->writer);
-        return e < 0 ? e : database_submit(r->main, queued, &r->disk_uuid, &r->skipped_index);
+rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
+        const uint8_t *last = r->durable == NULL ? last_if_plain(records) : NULL;
+        if (last == NULL)
+                return route_all(r, records, disk_uuid);
+        const rq_err e = registry_submit_default(r->registry, records, record_peek_index(last), disk_uuid);
+        if (e >= 0)
+                move_to(r, record_peek_index(last), record_peek_term(last));
+        return e < 0 ? RQ_EAGAIN : RQ_OK;
+}
+
+/* Consensus answers for all entries up to FETCH whose results it doesn't know. An active router ignores the records
+ * that it has. Otherwise everything that was taken must be applied first, or dropped if it cannot be. */
+bool router_may_fetch(router *r) {
+        const database *d = r->main;
+        apply_status status;
+        if (r->durable != NULL)
+                return true;
+        apply_thread_status(d->writer, &status);
+        if (status.queued_records > 0 && status.condition == APPLY_STUCK)
+                apply_thread_drop(d->writer);
+        if (registry_running(r->registry, DEFAULT_DATABASE) == NULL ||
+            registry_queued_bytes(r->registry, DEFAULT_DATABASE) > 0 || applier_lo(d->applier) != d->state.index)
+                return false;
+        move_to(r, d->state.index, d->state.term);
+        return true;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -386,7 +390,7 @@ rq_err router_open(router *r) {
         if (r->catalog.count > 0 || r->catalog.access != NULL)
                 return refuse(r, RQ_ECORRUPT, "the default database is older than it");
         /* The default database hasn't reached the first floor. The router becomes active again when it does. */
-        router_passed(r, main->index, main->term);
+        move_to(r, main->index, main->term);
         return RQ_OK;
 }
 
@@ -401,7 +405,6 @@ void router_close(router *r, bool saves) {
         r->durable = durable_catalog_free(r->durable);
         registry_close(r->registry);
         catalog_done(&r->catalog);
-        rq_buf_done(&r->for_main);
         rq_buf_done(&r->marked);
         apply_output_done(&r->results);
         r->last = (record_header) {0};
@@ -410,12 +413,12 @@ void router_close(router *r, bool saves) {
 }
 
 rq_err router_new(const registry_options *options, router **ret_router) {
-        const files_io *io = options->main->options.files.io;
+        const files_io *io = options->database.files.io;
         router *r = calloc(1, sizeof *r);
         if (r == NULL)
                 return RQ_ENOMEM;
         *r = (router) {
-                .events = options->events, .loop = options->loop, .main = options->main,
+                .events = options->events, .loop = options->loop,
                 .io = io != NULL ? io : &files_io_kernel, .save_log = { .interval_ms = 60000, .burst = 1 },
                 .journal = access_journal_new(options->loop),
         };
@@ -424,6 +427,7 @@ rq_err router_new(const registry_options *options, router **ret_router) {
                 free(r);
                 return RQ_ENOMEM;
         }
+        r->main = registry_default(r->registry);
         *ret_router = r;
         return RQ_OK;
 }

@@ -1,6 +1,6 @@
 /* Takes the committed records in order, applies those of the catalog, and gives each other one to its database
- * (docs/internals/databases.md). It is *active* from the first record that concerns a named database. Until then the
- * service gives the records to the default database itself, and no thread or file is made. All calls are the loop's. */
+ * (docs/internals/databases.md). It is *active* from the first record that concerns a named database. Until then
+ * whole batches go to the default database, and no thread or file is made. All calls are the loop's. */
 #ifndef RQ_STORE_ROUTER_H
 #define RQ_STORE_ROUTER_H
 
@@ -12,16 +12,16 @@ enum { ROUTER_QUEUED_BYTES_MAX = 64 * 1024 * 1024, ROUTER_LONGEST_QUEUE_BYTES = 
 
 typedef struct router router;
 
-/* The default database must be running. on_output also gets the router's own results. Errors: RQ_ENOMEM. */
+/* on_output also gets the router's own results. Errors: RQ_ENOMEM. */
 rq_err router_new(const registry_options *options, router **ret_router);
 router *router_free(router *r);
 registry *router_registry(const router *r);
 
-/* Reads the catalog file, if there is one. Errors, which are logged: RQ_ECORRUPT (the files don't fit together),
+/* To be called after registry_open_default().
+ * Reads the catalog file, if there is one. Errors, which are logged: RQ_ECORRUPT (the files don't fit together),
  * RQ_EVERSION, RQ_EIO, RQ_ENOSPC, RQ_ENOMEM. */
 rq_err router_open(router *r);
-/* Closes the named databases, and forgets the catalog. A fork of the default database that is cut short leaves that
- * without checkpoints, until it is reopened. saves: moves the floor first, as far as it can. */
+/* registry_close(), and forgets the catalog. saves: moves the floor first, as far as it can. */
 void router_close(router *r, bool saves);
 
 bool router_is_active(const router *r);
@@ -31,27 +31,21 @@ const database_catalog *router_durable_catalog(const router *r); /* its index is
 /* Whether a read with these rights must be refused now (access.h). */
 bool router_rights_are_stale(const router *r, rq_bytes encoded);
 
-/* Whether these records, whose headers were checked, must go through router_take(). */
-bool router_wants(const router *r, rq_bytes records);
-/* While it isn't active: the default database has got, or has, the records up to here. */
-void router_passed(router *r, uint64_t index, uint64_t term);
-/* Takes records that follow those before, or repeat them.
- * Errors: RQ_EAGAIN (logged; the catalog file cannot be made yet, and nothing was taken), RQ_ECORRUPT (a record's
+/* Takes records whose headers were checked. They follow those before, or repeat them if it is active.
+ * Errors: RQ_EAGAIN (no memory, or no catalog file yet; nothing was taken), RQ_ECORRUPT (a record's
  * checksum; those before it were taken). After others, which are logged, the service must restart. */
 rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid);
 
-/* The default database was reopened after a load. queued: what its last writer hadn't applied.
- * Errors: RQ_ENOMEM, RQ_EDIVERGED. */
-rq_err router_resume_main(router *r, rq_bytes queued);
+/* Whether the stream may begin again behind the applied position. Otherwise, ask again after on_progress. */
+bool router_may_fetch(router *r);
 
-/* Where the store stands. It must be active. */
+/* Where the store stands. */
 typedef struct router_position {
-        registry_summary all; /* includes the default database, but for its conditions. No index is above routed */
+        registry_summary all; /* no index is above routed */
         uint64_t applied_term;
         uint64_t floor_index;
 } router_position;
 void router_position_get(const router *r, router_position *ret_position);
-/* These two also work while it isn't active. */
 uint64_t router_applied_index(const router *r);
 uint64_t router_floor_index(const router *r);
 

@@ -46,8 +46,8 @@ static void end_part(set_source *s) {
 
 static void on_use(database_use *use, use_event event) {
         set_source *s = RQ_LIST_ENTRY(use, set_source, use);
-        if (event != USE_NEWS) {
-                (void) fail(s, RQ_ECANCELED, event == USE_EVICT ? "a load has replaced it" : "it cannot be used");
+        if (event == USE_FAILED || registry_must_leave(use)) {
+                (void) fail(s, RQ_ECANCELED, event == USE_FAILED ? "it cannot be used" : "the database was replaced");
                 end_part(s);
         }
         if (!s->is_open)
@@ -75,6 +75,14 @@ static rq_err open_image(set_source *s, const database *d, uint64_t number, uint
         return RQ_OK;
 }
 
+static rq_err open_used(set_source *s, uint64_t least_index) {
+        const database *d = registry_enter(&s->use);
+        const rq_err r = d != NULL ? open_image(s, d, s->entry.number, least_index) : RQ_EAGAIN;
+        if (r < 0 && d != NULL)
+                registry_leave(&s->use);
+        return r;
+}
+
 static rq_err begin(set_source *s) {
         const set_source_options *o = &s->options;
         const database_catalog *durable = router_durable_catalog(o->router);
@@ -84,14 +92,15 @@ static rq_err begin(set_source *s) {
                         router_checkpoint(o->router); /* once: under writes, a target that moves is never reached */
                         s->has_asked = true;
                 }
-                if (files_checkpoint_index(o->main->files) < durable->index)
-                        apply_thread_checkpoint(o->main->writer);
+                registry_checkpoint(router_registry(o->router), durable->index);
                 return RQ_EAGAIN;
         }
         catalog_done(&s->catalog);
         rq_err r = catalog_copy(durable, &s->catalog);
+        if (r >= 0 && s->use.slot == NULL)
+                r = registry_use(router_registry(o->router), DEFAULT_DATABASE, &s->use);
         if (r >= 0)
-                r = open_image(s, o->main, DEFAULT_DATABASE, floor);
+                r = open_used(s, floor);
         if (r < 0)
                 return r;
         s->has_begun = true;
@@ -143,11 +152,7 @@ static rq_err open_next(set_source *s) {
         rq_err r = s->use.slot != NULL ? RQ_OK : use_next_database(s);
         if (r < 0)
                 return r == RQ_ENOENT ? open_catalog(s) : r;
-        const database *d = registry_enter(&s->use);
-        r = d != NULL ? open_image(s, d, s->entry.number, s->entry.durable_index) : RQ_EAGAIN;
-        if (r < 0 && d != NULL)
-                registry_leave(&s->use);
-        return r;
+        return open_used(s, s->entry.durable_index);
 }
 
 rq_err set_source_next(set_source *s) {
@@ -159,10 +164,6 @@ rq_err set_source_next(set_source *s) {
         const rq_err r = open_next(s);
         s->is_open = r >= 0;
         return r >= 0 || r == RQ_EAGAIN ? r : fail(s, r, rq_err_text(r));
-}
-
-bool set_source_has_passed_default(const set_source *s) {
-        return s->has_begun && (!s->is_open || s->part.is_catalog || s->part.database != DEFAULT_DATABASE);
 }
 
 const set_part *set_source_part(const set_source *s) { return s->is_open ? &s->part : NULL; }

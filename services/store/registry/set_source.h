@@ -11,7 +11,6 @@ typedef struct set_source set_source;
 
 typedef struct set_source_options {
         router *router;          /* active */
-        database *main;
         uint64_t min_index;      /* the floor must be at least this */
         uint64_t side_bytes_max; /* as for image_open() */
         rq_wake *wake;           /* signalled when there are chunks, a database has opened, or the set has failed */
@@ -32,7 +31,6 @@ set_source *set_source_free(set_source *s); /* before the router is closed; acce
  * Errors: RQ_EAGAIN (call again in a few milliseconds). After any other the set has failed. */
 rq_err set_source_next(set_source *s);
 const set_part *set_source_part(const set_source *s); /* NULL: none is open */
-bool set_source_has_passed_default(const set_source *s);
 
 /* Valid once the first part has been opened. Its index is the floor. */
 const database_catalog *set_source_catalog(const set_source *s);

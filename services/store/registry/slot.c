@@ -1,4 +1,4 @@
-/* The phases of a named database, on the loop. */
+/* The phases of a database, on the loop. */
 #include "registry/slot.h"
 
 #include <inttypes.h>
@@ -9,28 +9,33 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log.h"
+#include "log/log_fields.h"
 
 enum {
         EVICT_US           = 2 * 1000 * 1000, /* so long reads of a replaced file may still take */
 };
 
 static bool is_open(slot_phase phase) { return phase >= SLOT_OPENING && phase <= SLOT_CLOSING; }
+static bool counts_as_open(const slot *s) { return is_open(s->phase) && !slot_is_default(s); }
+static bool counts_as_waiting(const slot *s) { return s->phase == SLOT_WAITING && !slot_is_default(s); }
 
 static void enlist(slot *s, slot_phase phase) {
         registry *r = s->registry;
         s->phase = phase;
-        r->open_count += is_open(phase);
-        r->waiting_count += phase == SLOT_WAITING;
-        rq_list_append(is_open(phase) ? &r->open : phase == SLOT_WAITING ? &r->waiting : &r->others, &s->node);
+        r->open_count += counts_as_open(s);
+        r->waiting_count += counts_as_waiting(s);
+        rq_list_append(is_open(phase) ? &r->open : counts_as_waiting(s) ? &r->waiting : &r->others, &s->node);
 }
 
 static void delist(slot *s) {
-        s->registry->open_count -= is_open(s->phase);
-        s->registry->waiting_count -= s->phase == SLOT_WAITING;
+        s->registry->open_count -= counts_as_open(s);
+        s->registry->waiting_count -= counts_as_waiting(s);
         rq_list_remove(&s->node);
 }
 
-static void set_phase(slot *s, slot_phase phase) {
+static void transition(slot *s, slot_event event) {
+        const slot_phase phase = slot_phase_after(s->phase, event);
+        rq_assert(phase != SLOT_NO_PHASE);
         if (is_open(s->phase) && is_open(phase)) {
                 s->phase = phase;
                 return;
@@ -42,11 +47,13 @@ static void set_phase(slot *s, slot_phase phase) {
 
 static database_options options_of(slot *s) {
         const registry *r = s->registry;
-        database_options o = r->options.main->options;
+        database_options o = r->options.database;
+        o.applied = &s->wake;
+        if (slot_is_default(s)) /* it has the store's own directory, and threads of its own */
+                return o;
         o.number = o.applier.number = s->entry.number;
         o.folder_fd = -1;
         o.folder_path = s->path;
-        o.applied = &s->wake;
         o.writer_pool = r->writers;
         o.files.checkpoint_pool = r->checkpoints;
         o.files.compressor_pool = r->compressor;
@@ -65,7 +72,7 @@ rq_err slot_new(registry *r, const catalog_entry *entry, slot_phase phase, slot 
                 free(s);
                 return RQ_ENOMEM;
         }
-        if (rq_table_put(&r->slots, entry->number, s) < 0) {
+        if (entry->number != DEFAULT_DATABASE && rq_table_put(&r->slots, entry->number, s) < 0) {
                 free(s->path);
                 free(s);
                 return RQ_ENOMEM;
@@ -92,7 +99,8 @@ void slot_free(slot *s) {
         rq_wake_done(&s->wake);
         delist(s);
         rq_list_remove(&s->touched);
-        (void) rq_table_remove(&s->registry->slots, s->entry.number);
+        if (!slot_is_default(s))
+                (void) rq_table_remove(&s->registry->slots, s->entry.number);
         rq_buf_done(&s->pending);
         rq_buf_done(&s->lost);
         free(s->path);
@@ -124,7 +132,7 @@ static void give_up(const slot *s, rq_err r) {
 /* Its files stay as they are, and open if they are: a read may still run on them. */
 void slot_fail(slot *s, const char *why) {
         const registry_events *events = &s->registry->options.events;
-        set_phase(s, SLOT_FAILED);
+        transition(s, SLOT_ON_DAMAGED);
         s->blocked_by = RQ_OK;
         rq_buf_done(&s->pending);
         slot_tell(s, USE_FAILED);
@@ -135,9 +143,14 @@ void slot_fail(slot *s, const char *why) {
 /* --- tasks ------------------------------------------------------------------------------------ */
 
 static void on_wake(void *arg);
+static void on_opened(slot *s);
+
+static rq_err make_wake(slot *s) {
+        return s->wake.fd >= 0 ? RQ_OK : rq_wake_init(&s->wake, s->registry->options.loop, on_wake, s);
+}
 
 static void start_task(slot *s, thread_pool *pool, uint32_t (*run)(void *arg)) {
-        const rq_err r = s->wake.fd >= 0 ? RQ_OK : rq_wake_init(&s->wake, s->registry->options.loop, on_wake, s);
+        const rq_err r = make_wake(s);
         if (r < 0) {
                 give_up(s, r);
                 return;
@@ -147,23 +160,37 @@ static void start_task(slot *s, thread_pool *pool, uint32_t (*run)(void *arg)) {
         pool_task_wake(&s->task);
 }
 
+static void begin_opening(slot *s) {
+        if (!slot_is_default(s)) {
+                start_task(s, s->registry->openers, slot_open_task);
+                return;
+        }
+        s->result = make_wake(s) ?: slot_open_files(s);
+        on_opened(s);
+}
+
 void slot_open(slot *s) {
-        set_phase(s, SLOT_OPENING);
-        start_task(s, s->registry->openers, slot_open_task);
+        transition(s, SLOT_ON_ADMITTED);
+        begin_opening(s);
 }
 
 void slot_drain(slot *s) {
-        set_phase(s, SLOT_DRAINING);
+        transition(s, SLOT_ON_UNUSED);
         apply_thread_checkpoint(s->db.writer);
         slot_advance(s);
 }
 
-static slot *slot_of_source(const slot *s) {
-        return s->source->options.applier.named ? RQ_LIST_ENTRY(s->source, slot, db) : NULL;
-}
+static slot *slot_of_source(const slot *s) { return RQ_LIST_ENTRY(s->source, slot, db); }
 
-void slot_copy(slot *s, database *source, apply_output *out) {
-        const registry *r = s->registry;
+/* out: the output of the fork's marker. Takes its reader. */
+static void begin_fork(slot *from, apply_output *out) {
+        const registry *r = from->registry;
+        database *source = &from->db;
+        slot *s = slot_find(r, out->state.index);
+        if (s == NULL || s->phase != SLOT_FORKING) { /* the source must still restart before the marker */
+                (void) sqlite3_close(RQ_TAKE(out->fork_reader, NULL));
+                return;
+        }
         if (out->fork_reader == NULL) { /* the source restarts before the marker */
                 give_up(s, RQ_ENOMEM);
                 return;
@@ -174,22 +201,20 @@ void slot_copy(slot *s, database *source, apply_output *out) {
                 .snapshot = RQ_TAKE(out->fork_reader, NULL), .source = out->state,
                 .settings = { .foreign_keys = files_foreign_keys(source->files) }, .stop = &s->stop,
         };
-        if (slot_of_source(s) != NULL)
-                slot_of_source(s)->fork_count++;
+        slot_of_source(s)->fork_count++;
         start_task(s, r->copiers, slot_copy_task);
 }
 
 /* A fork that cannot be made doesn't hold its source's checkpoints for ever. A restart then finds the fork damaged. */
 static void on_copied(slot *s) {
         (void) sqlite3_close(RQ_TAKE(s->copy.snapshot, NULL));
-        if (slot_of_source(s) != NULL)
-                slot_of_source(s)->fork_count--;
+        slot_of_source(s)->fork_count--;
         apply_thread_fork_ended(s->source->writer);
         rq_wake_done(&s->wake);
         if (s->result < 0)
                 slot_fail(s, "its source cannot be copied");
         else
-                set_phase(s, SLOT_WAITING);
+                transition(s, SLOT_ON_COPIED);
 }
 
 /* --- running ---------------------------------------------------------------------------------- */
@@ -204,6 +229,12 @@ static void note_position(slot *s) {
         }
 }
 
+void slot_note_use(slot *s) {
+        s->was_used = true;
+        rq_list_remove(&s->node);
+        rq_list_append(&s->registry->open, &s->node);
+}
+
 void slot_submit(slot *s) {
         registry *r = s->registry;
         if (s->phase != SLOT_RUNNING || s->pending.size == 0)
@@ -215,26 +246,38 @@ void slot_submit(slot *s) {
                 return; /* without memory, the next tick tries again */
         rq_buf_done(&s->pending);
         s->submitted_index = s->last_index;
-        s->used_us = rq_clock_mono_us();
-        rq_list_remove(&s->node);
-        rq_list_append(&r->open, &s->node);
+        slot_note_use(s);
 }
 
+static void log_replaced(const slot *s) {
+        char index[48], id[48];
+        const char *fields[] = {
+                RQ_MSG_DATABASE_REPLACED, rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, s->db.state.index),
+                rq_log_field_u64(id, sizeof id, RQ_FIELD_DATABASE_ID, s->entry.number), NULL,
+        };
+        rq_log_write(LOG_NOTICE, fields, "The database was replaced, at index %" PRIu64 "; %" PRIu64 " us without "
+                                         "reads of \"%s\"", s->db.state.index,
+                     rq_clock_mono_us() - (s->evict_us - EVICT_US), s->entry.name);
+}
+
+/* Its uses hear of it in a later turn: after a snapshot, the catalog is read first. */
 static void on_opened(slot *s) {
         registry *r = s->registry;
         if (s->result < 0) {
                 slot_fail(s, s->damage);
                 return;
         }
-        set_phase(s, SLOT_RUNNING);
+        transition(s, SLOT_ON_OPENED);
+        if (s->evict_us != 0)
+                log_replaced(s);
+        s->evict_us = 0;
         s->has_finished = false;
-        s->used_us = rq_clock_mono_us();
+        s->was_used = true;
         transactions_remember(s->db.transactions, rq_buf_bytes(&s->lost),
-                              "it was rolled back because a load replaced the database");
+                              "it was rolled back because a load, or a snapshot from another node, replaced the "
+                              "database");
         rq_buf_done(&s->lost);
-        for (size_t i = 0; i < r->gateway_count; i++)
-                apply_thread_gateway(s->db.writer, &r->gateways[i], true);
-        const rq_err e = registry_repeat_left_out(r, s->db.writer);
+        const rq_err e = slot_brief_writer(s);
         if (e < 0) {
                 give_up(s, e);
                 return;
@@ -245,12 +288,42 @@ static void on_opened(slot *s) {
         slot_submit(s);
         if (r->finishing)
                 apply_thread_finish(s->db.writer, 0);
-        slot_tell(s, USE_NEWS);
+        rq_wake_signal(&s->wake);
 }
 
 static void on_closed(slot *s) {
         rq_wake_done(&s->wake);
-        set_phase(s, SLOT_WAITING); /* the registry frees it, unless it is needed again */
+        transition(s, SLOT_ON_CLOSED); /* the registry frees it, unless it is needed again */
+}
+
+/* --- replacement ------------------------------------------------------------------------------ */
+
+static void evict_soon(slot *s, slot_event event) {
+        transition(s, event);
+        s->evict_us = rq_clock_mono_us() + EVICT_US;
+        rq_timer_set(&s->registry->evict, EVICT_US);
+}
+
+static void forget_replaced(slot *s) {
+        const registry_events *events = &s->registry->options.events;
+        (void) transactions_list(s->db.transactions, &s->lost); /* else clients get a general message */
+        if (s->readers == NULL && events->on_vacated != NULL)
+                events->on_vacated(events->arg);
+}
+
+void slot_retire(slot *s) {
+        evict_soon(s, SLOT_ON_SNAPSHOT);
+        slot_tell(s, USE_NEWS);
+}
+
+void slot_close_retired(slot *s) {
+        rq_assert(s->entered_count == 0);
+        forget_replaced(s);
+        slot_close_files(s);
+        rq_buf_done(&s->pending);
+        s->last_index = s->applied_index = s->durable_index = s->forked_index = 0;
+        s->fork_count = 0;
+        transition(s, SLOT_ON_CLOSED);
 }
 
 /* The writer's records go back in front of the pending ones. */
@@ -259,9 +332,9 @@ static void begin_leaving(slot *s) {
         rq_err r = apply_thread_take_queue(s->db.writer, &records);
         if (r >= 0)
                 r = rq_buf_append_bytes(&records, rq_buf_bytes(&s->pending));
-        set_phase(s, SLOT_LEAVING);
-        s->evict_us = r < 0 ? UINT64_MAX : rq_clock_mono_us() + EVICT_US;
+        evict_soon(s, SLOT_ON_LOADED);
         if (r < 0) {
+                s->evict_us = UINT64_MAX;
                 give_up(s, r);
                 return;
         }
@@ -269,6 +342,9 @@ static void begin_leaving(slot *s) {
         s->pending = RQ_TAKE(records, (rq_buf) {0});
 }
 
+/* --- news ------------------------------------------------------------------------------------- */
+
+/* Results leave before uses hear of them: a read's answer follows those of the writes that it saw (decision 0007). */
 static void take_news(slot *s) {
         registry *r = s->registry;
         const registry_events *events = &r->options.events;
@@ -280,7 +356,7 @@ static void take_news(slot *s) {
                 replaced |= out->replaced;
                 s->db.state = out->state;
                 if (out->forks)
-                        registry_fork_from(r, &s->db, out);
+                        begin_fork(s, out);
                 out->shortage.database = s->entry.number;
                 events->on_output(events->arg, &s->db, out);
                 apply_thread_recycle(s->db.writer, out);
@@ -291,8 +367,9 @@ static void take_news(slot *s) {
         }
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         note_position(s);
-        s->has_finished = status.condition == APPLY_ENDED;
-        if (replaced) /* before any use hears of it, so that no read after the load's result sees the old file */
+        s->has_finished = status.condition == APPLY_ENDED || status.condition == APPLY_SWAPPED;
+        /* Before any use hears of it, so that no read after the load's result sees the old file. */
+        if (replaced && s->phase != SLOT_RETIRING)
                 begin_leaving(s);
         else if (status.condition == APPLY_STOPPED && files_broken(s->db.files))
                 give_up(s, status.error);
@@ -301,13 +378,14 @@ static void take_news(slot *s) {
 
 void slot_advance(slot *s) {
         if (s->phase == SLOT_DRAINING && s->durable_index >= s->submitted_index) {
-                set_phase(s, SLOT_CLOSING);
+                transition(s, SLOT_ON_DURABLE);
                 s->trims = s->registry->waiting_count == 0; /* else the next database uses the memory */
                 start_task(s, s->registry->openers, slot_close_task);
         } else if (s->phase == SLOT_LEAVING && s->evict_us != UINT64_MAX && s->entered_count == 0) {
-                (void) transactions_list(s->db.transactions, &s->lost); /* else clients get a general message */
-                slot_open(s);
-        } else if (s->phase == SLOT_LEAVING && rq_clock_mono_us() >= s->evict_us) {
+                forget_replaced(s);
+                transition(s, SLOT_ON_VACATED);
+                begin_opening(s);
+        } else if ((s->phase == SLOT_LEAVING || s->phase == SLOT_RETIRING) && rq_clock_mono_us() >= s->evict_us) {
                 slot_tell(s, USE_EVICT);
         }
 }
@@ -327,7 +405,7 @@ static void on_wake(void *arg) {
                         on_opened(s);
                 else
                         on_closed(s);
-        } else if (slot_has_writer(s)) {
+        } else if (slot_has_writer(s) || s->phase == SLOT_RETIRING) {
                 take_news(s);
         }
         slot_advance(s);

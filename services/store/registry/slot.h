@@ -1,32 +1,18 @@
-/* What the files of the registry share: itself, and the slot of one named database. Nobody else includes it.
- *
- *   forking ──► waiting ──► opening ──► running ──► draining ──► closing ──► waiting, or no slot
- *                              ▲  │       │
- *                              │  │       └──► leaving (its file was replaced) ──► opening
- *                              │  └──► failed (also from forking and running)
- *
+/* What the files of the registry share: itself, and the slot of one database. Nobody else includes it.
+ * Slot 0 has the default database. It gets a record for every index, and is never closed for being idle. Its files are
+ * opened on the loop, so the loop never sees them closed.
  * A slot is *blocked* while its copy or its opening fails and is retried, or its source is blocked.
  * A database without a slot is closed, and its files have all of its entries. */
 #ifndef RQ_STORE_SLOT_H
 #define RQ_STORE_SLOT_H
 
 #include "base/table.h"
+#include "core/slot_phase.h"
 #include "registry/fork_copy.h"
 #include "registry/registry.h"
 #include "sqlite/statement_figures.h"
 
 enum { REGISTRY_GATEWAYS_MAX = 64 };
-
-typedef enum slot_phase {
-        SLOT_FORKING,  /* its source hasn't reached the fork, or the task copies it */
-        SLOT_WAITING,  /* until fewer databases are open */
-        SLOT_OPENING,  /* the task has the database; it closes it first if it is open */
-        SLOT_RUNNING,
-        SLOT_DRAINING, /* it gets no records and no uses, and makes its last checkpoint */
-        SLOT_LEAVING,  /* its writer has ended, and uses are still entered */
-        SLOT_CLOSING,  /* the task has the database */
-        SLOT_FAILED,   /* its records are dropped, and the log keeps them */
-} slot_phase;
 
 typedef struct slot {
         registry *registry;
@@ -39,6 +25,7 @@ typedef struct slot {
         uint32_t use_count, entered_count;
         uint32_t fork_count; /* copies that are being made of it */
         uint64_t used_us, evict_us;
+        bool was_used;       /* since the last tick */
         rq_err blocked_by;   /* as of the last tick; RQ_OK: it isn't blocked */
         bool is_shed;        /* its records are dropped, and the log keeps them. It doesn't run before a restart */
         bool awaits_restart; /* it is shed, and its task has succeeded */
@@ -78,16 +65,17 @@ struct registry {
         thread_pool *writers, *checkpoints, *compressor, *openers, *copiers;
         bool after_crash, finishing;
 
+        slot *main;                 /* slot 0 */
         rq_table slots;             /* by number */
         rq_list open;               /* opening to closing; the one that was unused for longest is first */
         rq_list waiting, others;    /* others: forking and failed */
-        uint32_t open_count, waiting_count;
+        uint32_t open_count, waiting_count; /* without slot 0 */
         rq_list touched;            /* slots with new pending records */
         rq_task settle;
+        rq_timer evict;
 
         rq_uuid disk_uuid;
         uint64_t skipped_index;
-        uint64_t main_forked_index; /* of the last routed fork of the default database */
         rq_uuid gateways[REGISTRY_GATEWAYS_MAX];
         size_t gateway_count;
         rq_buf left_out;            /* the entries that all nodes leave out */
@@ -97,23 +85,39 @@ struct registry {
         for (rq_list *at_ = (list)->next, *next_ = at_->next; at_ != (list); at_ = next_, next_ = at_->next)           \
                 for (slot *(s) = RQ_LIST_ENTRY(at_, slot, node); (s) != NULL; (s) = NULL)
 
+static inline bool slot_is_default(const slot *s) { return s->entry.number == DEFAULT_DATABASE; }
+static inline slot *slot_find(const registry *r, uint64_t number) {
+        return number == DEFAULT_DATABASE ? r->main : rq_table_get(&r->slots, number);
+}
+/* After a restart, a snapshot may use a fork that the catalog hasn't reached. */
+static inline bool slot_is_gone(const slot *s) {
+        const database_catalog *c = s->registry->catalog;
+        return !slot_is_default(s) && s->entry.number <= c->index && catalog_find(c, s->entry.number) == NULL;
+}
 static inline bool slot_is_busy(const slot *s) { return s->last_index > s->applied_index; }
 static inline bool slot_awaits_source(const slot *s) { return s->phase == SLOT_FORKING && s->source == NULL; }
 static inline bool slot_has_writer(const slot *s) { return s->phase == SLOT_RUNNING || s->phase == SLOT_DRAINING; }
 
 /* The database has no entry that isn't applied, or isn't durable, up to these; UINT64_MAX: none at all. */
 static inline uint64_t slot_bound(const slot *s, uint64_t reached, uint64_t first_beyond) {
+        if (slot_is_default(s))
+                return reached;
         return s->last_index <= reached ? UINT64_MAX : reached >= first_beyond ? reached : first_beyond - 1;
 }
 static inline uint64_t slot_reached(const slot *s) { return slot_bound(s, s->applied_index, s->busy_index); }
 static inline uint64_t slot_floor(const slot *s) { return slot_bound(s, s->durable_index, s->dirty_index); }
+
+/* registry.c. Makes the slot if there is none. Errors: RQ_ENOMEM. */
+rq_err slot_for(registry *r, const catalog_entry *entry, slot **ret_slot);
 
 /* slot.c: the phases. */
 rq_err slot_new(registry *r, const catalog_entry *entry, slot_phase phase, slot **ret_slot);
 void slot_free(slot *s); /* closes its database, and waits for that */
 void slot_open(slot *s);
 void slot_drain(slot *s);
-void slot_copy(slot *s, database *source, apply_output *out);
+void slot_retire(slot *s);
+void slot_close_retired(slot *s);
+void slot_note_use(slot *s);
 void slot_submit(slot *s);  /* its pending records, if it is running */
 void slot_advance(slot *s); /* to its next phase, if that is due */
 void slot_fail(slot *s, const char *why);
@@ -123,12 +127,18 @@ void slot_tell(slot *s, use_event event);
 uint32_t slot_open_task(void *arg);
 uint32_t slot_close_task(void *arg);
 uint32_t slot_copy_task(void *arg);
+rq_err slot_open_files(slot *s); /* closes them first */
 void slot_close_files(slot *s);
+
+/* writers.c. Tells a new writer what the others were told. Errors: RQ_ENOMEM. */
+rq_err slot_brief_writer(const slot *s);
 
 /* blocked.c. To be called about each second. */
 void blocked_slots_tick(registry *r);
 
-/* registry.c. The source has been opened at its applied index, and may have passed the marker of a fork. */
+/* records.c. Queues a marker that ends its load, if nobody can finish that. last: the last routed record. */
+void slot_end_abandoned_load(slot *s, const record_header *last);
+/* The source has been opened at its applied index, and may have passed the marker of a fork. */
 void registry_check_forks(registry *r, const slot *source);
 
 #endif

@@ -1,4 +1,4 @@
-/* What a slot does with its files, on threads other than the loop's. */
+/* What a slot does with its files. Except for slot 0, that happens on threads other than the loop's. */
 #include "registry/slot.h"
 
 #include <fcntl.h>
@@ -7,6 +7,7 @@
 #include "disk/catalog_file.h"
 #include "disk/recover.h"
 #include "disk/state_file.h"
+#include "execute/crash.h"
 #include "log/log.h"
 #include "sqlite/sqlite_memory.h"
 
@@ -38,12 +39,15 @@ static uint32_t finish_or_retry(slot *s, rq_err r, const char *what) {
 static void close_database(slot *s) {
         s->readers = reader_cache_free(s->readers);
         database_stop(&s->db);
+        if (slot_is_default(s))
+                crash_watch(NULL);
         database_close(&s->db);
 }
 
 void slot_close_files(slot *s) {
         close_database(s);
-        rq_closep(&s->db.options.folder_fd);
+        if (!slot_is_default(s))
+                rq_closep(&s->db.options.folder_fd);
 }
 
 static rq_err damaged(slot *s, const char *why) {
@@ -75,27 +79,32 @@ static rq_err open_directory(slot *s) {
 }
 
 static rq_err open_files(slot *s) {
-        rq_err r = open_directory(s);
+        rq_err r = slot_is_default(s) ? RQ_OK : open_directory(s);
         if (r >= 0)
                 r = database_open(&s->db);
+        if (r >= 0 && slot_is_default(s)) { /* its files have the notes of the whole process */
+                crash_watch(files_notes(s->db.files));
+                r = database_check_extensions(&s->db, s->registry->options.declares_no_extensions);
+        }
         if (r >= 0 && files_checkpoint_index(s->db.files) < s->durable_index)
                 r = damaged(s, "its files are older than the catalog says");
         if (r >= 0)
                 r = database_start(&s->db);
-        if (r >= 0 && (s->readers = reader_cache_new()) == NULL)
+        if (r >= 0 && !slot_is_default(s) && (s->readers = reader_cache_new()) == NULL)
                 r = RQ_ENOMEM;
         return r;
 }
 
-uint32_t slot_open_task(void *arg) {
-        slot *s = arg;
+rq_err slot_open_files(slot *s) {
         slot_close_files(s);
         s->damage = "its files cannot be opened: see the preceding message";
         const rq_err r = open_files(s);
         if (r < 0)
                 slot_close_files(s);
-        return finish_or_retry(s, r, "open");
+        return r;
 }
+
+uint32_t slot_open_task(void *arg) { return finish_or_retry(arg, slot_open_files(arg), "open"); }
 
 uint32_t slot_close_task(void *arg) {
         slot *s = arg;

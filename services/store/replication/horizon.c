@@ -9,6 +9,7 @@
 enum {
         STALL_US  = 25 * 1000,        /* longer than an ordinary transaction of the writer */
         REPEAT_US = 100 * 1000,       /* between two requests while reads keep waiting */
+        SILENT_US = 1000 * 1000,      /* after so long without a response, no store is known to be ahead */
         HUNG_US   = 5 * 1000 * 1000,  /* a writer that has work and uses no CPU time for so long is stuck */
         BEHIND_US = 10 * 1000 * 1000, /* for so long a node stays ready after others have finished its entry */
 };
@@ -23,6 +24,9 @@ typedef struct watch {
         uint64_t armed_index;  /* what the database had reached when the timer was set */
         bool stalled;          /* it still had when the timer fired */
         uint64_t requested_us; /* when the request without a response was sent; 0: there is none */
+        uint64_t silent_us;    /* since when /readyz has waited without a response; 0: it hasn't */
+        uint64_t level_index;  /* what the database had reached when no other store was last seen ahead */
+        uint64_t ready_until_us, excused_until_us; /* it counts as level: for its own readiness; for the node's */
 } watch;
 
 struct horizon {
@@ -30,15 +34,11 @@ struct horizon {
         rq_list watches;
         rq_table by_database;
         uint64_t earlier_reads; /* reads up to this number came over an earlier link */
-        uint64_t ready_until_us;
-        uint64_t cpu_ns, progress_us; /* the default writer's CPU time, and when it last grew or the writer was idle */
 };
 
 static watch *watch_of(rq_list *node) { return RQ_LIST_ENTRY(node, watch, node); }
 
-static uint64_t reached(const store *s, uint64_t number) {
-        return number == DEFAULT_DATABASE ? s->db.state.index : registry_reached_index(s->registry, number);
-}
+static uint64_t reached(const store *s, uint64_t number) { return registry_reached_index(s->registry, number); }
 
 /* The token of a request is the number of the last read before it, so a late response still says whom it is for. */
 static void request_horizon(watch *w) {
@@ -60,32 +60,49 @@ static void arm(watch *w) {
         rq_timer_set(&w->timer, STALL_US);
 }
 
-/* Why the default database's writer won't get on; NULL: it is working. */
-static const char *writer_problem(horizon *h) {
+/* Why the writer won't get on; NULL: it is working, or there is none. */
+static const char *writer_problem(database *d) {
         apply_status status;
-        apply_thread_status(h->s->db.writer, &status);
-        const uint64_t now_us = rq_clock_mono_us(), cpu_ns = apply_thread_cpu_ns(h->s->db.writer);
-        if (status.queued_records == 0 || cpu_ns != h->cpu_ns)
-                h->progress_us = now_us;
-        h->cpu_ns = cpu_ns;
+        if (d == NULL)
+                return NULL;
+        apply_thread_status(d->writer, &status);
+        const uint64_t now_us = rq_clock_mono_us();
+        const uint64_t cpu_ns = status.queued_records > 0 ? apply_thread_cpu_ns(d->writer) : 0;
+        if (cpu_ns == 0 || cpu_ns != d->running.cpu_ns)
+                d->running.worked_us = now_us;
+        d->running.cpu_ns = cpu_ns;
         if (status.condition == APPLY_RETRYING || status.condition == APPLY_STUCK || status.condition == APPLY_STOPPED)
                 return "this node cannot apply the next write: see the log of rq-store";
-        if (now_us - h->progress_us >= HUNG_US)
+        if (now_us - d->running.worked_us >= HUNG_US)
                 return "this node has made no progress with a write for 5 s: check its disk";
         return NULL;
+}
+
+/* A leader of version 0.4 has no horizon for a named database, whose long write must not make this node unready. */
+static void pass_survey_if_silent(watch *w) {
+        reads *r = w->horizon->s->reads;
+        const uint64_t now_us = rq_clock_mono_us();
+        w->silent_us = reads_await_readiness(r, w->database) ? w->silent_us ?: now_us : 0;
+        if (w->silent_us != 0 && now_us - w->silent_us >= SILENT_US)
+                reads_lower(r, &(reads_horizon) { .database = w->database, .until = UINT64_MAX, .visible = UINT64_MAX,
+                                                  .readiness = UINT64_MAX });
 }
 
 static void on_timer(void *arg) {
         watch *w = arg;
         horizon *h = w->horizon;
+        const bool moved = has_moved(w);
         w->armed = false;
+        pass_survey_if_silent(w);
         if (!reads_await_horizon(h->s->reads, w->database, 0))
                 return;
-        w->stalled = !has_moved(w);
-        const char *problem = w->stalled && w->database == DEFAULT_DATABASE ? writer_problem(h) : NULL;
+        w->stalled = !moved;
+        const char *problem = w->stalled ? writer_problem(registry_running(h->s->registry, w->database)) : NULL;
         if (problem != NULL)
-                reads_refuse_readiness(h->s->reads, problem);
-        if (w->stalled && rq_clock_mono_us() - w->requested_us >= REPEAT_US)
+                reads_refuse_readiness(h->s->reads, w->database, problem);
+        /* All nodes may work through the same backlog, and none is less ready than the others then. */
+        if ((w->stalled || reads_await_readiness(h->s->reads, w->database)) &&
+            rq_clock_mono_us() - w->requested_us >= REPEAT_US)
                 request_horizon(w);
         arm(w);
 }
@@ -111,9 +128,8 @@ static watch *watch_for(horizon *h, uint64_t number) {
         return NULL;
 }
 
-void horizon_read_started(horizon *h) {
-        uint64_t number;
-        watch *w = reads_last_awaits_horizon(h->s->reads, &number) ? watch_for(h, number) : NULL;
+static void on_read_waits(void *arg, uint64_t number) {
+        watch *w = watch_for(arg, number);
         if (w == NULL)
                 return;
         if (w->requested_us == 0 && is_stalled(w))
@@ -129,19 +145,37 @@ void horizon_consensus_up(horizon *h) {
                 watch_of(node)->requested_us = 0;
 }
 
-void horizon_tick(horizon *h) {
-        (void) writer_problem(h);
-        for (rq_list *node = h->watches.next, *next = node->next; node != &h->watches; node = next, next = node->next)
-                if (!watch_of(node)->armed && !is_stalled(watch_of(node)))
-                        watch_free(watch_of(node));
+static void note_work(void *arg, database *d) {
+        (void) arg;
+        (void) writer_problem(d);
 }
 
-/* What the reads of /readyz wait for, if some store has reached `furthest` in the default database. */
-static uint64_t readiness_index(horizon *h, uint64_t furthest) {
-        const uint64_t now_us = rq_clock_mono_us(), own = h->s->db.state.index;
-        if (furthest <= own)
-                h->ready_until_us = now_us + BEHIND_US;
-        return writer_problem(h) != NULL ? UINT64_MAX : now_us < h->ready_until_us ? own : furthest;
+void horizon_tick(horizon *h) {
+        const uint64_t now_us = rq_clock_mono_us();
+        registry_visit(h->s->registry, note_work, NULL);
+        for (rq_list *node = h->watches.next, *next = node->next; node != &h->watches; node = next, next = node->next) {
+                watch *w = watch_of(node);
+                if (!w->armed && !is_stalled(w) && now_us >= w->excused_until_us)
+                        watch_free(w);
+        }
+}
+
+/* What the reads of /readyz wait for, if some store has reached `furthest`. A database's indexes have gaps, so stores
+ * that run the same entry may report any index of the gap before it. */
+static void decide_readiness(watch *w, uint64_t furthest, reads_horizon *h) {
+        const store *s = w->horizon->s;
+        database *d = registry_running(s->registry, w->database);
+        const uint64_t now_us = rq_clock_mono_us(), own = reached(s, w->database);
+        const bool is_level = furthest <= own || (d != NULL && furthest < applier_running_index(d->applier));
+        if (is_level) {
+                w->level_index = own;
+                w->ready_until_us = now_us + BEHIND_US;
+        }
+        if (own == w->level_index) /* this node is only slower with a long write that all have run together */
+                w->excused_until_us = now_us + BEHIND_US;
+        h->readiness = writer_problem(d) != NULL ? UINT64_MAX : now_us < w->ready_until_us ? own : furthest;
+        h->survey = now_us < w->excused_until_us ? own : furthest;
+        h->sync = is_level ? own : furthest;
 }
 
 rq_err horizon_on_response(horizon *h, const ipc_frame *frame) {
@@ -152,16 +186,17 @@ rq_err horizon_on_response(horizon *h, const ipc_frame *frame) {
         Rq__Horizon *body = rq__horizon__unpack(NULL, frame->body.size, frame->body.data);
         if (body == NULL)
                 return RQ_EPROTO;
-        const reads_horizon lowered = {
+        reads_horizon lowered = {
                 .database = body->database, .after = h->earlier_reads, .until = token, .visible = body->bound,
-                .readiness = body->database == DEFAULT_DATABASE ? readiness_index(h, body->reached) : UINT64_MAX,
         };
+        const uint64_t furthest = body->reached;
         rq__horizon__free_unpacked(body, NULL);
-        reads_lower(s->reads, &lowered);
         watch *w = rq_table_get(&h->by_database, lowered.database);
-        if (w == NULL)
+        if (w == NULL) /* no read waits */
                 return RQ_OK;
-        w->requested_us = 0;
+        decide_readiness(w, furthest, &lowered);
+        reads_lower(s->reads, &lowered);
+        w->requested_us = w->silent_us = 0;
         if (is_stalled(w) && reads_await_horizon(s->reads, w->database, token))
                 request_horizon(w);
         return RQ_OK;
@@ -169,7 +204,7 @@ rq_err horizon_on_response(horizon *h, const ipc_frame *frame) {
 
 /* Unknown while files are replaced, or the stream begins again. */
 static uint64_t visible_bound(const store *s, uint64_t number) {
-        if (s->replacing || s->fetch_wanted || (s->reopening && number == DEFAULT_DATABASE))
+        if (s->replacing || s->fetch_wanted)
                 return UINT64_MAX;
         return registry_visible_index(s->registry, number);
 }
@@ -189,7 +224,7 @@ rq_err horizon_new(store *s, horizon **ret_horizon) {
         if (h == NULL)
                 return RQ_ENOMEM;
         h->s = s;
-        h->progress_us = rq_clock_mono_us();
+        reads_on_wait(s->reads, on_read_waits, h);
         rq_list_init(&h->watches);
         *ret_horizon = h;
         return RQ_OK;
@@ -202,6 +237,7 @@ horizon *horizon_free(horizon *h) {
                 next = node->next;
                 watch_free(watch_of(node));
         }
+        reads_on_wait(h->s->reads, NULL, NULL);
         rq_table_done(&h->by_database);
         free(h);
         return NULL;

@@ -11,11 +11,9 @@
 rq_err horizon_new(store *s, horizon **ret_horizon);
 horizon *horizon_free(horizon *h); /* accepts NULL, returns it */
 
-/* To be called after a read with an index from consensus was started. */
-void horizon_read_started(horizon *h);
 /* To be called for each new link to consensus: reads from earlier links keep their index. */
 void horizon_consensus_up(horizon *h);
-/* To be called about once a second: checks whether the default database's writer makes progress. */
+/* To be called about once a second: checks whether the writers make progress. */
 void horizon_tick(horizon *h);
 
 /* Frames of consensus: the response to HORIZON, and VISIBLE. Errors: RQ_EPROTO. */

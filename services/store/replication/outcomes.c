@@ -36,7 +36,7 @@ void store_digested(store *s, digest_result *result) {
         rq_assert(rq__digest__get_packed_size(&body) <= sizeof packed);
         const size_t size = rq__digest__pack(&body, packed);
         if (piece->hash != 0)
-                outcome_marks_add(&s->db.digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
+                outcome_marks_add(&s->db->digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
         /* If a digest gets lost, nothing is concluded from that, and the next ones will arrive. */
         if (s->consensus != NULL && ipc_link_protocol_minor(s->consensus) >= IPC_MINOR_DIGEST)
                 (void) ipc_link_send(s->consensus, IPC_DIGEST, 0, rq_bytes_of(packed, size),
@@ -88,9 +88,8 @@ static void note_purged(store *s) {
 bool outcomes_tick(store *s) {
         mark_table *t = &s->marks.table;
         /* Until then, the files may have entries of another log. */
-        if (s->stream.phase != STREAM_RUNNING || s->reopening || s->stream.index < s->furthest.index)
+        if (s->stream.phase != STREAM_RUNNING || s->replacing || s->stream.index < s->furthest.index)
                 return false;
-        note_open(s, &s->db);
         registry_visit(s->registry, note_open, s);
         if (t->sequence != t->sealed || s->marks.floor_index != router_floor_index(s->router)) {
                 s->marks.floor_index = router_floor_index(s->router);
@@ -101,12 +100,7 @@ bool outcomes_tick(store *s) {
         return outcomes_are_pending(s);
 }
 
-void outcomes_on_fetch(store *s) {
-        if (s->marks.open_count != s->db.open_count) /* a snapshot may have replaced all databases */
-                mark_table_done(&s->marks.table);
-        s->marks.open_count = s->db.open_count;
-        s->marks.told = (mark_cursor) {0};
-}
+void outcomes_on_fetch(store *s) { s->marks.told = (mark_cursor) {0}; }
 
 bool outcomes_are_pending(const store *s) {
         return s->stream.phase == STREAM_RUNNING && mark_table_has_unread(&s->marks.table, &s->marks.told);
@@ -123,6 +117,6 @@ size_t outcomes_take_marks(store *s, database_mark ret_marks[static APPLIED_MARK
 
 bool outcomes_are_own(const store *s, uint64_t index, uint64_t own_hash, bool *ret_is_content) {
         uint64_t hash;
-        *ret_is_content = outcome_marks_find(&s->db.digests, index, &hash) && hash == own_hash;
+        *ret_is_content = outcome_marks_find(&s->db->digests, index, &hash) && hash == own_hash;
         return *ret_is_content || mark_table_search(&s->marks.table, (outcome_mark) { index, own_hash }) != NULL;
 }

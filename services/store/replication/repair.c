@@ -13,9 +13,9 @@
 #include "state/access_state.h"
 
 void store_misfit(store *s, rq_bytes reason) {
-        if (s->stopping || s->reopening || s->out) /* another FETCH will follow; or nothing is served already */
+        if (s->stopping || s->replacing || s->out) /* another FETCH will follow; or nothing is served already */
                 return;
-        if (s->db.wanted_index > 0)
+        if (s->wanted_index > 0)
                 (void) snprintf(s->misfit, sizeof s->misfit,
                                 "this node waits for the database of another node, in the place of its own");
         else
@@ -56,7 +56,7 @@ void store_set_aside(store *s, uint64_t index, uint64_t own_hash, uint64_t major
         if (s->out) /* that is known, and the database stays as it is */
                 return;
         const bool own = outcomes_are_own(s, index, own_hash, &content);
-        if (s->stopping || s->reopening || !own || own_hash == majority_hash) {
+        if (s->stopping || s->replacing || !own || own_hash == majority_hash) {
                 rq_log_warning("The outcome at index %llu that a majority is said to differ from isn't this "
                                "database's: it stays",
                                (unsigned long long) index);
@@ -91,7 +91,7 @@ void store_set_aside(store *s, uint64_t index, uint64_t own_hash, uint64_t major
 }
 
 void store_reseed(store *s, uint64_t index, rq_bytes reason) {
-        if (s->stopping || s->reopening || router_applied_index(s->router) >= index) /* they came meanwhile */
+        if (s->stopping || s->replacing || router_applied_index(s->router) >= index) /* they came meanwhile */
                 return;
         rq_err r = wanted_write(rq_service_folder_fd(s->service), index, reason);
         if (r < 0)
@@ -102,17 +102,17 @@ void store_reseed(store *s, uint64_t index, rq_bytes reason) {
                      "The database of another node is to take the place of this one, as of index %" PRIu64
                      " or later: %.*s",
                      index, (int) reason.size, (const char *) reason.data);
-        s->db.wanted_index = index;
+        s->wanted_index = index;
         store_fetch(s);
 }
 
 void store_read_wanted(store *s) {
         const int folder_fd = rq_service_folder_fd(s->service);
-        s->db.wanted_index = wanted_read(folder_fd, NULL);
-        if (s->db.wanted_index == 0 || router_applied_index(s->router) < s->db.wanted_index)
+        s->wanted_index = wanted_read(folder_fd, NULL);
+        if (s->wanted_index == 0 || router_applied_index(s->router) < s->wanted_index)
                 return;
         wanted_remove(folder_fd);
-        s->db.wanted_index = 0;
+        s->wanted_index = 0;
 }
 
 /* A log that has the furthest entry has all earlier ones of the databases, too. Terms never fall, so a higher one
@@ -145,7 +145,7 @@ bool store_rejects_records(store *s, rq_bytes records) {
 /* A database that was set aside may be the only copy, until this one has all that its cluster has committed. */
 void store_forget_aside(const store *s) {
         if (s->consensus != NULL && s->commit_index > 0 && router_applied_index(s->router) >= s->commit_index &&
-            s->db.wanted_index == 0 && s->misfit[0] == '\0')
+            s->wanted_index == 0 && s->misfit[0] == '\0')
                 aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service),
-                             store_forgotten_us(s), s->db.state.history ? s->config.files.history_us : 0);
+                             store_forgotten_us(s), s->db->state.history ? s->config.files.history_us : 0);
 }

@@ -1,5 +1,6 @@
 #include "replication/stream.h"
 
+#include "base/cleanup.h"
 #include "disk/place.h"
 #include "log/log.h"
 #include "replication/outcomes.h"
@@ -14,93 +15,61 @@ enum {
         REFETCH_US          = 100 * 1000,       /* between two FETCH after a batch that didn't fit */
 };
 
-/* Whether the databases that aren't stuck have applied their entries before index. Only then may the store say that it
- * is stuck there: consensus concludes that it has applied all earlier entries. */
-static bool has_all_before(const store *s, uint64_t index) {
-        registry_summary named;
-        registry_summarize(s->registry, &named);
-        return s->db.state.index >= index - 1 && named.unstuck_index >= index - 1;
-}
+static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
-/* 0 is no entry. */
-static bool is_before(uint64_t index, uint64_t other) { return index != 0 && (other == 0 || index < other); }
-
-/* Tells consensus at which entry the store is stuck. APPLIED doesn't say it, since there may be no
- * APPLIED for long. */
-void stream_tell_stuck(store *s) {
-        apply_status status;
-        apply_thread_status(s->db.writer, &status);
-        if (s->consensus == NULL || s->reopening || s->stream.phase == STREAM_NONE)
+/* Tells consensus at which entry the store is stuck. It concludes that all earlier entries are applied, so the
+ * databases that aren't stuck must have reached that one. */
+static void tell_stuck(store *s) {
+        const registry_summary *all = &s->all;
+        if (s->consensus == NULL || s->stream.phase == STREAM_NONE)
                 return;
-        if (is_before(s->named.large_index, status.large_index))
-                status.large_index = s->named.large_index;
-        if (is_before(s->named.stuck_index, status.stuck_index)) {
-                status.stuck_index = s->named.stuck_index;
-                status.held = s->named.held;
-        }
-        if (status.stuck_index != 0 && router_is_active(s->router) && !has_all_before(s, status.stuck_index))
-                status.stuck_index = 0;
-        if (status.large_index != s->told_large_index && status.large_index != 0)
-                send_stuck(s->consensus, status.large_index, RQ__STUCK__WHY__LACKS_ROOM);
-        s->told_large_index = status.large_index;
-        if (status.stuck_index != s->told_stuck_index && status.stuck_index != 0)
-                send_stuck(s->consensus, status.stuck_index,
-                           status.held ? RQ__STUCK__WHY__HELD : RQ__STUCK__WHY__ENDS_STORE);
-        s->told_stuck_index = status.stuck_index;
-}
-
-/* Where FETCH begins. Consensus answers for all entries up to there whose results it doesn't know. So without the
- * router, everything that was taken must be applied first; false: it isn't yet. The router ignores what it has. */
-static bool fetch_position(store *s, store_state *ret_from) {
-        *ret_from = s->db.state;
-        if (router_is_active(s->router)) {
-                router_position at;
-                router_position_get(s->router, &at);
-                ret_from->index = at.all.applied_index;
-                ret_from->term = at.applied_term;
-                return true;
-        }
-        apply_status status;
-        apply_thread_status(s->db.writer, &status);
-        if (status.queued_records > 0 && status.condition == APPLY_STUCK)
-                apply_thread_drop(s->db.writer);
-        if (status.queued_records > 0 || applier_lo(s->db.applier) != s->db.state.index)
-                return false;
-        router_passed(s->router, s->db.state.index, s->db.state.term);
-        return true;
+        const bool is_next = !router_is_active(s->router) ||
+                             lower(s->db->state.index, all->unstuck_index) + 1 >= all->stuck_index;
+        const uint64_t stuck_index = is_next ? all->stuck_index : 0;
+        if (all->large_index != s->told_large_index && all->large_index != 0)
+                send_stuck(s->consensus, all->large_index, RQ__STUCK__WHY__LACKS_ROOM);
+        s->told_large_index = all->large_index;
+        if (stuck_index != s->told_stuck_index && stuck_index != 0)
+                send_stuck(s->consensus, stuck_index, all->held ? RQ__STUCK__WHY__HELD : RQ__STUCK__WHY__ENDS_STORE);
+        s->told_stuck_index = stuck_index;
 }
 
 /* Of any database, since they share the log. */
 uint64_t store_forgotten_us(const store *s) {
-        return s->db.forgotten_us > s->named_history.forgotten_us ? s->db.forgotten_us : s->named_history.forgotten_us;
+        const uint64_t of_any = s->named_history.forgotten_us;
+        return s->db->forgotten_us > of_any ? s->db->forgotten_us : of_any;
 }
 
-void stream_fetch_if_wanted(store *s) {
-        store_state from;
-        if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->reopening || !fetch_position(s, &from))
+static void fetch_if_wanted(store *s) {
+        if (!s->fetch_wanted || s->consensus == NULL || s->stopping || s->replacing || !router_may_fetch(s->router))
                 return;
+        router_position at;
+        router_position_get(s->router, &at);
+        store_state from = s->db->state;
+        from.index = at.all.applied_index;
+        from.term = at.applied_term;
+        s->all = at.all;
         s->fetch_wanted = false;
-        s->db.forgotten_us = applier_forgotten_us(s->db.applier);
+        s->db->forgotten_us = applier_forgotten_us(s->db->applier);
         s->told_checkpoint_index = router_floor_index(s->router);
         s->told_disk_full = false; /* FETCH doesn't tell it */
-        send_fetch(s->consensus, &from, s->told_checkpoint_index, s->db.wanted_index, s->out, &s->profile,
+        send_fetch(s->consensus, &from, s->told_checkpoint_index, s->wanted_index, s->out, &s->profile,
                    store_forgotten_us(s));
         if (s->is_moved) /* consensus responds with MISFIT if the database doesn't belong to its log */
                 reads_alone_soon(s->reads);
         s->is_moved = false;
         outcomes_on_fetch(s);
         commit_stream_asked(&s->stream, from.index, from.term);
-        if (router_is_active(s->router)) {
+        if (router_is_active(s->router))
                 store_tell_full_databases(s, true);
-                stream_tell_applied_soon(s, true);
-        }
+        stream_report_soon(s, false);
         s->told_stuck_index = s->told_large_index = 0;
-        stream_tell_stuck(s);
+        tell_stuck(s);
 }
 
 void store_fetch(store *s) {
         s->fetch_wanted = true;
-        stream_fetch_if_wanted(s);
+        fetch_if_wanted(s);
 }
 
 static void on_refetch(void *arg) { store_fetch(arg); }
@@ -114,34 +83,23 @@ static void refetch_soon(store *s) {
 
 /* RQ_EAGAIN: nothing was taken. */
 static rq_err route(store *s, const committed_batch *batch, rq_bytes records) {
-        if (store_rejects_records(s, records)) {
-                if (s->reopening) /* no FETCH was sent */
-                        refetch_soon(s);
+        if (store_rejects_records(s, records))
                 return RQ_EAGAIN;
-        }
+        const uint64_t queued = router_is_active(s->router) ? 0 : registry_queued_bytes(s->registry, DEFAULT_DATABASE);
+        if (queued > 0 && queued + records.size > 2 * STREAM_WINDOW_BYTES)
+                return RQ_EPROTO; /* more than twice the window has come without our APPLIED */
         const rq_err r = router_take(s->router, records, &batch->disk_uuid);
         if (r == RQ_EAGAIN)
                 refetch_soon(s);
         else if (r < 0 && r != RQ_ECORRUPT)
                 rq_service_fail(s->service, RQ_EXIT_FAILURE);
-        stream_tell_applied_soon(s, true);
-        return r;
-}
-
-static rq_err submit(store *s, const committed_batch *batch, rq_bytes records, uint64_t last_term,
-                     uint64_t newest_clock_us) {
-        apply_status status;
-        apply_thread_status(s->db.writer, &status);
-        if (status.queued_bytes > 0 && status.queued_bytes + records.size > 2 * STREAM_WINDOW_BYTES)
-                return RQ_EPROTO; /* more than twice the window has come without our APPLIED */
-        const rq_err r = apply_thread_submit(s->db.writer, records, batch->count, newest_clock_us, &batch->disk_uuid);
-        if (r >= 0)
-                router_passed(s->router, batch->first_index + batch->count - 1, last_term);
+        if (router_is_active(s->router))
+                stream_report_soon(s, true);
         return r;
 }
 
 rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_index, rq_bytes records) {
-        if (s->stopping || s->replacing || (s->reopening && !router_is_active(s->router)))
+        if (s->stopping || s->replacing)
                 return RQ_OK;
         switch (commit_stream_judge(&s->stream, batch)) {
         case STREAM_IGNORE:
@@ -163,8 +121,7 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
         if (level > s->members_level)
                 s->members_level = level;
         if (batch->count > 0) {
-                r = router_wants(s->router, records) ? route(s, batch, records)
-                                                     : submit(s, batch, records, last_term, newest_clock_us);
+                r = route(s, batch, records);
                 if (r < 0)
                         return r == RQ_EAGAIN ? RQ_OK : r;
                 commit_stream_taken(&s->stream, batch->first_index + batch->count - 1, last_term);
@@ -186,20 +143,12 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
         return RQ_OK;
 }
 
-static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
-
-bool store_lacks_space(const store *s, const apply_status *status) {
-        return (status->condition == APPLY_RETRYING && status->error == RQ_ENOSPC) || s->named.disk_full;
-}
-
 /* Takes stock of all databases. After another FETCH, the router may be ahead of the stream. */
 static void survey(store *s, router_position *ret_at, uint64_t *ret_taken_index) {
         registry_summary *all = &ret_at->all;
-        apply_status status;
         router_position_get(s->router, ret_at);
-        s->named = *all;
-        apply_thread_status(s->db.writer, &status);
-        s->disk_full = store_lacks_space(s, &status);
+        s->all = *all;
+        s->disk_full = all->disk_full;
         reads_disk_full(s->reads, s->disk_full);
         all->applied_index = lower(all->applied_index, s->stream.index);
         all->ranges_index = lower(all->ranges_index, s->stream.index);
@@ -212,17 +161,20 @@ static void tell_applied(void *arg) {
         store *s = arg;
         router_position at;
         applied_report report = {
-                .state = &s->db.state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
+                .state = &s->db->state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
                 .forgotten_us = store_forgotten_us(s), .profile = &s->profile,
         };
         s->tell_pending = false;
+        survey(s, &at, &report.taken_index);
+        tell_stuck(s);
+        if (!RQ_TAKE(s->has_news, false) && !router_is_active(s->router) && s->disk_full == s->told_disk_full &&
+            report.checkpoint_index == s->told_checkpoint_index)
+                return;
         s->told_checkpoint_index = report.checkpoint_index;
         if (router_is_active(s->router)) {
-                survey(s, &at, &report.taken_index);
                 report.routed = &at.all;
                 report.checkpoint_index = at.floor_index;
                 store_tell_full_databases(s, false);
-                stream_tell_stuck(s);
         }
         s->told_disk_full = report.disk_full = s->disk_full;
         /* Before FETCH, consensus couldn't use it. */
@@ -232,17 +184,22 @@ static void tell_applied(void *arg) {
         }
         s->shortage = (load_shortage) {0};
         if (outcomes_are_pending(s))
-                stream_tell_applied_soon(s, true);
+                stream_report_soon(s, true);
 }
 
 /* Sends APPLIED after a short while. Nobody waits for it unless the stream's window is full, and
  * sending it for each batch would wake consensus once more each time. */
-void stream_tell_applied_soon(store *s, bool went_on) {
-        if (s->tell_pending || (!went_on && router_floor_index(s->router) == s->told_checkpoint_index &&
-                                s->disk_full == s->told_disk_full))
+void stream_report_soon(store *s, bool has_news) {
+        s->has_news |= has_news;
+        if (s->tell_pending)
                 return;
         s->tell_pending = true;
         rq_timer_set(&s->tell, TELL_APPLIED_US);
+}
+
+void stream_progressed(store *s) {
+        fetch_if_wanted(s);
+        stream_report_soon(s, false);
 }
 
 rq_err stream_init(store *s) {

@@ -11,10 +11,10 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
 
 /* Sends FETCH as soon as the store can. */
 void store_fetch(store *s);
-void stream_fetch_if_wanted(store *s);
-void stream_tell_applied_soon(store *s, bool went_on);
-void stream_tell_stuck(store *s);
-bool store_lacks_space(const store *s, const apply_status *status);
+/* A position or condition of any database may have changed. */
+void stream_progressed(store *s);
+/* Takes stock soon. has_news: APPLIED is sent even if the floor and the conditions are unchanged. */
+void stream_report_soon(store *s, bool has_news);
 
 /* The time of the last `history forget`. */
 uint64_t store_forgotten_us(const store *s);

@@ -12,13 +12,12 @@
 
 typedef struct reads reads;
 
-/* d: the default database, which is running. Errors: those of read_pool_new. */
-rq_err reads_new(rq_loop *loop, database *d, router *named, uint32_t threads_max, reads **ret_reads);
-reads *reads_free(reads *r); /* to be called before router_free() and database_stop() */
+/* The default database must be running. Errors: those of read_pool_new. */
+rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads **ret_reads);
+reads *reads_free(reads *r); /* to be called before router_free() */
 
 typedef struct read_ask {
         uint64_t request_id;
-        database *default_database;
         rq_bytes query;        /* copied */
         uint64_t index;        /* the index that must be applied first, beside the query's own min_index */
         uint64_t timeout_us;   /* how long to wait for that; 0: as long as the query says */
@@ -32,11 +31,6 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask);
 void reads_credit(reads *r, request *req, uint64_t bytes);
 void reads_cancel(reads *r, request *req);
 
-/* Runs the reads that wait for index or a lower one. Everything up to index is applied, and its
- * results were handed to the links. It must not be called sooner: on the link to a gateway, the
- * answer of a read stands behind the answers of all writes that the read has seen (decision 0007). */
-void reads_applied(reads *r, uint64_t index);
-
 /* The router, or any database, has moved on. Continues the reads that wait for the catalog or for all databases. */
 void reads_routed(reads *r);
 
@@ -44,19 +38,22 @@ void reads_routed(reads *r);
 uint64_t reads_last_number(const reads *r);
 /* Whether a read of that database with a number above `after` waits for an index that reads_lower() could lower. */
 bool reads_await_horizon(const reads *r, uint64_t database_number, uint64_t after);
-/* Whether the last read had to wait when it arrived, and reads_lower() applies to it. Takes constant time. */
-bool reads_last_awaits_horizon(const reads *r, uint64_t *ret_database);
+bool reads_await_readiness(const reads *r, uint64_t database_number); /* likewise, for /readyz */
+/* The handler is called when such a read begins to wait. NULL: none. */
+typedef void reads_wait_handler(void *arg, uint64_t database_number);
+void reads_on_wait(reads *r, reads_wait_handler *handler, void *arg);
 
 typedef struct reads_horizon {
         uint64_t database;
         uint64_t after, until; /* it is valid for reads of that database with numbers in (after, until] */
         uint64_t visible;      /* the highest index that those with Request.wait VISIBLE still wait for */
         uint64_t readiness;    /* the same for READINESS */
+        uint64_t survey, sync; /* and for READINESS and SYNC of the node, if it is another database than theirs */
 } reads_horizon;
 /* Lowers the index that waiting reads need, never below a query's min_index, and runs those that are ready then. */
 void reads_lower(reads *r, const reads_horizon *h);
-/* Refuses the waiting reads with Request.wait READINESS. */
-void reads_refuse_readiness(reads *r, const char *why);
+/* Refuses the waiting reads of that database with Request.wait READINESS. */
+void reads_refuse_readiness(reads *r, uint64_t database_number, const char *why);
 
 /* Tells what was committed when consensus first spoke in this run. No read runs before that is
  * applied (hazard 19). */
@@ -75,13 +72,8 @@ void reads_disk_full(reads *r, bool full);
  * why (static text), until a call with NULL. Reads that run go on. */
 void reads_refuse(reads *r, const char *why);
 
-/* For reopening the default database; reads of the others continue. After reads_pause() new reads wait, and those that
- * run go on. reads_close() interrupts those that reads_running() still counts, and waits for them. reads_open() lets
- * the waiting reads go on with the new files. */
-void reads_pause(reads *r);
-uint32_t reads_running(const reads *r);
-void reads_close(reads *r, const database *d);
-void reads_open(reads *r, database *d);
+/* Closes the pool's connections to the default database, on which no read may run. */
+void reads_disconnect(reads *r);
 
 /* Interrupts the running reads of all databases, and waits for them. */
 void reads_end_running(reads *r);

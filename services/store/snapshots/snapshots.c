@@ -17,6 +17,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "registry/set_stream.h"
+#include "replication/stream.h"
 #include "snapshots/replace.h"
 #include "transfer/image_pump.h"
 #include "transfer/install.h"
@@ -39,6 +40,7 @@ typedef struct outgoing {
         bool is_open;          /* a head was sent, and its chunks may be read */
         uint64_t give_up_us;
         image_pump *pump;      /* of a store without a catalog */
+        database_use use;      /* with pump */
         set_source *set;       /* of one with a catalog */
         set_stream *stream;    /* of that set, with takes_stream */
 } outgoing;
@@ -46,7 +48,7 @@ typedef struct outgoing {
 struct snapshots {
         store *store;
         rq_wake wake;
-        rq_timer retry;
+        rq_timer retry, replace;
         outgoing out[SNAPSHOTS_OUT_MAX];
         install *install;      /* NULL: none */
         uint64_t install_session, install_bytes;
@@ -56,6 +58,8 @@ struct snapshots {
         bool committing;       /* the files are about to be replaced, or have been */
         snapshots_stats stats;
 };
+
+static bool is_reopening(const store *s) { return registry_running(s->registry, DEFAULT_DATABASE) == NULL; }
 
 /* --- frames to consensus ---------------------------------------------------- */
 
@@ -154,6 +158,7 @@ static rq_err send_chunk(snapshots *n, const outgoing *o, const snapshot_chunk *
 
 static void end_outgoing(outgoing *o) {
         (void) image_pump_free(o->pump);
+        registry_release(&o->use);
         (void) set_stream_free(o->stream);
         (void) set_source_free(o->set);
         *o = (outgoing) {0};
@@ -187,15 +192,20 @@ static void log_begun(const outgoing *o, uint64_t index, uint64_t bytes) {
         rq_log_info("A snapshot for %s begins: index %" PRIu64 ", %" PRIu64 " bytes", purpose(o), index, bytes);
 }
 
+static void on_use(database_use *use, use_event event) {
+        if (event == USE_FAILED || registry_must_leave(use))
+                fail_outgoing(RQ_LIST_ENTRY(use, outgoing, use), "the database was replaced");
+}
+
 static rq_err open_image(snapshots *n, outgoing *o) {
         store *s = n->store;
         Rq__SnapshotHead head = RQ__SNAPSHOT_HEAD__INIT;
         image *opened;
-        if (files_checkpoint_index(s->db.files) < o->min_index) {
-                apply_thread_checkpoint(s->db.writer);
+        if (files_checkpoint_index(s->db->files) < o->min_index) {
+                apply_thread_checkpoint(s->db->writer);
                 return RQ_EAGAIN;
         }
-        rq_err r = image_open(files_images(s->db.files), side_bytes_max(o), &opened);
+        rq_err r = image_open(files_images(s->db->files), side_bytes_max(o), &opened);
         if (r == RQ_OK)
                 r = image_pump_new(opened, &n->wake, &o->pump);
         if (r < 0)
@@ -205,6 +215,11 @@ static rq_err open_image(snapshots *n, outgoing *o) {
                 o->pump = image_pump_free(o->pump);
                 return RQ_EAGAIN;
         }
+        o->use.on_event = on_use;
+        r = registry_use(s->registry, DEFAULT_DATABASE, &o->use);
+        if (r < 0)
+                return r;
+        (void) registry_enter(&o->use);
         log_begun(o, facts->id.index, facts->bytes);
         head.bytes = facts->bytes;
         head.is_last = o->takes_parts;
@@ -227,7 +242,7 @@ static rq_err open_stream(outgoing *o) {
 
 static rq_err open_part(snapshots *n, outgoing *o) {
         const set_source_options options = {
-                .router = n->store->router, .main = &n->store->db, .min_index = o->min_index,
+                .router = n->store->router, .min_index = o->min_index,
                 .side_bytes_max = side_bytes_max(o), .wake = &n->wake,
         };
         Rq__SnapshotHead head = RQ__SNAPSHOT_HEAD__INIT;
@@ -257,7 +272,7 @@ static void try_open(snapshots *n, outgoing *o) {
                 fail_outgoing(o, "the service that asks for it is too old for named databases");
                 return;
         }
-        const rq_err r = n->store->reopening ? RQ_EAGAIN : is_set ? open_part(n, o) : open_image(n, o);
+        const rq_err r = is_reopening(n->store) ? RQ_EAGAIN : is_set ? open_part(n, o) : open_image(n, o);
         if (r >= 0)
                 o->is_open = true;
         else if (r != RQ_EAGAIN)
@@ -387,10 +402,10 @@ static void end_install(snapshots *n) {
                 incoming_discard(rq_service_folder_fd(n->store->service));
                 return;
         }
-        if (files_broken(n->store->db.files)) /* the disk may have the intent that names the file: a start decides */
+        if (files_broken(n->store->db->files)) /* the disk may have the intent that names the file: a start decides */
                 return;
         swap_discard(&files_io_kernel, rq_service_folder_fd(n->store->service));
-        files_give_up_swap(n->store->db.files);
+        files_give_up_swap(n->store->db->files);
 }
 
 static bool id_equal(const image_id *a, const image_id *b) {
@@ -415,10 +430,10 @@ static const char *objection(const store *s, const set_staging_options *what, ui
                                                  state->database.bytes == bytes;
         if (!fits || bytes == 0 || rq_uuid_is_zero(&position->database_id))
                 return "what is said of the snapshot doesn't fit together";
-        if (!rq_uuid_is_zero(&s->db.state.database_id) &&
-            !rq_uuid_equal(&s->db.state.database_id, &position->database_id))
+        if (!rq_uuid_is_zero(&s->db->state.database_id) &&
+            !rq_uuid_equal(&s->db->state.database_id, &position->database_id))
                 return "it is the snapshot of another cluster";
-        if (!position->foreign_keys.switched && state->settings.foreign_keys != files_foreign_keys(s->db.files))
+        if (!position->foreign_keys.switched && state->settings.foreign_keys != files_foreign_keys(s->db->files))
                 return state->settings.foreign_keys ? "the cluster was created with -fk=true, this node with -fk=false"
                                                     : "the cluster was created with -fk=false, this node with -fk=true";
         return NULL;
@@ -443,7 +458,7 @@ static const char GONE_BEYOND[] = "the database has got as far by itself meanwhi
 /* With a catalog, any database may have applied the entries that were routed. */
 static bool is_beyond(const snapshots *n, uint64_t index) {
         const router *r = n->store->router;
-        const uint64_t reached = router_is_active(r) ? router_catalog(r)->index : n->store->db.state.index;
+        const uint64_t reached = router_is_active(r) ? router_catalog(r)->index : n->store->db->state.index;
         return n->install_forward_only && reached >= index;
 }
 
@@ -457,7 +472,7 @@ static rq_err begin_install(snapshots *n, uint64_t session, const image_id *id, 
         set_staging_options what = {
                 .io = &files_io_kernel, .folder_fd = rq_service_folder_fd(n->store->service),
                 .is_set = set_offer_unwrap(&state_bytes), .index = id->index, .term = id->term,
-                .settings = { .foreign_keys = files_foreign_keys(n->store->db.files) },
+                .settings = { .foreign_keys = files_foreign_keys(n->store->db->files) },
         };
         const bool as_directory = what.is_set || has_catalog(n->store);
         size_t offset;
@@ -478,7 +493,7 @@ static rq_err begin_install(snapshots *n, uint64_t session, const image_id *id, 
         }
         if (text == NULL && is_beyond(n, id->index))
                 text = GONE_BEYOND;
-        if (text == NULL && !as_directory && !files_claim_swap(n->store->db.files))
+        if (text == NULL && !as_directory && !files_claim_swap(n->store->db->files))
                 text = "a loaded file is about to take the place of the database";
         if (text != NULL) {
                 rq_log_event(LOG_WARNING, RQ_MSG_SEED_FAILED, "A snapshot from another node was refused: %s", text);
@@ -488,7 +503,7 @@ static rq_err begin_install(snapshots *n, uint64_t session, const image_id *id, 
         const rq_err r = install_new(&what, id, as_directory, &n->wake, &n->install);
         n->install_bytes = bytes;
         if (r < 0 && !as_directory)
-                files_give_up_swap(n->store->db.files);
+                files_give_up_swap(n->store->db->files);
         if (r >= 0)
                 rq_log_info("A snapshot from another node begins: index %" PRIu64 ", %" PRIu64 " bytes", id->index,
                             bytes);
@@ -528,7 +543,7 @@ rq_err snapshots_on_begin(snapshots *n, ipc_link *link, const ipc_frame *frame) 
         const uint64_t session = m->session, bytes = m->bytes;
         const bool forward_only = m->forward_only;
         rq__install_begin__free_unpacked(m, NULL);
-        if (n->committing || n->store->reopening)
+        if (n->committing || is_reopening(n->store))
                 return RQ_OK; /* consensus asks again if it still wants it then */
         n->install_forward_only = forward_only;
         rq_err r = begin_install(n, session, &id, bytes, frame->payload);
@@ -568,10 +583,49 @@ static void give_up_install(snapshots *n, const char *why) {
         end_install(n);
 }
 
+static void tell_installed(snapshots *n) {
+        char index[48];
+        const uint64_t at = install_id(n->install)->index;
+        const char *fields[] = { RQ_MSG_SEEDED, rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, at), NULL };
+        rq_log_write(LOG_NOTICE, fields, "The database is the snapshot of another node now, at index %" PRIu64, at);
+        n->stats.installed_count++;
+        send_install(n, RQ__INSTALL_STATE__PHASE__DONE, n->told_offset, "");
+        n->install = install_free(n->install);
+        n->committing = false;
+}
+
+
+static void on_replace(void *arg) {
+        snapshots *n = arg;
+        store *s = n->store;
+        if (s->stopping)
+                return;
+        if (registry_default_is_entered(s->registry)) {
+                rq_timer_set(&n->replace, RETRY_US);
+                return;
+        }
+        for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++)
+                if (n->out[i].session != 0)
+                        fail_outgoing(&n->out[i], "the database was replaced");
+        const rq_err r = store_finish_replacing(s);
+        if (r < 0) {
+                (void) rq_log_error(r, "The database's files cannot be opened anew: restarting");
+                rq_service_fail(s->service, RQ_EXIT_FAILURE);
+                return;
+        }
+        tell_installed(n);
+        store_fetch(s);
+}
+
+static void begin_replacing(snapshots *n) {
+        store_begin_replacing(n->store);
+        rq_timer_set(&n->replace, 0);
+}
+
 static void commit_directory(snapshots *n) {
         store *s = n->store;
-        if (s->reopening || s->stopping || is_beyond(n, install_id(n->install)->index)) {
-                give_up_install(n, s->reopening || s->stopping ? "the store is closing its files" : GONE_BEYOND);
+        if (is_reopening(s) || s->stopping || is_beyond(n, install_id(n->install)->index)) {
+                give_up_install(n, is_reopening(s) || s->stopping ? "the store is closing its files" : GONE_BEYOND);
                 return;
         }
         const rq_err r = incoming_commit(&files_io_kernel, rq_service_folder_fd(s->service));
@@ -581,7 +635,7 @@ static void commit_directory(snapshots *n) {
         }
         n->committing = true;
         if (r >= 0) {
-                store_replace_all(s);
+                begin_replacing(n);
                 return;
         }
         (void) rq_log_error(r, "Cannot install the snapshot in %s: restarting", rq_service_folder_path(s->service));
@@ -604,9 +658,9 @@ rq_err snapshots_on_commit(snapshots *n, ipc_link *link, const ipc_frame *frame)
                 commit_directory(n);
         } else if (has_catalog(n->store)) {
                 give_up_install(n, "the store has got named databases meanwhile");
-        } else if (!n->store->reopening) {
+        } else if (!is_reopening(n->store)) {
                 n->committing = true;
-                apply_thread_swap(n->store->db.writer, &install_state(n->install)->position, n->install_forward_only);
+                apply_thread_swap(n->store->db->writer, &install_state(n->install)->position, n->install_forward_only);
         }
         return RQ_OK;
 }
@@ -620,8 +674,12 @@ static void give_up_if_beyond(snapshots *n) {
 
 void snapshots_applied(snapshots *n) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
-        rq_err r;
-        if (apply_thread_swap_result(n->store->db.writer, &r, &text) && r < 0 && n->install != NULL) {
+        rq_err r = RQ_OK;
+        if (n->install == NULL)
+                return;
+        if (apply_thread_swap_result(n->store->db->writer, &r, &text) && r >= 0)
+                begin_replacing(n);
+        if (r < 0) {
                 char shown[SMALL_TEXT_BYTES];
                 (void) snprintf(shown, sizeof shown, "%.*s", (int) text.size,
                                 text.size > 0 ? (const char *) text.data : "");
@@ -647,28 +705,6 @@ void snapshots_link_down(snapshots *n, const ipc_link *link) {
                         end_outgoing(&n->out[i]);
 }
 
-/* A set that has passed the default database survives a load into that. */
-static bool needs_default(const outgoing *o) { return o->set == NULL || !set_source_has_passed_default(o->set); }
-
-void snapshots_files_close(snapshots *n) {
-        for (size_t i = 0; i < SNAPSHOTS_OUT_MAX; i++)
-                if (n->out[i].session != 0 && (n->committing || needs_default(&n->out[i])))
-                        fail_outgoing(&n->out[i], "the database was replaced");
-}
-
-void snapshots_files_open(snapshots *n) {
-        if (n->install == NULL || !n->committing)
-                return;
-        char index[48];
-        const uint64_t at = install_id(n->install)->index;
-        const char *fields[] = { RQ_MSG_SEEDED, rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, at), NULL };
-        rq_log_write(LOG_NOTICE, fields, "The database is the snapshot of another node now, at index %" PRIu64, at);
-        n->stats.installed_count++;
-        send_install(n, RQ__INSTALL_STATE__PHASE__DONE, n->told_offset, "");
-        n->install = install_free(n->install);
-        n->committing = false;
-}
-
 rq_err snapshots_new(store *s, snapshots **ret_snapshots) {
         snapshots *n = calloc(1, sizeof *n);
         if (n == NULL)
@@ -678,6 +714,8 @@ rq_err snapshots_new(store *s, snapshots **ret_snapshots) {
         rq_err r = rq_wake_init(&n->wake, rq_service_loop(s->service), on_wake, n);
         if (r >= 0)
                 r = rq_timer_init(&n->retry, rq_service_loop(s->service), on_retry, n);
+        if (r >= 0)
+                r = rq_timer_init(&n->replace, rq_service_loop(s->service), on_replace, n);
         if (r < 0) {
                 (void) snapshots_free(n);
                 return r;
@@ -693,6 +731,7 @@ snapshots *snapshots_free(snapshots *n) {
                 end_outgoing(&n->out[i]);
         /* A file that it has staged is left: the next start deletes it, or finishes the swap. */
         n->install = install_free(n->install);
+        rq_timer_done(&n->replace);
         if (n->retry.event != NULL)
                 rq_timer_done(&n->retry);
         if (n->wake.event != NULL)

@@ -25,11 +25,6 @@ void snapshots_link_down(snapshots *n, const ipc_link *link);
 /* The writer's thread has news. */
 void snapshots_applied(snapshots *n);
 
-/* The files are about to be closed: ends all images. */
-void snapshots_files_close(snapshots *n);
-/* The files are open again. */
-void snapshots_files_open(snapshots *n);
-
 typedef struct snapshots_stats {
         uint32_t sending;
         bool staging;

@@ -27,10 +27,10 @@ typedef struct store {
         rq_service *service;
         store_config config;
         extensions *extensions;
-        database db;             /* the default database */
+        database *db;            /* slot 0 of the registry. Its files also have what concerns the whole store */
         router *router;
-        registry *registry;      /* the router's: the named databases */
-        registry_summary named;  /* their conditions, as of the last APPLIED */
+        registry *registry;      /* the router's */
+        registry_summary all;    /* the conditions of the databases, as of the last APPLIED */
         named_history named_history;
         atomic_uint branch_count; /* of all databases */
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
@@ -48,13 +48,9 @@ typedef struct store {
         temporaries *temporaries;
         struct cuts *cuts;
         ipc_listener *listener;
-        rq_wake applied;         /* signalled when the writer's thread has news */
         rq_timer tick, refetch, tell;
-        bool tell_pending;
-        rq_timer reopen;         /* reopen.c */
-        bool reopening;          /* the files are about to be opened anew: no new reads; no stream, unless routed */
-        bool replacing;          /* with reopening: a snapshot replaces all databases (disk/incoming.h) */
-        uint64_t reopen_by_us;
+        bool tell_pending, has_news; /* for the next APPLIED */
+        bool replacing;          /* a snapshot is about to replace all databases: there is no stream */
         rq_task stopped;         /* runs when all is sent that the last turn had to send */
 
         ipc_link *consensus;     /* NULL: not connected */
@@ -67,7 +63,6 @@ typedef struct store {
         struct {
                 mark_table table;
                 mark_cursor told;     /* to consensus, since the last FETCH */
-                uint32_t open_count;  /* of the default database, at that FETCH */
                 uint64_t floor_index; /* when the catalog was last checked */
         } marks;                      /* replication/outcomes.c */
         execution_profile profile;
@@ -78,8 +73,9 @@ typedef struct store {
         bool out; /* the database differs again: nothing is served until an operator has looked. misfit says why */
         uint64_t told_stuck_index; /* the entry that consensus was told the store is stuck at, since the last FETCH */
         uint64_t told_large_index; /* likewise, the one that needs more disk than there is */
+        uint64_t wanted_index;     /* another node's snapshot, as of this entry or later, is wanted; 0: no */
         bool fetch_wanted;
-        bool stopping, finished; /* finished: the writer's thread has ended */
+        bool stopping;
         uint64_t stop_by_us;
         /* Why nothing is served: consensus says that this database isn't that of its log; "": it
          * is. */

@@ -5,9 +5,9 @@
 
 char *store_condition(store *s, char *text, size_t size) {
         apply_status status;
-        apply_thread_status(s->db.writer, &status);
-        unsigned long long index = s->db.state.index, next = status.failed_index, commit = s->commit_index;
-        if (s->reopening)
+        apply_thread_status(s->db->writer, &status);
+        unsigned long long index = s->db->state.index, next = status.failed_index, commit = s->commit_index;
+        if (registry_running(s->registry, DEFAULT_DATABASE) == NULL)
                 (void) snprintf(text, size, "replacing the database, at entry %llu", index);
         else if (s->stopping)
                 (void) snprintf(text, size, "stopping, at entry %llu", index);
@@ -28,7 +28,7 @@ char *store_condition(store *s, char *text, size_t size) {
         else if (status.condition == APPLY_RETRYING)
                 (void) snprintf(text, size, "stopped: %s, at entry %llu; trying again",
                                 rq_err_text(status.error), next);
-        else if (s->named.stopped || s->named.damaged_count > 0)
+        else if (s->all.stopped || s->all.damaged_count > 0)
                 (void) snprintf(text, size, "a named database is stopped or damaged, see the log; the others are at "
                                             "entry %llu", index);
         else if (s->misfit[0] != '\0')

@@ -321,7 +321,7 @@ static json_t *changes(const store *s, const database *d) {
         (void) json_object_set_new(o, "on", json_boolean(span.on));
         /* Only the default database can have subscribers. */
         (void) json_object_set_new(o, "subscribers",
-                                   number(d == &s->db ? change_links_subscribers(s->change_links) : 0));
+                                   number(d == s->db ? change_links_subscribers(s->change_links) : 0));
         return o;
 }
 
@@ -369,18 +369,18 @@ static json_t *space(const database *d, const files_stats *sizes) {
 
 /* For /metrics. */
 static json_t *stages(const store *s) {
-        return json_pack("{s:o, s:o}", "apply", json_histogram(apply_thread_took(s->db.writer)), "read",
+        return json_pack("{s:o, s:o}", "apply", json_histogram(apply_thread_took(s->db->writer)), "read",
                          json_histogram(reads_took(s->reads)));
 }
 
 /* What somebody must act on. */
 static json_t *alarms(const store *s, const apply_status *apply) {
-        const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->named.stopped ||
-                           s->named.damaged_count > 0;
+        const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->all.stopped ||
+                           s->all.damaged_count > 0;
         return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
                          "database_near_limit", (int) store_nears_size_limit(s),
-                         "apply_stopped", (int) stuck, "fork_disk_full", (int) s->named.fork_lacks_space,
-                         "database_refused", s->misfit[0] != '\0', "database_blocked", s->named.blocked_count > 0);
+                         "apply_stopped", (int) stuck, "fork_disk_full", (int) s->all.fork_lacks_space,
+                         "database_refused", s->misfit[0] != '\0', "database_blocked", s->all.blocked_count > 0);
 }
 
 /* Totals only, so that the size of the status doesn't depend on the number of databases. */
@@ -418,10 +418,10 @@ static void add_figures(json_t *o, const store *s, const apply_status *apply) {
 static void add_state(json_t *o, store *s, const reads_stats *reading) {
         char text[192], id[RQ_UUID_TEXT_BYTES];
         (void) json_object_set_new(o, "state", json_string(store_condition(s, text, sizeof text)));
-        (void) json_object_set_new(o, "applied_term", number(s->db.state.term));
+        (void) json_object_set_new(o, "applied_term", number(s->db->state.term));
         (void) json_object_set_new(o, "commit_index", number(s->commit_index));
         (void) json_object_set_new(o, "checkpoint_index", number(router_floor_index(s->router)));
-        (void) json_object_set_new(o, "database_id", json_string(rq_uuid_text(&s->db.state.database_id, id)));
+        (void) json_object_set_new(o, "database_id", json_string(rq_uuid_text(&s->db->state.database_id, id)));
         (void) json_object_set_new(o, "dir", json_string(rq_service_folder_path(s->service)));
         (void) json_object_set_new(o, "readers", number(reading->pool.threads));
         (void) json_object_set_new(o, "consensus_connected", json_boolean(s->consensus != NULL));
@@ -482,13 +482,13 @@ char *status_json(store *s, bool only_figures, uint64_t named_number) {
         reads_stats reading;
         apply_status apply;
         reads_stats_get(s->reads, &reading);
-        apply_thread_status(s->db.writer, &apply);
+        apply_thread_status(s->db->writer, &apply);
 
         json_t *o = json_object();
         if (!only_figures)
                 add_state(o, s, &reading);
         add_figures(o, s, &apply);
-        add_database(o, s, &s->db, &reading, only_figures);
+        add_database(o, s, s->db, &reading, only_figures);
         if (!only_figures && named_number != DEFAULT_DATABASE)
                 add_named_database(o, s, named_number, &reading);
         char *json = json_dumps(o, JSON_COMPACT);

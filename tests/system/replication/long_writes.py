@@ -374,6 +374,7 @@ def version_0_4_has_only_the_default_horizon(c):
         write = LongWrite(c, old, nodes)
         expect_served(c, write, nodes, "of the default database under " + leader.node_id)
         named = LongWrite(c, old, nodes, base=base)
+        c.check(wait_for("/readyz", LONG, lambda: set(readiness(nodes)) == {200}), "all stay ready")
         named.release([old])
         named.thread.join(LONG)
         c.need(named.acknowledged, "the older member has acknowledged the write")

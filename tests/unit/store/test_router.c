@@ -264,9 +264,9 @@ typedef struct setup {
 
 typedef struct world {
         rq_loop *loop;
-        rq_wake wake;
+        int folder_fd;
         rq_timer tick;
-        database main;
+        database *main;
         router *router;
         uint64_t results;
         bool may_be_damaged, may_restart, restarts;
@@ -303,19 +303,6 @@ static void on_broken(void *arg) {
         w->restarts = true;
 }
 
-static void on_main(void *arg) {
-        world *w = arg;
-        for (apply_output *out = apply_thread_take(w->main.writer), *next; out != NULL; out = next) {
-                next = out->next;
-                w->main.state = out->state;
-                if (out->forks)
-                        registry_fork_from(router_registry(w->router), &w->main, out);
-                on_output(w, &w->main, out);
-                apply_thread_recycle(w->main.writer, out);
-        }
-        on_progress(w);
-}
-
 static void on_tick(void *arg) {
         world *w = arg;
         router_tick(w->router);
@@ -328,34 +315,32 @@ static void on_tick(void *arg) {
 
 static void world_open(world *w, const setup *s) {
         const int fd = open(s->path, O_RDONLY | O_DIRECTORY);
-        *w = (world) { .main.options = {
-                .folder_fd = fd, .folder_path = s->path, .run_dir_fd = fd, .applied = &w->wake,
-                .files = { .io = s->io, .boot_id = s->boot_id },
-                .applier = { .io = s->io, .spill_dir_fd = fd, .new_keeps_history = true },
-        } };
-        CHECK(rq_loop_new(&w->loop) == RQ_OK && rq_wake_init(&w->wake, w->loop, on_main, w) == RQ_OK &&
-              rq_timer_init(&w->tick, w->loop, on_tick, w) == RQ_OK);
-        CHECK(database_open(&w->main) == RQ_OK && database_start(&w->main) == RQ_OK);
+        *w = (world) { .folder_fd = fd };
+        CHECK(rq_loop_new(&w->loop) == RQ_OK && rq_timer_init(&w->tick, w->loop, on_tick, w) == RQ_OK);
         const registry_options options = {
-                .loop = w->loop, .main = &w->main, .workers_max = s->workers, .open_max = s->open_max,
-                .events = { on_output, NULL, on_progress, on_damaged, on_broken, w },
+                .loop = w->loop, .workers_max = s->workers, .open_max = s->open_max,
+                .events = { .on_output = on_output, .on_progress = on_progress, .on_damaged = on_damaged,
+                            .on_broken = on_broken, .arg = w },
+                .database = {
+                        .folder_fd = fd, .folder_path = s->path, .run_dir_fd = fd,
+                        .files = { .io = s->io, .boot_id = s->boot_id },
+                        .applier = { .io = s->io, .spill_dir_fd = fd, .new_keeps_history = true },
+                },
         };
-        CHECK(router_new(&options, &w->router) == RQ_OK && router_open(w->router) == RQ_OK);
+        CHECK(router_new(&options, &w->router) == RQ_OK);
+        CHECK(registry_open_default(router_registry(w->router)) == RQ_OK && router_open(w->router) == RQ_OK);
+        w->main = registry_default(router_registry(w->router));
         const database_catalog *c = router_catalog(w->router);
         CHECK(c->index >= told->floor && c->term == term_of(c->index)); /* the log has no more than that */
-        apply_thread_gateway(w->main.writer, &(rq_uuid) { { 9 } }, true);
         registry_gateway(router_registry(w->router), &(rq_uuid) { { 9 } }, true);
         on_tick(w);
 }
 
 static void world_close(world *w) {
         (void) router_free(w->router);
-        database_stop(&w->main);
-        database_close(&w->main);
         rq_timer_done(&w->tick);
-        rq_wake_done(&w->wake);
         (void) rq_loop_free(w->loop);
-        (void) close(w->main.options.folder_fd);
+        (void) close(w->folder_fd);
 }
 
 static void feed(world *w, uint64_t until) {
@@ -364,19 +349,13 @@ static void feed(world *w, uint64_t until) {
                 return;
         const size_t start = model.ends[from];
         const rq_bytes records = rq_bytes_of(model.records.data + start, model.ends[until] - start);
-        uint64_t skipped = 0;
-        if (router_wants(w->router, records)) {
-                CHECK(router_take(w->router, records, &(rq_uuid) {0}) == RQ_OK);
-                return;
-        }
-        CHECK(database_submit(&w->main, records, &(rq_uuid) {0}, &skipped) == RQ_OK);
-        router_passed(w->router, until, term_of(until));
+        CHECK(router_take(w->router, records, &(rq_uuid) {0}) == RQ_OK);
 }
 
 static void make_durable(world *w) {
         const uint64_t index = router_catalog(w->router)->index;
         UNTIL(w, router_applied_index(w->router) >= index);
-        apply_thread_checkpoint(w->main.writer);
+        apply_thread_checkpoint(w->main->writer);
         router_checkpoint(w->router);
         UNTIL(w, router_floor_index(w->router) >= index);
 }
@@ -385,11 +364,9 @@ static void ignore_event(database_use *use, use_event event) { (void) use, (void
 
 static void check_database(world *w, uint64_t number) {
         database_use use = { .on_event = ignore_event };
-        database *d = &w->main;
-        if (number != DEFAULT_DATABASE) {
-                CHECK(registry_use(router_registry(w->router), number, &use) == RQ_OK);
-                UNTIL(w, (d = registry_enter(&use)) != NULL);
-        }
+        database *d;
+        CHECK(registry_use(router_registry(w->router), number, &use) == RQ_OK);
+        UNTIL(w, (d = registry_enter(&use)) != NULL);
         CHECK(connection_get_number(d->status_db, "SELECT v FROM t") == model.databases[number].value);
         told->hash = rq_hash_mix(told->hash, d->state.outcome_hash);
         registry_release(&use);
@@ -543,8 +520,8 @@ static void run_to_the_end(const setup *s, const uint64_t *stops, size_t count) 
         world_open(&w, s);
         for (size_t i = 0; i < count; i++) {
                 feed(&w, stops[i]);
-                UNTIL(&w, w.main.state.index >= stops[i]);
-                apply_thread_checkpoint(w.main.writer);
+                UNTIL(&w, w.main->state.index >= stops[i]);
+                apply_thread_checkpoint(w.main->writer);
                 registry_checkpoint(router_registry(w.router), stops[i]);
                 make_durable(&w);
         }
@@ -786,7 +763,7 @@ static void test_a_stop_waits_for_the_last_output_of_each_writer(void **state) {
         registry_visit(r, await_writer, NULL); /* the loop doesn't run meanwhile */
         UNTIL(&w, registry_has_finished(r));
         assert_int_equal(w.results, results + 1);
-        assert_int_equal(summary_of(&w).durable_index, UINT64_MAX);
+        assert_int_equal(summary_of(&w).durable_index, model.last);
         world_close(&w);
 }
 
