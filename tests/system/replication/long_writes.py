@@ -115,7 +115,7 @@ def named_database(c, node, name):
 
 
 def readiness(nodes, params=""):
-    return [ask(node, "GET", "/readyz" + params, timeout=LONG).status for node in nodes]
+    return [ask(node, "GET", named_form.base() + "/readyz" + params, timeout=LONG).status for node in nodes]
 
 
 def expect_served(c, write, nodes, when):
@@ -326,13 +326,13 @@ def a_stuck_store_turns_unready(c):
     stuck, *others = nodes
     write = LongWrite(c, others[0], nodes, "hang", before=lambda w: os.mkfifo(w.file_of(stuck)))
     write.thread.join(LONG)
-    c.check(wait_for("the reason", LONG, lambda: b"no progress" in ask(stuck, "GET", "/readyz").body), "/readyz names the cause")
+    c.check(wait_for("the reason", LONG, lambda: b"no progress" in ask(stuck, "GET", named_form.base() + "/readyz").body), "/readyz names the cause")
     c.check(wait_for("/readyz", LONG, lambda: readiness(nodes) == [503, 200, 200]), "only the stuck node is unready")
     open(write.file_of(stuck), "w").close()
     c.check(wait_for("/readyz", LONG, lambda: readiness([stuck]) == [200]), "it is ready again when its writer continues")
 
     write = LongWrite(c, others[0], nodes, "hang", before=lambda w: [os.mkfifo(w.file_of(node)) for node in nodes])
-    c.check(wait_for("/readyz", LONG, lambda: all(b"no progress" in ask(node, "GET", "/readyz").body for node in nodes)),
+    c.check(wait_for("/readyz", LONG, lambda: all(b"no progress" in ask(node, "GET", named_form.base() + "/readyz").body for node in nodes)),
             "stores that are all stuck at the same write are all unready")
     write.finish()
 
