@@ -19,6 +19,7 @@ typedef enum read_wait {
         WAIT_GATE,       /* until the gate's index is known */
         WAIT_ROUTER,     /* until the router has reached its index */
         WAIT_EVERYWHERE, /* until all databases have */
+        WAIT_CHANGE,     /* a mirror that is current: until its database has applied an entry of its own */
         WAIT_DATABASE,   /* until its use has news */
         WAIT_SURVEY,     /* a check of the node's readiness: until another database has caught up */
         READ_WAITS,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "database/page_stream.h"
 
 /* After so long without a word of consensus, level none is served anyway. */
 enum { ALONE_US = 3 * 1000 * 1000 };
@@ -70,6 +71,24 @@ static bool begin_survey(reads *r, read_request *q, uint64_t index, uint64_t dea
         if (router_is_active(r->router) && router_catalog(r->router)->index < index)
                 return wait_for(r, q, WAIT_ROUTER, index, deadline_us);
         return continue_survey(r, q, deadline_us);
+}
+
+/* --- mirrors ------------------------------------------------------------------------------------ */
+
+static bool follows_pages(const Rq__Request *query) {
+        if (request_export_content(query) != RQ__EXPORT__CONTENT_PAGES)
+                return false;
+        const ProtobufCBinaryData *body = &query->exported->pages->sums;
+        page_question question;
+        return page_question_decode(rq_bytes_of(body->data, body->len), &question) && question.follows;
+}
+
+/* A mirror asks for the index after its database's last entry. Entries of other databases must not end that wait,
+ * or the mirror would ask again at once. It waits without a use, so it keeps no database open. */
+static bool lacks_change(const reads *r, const read_request *q) {
+        const database *d = registry_running(r->registry, q->database);
+        const catalog_entry *entry = registry_entry(r->registry, q->database);
+        return d != NULL && d->state.index < q->job.query->min_index && entry != NULL && entry->state == DATABASE_LIVE;
 }
 
 /* --- its own database --------------------------------------------------------------------------- */
@@ -161,6 +180,8 @@ bool read_advance(reads *r, read_request *q, uint64_t deadline_us) {
                         return wait_for(r, q, WAIT_ROUTER, index, deadline_us);
                 if (query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE && router_applied_index(r->router) < index)
                         return wait_for(r, q, WAIT_EVERYWHERE, index, deadline_us);
+                if (q->use.slot == NULL && follows_pages(query) && lacks_change(r, q))
+                        return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);
                 if (q->archive == NULL && read_exports_archive(query))
                         return read_begin_archive(r, q, deadline_us);
                 if (query->kind == RQ__REQUEST__KIND__CATALOG && q->database == DEFAULT_DATABASE) {
@@ -188,7 +209,23 @@ static void advance_all(reads *r, read_wait what) {
         reads_set_deadlines(r);
 }
 
+static void advance_mirrors(reads *r) {
+        wait_applied changed, *list = &r->waits[WAIT_CHANGE];
+        wait_applied_init(&changed);
+        for (rq_list *node = list->by_index.next, *next; node != &list->by_index; node = next) {
+                read_request *q = of_index_node(node);
+                next = node->next;
+                if (lacks_change(r, q))
+                        continue;
+                wait_applied_remove(list, &q->wait);
+                wait_applied_add(&changed, &q->wait, 0, q->wait.deadline_us);
+        }
+        advance_ready(r, &changed, UINT64_MAX);
+}
+
 void reads_routed(reads *r) {
+        if (r->waits[WAIT_CHANGE].count > 0)
+                advance_mirrors(r);
         if (r->waits[WAIT_ROUTER].count + r->waits[WAIT_EVERYWHERE].count + r->waits[WAIT_SURVEY].count == 0)
                 return;
         advance_ready(r, &r->waits[WAIT_ROUTER], router_catalog(r->router)->index);

@@ -3,6 +3,7 @@
 this system's SQLite: they never get an error, and never a state that the database hasn't had.
 """
 
+import concurrent.futures
 import http.server
 import itertools
 import json
@@ -23,6 +24,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import named_form
+import rqproxy
 from cluster_nodes import ask, execute, led, wait_for
 from conda_programs import find_program
 
@@ -527,6 +529,48 @@ def go_one_by_one(c, nodes, away, done):
         done.set()
 
 
+@named_form.default_only("it creates its own named databases")
+def an_idle_mirror_waits(c):
+    """Writes to other databases move the log beyond the mirror's index. Its requests still wait for a change."""
+    node = c.node("n1")
+    node.wait_ready()
+    file, rng = accounts(c, node), random.Random(5)
+    c.need(ask(node, "POST", "/databases/default/fork/idle").status < 300, "a fork")
+
+    def requests():
+        return sum(map(int, re.findall(r'^rq_http_answers_total\{endpoint="/db/pages".* (\d+)$', ask(node, "GET", "/metrics").body.decode(), re.M)))
+
+    def write_and_wait(file):
+        index = execute(node, "UPDATE account SET money = money + 1 WHERE id = 1", params="raft_index", base="/databases/idle")["raft_index"]
+        c.rqctl("mirror", "wait", file, str(index), "-t", "%ds" % LONG)
+    for server in (node, rqproxy.started(c, [node], "-probe-timeout", "10s")):
+        mirror = c.follow(server, file + server.node_id, words=("--database", "idle"))
+        write_and_wait(file + server.node_id)
+        begin, before = time.monotonic(), requests()
+        for _ in range(20):
+            transfer(node, None, rng)
+            time.sleep(0.03)
+        count, seconds = requests() - before, time.monotonic() - begin
+        # A wait lasts 2 s and takes two requests, so a slow machine raises the bound.
+        c.check(before > 0 and count <= 5 + 2 * seconds, "%d requests to %s in %.1f idle seconds" % (count, server.node_id, seconds))
+        write_and_wait(file + server.node_id)
+        mirror.kill()
+
+    def follow(answer, timeout):
+        """The request of a mirror that has taken this response."""
+        index, = struct.unpack_from("<Q", answer.body, 8)
+        return node.client().request("POST", "/databases/idle/db/pages?timeout=%s&min_index=%d" % (timeout, index + 1),
+                                     b"rqPF" + answer.body[4:16] + answer.body[32:48])
+    for status, action in ((200, ("POST", "/databases/idle/db/execute", ["DELETE FROM account"])), (404, ("DELETE", "/databases/idle"))):
+        answer = node.client().request("POST", "/databases/idle/db/pages", b"")
+        transfer(node, None, rng)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(follow, answer, "50s")
+            c.check(follow(answer, "200ms").status == 204, "a wait without a change times out")
+            ask(node, *action)
+            c.check(waiting.result().status == status, "%s ends the wait: %d" % (action, waiting.result().status))
+
+
 def who_may(c):
     """The whole database is what backup allows."""
     users = os.path.join(c.args.dir or "/tmp", "rq-mirror-users-%d.json" % os.getpid())
@@ -585,7 +629,7 @@ def functions_that_wait(c):
                 pass
 
 
-TESTS = [functions_that_wait, once, readers_see_only_states_that_there_were, other_readers, killed_at_any_moment, what_others_write_is_put_right, a_load_under_an_open_connection, files_that_shrink_by_themselves, every_change_of_auto_vacuum, behind_a_load_balancer, a_disk_that_takes_no_more, answers_that_are_none, beyond_the_locks, any_node_may_go, who_may]
+TESTS = [functions_that_wait, once, readers_see_only_states_that_there_were, other_readers, killed_at_any_moment, what_others_write_is_put_right, a_load_under_an_open_connection, files_that_shrink_by_themselves, every_change_of_auto_vacuum, behind_a_load_balancer, a_disk_that_takes_no_more, answers_that_are_none, beyond_the_locks, any_node_may_go, an_idle_mirror_waits, who_may]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
