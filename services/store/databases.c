@@ -1,7 +1,7 @@
 #include "databases.h"
 
 #include <inttypes.h>
-#include <stdio.h>
+#include <sys/resource.h>
 
 #include "change_readers/change_links.h"
 #include "disk/catalog_file.h"
@@ -25,9 +25,6 @@ static void on_output(void *arg, database *d, apply_output *out) {
 }
 
 static void on_digest(void *arg, digest_result *take_result) { store_digested(arg, take_result); }
-
-_Static_assert(TRANSACTION_DATABASES_MAX + CUTS_MAX * (CUT_KEPT_OPEN_MAX + 1) < REGISTRY_OPEN_MAX,
-               "transactions and backups never keep all slots");
 
 void store_stop_if_done(store *s) {
         if (s->stopping && reads_count(s->reads) == 0 && registry_has_finished(s->registry))
@@ -105,10 +102,19 @@ static database_options options_of_database(store *s) {
 }
 
 
+_Static_assert(CUTS_MAX * (CUT_KEPT_OPEN_MAX + 1) < OPEN_FOR_OTHERS, "backups never keep all slots");
+
 rq_err store_databases_new(store *s) {
         const rq_config *config = rq_service_config(s->service);
+        struct rlimit limit = { .rlim_cur = RLIM_INFINITY };
+        (void) getrlimit(RLIMIT_NOFILE, &limit);
+        const open_budget budget = open_budget_of(limit.rlim_cur, s->config.transactions.count_max);
+        if (budget.databases < OPEN_DATABASES_MAX)
+                rq_log_info("With a limit of %" PRIu64 " open files, at most %" PRIu32 " named databases are open at a "
+                            "time", (uint64_t) limit.rlim_cur, budget.databases);
+        s->transaction_budget.databases_max = budget.with_transactions;
         const registry_options options = {
-                .loop = rq_service_loop(s->service), .database = options_of_database(s),
+                .loop = rq_service_loop(s->service), .database = options_of_database(s), .open_max = budget.databases,
                 .declares_no_extensions = rq_config_is_set(config, "extensions-path") &&
                                           rq_config_string(config, "extensions-path")[0] == '\0',
                 .events = { on_output, on_digest, on_progress, on_damaged, on_broken, s, on_vacated },

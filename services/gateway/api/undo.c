@@ -135,7 +135,7 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
                 refuse(ex, 404, ERROR_NO_DATABASE, FAILURE_DROPPED_TEXT);
                 return true;
         }
-        if (m->outcome == RQ__CHANGES__OUTCOME__RETRY && !of_plan) {
+        if (m->outcome == RQ__CHANGES__OUTCOME__RETRY && (!of_plan || m->applied_index == 0)) {
                 refuse(ex, 503, ERROR_UNAVAILABLE, "this node cannot read the changes of this database now, try again");
                 return true;
         }

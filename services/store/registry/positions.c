@@ -91,7 +91,7 @@ static void add_slot(const slot *s, registry_summary *sum) {
         const uint64_t queued_before = sum->queued_bytes;
         sum->queued_bytes += s->pending.size;
         sum->disk_full |= s->phase == SLOT_OPENING && atomic_load(&s->retried) == RQ_ENOSPC;
-        if (!slot_has_writer(s) || !add_writer(s, sum))
+        if (!slot_has_writer(s) || (s->is_working && !slot_is_busy(s)) || !add_writer(s, sum))
                 sum->unstuck_index = lower(sum->unstuck_index, reached);
         if (sum->longest_queue_bytes < sum->queued_bytes - queued_before)
                 sum->longest_queue_bytes = sum->queued_bytes - queued_before;

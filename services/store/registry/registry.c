@@ -33,14 +33,14 @@ static bool is_pinned(const slot *s) {
         return (stats.open > 0 || branches_count(s->db.branches) > 0) && !slot_is_gone(s);
 }
 
-/* Closes databases for those that wait. False: none is closing, and none can be closed soon. */
+/* Closes databases for those that wait, and a few more, so that the next ones need not wait for a checkpoint.
+ * False: none is closing, and none can be closed soon. */
 static bool make_room(registry *r) {
-        uint32_t coming = 0;
+        const uint32_t wanted = r->open_count + r->waiting_count + r->options.open_max / 32;
+        uint32_t coming = r->phase_counts[SLOT_DRAINING] + r->phase_counts[SLOT_CLOSING];
         bool may_come = false;
-        EACH_SLOT(&r->open, s)
-                coming += s->phase == SLOT_DRAINING || s->phase == SLOT_CLOSING;
         EACH_SLOT(&r->open, s) {
-                if (r->open_count + r->waiting_count <= r->options.open_max + coming)
+                if (wanted <= r->options.open_max + coming)
                         return true;
                 if (s->phase != SLOT_RUNNING) {
                         may_come = true;
@@ -57,20 +57,24 @@ static bool make_room(registry *r) {
 
 static void on_settle(void *arg) {
         registry *r = arg;
-        EACH_SLOT(&r->open, s)
-                slot_advance(s);
+        if (r->phase_counts[SLOT_LEAVING] + r->phase_counts[SLOT_RETIRING] > 0)
+                EACH_SLOT(&r->open, s)
+                        slot_advance(s);
         EACH_SLOT(&r->waiting, s) {
                 if (s->pending.size == 0 && s->use_count == 0)
                         slot_free(s);
                 else if (r->open_count < r->options.open_max && !r->finishing)
                         slot_open(s);
         }
-        if (r->waiting_count == 0 || r->finishing || make_room(r))
+        if (r->finishing || make_room(r))
                 return;
-        /* The log cannot wait for clients to end their transactions. */
-        EACH_SLOT(&r->waiting, s)
-                if (s->pending.size > 0)
+        /* The log cannot wait for clients to end their transactions. The others then take turns in this extra place. */
+        EACH_SLOT(&r->waiting, s) {
+                if (s->pending.size > 0) {
                         slot_open(s);
+                        return;
+                }
+        }
 }
 
 rq_err slot_for(registry *r, const catalog_entry *entry, slot **ret_slot) {
@@ -268,7 +272,7 @@ rq_err registry_new(const registry_options *options, database_catalog *catalog, 
                 .options = *options, .catalog = catalog, .directory_fd = -1,
                 .io = main->files.io != NULL ? main->files.io : &files_io_kernel,
         };
-        r->options.open_max = options->open_max ?: REGISTRY_OPEN_MAX;
+        r->options.open_max = options->open_max ?: OPEN_DATABASES_MAX;
         r->options.workers_max = options->workers_max ?: REGISTRY_WORKERS_MAX;
         r->options.idle_us = options->idle_us ?: REGISTRY_IDLE_US;
         rq_list_init(&r->open);

@@ -7,11 +7,11 @@
 #define RQ_STORE_REGISTRY_H
 
 #include "catalog.h"
+#include "core/open_budget.h"
 #include "database/database.h"
 #include "read/reader_cache.h"
 
 enum {
-        REGISTRY_OPEN_MAX    = 256,
         REGISTRY_WORKERS_MAX = 16,
         REGISTRY_IDLE_US     = 30 * 1000 * 1000,
         REGISTRY_RANGES_MAX  = 64,
@@ -36,7 +36,7 @@ typedef struct registry_options {
         database_options database; /* of the default database. Those of the others derive from them */
         bool declares_no_extensions; /* as for database_check_extensions() */
         registry_events events;
-        uint32_t open_max, workers_max; /* 0: REGISTRY_OPEN_MAX, REGISTRY_WORKERS_MAX */
+        uint32_t open_max, workers_max; /* 0: OPEN_DATABASES_MAX, REGISTRY_WORKERS_MAX */
         uint64_t idle_us;               /* 0: REGISTRY_IDLE_US */
 } registry_options;
 

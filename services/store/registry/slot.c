@@ -22,12 +22,14 @@ static bool counts_as_waiting(const slot *s) { return s->phase == SLOT_WAITING &
 static void enlist(slot *s, slot_phase phase) {
         registry *r = s->registry;
         s->phase = phase;
+        r->phase_counts[phase]++;
         r->open_count += counts_as_open(s);
         r->waiting_count += counts_as_waiting(s);
         rq_list_append(is_open(phase) ? &r->open : counts_as_waiting(s) ? &r->waiting : &r->others, &s->node);
 }
 
 static void delist(slot *s) {
+        s->registry->phase_counts[s->phase]--;
         s->registry->open_count -= counts_as_open(s);
         s->registry->waiting_count -= counts_as_waiting(s);
         rq_list_remove(&s->node);
@@ -37,6 +39,8 @@ static void transition(slot *s, slot_event event) {
         const slot_phase phase = slot_phase_after(s->phase, event);
         rq_assert(phase != SLOT_NO_PHASE);
         if (is_open(s->phase) && is_open(phase)) {
+                s->registry->phase_counts[s->phase]--;
+                s->registry->phase_counts[phase]++;
                 s->phase = phase;
                 return;
         }
@@ -271,7 +275,7 @@ static void on_opened(slot *s) {
         if (s->evict_us != 0)
                 log_replaced(s);
         s->evict_us = 0;
-        s->has_finished = false;
+        s->has_finished = s->is_working = false;
         s->was_used = true;
         transactions_remember(s->db.transactions, rq_buf_bytes(&s->lost),
                               "it was rolled back because a load, or a snapshot from another node, replaced the "
@@ -367,6 +371,7 @@ static void take_news(slot *s) {
         }
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         note_position(s);
+        s->is_working = status.condition == APPLY_WORKING && status.stuck_index == 0 && status.large_index == 0;
         s->has_finished = status.condition == APPLY_ENDED || status.condition == APPLY_SWAPPED;
         /* Before any use hears of it, so that no read after the load's result sees the old file. */
         if (replaced && s->phase != SLOT_RETIRING)
@@ -379,7 +384,7 @@ static void take_news(slot *s) {
 void slot_advance(slot *s) {
         if (s->phase == SLOT_DRAINING && s->durable_index >= s->submitted_index) {
                 transition(s, SLOT_ON_DURABLE);
-                s->trims = s->registry->waiting_count == 0; /* else the next database uses the memory */
+                s->trims = !registry_is_crowded(s->registry); /* else the next database uses the memory */
                 start_task(s, s->registry->openers, slot_close_task);
         } else if (s->phase == SLOT_LEAVING && s->evict_us != UINT64_MAX && s->entered_count == 0) {
                 forget_replaced(s);

@@ -29,6 +29,7 @@ typedef struct slot {
         rq_err blocked_by;   /* as of the last tick; RQ_OK: it isn't blocked */
         bool is_shed;        /* its records are dropped, and the log keeps them. It doesn't run before a restart */
         bool awaits_restart; /* it is shed, and its task has succeeded */
+        bool is_working;     /* as of its last news, its writer has no condition to report */
         bool has_finished;   /* its writer has ended, and the loop has taken its last output and position */
 
         rq_buf pending;           /* records that its writer hasn't got */
@@ -70,6 +71,7 @@ struct registry {
         rq_list open;               /* opening to closing; the one that was unused for longest is first */
         rq_list waiting, others;    /* others: forking and failed */
         uint32_t open_count, waiting_count; /* without slot 0 */
+        uint32_t phase_counts[SLOT_PHASES];
         rq_list touched;            /* slots with new pending records */
         rq_task settle;
         rq_timer evict;

@@ -2,11 +2,24 @@
 
 #include <stdio.h>
 
+static bool has_failed(const apply_status *status) {
+        return status->condition == APPLY_RETRYING || status->condition == APPLY_STUCK ||
+               status->condition == APPLY_STOPPED;
+}
+
+/* Finds the writer that has failed at the earliest entry. */
+static void note_failure(void *arg, database *d) {
+        apply_status *earliest = arg, status;
+        apply_thread_status(d->writer, &status);
+        if (has_failed(&status) && (!has_failed(earliest) || status.failed_index < earliest->failed_index))
+                *earliest = status;
+}
 
 char *store_condition(store *s, char *text, size_t size) {
-        apply_status status;
-        apply_thread_status(s->db->writer, &status);
+        apply_status status = { .condition = APPLY_WORKING };
+        registry_visit(s->registry, note_failure, &status);
         unsigned long long index = s->db->state.index, next = status.failed_index, commit = s->commit_index;
+        const unsigned long long applied = router_applied_index(s->router);
         if (registry_running(s->registry, DEFAULT_DATABASE) == NULL)
                 (void) snprintf(text, size, "replacing the database, at entry %llu", index);
         else if (s->stopping)
@@ -28,8 +41,8 @@ char *store_condition(store *s, char *text, size_t size) {
         else if (status.condition == APPLY_RETRYING)
                 (void) snprintf(text, size, "stopped: %s, at entry %llu; trying again",
                                 rq_err_text(status.error), next);
-        else if (s->all.stopped || s->all.damaged_count > 0)
-                (void) snprintf(text, size, "a named database is stopped or damaged, see the log; the others are at "
+        else if (s->all.damaged_count > 0)
+                (void) snprintf(text, size, "a named database is damaged, see the log; the others are at "
                                             "entry %llu", index);
         else if (s->misfit[0] != '\0')
                 (void) snprintf(text, size, "serving nothing, at entry %llu: %.140s", index, s->misfit);
@@ -37,8 +50,8 @@ char *store_condition(store *s, char *text, size_t size) {
                 (void) snprintf(text, size, "waiting for rq-consensus, at entry %llu", index);
         else if (s->commit_index == 0)
                 (void) snprintf(text, size, "waiting to learn what is committed, at entry %llu", index);
-        else if (index + 1000 < commit)
-                (void) snprintf(text, size, "catching up, at entry %llu of %llu", index, commit);
+        else if (applied + 1000 < commit)
+                (void) snprintf(text, size, "catching up, at entry %llu of %llu", applied, commit);
         else
                 (void) snprintf(text, size, "applying, at entry %llu", index);
         return text;

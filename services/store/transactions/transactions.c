@@ -87,7 +87,7 @@ static const char *count_in(transactions *t) {
         if (atomic_load(&budget->is_shared) && t->stats.open >= most - most / 4)
                 refusal = "too many transactions are open in this database (three quarters of -max-transactions), "
                           "try again";
-        else if (t->stats.open == 0 && !take_one(&budget->databases, TRANSACTION_DATABASES_MAX))
+        else if (t->stats.open == 0 && !take_one(&budget->databases, budget->databases_max ?: UINT32_MAX))
                 refusal = "too many transactions are open: this node has them in too many databases, try again";
         if (refusal != NULL)
                 (void) atomic_fetch_sub(&budget->open, 1);

@@ -5,14 +5,12 @@
 
 #include "transactions/open_transaction.h"
 
-/* An open transaction keeps its database open, so some of the registry's slots must remain for the other databases. */
-enum { TRANSACTION_DATABASES_MAX = 192 };
-
 /* What all databases of a node have open together. Begins as zeroes. */
 typedef struct transaction_budget {
         atomic_uint open, databases; /* databases: those with an open transaction */
         atomic_uint surplus_spares, held_temporaries; /* spares.h, session_tables.h */
         atomic_bool is_shared;       /* there are named databases: each may use three quarters of count_max */
+        uint32_t databases_max;      /* 0: no limit */
 } transaction_budget;
 
 typedef struct transaction_limits {

@@ -1,6 +1,7 @@
 #include "transfer/held_state.h"
 
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
@@ -67,6 +68,13 @@ void held_state_check(held_state *h, const atomic_bool *stop) {
                 note(h, code == SQLITE_CORRUPT ? "it is damaged: " : "it cannot be checked: ", sqlite3_errstr(code));
 }
 
+/* A backup may keep a copy of each database, and must leave descriptors for those that are open. A new descriptor is
+ * the lowest free one. */
+static bool leaves_descriptors(int fd) {
+        struct rlimit limit;
+        return getrlimit(RLIMIT_NOFILE, &limit) < 0 || (rlim_t) fd < limit.rlim_cur - limit.rlim_cur / 3;
+}
+
 void held_state_copy(held_state *h, files *f, bool vacuumed, const atomic_bool *stop) {
         struct stat st;
         if (h->snapshot == NULL)
@@ -78,6 +86,8 @@ void held_state_copy(held_state *h, files *f, bool vacuumed, const atomic_bool *
         h->is_copied = r >= 0;
         if (r < 0)
                 note(h, "its temporary copy failed: ", rq_err_text(r));
+        else if (!leaves_descriptors(h->fd))
+                held_state_lose(h, rq_err_text(RQ_EMFILE));
         else if (fstat(h->fd, &st) < 0)
                 held_state_lose(h, "its temporary copy cannot be read");
         else

@@ -818,7 +818,7 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
 static void test_a_thousand_databases(void **state) {
         const int count = SHORT_OR(32, DATABASES_MAX);
         const setup s = { path, quick_io(), NULL, 0, SHORT_OR(8, 0) };
-        const uint32_t open_max = s.open_max ?: REGISTRY_OPEN_MAX;
+        const uint32_t open_max = s.open_max ?: OPEN_DATABASES_MAX;
         struct rlimit limit;
         registry_summary all;
         char name[16];

@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""/readyz of a node with named databases: it waits for one that catches up, but not for a tenant's long write."""
+
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+from cluster_nodes import ask, execute, led, query, signal_all, wait_for
+from replication.long_writes import LONG, Case, LongWrite, named_database, readiness, why_not
+
+
+def expect_unready_until_released(c, write, away, other):
+    for target in ("/readyz?timeout=500ms", "/readyz?sync&timeout=500ms"):
+        def names_the_cause(target=target):
+            response = ask(away, "GET", target, timeout=LONG)
+            c.need(response.status == 503, "%s fails while the database is behind" % target)
+            return b"catching up with the database" in response.body
+        wait_for("the cause", LONG, names_the_cause, 0.1)
+    c.check(ask(away, "GET", write.base + "/readyz?timeout=500ms").status == 503, "the database isn't ready")
+    c.check(wait_for("another", LONG, lambda: ask(away, "GET", other + "/readyz").status == 200), "another database is")
+    write.release([away])
+    wait_for("/readyz", LONG, lambda: readiness([away]) == [200])
+    c.check(write.rows(away, "none") == 1, "a ready node has the row")
+
+
+def a_returning_node_waits_for_each_database(c):
+    nodes = c.three()
+    bases = [named_database(c, nodes[0], name) for name in "abc"]
+    for base, restarts in zip(bases, (False, True)):
+        away = next(node for node in nodes if node is not led(nodes))
+        others = [node for node in nodes if node is not away]
+        if restarts:
+            away.kill_tree()
+        else:
+            signal_all(away.members(), signal.SIGSTOP)
+        write = LongWrite(c, others[0], others, base=base)
+        write.finish()
+        c.need(write.acknowledged, "the others have finished the write")
+        if restarts:
+            away.start()
+        else:
+            signal_all(away.members(), signal.SIGCONT)
+        wait_for("the write to run", LONG, lambda write=write, away=away: os.path.exists(write.file_of(away) + ".running"))
+        expect_unready_until_released(c, write, away, bases[2])
+
+
+def a_node_that_is_slower_with_a_long_write_stays_ready(c):
+    nodes = c.three()
+    first, slow, _ = nodes
+    write = LongWrite(c, first, nodes, base=named_database(c, first, "a"))
+    for params in ("", "?sync"):
+        c.check(wait_for("/readyz", LONG, lambda params=params: readiness(nodes, params) == [200] * 3), "all pass /readyz" + params)
+    write.release([first])
+    write.thread.join(LONG)
+    c.check(readiness([slow], "?sync&timeout=500ms") == [503], "sync waits for an acknowledged write")
+    wait_for("the database to turn unready", LONG, lambda: ask(slow, "GET", write.base + "/readyz?timeout=1s").status == 503, 0.2)
+    c.check(wait_for("/readyz", LONG, lambda: readiness(nodes) == [200] * 3), "the nodes stay ready")
+    write.finish()
+
+
+def a_damaged_database_is_unready_alone(c):
+    node = c.started(1)[0]
+    base = named_database(c, node, "a")
+    ask(node, "POST", "/snapshot", timeout=LONG)
+    node.stop()
+    directory = os.path.join(node.data_dir, "store", "databases")
+    os.unlink(os.path.join(directory, os.listdir(directory)[0], "state"))
+    node.start()
+    node.wait_ready(LONG)
+    ask(node, "POST", base + "/db/execute?timeout=300ms", ["INSERT INTO t VALUES(1, 1)"])
+    execute(node, "CREATE TABLE t(v)")
+    c.check(ask(node, "GET", base + "/readyz").status == 503, "the database isn't ready")
+    c.check(readiness([node]) + readiness([node], "?sync") == [200, 200] and query(node, "SELECT * FROM t") == [], "the node is")
+
+
+TESTS = [a_returning_node_waits_for_each_database, a_node_that_is_slower_with_a_long_write_stays_ready, a_damaged_database_is_unready_alone]
+
+if __name__ == "__main__":
+    sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), why_not))
