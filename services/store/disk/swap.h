@@ -12,8 +12,8 @@
  *      its success on, the old files take no commit and no checkpoint. Readers are still served
  *      from them.
  *   3. The loop ends readers and writer, frees the files and opens them anew. Recovery does the
- *      rest, so that there is one way only. store_reopen() in reopen.c does all of that. A writer's
- *      thread gets there by ending with the condition APPLY_SWAPPED (apply_thread.h).
+ *      rest, so that there is one way only. registry/slot.c does that after a load, and
+ *      snapshots/replace.c after a snapshot.
  * If step 2 fails, nothing has changed. */
 #ifndef RQ_STORE_SWAP_H
 #define RQ_STORE_SWAP_H

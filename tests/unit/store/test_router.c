@@ -47,6 +47,7 @@ static struct {
         size_t ends[ENTRIES_MAX];
         error_code errors[ENTRIES_MAX];
         uint64_t last, idle_us;
+        uint16_t level;           /* of the next records; 0: the latest */
         expected databases[ENTRIES_MAX]; /* by number */
         database_catalog access;  /* only gives the user's id */
         uint64_t access_index, revoked_index;
@@ -67,8 +68,8 @@ static void append(uint8_t kind, rq_bytes body, error_code error) {
         uint8_t bytes[RECORD_HEADER_BYTES];
         const uint64_t index = ++model.last;
         record_header header = {
-                .kind = kind, .flags = RECORD_CRITICAL, .feature_level = RECORD_FEATURE_LEVEL, .index = index,
-                .term = term_of(index), .clock_us = UINT64_C(1767225600000000) + index + model.idle_us,
+                .kind = kind, .flags = RECORD_CRITICAL, .feature_level = model.level ?: RECORD_FEATURE_LEVEL,
+                .index = index, .term = term_of(index), .clock_us = UINT64_C(1767225600000000) + index + model.idle_us,
                 .database_id = { { 1 } },
         };
         CHECK(index < ENTRIES_MAX);
@@ -739,6 +740,26 @@ static void test_the_end_of_an_abandoned_load_lowers_no_position(void **state) {
         finish_and_restart(&w, &s);
 }
 
+/* A member of version 0.4 would continue that load after an UNDROP. */
+static void test_a_load_outlasts_an_older_drop_until_the_purge(void **state) {
+        const setup s = { path, quick_io(), NULL, 0, 0 };
+        world w;
+        (void) state;
+        begin_world();
+        begin_log();
+        const uint64_t number = create("a", NULL);
+        begin_load(number);
+        model.level = CATALOG_RULES_0_5 - 1;
+        drop("a");
+        world_open(&w, &s);
+        feed(&w, model.last);
+        UNTIL(&w, router_applied_index(w.router) == model.last);
+        assert_true(applier_is_loading(registry_running(router_registry(w.router), number)->applier));
+        purge("a");
+        feed(&w, model.last);
+        finish_and_restart(&w, &s);
+}
+
 static void await_writer(void *arg, database *d) {
         (void) arg;
         for (apply_status status = {0}; status.condition != APPLY_ENDED; (void) usleep(1000))
@@ -876,6 +897,7 @@ int main(int argc, char **argv) {
                 cmocka_unit_test(test_a_blocked_fork_leaves_its_writes_in_the_log),
                 cmocka_unit_test(test_purge_releases_a_damaged_database),
                 cmocka_unit_test(test_the_end_of_an_abandoned_load_lowers_no_position),
+                cmocka_unit_test(test_a_load_outlasts_an_older_drop_until_the_purge),
                 cmocka_unit_test(test_a_stop_waits_for_the_last_output_of_each_writer),
                 cmocka_unit_test(test_only_a_clean_close_saves_the_syncs_of_opening),
                 cmocka_unit_test(test_a_thousand_databases),
