@@ -169,7 +169,7 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (r >= 0 && c->removed)
                 r = RQ_ENOTLEADER; /* at once: a removed node has no leader to wait for */
         /* The result comes from this node's store: without space it would come late, or never. */
-        if (r >= 0 && (c->store_full || log_lacks_space(c)) && proposal.kind != RECORD_ABORT_GROUP)
+        if (r >= 0 && (c->store_full || log_lacks_space(c)) && !write_frees_space(proposal.kind, frame->payload))
                 r = RQ_ENOSPC;
         if (r >= 0)
                 r = feature_level_admit(c, proposal.kind, frame->payload);
@@ -178,7 +178,7 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (r >= 0 && database != DEFAULT_DATABASE && databases_is_too_full(c, database, proposal.kind, frame->payload))
                 r = RQ_EACCES;
         if (r >= 0)
-                r = write_check(c, proposal.kind, frame->payload.size);
+                r = write_check(c, proposal.kind, frame->payload);
         if (r >= 0)
                 r = database == DEFAULT_DATABASE ? driver_propose(c->driver, &proposal, frame->payload)
                                                  : databases_propose(c, database, &proposal, frame->payload);
@@ -221,7 +221,7 @@ static rq_err on_read(void *arg, ipc_link *link, const ipc_frame *frame) {
                 min_index = commit > min_index ? commit : min_index;
         }
         if (r >= 0 && wanted == DRIVER_READ_STRONG)
-                r = log_lacks_space(c) ? RQ_ENOSPC : write_check(c, RECORD_BARRIER, 0);
+                r = log_lacks_space(c) ? RQ_ENOSPC : write_check(c, RECORD_BARRIER, (rq_bytes) {0});
         if (r >= 0 && c->removed && wanted != DRIVER_READ_LOCAL)
                 r = RQ_ENOTLEADER;
         const request_origin from = { .gateway = gateways_number(link), .request_id = frame->request_id };

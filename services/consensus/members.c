@@ -111,7 +111,7 @@ static rq_err on_forward(void *arg, const driver_forward *forward) {
         if (r >= 0)
                 r = feature_level_admit(c, forward->kind, forward->body);
         if (r >= 0)
-                r = write_check(c, database_record_inner_kind(forward->kind, forward->body), forward->body.size);
+                r = write_check(c, database_record_inner_kind(forward->kind, forward->body), forward->body);
         if (r >= 0)
                 r = driver_forwarded(c->driver, forward);
         if (r >= 0)

@@ -12,6 +12,7 @@ typedef enum slot_phase {
         SLOT_LEAVING,  /* a load has replaced its file, and uses are still entered */
         SLOT_RETIRING, /* likewise for a snapshot. It stays so until the registry is closed */
         SLOT_CLOSING,  /* the task has the database */
+        SLOT_PURGING,  /* likewise, but its files may lack entries, so it is never opened again */
         SLOT_FAILED,   /* its records are dropped, and the log keeps them */
         SLOT_PHASES,
 } slot_phase;
@@ -26,6 +27,7 @@ typedef enum slot_event {
         SLOT_ON_LOADED,   /* a load has replaced its file */
         SLOT_ON_VACATED,  /* no use is entered any more */
         SLOT_ON_SNAPSHOT, /* a snapshot replaces all databases */
+        SLOT_ON_PURGED,   /* it is purged, and the disk is too full to finish its work */
         SLOT_ON_DAMAGED,
         SLOT_EVENTS,
 } slot_event;

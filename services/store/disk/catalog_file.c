@@ -12,6 +12,8 @@
 #include "disk/state_file.h"
 #include "log/log.h"
 
+#define TOMBSTONE_SUFFIX ".purged-" /* followed by an index */
+
 enum { DEPTH_MAX = 8 };
 
 rq_err catalog_file_read(const files_io *io, int folder_fd, database_catalog *ret_catalog) {
@@ -150,14 +152,33 @@ void database_directories_raise(const files_io *io, int databases_fd, store_stat
         (void) closedir(listing);
 }
 
-/* A name that the store would not have made is never an orphan. */
-static bool is_orphan(const char *name, const database_catalog *durable) {
+typedef struct directory_name {
+        enum { NAME_FOREIGN, NAME_DATABASE, NAME_UNFINISHED, NAME_TOMBSTONE } kind;
+        uint64_t number, purged_index;
+} directory_name;
+
+static directory_name parse_name(const char *name) {
+        directory_name parsed = {0};
         char *suffix;
         if (name[0] < '1' || name[0] > '9')
-                return false;
-        const uint64_t number = strtoull(name, &suffix, 10);
-        return number <= durable->index && (strcmp(suffix, UNFINISHED_SUFFIX) == 0 ||
-                                            (suffix[0] == '\0' && catalog_find(durable, number) == NULL));
+                return parsed;
+        parsed.number = strtoull(name, &suffix, 10);
+        if (strncmp(suffix, TOMBSTONE_SUFFIX, strlen(TOMBSTONE_SUFFIX)) == 0) {
+                parsed.purged_index = strtoull(suffix + strlen(TOMBSTONE_SUFFIX), &suffix, 10);
+                parsed.kind = suffix[0] == '\0' && parsed.purged_index != 0 ? NAME_TOMBSTONE : NAME_FOREIGN;
+        } else if (suffix[0] == '\0') {
+                parsed.kind = NAME_DATABASE;
+        } else if (strcmp(suffix, UNFINISHED_SUFFIX) == 0) {
+                parsed.kind = NAME_UNFINISHED;
+        }
+        return parsed;
+}
+
+/* A name that the store would not have made is never an orphan. */
+static bool is_orphan(const char *name, const database_catalog *durable) {
+        const directory_name parsed = parse_name(name);
+        return parsed.kind != NAME_FOREIGN && parsed.number <= durable->index &&
+               (parsed.kind == NAME_UNFINISHED || catalog_find(durable, parsed.number) == NULL);
 }
 
 void database_directories_sweep(int databases_fd, const database_catalog *durable) {
@@ -176,4 +197,61 @@ void database_directories_sweep(int databases_fd, const database_catalog *durabl
                         rq_log_info("Deleted " DATABASES_DIRECTORY "/%s, whose database is gone", name);
         }
         (void) closedir(listing);
+}
+
+/* The tombstone's name is durable before its first file is deleted. */
+static rq_err empty_tombstone(const files_io *io, int databases_fd, const char *name) {
+        DIR *listing = open_listing(databases_fd, name);
+        if (listing == NULL)
+                return files_io_error(errno);
+        const char *child = next_name(listing);
+        rq_err r = child != NULL && io->sync_folder(io->context, databases_fd) < 0 ? RQ_EIO : RQ_OK;
+        for (; r >= 0 && child != NULL; child = next_name(listing))
+                r = directory_remove(dirfd(listing), child);
+        (void) closedir(listing);
+        return r;
+}
+
+static rq_err make_tombstone(const files_io *io, int databases_fd, const char *name, uint64_t index) {
+        char tombstone[2 * DATABASE_DIRECTORY_BYTES];
+        (void) snprintf(tombstone, sizeof tombstone, "%.20s" TOMBSTONE_SUFFIX "%" PRIu64, name, index);
+        if (io->rename(io->context, databases_fd, name, tombstone) < 0)
+                return files_io_error(errno);
+        rq_log_notice("Deleting the purged " DATABASES_DIRECTORY "/%s now, because the disk is full", name);
+        return empty_tombstone(io, databases_fd, tombstone);
+}
+
+void database_directories_discard(const files_io *io, int databases_fd, uint64_t index, const rq_table *kept) {
+        DIR *listing = open_listing(databases_fd, ".");
+        if (listing == NULL) {
+                (void) rq_log_error(files_io_error(errno), "Cannot list the directory " DATABASES_DIRECTORY);
+                return;
+        }
+        for (const char *name; (name = next_name(listing)) != NULL;) {
+                const directory_name parsed = parse_name(name);
+                rq_err r = RQ_OK;
+                if (parsed.kind == NAME_TOMBSTONE) /* a crash may have left files in it */
+                        r = empty_tombstone(io, databases_fd, name);
+                else if (parsed.kind == NAME_DATABASE && parsed.number <= index &&
+                         rq_table_get(kept, parsed.number) == NULL)
+                        r = make_tombstone(io, databases_fd, name, index);
+                if (r < 0)
+                        (void) rq_log_error(r, "Cannot delete the purged " DATABASES_DIRECTORY "/%s", name);
+        }
+        (void) closedir(listing);
+}
+
+rq_err database_tombstones_visit(int databases_fd, rq_err (*visit)(void *arg, uint64_t number, uint64_t index),
+                                 void *arg) {
+        DIR *listing = open_listing(databases_fd, ".");
+        rq_err r = RQ_OK;
+        if (listing == NULL)
+                return RQ_EIO;
+        for (const char *name; r >= 0 && (name = next_name(listing)) != NULL;) {
+                const directory_name parsed = parse_name(name);
+                if (parsed.kind == NAME_TOMBSTONE)
+                        r = visit(arg, parsed.number, parsed.purged_index);
+        }
+        (void) closedir(listing);
+        return r;
 }

@@ -2,6 +2,7 @@
 #ifndef RQ_STORE_CATALOG_FILE_H
 #define RQ_STORE_CATALOG_FILE_H
 
+#include "base/table.h"
 #include "catalog.h"
 #include "core/store_state.h"
 #include "disk/files_io.h"
@@ -36,5 +37,12 @@ bool database_directory_position(int databases_fd, uint64_t number, store_state 
 void database_directories_raise(const files_io *io, int databases_fd, store_state *position);
 /* Deletes the directories that belong to no database of the durable catalog, up to its index. Errors are logged. */
 void database_directories_sweep(int databases_fd, const database_catalog *durable);
+
+/* Turns the directories up to `index` into empty tombstones, except those whose numbers are keys of `kept`. That needs
+ * no free space (decision 0227). Errors are logged. */
+void database_directories_discard(const files_io *io, int databases_fd, uint64_t index, const rq_table *kept);
+/* Errors: RQ_EIO, and the first one of visit. */
+rq_err database_tombstones_visit(int databases_fd, rq_err (*visit)(void *arg, uint64_t number, uint64_t index),
+                                 void *arg);
 
 #endif

@@ -52,21 +52,9 @@ static void fail_if_source_has_failed(slot *s) {
                 slot_fail(s, "it is a fork of a database that is damaged");
 }
 
-/* Whether it exists, or an unfinished fork that descends from it does. */
-static bool is_needed(const registry *r, const slot *s) {
-        if (!slot_is_gone(s))
-                return true;
-        EACH_SLOT(&r->others, fork)
-                for (const slot *at = fork; !slot_is_gone(fork) && at != NULL && slot_awaits_source(at);
-                     at = slot_find(r, at->entry.source))
-                        if (at->entry.source == s->entry.number)
-                                return true;
-        return false;
-}
-
 /* Its task then fails instead of trying again. A fork releases the checkpoints of its source. */
 static void cancel_if_purged(slot *s) {
-        if (atomic_load(&s->retried) != RQ_OK && !is_needed(s->registry, s))
+        if (atomic_load(&s->retried) != RQ_OK && !slot_is_needed(s))
                 atomic_store(&s->stop, true);
 }
 

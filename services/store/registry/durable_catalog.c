@@ -17,13 +17,15 @@ struct durable_catalog {
         rq_buf terms;   /* term_run, rising */
         bool wants_sweep;
 
-        enum { DOING_NOTHING, DOING_SAVE, DOING_SWEEP } doing;
+        enum { DOING_NOTHING, DOING_SAVE, DOING_SWEEP, DOING_DISCARD } doing;
         thread_pool *pool;
         pool_task task;
         rq_wake wake;
         database_catalog next; /* while it is saved */
         size_t next_bytes;     /* of the changes that it has */
         bool next_has_lost;    /* a database */
+        uint64_t discard_index;
+        rq_table kept;
         rq_err result;
         atomic_bool is_done;
 };
@@ -120,6 +122,8 @@ static uint32_t run(void *arg) {
         d->result = RQ_OK;
         if (d->doing == DOING_SAVE)
                 d->result = catalog_file_write(d->options.io, d->options.folder_fd, &d->next);
+        else if (d->doing == DOING_DISCARD)
+                database_directories_discard(d->options.io, d->options.databases_fd, d->discard_index, &d->kept);
         else
                 database_directories_sweep(d->options.databases_fd, &d->on_disk);
         atomic_store(&d->is_done, true);
@@ -165,6 +169,15 @@ void durable_catalog_sweep(durable_catalog *d) {
         pool_task_wake(&d->task);
 }
 
+void durable_catalog_discard(durable_catalog *d, uint64_t index, rq_table *take_kept) {
+        rq_assert(d->doing == DOING_NOTHING);
+        rq_table_done(&d->kept);
+        d->kept = RQ_TAKE(*take_kept, (rq_table) {0});
+        d->discard_index = index;
+        d->doing = DOING_DISCARD;
+        pool_task_wake(&d->task);
+}
+
 /* --- life ------------------------------------------------------------------------------------- */
 
 rq_err durable_catalog_new(const durable_catalog_options *options, const database_catalog *on_disk,
@@ -201,6 +214,7 @@ durable_catalog *durable_catalog_free(durable_catalog *d) {
         catalog_done(&d->next);
         rq_buf_done(&d->changes);
         rq_buf_done(&d->terms);
+        rq_table_done(&d->kept);
         free(d);
         return NULL;
 }

@@ -4,6 +4,7 @@
 #ifndef RQ_STORE_DURABLE_CATALOG_H
 #define RQ_STORE_DURABLE_CATALOG_H
 
+#include "base/table.h"
 #include "catalog.h"
 #include "disk/files_io.h"
 #include "loop/loop.h"
@@ -44,5 +45,7 @@ rq_err durable_catalog_save_last(durable_catalog *d, uint64_t index, const datab
 /* Whether there may be directories to delete; and begins that. It must not be busy. */
 bool durable_catalog_wants_sweep(const durable_catalog *d);
 void durable_catalog_sweep(durable_catalog *d);
+/* Begins database_directories_discard(). It must not be busy. */
+void durable_catalog_discard(durable_catalog *d, uint64_t index, rq_table *take_kept);
 
 #endif

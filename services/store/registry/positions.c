@@ -15,7 +15,7 @@ uint64_t registry_visible_index(const registry *r, uint64_t number) {
         const slot *s = slot_find(r, number);
         if (s == NULL)
                 return r->catalog->index;
-        const bool task_has_it = s->phase == SLOT_OPENING || s->phase == SLOT_CLOSING;
+        const bool task_has_it = s->phase == SLOT_OPENING || s->phase == SLOT_CLOSING || s->phase == SLOT_PURGING;
         const uint64_t hi = task_has_it || s->db.applier == NULL ? 0 : applier_hi(s->db.applier);
         return higher(higher(hi, s->applied_index), s->forked_index);
 }
@@ -80,7 +80,8 @@ static bool add_writer(const slot *s, registry_summary *sum) {
 
 static void add_slot(const slot *s, registry_summary *sum) {
         const uint64_t reached = slot_reached(s), durable = slot_floor(s);
-        sum->damaged_count += s->phase == SLOT_FAILED && !slot_is_gone(s);
+        sum->damaged_count += s->phase == SLOT_FAILED && !slot_is_gone(s) &&
+                              s->registry->catalog->index >= s->purged_index;
         sum->forking_count += s->phase == SLOT_FORKING;
         sum->fork_lacks_space |= s->phase == SLOT_FORKING && atomic_load(&s->retried) == RQ_ENOSPC;
         sum->blocked_count += s->blocked_by != RQ_OK;

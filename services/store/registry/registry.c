@@ -221,6 +221,8 @@ rq_err registry_open(registry *r) {
                 e = RQ_EIO;
         if (e >= 0)
                 e = start_threads(r);
+        if (e >= 0)
+                e = registry_read_tombstones(r);
         if (e < 0)
                 registry_close(r);
         return e;

@@ -6,6 +6,7 @@
 #ifndef RQ_STORE_REGISTRY_H
 #define RQ_STORE_REGISTRY_H
 
+#include "base/table.h"
 #include "catalog.h"
 #include "core/open_budget.h"
 #include "database/database.h"
@@ -150,6 +151,10 @@ typedef struct registry_summary {
         uint32_t open_count, damaged_count, forking_count, blocked_count;
 } registry_summary;
 void registry_summarize(const registry *r, registry_summary *ret_summary);
+
+/* For a full disk: begins to close the purged databases. Adds the numbers of all databases whose files must stay to
+ * `kept`, as keys. Errors: RQ_ENOMEM. */
+rq_err registry_discard_purged(registry *r, rq_table *kept);
 
 /* Whether a database that the durable catalog has lost may still have files open. */
 bool registry_has_orphans(const registry *r, const database_catalog *durable);

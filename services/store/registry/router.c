@@ -36,6 +36,7 @@ struct router {
 
         uint64_t wanted_floor;
         uint32_t keep_count;
+        bool save_lacks_space, has_discarded; /* the latter: at the last tick */
         rq_log_limit save_log;
 };
 
@@ -115,6 +116,21 @@ void router_checkpoint(router *r) {
 
 void router_keep_directories(router *r, bool keep) { r->keep_count = keep ? r->keep_count + 1 : r->keep_count - 1; }
 
+static bool lacks_space(const router *r) {
+        registry_summary all;
+        registry_summarize(r->registry, &all);
+        return r->save_lacks_space || all.disk_full || all.fork_lacks_space;
+}
+
+/* At every other tick, so that the catalog's thread also gets to save. */
+static void discard_if_full(router *r) {
+        RQ_CLEANUP(rq_table_done) rq_table kept = {0};
+        r->has_discarded = !r->has_discarded && r->keep_count == 0 && !durable_catalog_is_busy(r->durable) &&
+                           !r->halted && lacks_space(r) && registry_discard_purged(r->registry, &kept) >= 0;
+        if (r->has_discarded)
+                durable_catalog_discard(r->durable, r->catalog.index, &kept);
+}
+
 void router_tick(router *r) {
         registry_tick(r->registry, &r->last);
         if (r->durable == NULL)
@@ -124,6 +140,7 @@ void router_tick(router *r) {
         if (durable_catalog_wants_sweep(r->durable) && !durable_catalog_is_busy(r->durable) && r->keep_count == 0 &&
             !registry_has_orphans(r->registry, router_durable_catalog(r)))
                 durable_catalog_sweep(r->durable);
+        discard_if_full(r);
         save_from(r, 0);
 }
 
@@ -136,6 +153,7 @@ static void log_unsaved(router *r, rq_err e) {
 
 static void on_saved(void *arg, rq_err result) {
         router *r = arg;
+        r->save_lacks_space = result == RQ_ENOSPC;
         if (result < 0)
                 log_unsaved(r, result);
         if (result == RQ_EIO)

@@ -15,7 +15,7 @@ enum {
         EVICT_US           = 2 * 1000 * 1000, /* so long reads of a replaced file may still take */
 };
 
-static bool is_open(slot_phase phase) { return phase >= SLOT_OPENING && phase <= SLOT_CLOSING; }
+static bool is_open(slot_phase phase) { return phase >= SLOT_OPENING && phase <= SLOT_PURGING; }
 static bool counts_as_open(const slot *s) { return is_open(s->phase) && !slot_is_default(s); }
 static bool counts_as_waiting(const slot *s) { return s->phase == SLOT_WAITING && !slot_is_default(s); }
 
@@ -184,6 +184,12 @@ void slot_drain(slot *s) {
         slot_advance(s);
 }
 
+void slot_discard(slot *s) {
+        transition(s, SLOT_ON_PURGED);
+        atomic_store(&s->stop, true);
+        start_task(s, s->registry->openers, slot_close_task);
+}
+
 static slot *slot_of_source(const slot *s) { return RQ_LIST_ENTRY(s->source, slot, db); }
 
 /* out: the output of the fork's marker. Takes its reader. */
@@ -297,7 +303,10 @@ static void on_opened(slot *s) {
 
 static void on_closed(slot *s) {
         rq_wake_done(&s->wake);
-        transition(s, SLOT_ON_CLOSED); /* the registry frees it, unless it is needed again */
+        if (s->phase == SLOT_PURGING)
+                slot_fail(s, "it is purged");
+        else
+                transition(s, SLOT_ON_CLOSED); /* the registry frees it, unless it is needed again */
 }
 
 /* --- replacement ------------------------------------------------------------------------------ */

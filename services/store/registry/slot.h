@@ -39,6 +39,7 @@ typedef struct slot {
         uint64_t busy_index, dirty_index; /* the first record since it last had all applied; and all durable */
         uint64_t forked_index;            /* of the last routed fork of it */
         uint64_t gone_index;              /* failed: the routed position when it was first seen purged; else 0 */
+        uint64_t purged_index;            /* it has a tombstone: the log purges it by this index; else 0 */
 
         database db;
         reader_cache *readers;
@@ -117,6 +118,7 @@ rq_err slot_new(registry *r, const catalog_entry *entry, slot_phase phase, slot 
 void slot_free(slot *s); /* closes its database, and waits for that */
 void slot_open(slot *s);
 void slot_drain(slot *s);
+void slot_discard(slot *s); /* closes it with its entries unapplied; it has then failed */
 void slot_retire(slot *s);
 void slot_close_retired(slot *s);
 void slot_note_use(slot *s);
@@ -134,6 +136,11 @@ void slot_close_files(slot *s);
 
 /* writers.c. Tells a new writer what the others were told. Errors: RQ_ENOMEM. */
 rq_err slot_brief_writer(const slot *s);
+
+/* purged.c. Whether it exists, or an unfinished fork that descends from it does. */
+bool slot_is_needed(const slot *s);
+/* Makes a failed slot for each tombstone. Errors: RQ_EIO, RQ_ENOMEM. */
+rq_err registry_read_tombstones(registry *r);
 
 /* blocked.c. To be called about each second. */
 void blocked_slots_tick(registry *r);

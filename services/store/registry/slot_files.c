@@ -109,7 +109,8 @@ uint32_t slot_open_task(void *arg) { return finish_or_retry(arg, slot_open_files
 uint32_t slot_close_task(void *arg) {
         slot *s = arg;
         const files_io *io = s->registry->io;
-        const bool is_sound = !files_broken(s->db.files), is_written = s->db.state.index != s->db.opened_index;
+        const bool is_sound = !files_broken(s->db.files) && !atomic_load(&s->stop),
+                   is_written = s->db.state.index != s->db.opened_index;
         close_database(s);
         if (is_sound && (!is_written || io->sync_folder(io->context, s->db.options.folder_fd) == 0))
                 recover_mark_closed(s->db.options.folder_fd);

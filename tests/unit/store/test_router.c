@@ -625,6 +625,45 @@ static void test_purge_releases_a_fork_that_lacks_space(void **state) {
         }
 }
 
+static void test_a_full_disk_discards_only_what_nobody_needs(void **state) {
+        files_io io = *quick_io();
+        const setup s = { path, &io, NULL, 0, 0 };
+        world w;
+        (void) state;
+        io.open = open_unless_full;
+        begin_world();
+        begin_log();
+        atomic_store(&copies_lack_space, false);
+        const uint64_t source = create("source", NULL), old = create("old", "source"), child = create("child", "old");
+        world_open(&w, &s);
+        feed(&w, model.last);
+        UNTIL(&w, router_applied_index(w.router) == model.last);
+        atomic_store(&copies_lack_space, true);
+        (void) create("blocked", "source");
+        write_to(old);
+        const uint64_t before_purge = model.last;
+        drop("old");
+        purge("old");
+        drop("source");
+        purge("source");
+        router_keep_directories(w.router, true);
+        feed(&w, model.last);
+        UNTIL(&w, summary_of(&w).blocked_count == 1);
+        run_for_a_while(&w);
+        assert_true(has_directory(&w, old, ""));
+        router_keep_directories(w.router, false);
+        UNTIL(&w, !has_directory(&w, old, ""));
+        world_close(&w);
+
+        world_open(&w, &s);
+        assert_true(has_directory(&w, source, "") && has_directory(&w, child, ""));
+        feed(&w, before_purge);
+        run_for_a_while(&w);
+        assert_int_equal(summary_of(&w).damaged_count, 0);
+        atomic_store(&copies_lack_space, false);
+        finish_and_restart(&w, &s);
+}
+
 static void write_more_than_blocked_queues_hold(uint64_t number) {
         static char sql[LARGE_BYTES];
         (void) snprintf(sql, sizeof sql, "UPDATE t SET v = v + 1 -- %*s", LARGE_BYTES - 64, "");
@@ -894,6 +933,7 @@ int main(int argc, char **argv) {
                 cmocka_unit_test(test_random_entries_come_to_the_same_with_any_threads),
                 cmocka_unit_test(test_every_crash_point_of_create_fork_drop_and_purge),
                 cmocka_unit_test(test_purge_releases_a_fork_that_lacks_space),
+                cmocka_unit_test(test_a_full_disk_discards_only_what_nobody_needs),
                 cmocka_unit_test(test_a_blocked_fork_leaves_its_writes_in_the_log),
                 cmocka_unit_test(test_purge_releases_a_damaged_database),
                 cmocka_unit_test(test_the_end_of_an_abandoned_load_lowers_no_position),

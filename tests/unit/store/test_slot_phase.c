@@ -22,8 +22,9 @@ static unsigned reachable(slot_phase from, unsigned excluded) {
 
 static void test_every_phase_but_failed_leads_to_running(void **state) {
         (void) state;
-        for (slot_phase p = SLOT_FORKING; p < SLOT_FAILED; p++)
+        for (slot_phase p = SLOT_FORKING; p < SLOT_PURGING; p++)
                 assert_true(reachable(p, 0) & BIT(SLOT_RUNNING));
+        assert_int_equal(reachable(SLOT_PURGING, 0), BIT(SLOT_FAILED));
         assert_int_equal(reachable(SLOT_FAILED, 0), 0);
         assert_int_equal(reachable(SLOT_FORKING, 0), BIT(SLOT_PHASES) - BIT(SLOT_WAITING));
 }
