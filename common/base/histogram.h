@@ -24,4 +24,11 @@ static inline void rq_histogram_add(rq_histogram *h, uint64_t ns) {
         __atomic_store_n(&h->sum_ns, h->sum_ns + ns, __ATOMIC_RELAXED);
 }
 
+/* No other thread may use sum. */
+static inline void rq_histogram_merge(rq_histogram *sum, const rq_histogram *h) {
+        for (unsigned step = 0; step <= RQ_HISTOGRAM_STEPS; step++)
+                sum->counts[step] += rq_histogram_read(&h->counts[step]);
+        sum->sum_ns += rq_histogram_read(&h->sum_ns);
+}
+
 #endif

@@ -1,7 +1,6 @@
 #include "other_databases.h"
 
 #include "base/cleanup.h"
-#include "core/answer_tree.h"
 
 enum { LISTED_MAX = 10, NAME_BYTES_MAX = 64 };
 
@@ -53,23 +52,30 @@ bool is_database_selected(session *s) {
 }
 
 /* rqlite, rq 0.3 and a proxy for one database have no list. */
-void warn_of_other_databases(session *s) {
+const json_value *list_databases(session *s, http_answer *answer, answer_tree *tree) {
+        return user_lacks_permission(s, "query", true) ? NULL : get(s, "databases?level=none", answer, tree);
+}
+
+bool list_other_databases(session *s, name_list *others) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        name_list others = {0};
         if (is_database_selected(s))
-                return;
-        const json_value *live = user_lacks_permission(s, "query", true)
-                                         ? NULL
-                                         : json_member(get(s, "databases?level=none", &answer, &tree), "databases");
+                return true;
+        const json_value *live = json_member(list_databases(s, &answer, &tree), "databases");
         for (const json_value *d = live != NULL ? live->first : NULL; d != NULL; d = d->next) {
                 const json_value *name = json_member(d, "name");
                 if (name != NULL && !is(name, "default"))
-                        name_list_add(&others, name->text);
+                        name_list_add(others, name->text);
         }
+        return answer.status != 0 && answer.status != 401 && answer.status < 500;
+}
+
+void warn_of_other_databases(session *s) {
+        name_list others = {0};
+        const bool is_listed = list_other_databases(s, &others);
         if (others.count > 0)
                 session_warning(s, "this copy has only the default database. It leaves out %zu named database%s: %s. "
                                 REMEDY, others.count, others.count > 1 ? "s" : "", others.text);
-        else if (answer.status == 0 || answer.status == 401 || answer.status >= 500)
+        else if (!is_listed)
                 session_warning(s, "this copy has only one database, and any others could not be listed. " REMEDY);
 }

@@ -2,6 +2,7 @@
 #ifndef RQ_SHELL_OTHER_DATABASES_H
 #define RQ_SHELL_OTHER_DATABASES_H
 
+#include "core/answer_tree.h"
 #include "session.h"
 
 /* "a, b and 3 more". {0} is empty. */
@@ -18,6 +19,12 @@ bool user_lacks_permission(session *s, const char *permission, bool of_file);
 
 /* Whether --database, the base URL, the host name or a proxy selects a database. May ask the node. */
 bool is_database_selected(session *s);
+
+/* The document of GET /databases, which lives as long as answer and tree. NULL, without a message: not available. */
+const json_value *list_databases(session *s, http_answer *answer, answer_tree *tree);
+
+/* Adds the named databases, unless a database is selected. False: there may be some that could not be listed. */
+bool list_other_databases(session *s, name_list *others);
 
 /* After a backup or dump for which no database was chosen: warns if the cluster has named databases. */
 void warn_of_other_databases(session *s);

@@ -87,6 +87,7 @@ static database_options options_of_database(store *s) {
                 .folder_path = rq_service_folder_path(s->service),
                 .run_dir_fd = rq_service_run_dir_fd(s->service),
                 .branch_count = &s->branch_count,
+                .totals = &s->totals,
                 .files = s->config.files,
                 .applier = { .spill_dir_fd = folder_fd,
                              .figures = s->figures,

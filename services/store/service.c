@@ -42,7 +42,8 @@ static void on_tick(void *arg) {
                 return;
         watchdog_tick(s);
         router_tick(s->router);
-        if (!s->stopping && named_history_tick(&s->named_history, s->router, s->db, s->config.history_bytes_max))
+                inventory_tick(&s->inventory, s->router, &s->totals);
+        if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->inventory, s->db, s->config.history_bytes_max))
                 stream_report_soon(s, true);
         if (outcomes_tick(s))
                 stream_report_soon(s, true);
@@ -120,7 +121,8 @@ static void store_free(void *state) {
         s->router = router_free(s->router);
         rq_buf_done(&s->told_full);
         mark_table_done(&s->marks.table);
-        history_budget_done(&s->named_history.budget);
+        inventory_done(&s->inventory);
+        database_totals_done(&s->totals);
         rq_task_done(&s->stopped);
         rq_timer_done(&s->tick);
         rq_timer_done(&s->refetch);
@@ -146,6 +148,7 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         gateways_init(&s->gateways);
         store_config_read(rq_service_config(service), rq_service_folder_fd(service), &s->config);
         sqlite_memory_reads_max(s->config.read_memory_bytes, s->config.read_memory_bytes / 2);
+        database_totals_init(&s->totals);
         cache_budget_set(s->config.cache_bytes);
         s->temporaries = temporaries_new();
         s->cuts = cuts_new();

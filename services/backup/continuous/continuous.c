@@ -17,6 +17,7 @@
 #include "ipc/ipc_dealer.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "upload/node_link.h"
 
 enum {
         BODY_BYTES      = 512,
@@ -501,8 +502,7 @@ static rq_err on_failed(void *arg, const ipc_frame *frame) {
 
 static void take_sizes(continuous *c, rq_bytes document) {
         json_auto_t *status = json_loadb((const char *) document.data, document.size, JSON_ALLOW_NUL, NULL);
-        const json_t *size = json_object_get(json_object_get(status, "databases"), "size");
-        base_upload_expect(c->base, (uint64_t) json_integer_value(size));
+        base_upload_expect(c->base, node_link_named_bytes(status));
 }
 
 static rq_err on_status(void *arg, const ipc_frame *frame) {

@@ -116,6 +116,11 @@ static const char *fault_of(const json_t *alarms) {
         return json_is_true(json_object_get(alarms, "database_refused")) ? "the database does not match the log" : NULL;
 }
 
+uint64_t node_link_named_bytes(const json_t *status) {
+        const json_t *named = json_object_get(status, "databases");
+        return (uint64_t) json_integer_value(json_object_get(named, "file_size") ?: json_object_get(named, "size"));
+}
+
 static rq_err on_status(void *arg, const ipc_frame *frame) {
         node_link *n = arg;
         json_auto_t *status = json_loadb((const char *) frame->payload.data, frame->payload.size, JSON_ALLOW_NUL, NULL);
@@ -125,7 +130,7 @@ static rq_err on_status(void *arg, const ipc_frame *frame) {
                 return RQ_EPROTO;
         const json_t *named = json_object_get(status, "databases");
         n->has_catalog = named != NULL;
-        n->database_bytes = (uint64_t) json_integer_value(json_object_get(named, "size")) +
+        n->database_bytes = node_link_named_bytes(status) +
                             (uint64_t) json_integer_value(json_object_get(files, "db_size")) +
                             (uint64_t) json_integer_value(json_object_get(files, "wal_size"));
         n->store_fault = json_integer_value(json_object_get(named, "damaged")) > 0

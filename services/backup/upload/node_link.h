@@ -42,6 +42,10 @@ bool node_link_ask_changed(node_link *link);
 uint64_t node_link_database_bytes(const node_link *link);
 bool node_link_has_catalog(const node_link *link);
 
+/* The size of the named databases in a status of rq-store. It includes free pages, except in version 0.4. */
+struct json_t;
+uint64_t node_link_named_bytes(const struct json_t *status);
+
 /* Why rq-store applied no entries when on_changed was called last; NULL: it did. Static text. */
 const char *node_link_store_fault(const node_link *link);
 

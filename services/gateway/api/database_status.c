@@ -13,8 +13,7 @@ enum { OPEN_WAIT_US = 2 * 1000 * 1000 };
 
 /* Those of add_database() in the store's status.c. */
 static const char *const sections[] = {
-        "changed_index", "changes", "checkpoints", "counters", "foreign_keys", "history", "opened_index",
-        "outcome_hash", "queues", "space", "sqlite3",
+        "changed_index", "changes", "foreign_keys", "history", "opened_index", "outcome_hash", "space", "sqlite3",
 };
 
 /* Sizes and counts depend on every table, so they need what /db/stats needs. */
@@ -69,6 +68,7 @@ bool database_status_select(const exchange *ex, json_t *store) {
                 (void) json_object_del(store, sections[i]);
         const bool is_described = named != NULL && json_object_update(store, named) == 0;
         (void) json_object_del(store, NAMED);
+        (void) json_object_del(store, "all_databases");
         (void) json_object_set_new(store, "database_name", json_string(database_request_name(ex)));
         if (!is_described)
                 (void) json_object_set_new(store, "sqlite3", json_pack("{s:s}", "error", why));

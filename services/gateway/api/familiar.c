@@ -62,7 +62,10 @@ static void name_state(json_t *raft) {
 void familiar_status(const gateway *gw, json_t *store) {
         const gateway_config *config = gw->config;
         json_t *sqlite = json_object_get(store, "sqlite3"), *raft = json_object_get(store, "raft");
-        json_int_t database = number(sqlite, "db_size") + number(sqlite, "wal_size"), log = number(raft, "log_size");
+        json_t *all = json_object_get(store, "all_databases"), *space = json_object_get(all ?: store, "space");
+        const json_int_t data = all != NULL ? number(json_object_get(space, "database"), "size")
+                                            : number(sqlite, "db_size"),
+                         database = data + number(all ?: sqlite, "wal_size"), log = number(raft, "log_size");
         const char *fk = json_string_value(json_object_get(sqlite, "fk_constraints"));
 
         name_state(raft);
@@ -71,7 +74,6 @@ void familiar_status(const gateway *gw, json_t *store) {
         copy(store, "applied_term", store, "fsm_term");
         (void) json_object_set_new(store, "db_conf",
                                    json_pack("{s:b}", "fk_constraints", fk != NULL && strcmp(fk, "enabled") == 0));
-        json_t *space = json_object_get(store, "space");
         const json_int_t past = number(json_object_get(space, "history"), "size") +
                                 number(json_object_get(space, "changes"), "size");
         set_size(store, "dir_size", "dir_size_friendly", database + log + past);

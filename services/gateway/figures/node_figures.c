@@ -25,6 +25,7 @@ typedef struct row {
         source source;
         size_t at;
         const char *path;
+        const char *path_0_4; /* in the document of that version, during an upgrade; NULL: the same */
         double scale;       /* 0: 1 */
         const char *label, *labelled;
 } row;
@@ -72,9 +73,21 @@ static const row rows[] = {
           .source = CONSENSUS, .path = "raft.witness.one_disk_since_s" },
         { "rq_applied_index", GAUGE, "The last entry that this node's database has", .source = STORE,
           .path = "applied_index" },
-        { "rq_database_size_bytes", GAUGE, "The database file", .source = STORE, .path = "sqlite3.db_size" },
-        { "rq_wal_size_bytes", GAUGE, "The write-ahead log of the database", .source = STORE,
-          .path = "sqlite3.wal_size" },
+        { "rq_database_size_bytes", GAUGE, "Size of all databases", .source = STORE,
+          .path = "all_databases.space.database.size", .path_0_4 = "sqlite3.db_size" },
+        { "rq_wal_size_bytes", GAUGE, "Size of the write-ahead logs of all databases", .source = STORE,
+          .path = "all_databases.wal_size", .path_0_4 = "sqlite3.wal_size" },
+        { "rq_disk_used_bytes", GAUGE, "Disk space that all databases use besides their data and WAL", .source = STORE,
+          .path = "all_databases.space.history.size", .label = "of", .labelled = "history" },
+        { "rq_disk_used_bytes", .source = STORE, .path = "all_databases.space.changes.size", .label = "of",
+          .labelled = "changes" },
+        { "rq_disk_used_bytes", .source = STORE, .path = "all_databases.space.old_pages.size", .label = "of",
+          .labelled = "old_pages" },
+        { "rq_cache_size_bytes", GAUGE, "Cached pages and statements of all databases", .source = STORE,
+          .path = "cache.size" },
+        { "rq_cache_size_limit_bytes", GAUGE, "The value of -cache-size", .source = STORE, .path = "cache.size_limit" },
+        { "rq_cache_evictions_total", COUNTER, "Page caches that were emptied to stay within -cache-size",
+          .source = STORE, .path = "cache.evictions" },
         { "rq_named_databases", GAUGE, "Named databases, without dropped ones", .source = STORE,
           .path = "databases.count" },
         { "rq_named_databases_size_bytes", GAUGE, "Data in all named databases, including dropped ones",
@@ -121,12 +134,12 @@ static const row rows[] = {
           .source = BACKUP, .path = "uploader.num_proofs_ok" },
         { "rq_backup_proof_errors_total", COUNTER, "Backups that could not be proven", .source = BACKUP,
           .path = "uploader.num_proofs_fail" },
-        { "rq_changes_size_bytes", GAUGE, "The changes of rows that this node keeps", .source = STORE,
-          .path = "changes.size" },
-        { "rq_changes_size_limit_bytes", GAUGE, "Beyond it the oldest of them go", .source = STORE,
-          .path = "changes.size_limit" },
+        { "rq_changes_size_bytes", GAUGE, "Size of the largest change stream", .source = STORE,
+          .path = "all_databases.change_streams.largest_size", .path_0_4 = "changes.size" },
+        { "rq_changes_size_limit_bytes", GAUGE, "Size limit of each change stream", .source = STORE,
+          .path = "all_databases.change_streams.size_limit", .path_0_4 = "changes.size_limit" },
         { "rq_changes_oldest_index", GAUGE, "The first entry whose changes are there", .source = STORE,
-          .path = "changes.oldest_index" },
+          .path = "all_databases.change_streams.oldest_index", .path_0_4 = "changes.oldest_index" },
         { "rq_changes_subscribers", GAUGE, "ZeroMQ clients that subscribe to changes", .source = STORE,
           .path = "changes.subscribers" },
         { "rq_cdc_lag_seconds", GAUGE,
@@ -163,6 +176,8 @@ static void put_rows(const exchange *ex, json_t *of_cdc, figure_writer *w) {
                 } else {
                         json_t *document = r->source == CDC ? of_cdc : documents_of(ex, documents_by_source[r->source]);
                         const json_t *figure = json_find(document, r->path);
+                        if (figure == NULL && r->path_0_4 != NULL)
+                                figure = json_find(document, r->path_0_4);
                         if (!json_is_number(figure))
                                 continue;
                         value = json_number_value(figure);
@@ -313,9 +328,7 @@ static bool sum_of(const metrics *m, const endpoint_metrics *first, endpoint_met
                         return false;
                 for (unsigned k = 0; k < METRICS_STATUS_COUNT; k++)
                         ret_sum->answers[k] += e->answers[k];
-                for (unsigned k = 0; k <= RQ_HISTOGRAM_STEPS; k++)
-                        ret_sum->took.counts[k] += e->took.counts[k];
-                ret_sum->took.sum_ns += e->took.sum_ns;
+                rq_histogram_merge(&ret_sum->took, &e->took);
         }
         return true;
 }

@@ -7,6 +7,7 @@
 #include "control/documents.h"
 #include "control/reply.h"
 #include "moments.h"
+#include "other_databases.h"
 
 enum { PATH_BYTES = 320, BODY_BYTES = 128 };
 
@@ -51,21 +52,38 @@ static const char *id_body(const control *c, char body[static BODY_BYTES]) {
         return c->databases.id != 0 ? body : "";
 }
 
-static void put_size(rq_buf *row, const json_value *bytes, bool is_shown) {
+static void put_size(rq_buf *row, uint64_t bytes, bool is_shown) {
         char text[SIZE_TEXT_BYTES];
-        cell_put_text(row, bytes != NULL && is_shown ? size_text(document_number(bytes), text) : "");
+        cell_put_text(row, is_shown ? size_text(bytes, text) : "");
 }
 
-static void put_rows(rq_buf *rows, const json_value *list) {
+/* The catalog doesn't have it. Like the other sizes, it excludes free pages. 0: unknown. */
+static uint64_t size_of_default(control *c) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *pages = NULL;
+        if (user_lacks_permission(&c->s, "status", false) ||
+            !document_ask(&c->s.http, "GET", "databases/default/status?key=store.sqlite3.mem_stats", &answer, &tree,
+                          &pages))
+                return 0;
+        const uint64_t all = document_number(json_member(pages, "page_count")),
+                       unused = document_number(json_member(pages, "freelist_count"));
+        return all > unused ? (all - unused) * document_number(json_member(pages, "page_size")) : 0;
+}
+
+static void put_rows(control *c, rq_buf *rows, const json_value *list) {
         for (const json_value *entry = list != NULL ? list->first : NULL; entry != NULL; entry = entry->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
-                const json_value *limit = json_member(entry, "size_limit");
+                const json_value *size = json_member(entry, "bytes");
+                const bool is_default = document_is(json_member(entry, "name"), "default");
+                const uint64_t bytes = is_default ? size_of_default(c) : document_number(size),
+                               limit = document_number(json_member(entry, "size_limit"));
                 (void) rq_buf_append_text(&row, "[");
                 cell_put(&row, json_member(entry, "name"));
                 cell_put(&row, json_member(entry, "id"));
                 cell_put(&row, json_member(entry, "state"));
-                put_size(&row, json_member(entry, "bytes"), true);
-                put_size(&row, limit, document_number(limit) > 0);
+                put_size(&row, bytes, size != NULL || bytes > 0);
+                put_size(&row, limit, limit > 0);
                 cell_put(&row, json_member(entry, "expires"));
                 (void) rq_buf_printf(rows, "%s%.*s]", rows->size > 0 ? "," : "", (int) row.size,
                                      (const char *) row.data);
@@ -78,8 +96,8 @@ void control_database_list(control *c, int count, char **words) {
         (void) count, (void) words;
         if (!reply_ask(c, "GET", "databases", "", &r))
                 return;
-        put_rows(&rows, json_member(r.root, "databases"));
-        put_rows(&rows, json_member(r.root, "dropped"));
+        put_rows(c, &rows, json_member(r.root, "databases"));
+        put_rows(c, &rows, json_member(r.root, "dropped"));
         table_show(c, "[\"name\",\"id\",\"state\",\"size\",\"limit\",\"expires\"]", rq_buf_bytes(&rows));
 }
 

@@ -7,6 +7,8 @@
 /* Of the node that uses most. {0}: no node was noted. */
 typedef struct disk_use {
         uint64_t bytes;
+        bool has_several;    /* databases */
+        uint64_t largest_id; /* of those */
         rq_buf text; /* lines for people */
 } disk_use;
 

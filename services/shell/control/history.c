@@ -18,13 +18,8 @@ static bool ask(control *c, const char *method, const char *path, const char *bo
 
 /* Without --database, only the default database is switched. */
 static const char *note_on_others(control *c) {
-        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
-        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        const json_value *root = NULL;
-        if (is_database_selected(&c->s) || !document_ask(&c->s.http, "GET", "databases", &answer, &tree, &root))
-                return "";
-        const json_value *live = json_member(root, "databases");
-        return live != NULL && live->first != NULL && live->first->next != NULL
+        name_list others = {0};
+        return list_other_databases(&c->s, &others) && others.count > 0
                        ? " This applies only to the default database: for another one, pass --database NAME."
                        : "";
 }

@@ -8,9 +8,10 @@
 #include "base/json_text.h"
 #include "control/disk_use.h"
 #include "control/documents.h"
+#include "other_databases.h"
 #include "show/text.h"
 
-enum { NODE_WAIT_MS = 3000, AGAIN_S = 2 };
+enum { NODE_WAIT_MS = 3000, AGAIN_S = 2, UNENFORCED_IDS_MAX = 10, NAME_BYTES = 64 };
 
 typedef struct view {
         control *c;
@@ -26,7 +27,8 @@ typedef struct view {
         bool backs_up;
         char backup[64];  /* when the newest automatic backup was made; "": there is none */
         uint64_t archived_index, archived_ms; /* the last entry in the continuous backup, and its time; 0: unknown */
-        uint64_t unenforced_tables; /* tables that declare foreign keys, while these are not enforced */
+        uint64_t unenforced_count; /* databases that declare foreign keys, and don't enforce them */
+        uint64_t unenforced_ids[UNENFORCED_IDS_MAX]; /* the first of them */
         uint64_t named_count, dropped_count; /* databases, as the leader has them, or else another node */
         char database[64];  /* the named database that the address selects; "": none */
         bool has_indirect;  /* a reachable node could not be asked for its own status */
@@ -265,12 +267,22 @@ static bool is_from_another(const json_value *status, const json_value *node) {
         return sender != NULL && id != NULL && !rq_bytes_equal(sender->text, id->text);
 }
 
+static void note_unenforced_keys(view *v, const json_value *status) {
+        const json_value *all = document_find(status, "store.all_databases.unenforced_foreign_keys"),
+                         *own = document_find(status, "store.foreign_keys"), *id = document_first(all, "ids");
+        v->unenforced_count = all != NULL ? document_number(json_member(all, "count"))
+                                          : !document_is_true(json_member(own, "enforced")) &&
+                                                    document_number(json_member(own, "tables")) > 0;
+        for (size_t i = 0; i < UNENFORCED_IDS_MAX && id != NULL; i++, id = id->next)
+                v->unenforced_ids[i] = document_number(id);
+}
+
 static void note_databases(view *v, const json_value *status, bool leads) {
         const json_value *databases = document_find(status, "store.databases");
         if (v->database[0] == '\0')
                 keep(v->database, document_find(status, "store.database_name"));
-        if (leads && !document_is_true(document_find(status, "store.foreign_keys.enforced")))
-                v->unenforced_tables = document_number(document_find(status, "store.foreign_keys.tables"));
+        if (leads)
+                note_unenforced_keys(v, status);
         if (databases != NULL && (v->named_count == 0 || leads)) {
                 v->named_count = document_number(json_member(databases, "count"));
                 v->dropped_count = document_number(json_member(databases, "dropped"));
@@ -334,22 +346,57 @@ static void show_restorable(const view *v) {
                                (unsigned long long) v->archived_index, when);
 }
 
+/* list: of list_databases(). NULL: it has no such live database. */
+static const json_value *name_in(const json_value *list, uint64_t id) {
+        for (const json_value *d = document_first(list, "databases"); d != NULL; d = d->next)
+                if (document_number(json_member(d, "id")) == id)
+                        return json_member(d, "name");
+        return NULL;
+}
+
+static rq_bytes describe_database(const json_value *list, uint64_t id, char text[static NAME_BYTES]) {
+        const json_value *name = name_in(list, id);
+        (void) snprintf(text, NAME_BYTES, "id %llu", (unsigned long long) id);
+        return id == 0 ? rq_bytes_text("the default database") : name != NULL ? name->text : rq_bytes_text(text);
+}
+
+static void show_notable_databases(const view *v) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        char text[NAME_BYTES];
+        name_list names = {0};
+        if (!v->disk.has_several && v->unenforced_count == 0)
+                return;
+        const json_value *list = list_databases(&v->c->s, &answer, &tree),
+                         *only = v->unenforced_count == 1 ? name_in(list, v->unenforced_ids[0]) : NULL;
+        for (size_t i = 0; i < v->unenforced_count; i++) /* the list only counts those beyond the ids */
+                name_list_add(&names, describe_database(list, i < UNENFORCED_IDS_MAX ? v->unenforced_ids[i] : 0, text));
+        const rq_bytes option = only != NULL ? only->text : rq_bytes_text("NAME"),
+                       largest = describe_database(list, v->disk.largest_id, text);
+        if (names.count > 0)
+                (void) fprintf(v->c->s.out, "Foreign keys are declared but not enforced in %s. To enforce them, run "
+                                            "rqctl --database %.*s foreign-keys on.\n", names.text, TEXT_OF(option));
+        if (v->disk.has_several)
+                (void) fprintf(v->c->s.out, "The database that uses most disk space is %.*s.\n", TEXT_OF(largest));
+}
+
 static void show_databases(const view *v) {
         FILE *out = v->c->s.out;
-        const bool is_named = v->database[0] != '\0', has_others = !is_named && v->named_count > 0;
+        const bool is_named = v->database[0] != '\0', has_others = !is_named && v->named_count + v->dropped_count > 0;
         if (v->has_indirect)
                 (void) fputs("Nodes shown as reachable were not checked: another node responds at their listed "
                              "address. Use -H with a node's own address.\n", out);
         if (is_named)
                 (void) fprintf(out, "The table shows the size of the database %s.\n", v->database);
-        else if (v->named_count + v->dropped_count > 0)
+        else if (has_others)
                 (void) fprintf(out, "Named databases: %llu, and %llu dropped (rqctl database list). The table shows "
                                     "the size of the default database.\n",
                                (unsigned long long) v->named_count, (unsigned long long) v->dropped_count);
-        if (v->unenforced_tables > 0)
-                (void) fprintf(out, "Foreign keys are declared but not enforced%s. To enforce them, run rqctl %s"
-                                    "foreign-keys on.\n", has_others ? " in the default database" : "",
-                               has_others ? "--database default " : "");
+        if (has_others)
+                show_notable_databases(v);
+        else if (v->unenforced_count > 0)
+                (void) fputs("Foreign keys are declared but not enforced. To enforce them, run rqctl foreign-keys "
+                             "on.\n", out);
 }
 
 static void show(view *v) {

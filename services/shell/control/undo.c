@@ -12,6 +12,7 @@
 #include "core/statements.h"
 #include "moments.h"
 #include "node_sql.h"
+#include "other_databases.h"
 #include "show/text.h"
 #include "suggestion.h"
 
@@ -292,6 +293,10 @@ void control_history(control *c, int count, char **words) {
         if (c->s.style.form != ROWS_JSON && (show_drops(c, json_member(root, "schema")) || rows.size > 0))
                 session_advise(&c->s, session_notes(&c->s),
                                "rqctl undo REQUEST previews the undo, and asks for confirmation.\n");
+        name_list others = {0};
+        if (c->s.style.form != ROWS_JSON && list_other_databases(&c->s, &others) && others.count > 0)
+                (void) fprintf(session_notes(&c->s), "This is the history of the default database. For another one, "
+                                                     "pass --database NAME: %s.\n", others.text);
 }
 
 /* --- taking back ------------------------------------------------------------------------------------ */

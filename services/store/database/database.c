@@ -1,8 +1,12 @@
 #include "database/database.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include "base/cleanup.h"
 #include "branches/branches.h"
 #include "core/marker.h"
+#include "database/totals.h"
 #include "disk/aside.h"
 #include "disk/restored_needs.h"
 #include "disk/wanted.h"
@@ -121,6 +125,7 @@ void database_close(database *d) {
         if (d->files != NULL)
                 cuts_before_close(d->options.applier.cuts, d->options.number, d->files, d->options.applier.named);
         d->files = files_free(d->files);
+        database_totals_closed(d);
 }
 
 /* --- running ---------------------------------------------------------------------------------- */
@@ -133,6 +138,21 @@ int database_keyed_tables(database *d) {
         return d->keyed_tables.count;
 }
 
+bool database_has_unenforced_keys(database *d) {
+        return !applier_foreign_keys(d->applier) && database_keyed_tables(d) > 0;
+}
+
+/* Only a warning depends on the mark, so errors are ignored. */
+static void mark_unenforced_keys(database *d) {
+        const int folder_fd = d->options.folder_fd;
+        if (!database_has_unenforced_keys(d)) {
+                (void) unlinkat(folder_fd, UNENFORCED_KEYS_MARK_NAME, 0);
+                return;
+        }
+        int fd = openat(folder_fd, UNENFORCED_KEYS_MARK_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+        rq_closep(&fd);
+}
+
 rq_err database_start(database *d) {
         d->keyed_tables.count = -1;
         rq_err r = files_open_reader(d->files, &d->status_db);
@@ -143,7 +163,11 @@ rq_err database_start(database *d) {
                 return r;
         d->applier = apply_thread_applier(d->writer);
         r = transactions_new(d->files, d->applier, &d->options.transactions, &d->transactions);
-        return r < 0 ? r : branches_new(d->options.branch_count, &d->branches);
+        if (r >= 0)
+                r = branches_new(d->options.branch_count, &d->branches);
+        if (r >= 0)
+                database_totals_started(d);
+        return r;
 }
 
 /* Whether the database can have got to where it is by way of this record. */
@@ -186,6 +210,11 @@ void database_tend(database *d) {
 }
 
 void database_stop(database *d) {
+        const bool has_started = d->branches != NULL;
+        if (has_started)
+                database_totals_stopping(d);
+        if (has_started && d->options.applier.named) /* the default database is never closed for long */
+                mark_unenforced_keys(d);
         d->transactions = transactions_free(d->transactions);
         d->branches = branches_free(d->branches);
         (void) sqlite3_close(RQ_TAKE(d->status_db, NULL));

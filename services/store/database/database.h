@@ -28,6 +28,7 @@ typedef struct database_options {
         applier_options applier;
         transaction_limits transactions;
         atomic_uint *branch_count; /* as for branches_new() */
+        struct database_totals *totals; /* the node's; may be NULL */
         thread_pool *writer_pool; /* NULL: its writer has a thread of its own */
         rq_wake *applied; /* signalled when the writer has outputs, or its condition has changed */
 } database_options;
@@ -55,6 +56,7 @@ typedef struct database {
                 pulse_watch progress;
                 uint64_t cpu_ns, worked_us; /* CPU time of the writer's threads; when it last grew, or it was idle */
         } running;
+        rq_list counted;            /* in options.totals */
         sqlite3 *status_db;         /* the loop's own connection, for /status */
         struct {
                 uint64_t schema_index;
@@ -85,6 +87,9 @@ rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, 
 
 /* How many tables declare foreign keys; < 0: the schema can't be read. */
 int database_keyed_tables(database *d);
+/* A named database for which this is true when it stops has an empty file of that name. */
+bool database_has_unenforced_keys(database *d);
+#define UNENFORCED_KEYS_MARK_NAME "unenforced-keys"
 
 /* Ends transactions and branches that have expired. To be called about each second. */
 void database_tend(database *d);

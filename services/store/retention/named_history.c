@@ -97,9 +97,9 @@ static void sweep(named_history *h, router *r, uint64_t history_us) {
                 h->position = 0;
 }
 
-bool named_history_tick(named_history *h, router *r, database *main, uint64_t bytes_max) {
+bool named_history_tick(named_history *h, router *r, inventory *v, database *main, uint64_t bytes_max) {
         const uint64_t before_us = h->forgotten_us, now_us = rq_clock_mono_us();
-        history_budget_tick(&h->budget, r, main, bytes_max);
+        history_budget_tick(&h->budget, v, bytes_max);
         if (!router_is_active(r))
                 return false;
         if (!RQ_TAKE(h->has_read_notes, true))
@@ -110,7 +110,7 @@ bool named_history_tick(named_history *h, router *r, database *main, uint64_t by
         /* Consensus deletes a log segment only when the floor has passed its last entry. */
         if (now_us < h->prompt_until_us)
                 router_checkpoint(r);
-        const uint64_t excess = h->use.slot == NULL ? history_budget_next_excess(&h->budget) : 0;
+        const uint64_t excess = h->use.slot == NULL ? history_budget_next_excess(&h->budget, v) : 0;
         if (excess != 0)
                 open_for_trimming(h, router_registry(r), excess);
         sweep(h, r, main->options.files.history_us);

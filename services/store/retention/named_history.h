@@ -19,6 +19,6 @@ typedef struct named_history {
 } named_history;
 
 /* To be called about each second. main: the default database. True: forgotten_us has changed. */
-bool named_history_tick(named_history *h, router *r, database *main, uint64_t bytes_max);
+bool named_history_tick(named_history *h, router *r, inventory *v, database *main, uint64_t bytes_max);
 
 #endif

@@ -31,6 +31,8 @@ typedef struct store {
         router *router;
         registry *registry;      /* the router's */
         registry_summary all;    /* the conditions of the databases, as of the last APPLIED */
+        database_totals totals;
+        inventory inventory;
         named_history named_history;
         atomic_uint branch_count; /* of all databases */
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */

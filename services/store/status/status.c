@@ -18,8 +18,10 @@
 #include "record.h"
 #include "replication/size_limits.h"
 #include "snapshots/snapshots.h"
+#include "sqlite/cache_budget.h"
 #include "sqlite/connection.h"
 #include "sqlite/sqlite_memory.h"
+#include "status/all_databases.h"
 #include "status/condition.h"
 
 /* In jansson, a NULL for lack of memory is passed on: setting NULL fails, and so does dumping a
@@ -214,12 +216,12 @@ static json_t *sqlite_status(const store *s, const database *d, const reads_stat
         return o;
 }
 
-static json_t *queues(const store *s, const reads_stats *reading, const apply_status *apply) {
+static json_t *queues(const store *s, const reads_stats *reading, const database_counts *all) {
         results_stats writes;
         results_stats_get(s->results, &writes);
         const figure list[] = {
-                { "apply_records", apply->queued_records },
-                { "apply_bytes", apply->queued_bytes },
+                { "apply_records", all->queued_records },
+                { "apply_bytes", all->queued_bytes },
                 { "reads", reading->count },
                 { "reads_waiting_for_index", reading->waiting },
                 { "reads_waiting_for_thread", reading->pool.queued },
@@ -242,13 +244,10 @@ static uint64_t read_errors(const store *s) {
         return sum;
 }
 
-static json_t *counters(const store *s, const database *d, const reads_stats *reading) {
+static json_t *counters(const store *s, const reads_stats *reading, const database_counts *all) {
         results_stats writes;
-        applier_stats applied;
-        transactions_stats tx;
-        transactions_stats_get(d->transactions, &tx);
+        const applier_stats applied = all->applied;
         results_stats_get(s->results, &writes);
-        applier_stats_get(d->applier, &applied);
         const figure list[] = {
                 { "entries", applied.entries },
                 { "executions", applied.statements },
@@ -263,10 +262,10 @@ static json_t *counters(const store *s, const database *d, const reads_stats *re
                 { "queries_starved", reading->starved },
                 { "queries_crowded_out", reading->pool.crowded_out },
                 { "queries_on_loop", reading->pool.here },
-                { "transactions_begun", tx.begun },
-                { "transactions_committed", tx.committed },
-                { "transactions_rolled_back", tx.rolled_back },
-                { "transactions_timed_out", tx.timed_out },
+                { "transactions_begun", all->begun },
+                { "transactions_committed", all->committed },
+                { "transactions_rolled_back", all->rolled_back },
+                { "transactions_timed_out", all->timed_out },
                 { "query_memory_bytes", sqlite_memory_reads_held() },
                 { "query_bytes", reading->sent_bytes },
                 { "results", writes.sent },
@@ -289,13 +288,13 @@ static json_t *errors(const store *s, bool of_writes) {
         return o;
 }
 
-static json_t *checkpoints(const files_stats *sizes) {
+static json_t *checkpoints(const database_counts *all) {
         const figure list[] = {
-                { "count", sizes->checkpoints },
-                { "last_us", sizes->checkpoint_us_last },
-                { "max_us", sizes->checkpoint_us_max },
-                { "writer_held_max_us", sizes->writer_held_us_max },
-                { "wal_frames", sizes->wal_frames },
+                { "count", all->checkpoints },
+                { "last_us", all->checkpoint_us_last },
+                { "max_us", all->checkpoint_us_max },
+                { "writer_held_max_us", all->writer_held_us_max },
+                { "wal_frames", all->wal_frames },
         };
         return figures(list, sizeof list / sizeof list[0]);
 }
@@ -368,8 +367,8 @@ static json_t *space(const database *d, const files_stats *sizes) {
 }
 
 /* For /metrics. */
-static json_t *stages(const store *s) {
-        return json_pack("{s:o, s:o}", "apply", json_histogram(apply_thread_took(s->db->writer)), "read",
+static json_t *stages(const store *s, const database_counts *all) {
+        return json_pack("{s:o, s:o}", "apply", json_histogram(&all->apply_took), "read",
                          json_histogram(reads_took(s->reads)));
 }
 
@@ -386,17 +385,19 @@ static json_t *alarms(const store *s, const apply_status *apply) {
 /* Totals only, so that the size of the status doesn't depend on the number of databases. */
 static json_t *databases(const store *s) {
         const database_catalog *c = router_catalog(s->router);
-        uint64_t dropped = 0, bytes = 0;
+        uint64_t dropped = 0, bytes = 0, file_bytes = 0;
         registry_summary all;
         registry_summarize(s->registry, &all);
         for (size_t i = 0; i < c->count; i++) {
                 dropped += c->entries[i].state == DATABASE_DROPPED;
                 bytes += c->entries[i].bytes;
         }
-        return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "count", number(c->count - dropped), "dropped",
+        for (size_t i = 1; i < inventory_count(&s->inventory); i++)
+                file_bytes += inventory_items(&s->inventory)[i].space.database;
+        return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "count", number(c->count - dropped), "dropped",
                          number(dropped), "open", number(all.open_count), "forking", number(all.forking_count),
                          "damaged", number(all.damaged_count), "size", number(bytes), "queued_bytes",
-                         number(all.queued_bytes));
+                         number(all.queued_bytes), "file_size", number(file_bytes));
 }
 
 /* For /metrics, which is asked for again and again: no pragma, and few calls of the system. */
@@ -411,8 +412,21 @@ static void add_figures(json_t *o, const store *s, const apply_status *apply) {
         (void) rq_folder_fault(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), fault);
         (void) json_object_set_new(o, "folder_fault", json_string(fault));
         (void) json_object_set_new(o, "next_start", json_string(rq_service_next_start(s->service).refusal));
-        (void) json_object_set_new(o, "stages", stages(s));
         (void) json_object_set_new(o, "process", json_process());
+}
+
+static void add_totals(json_t *o, store *s, const reads_stats *reading) {
+        const database_counts all = database_totals_get(&s->totals);
+        const cache_budget_stats cache = cache_budget_stats_get();
+        const figure of_cache[] = {
+                { "size", cache.bytes }, { "size_limit", cache.bytes_max }, { "evictions", cache.evictions },
+        };
+        (void) json_object_set_new(o, "stages", stages(s, &all));
+        (void) json_object_set_new(o, "queues", queues(s, reading, &all));
+        (void) json_object_set_new(o, "counters", counters(s, reading, &all));
+        (void) json_object_set_new(o, "checkpoints", checkpoints(&all));
+        (void) json_object_set_new(o, "cache", figures(of_cache, sizeof of_cache / sizeof of_cache[0]));
+        (void) json_object_set_new(o, "all_databases", all_databases_json(&s->inventory, s->config.changes_bytes_max));
 }
 
 static void add_state(json_t *o, store *s, const reads_stats *reading) {
@@ -457,9 +471,6 @@ static void add_database(json_t *o, const store *s, database *d, const reads_sta
                 (void) json_object_set_new(o, "space", space(d, &sizes));
                 (void) json_object_set_new(o, "foreign_keys", foreign_keys(d));
         }
-        (void) json_object_set_new(o, "queues", queues(s, reading, &apply));
-        (void) json_object_set_new(o, "counters", counters(s, d, reading));
-        (void) json_object_set_new(o, "checkpoints", checkpoints(&sizes));
         (void) json_object_set_new(o, "changes", changes(s, d));
         (void) json_object_set_new(o, "history", history_figures(s, d, only_figures));
         (void) json_object_set_new(o, "sqlite3",
@@ -481,6 +492,7 @@ static void add_named_database(json_t *o, store *s, uint64_t named_number, const
 char *status_json(store *s, bool only_figures, uint64_t named_number) {
         reads_stats reading;
         apply_status apply;
+        inventory_update(&s->inventory, s->router, !only_figures);
         reads_stats_get(s->reads, &reading);
         apply_thread_status(s->db->writer, &apply);
 
@@ -488,6 +500,7 @@ char *status_json(store *s, bool only_figures, uint64_t named_number) {
         if (!only_figures)
                 add_state(o, s, &reading);
         add_figures(o, s, &apply);
+        add_totals(o, s, &reading);
         add_database(o, s, s->db, &reading, only_figures);
         if (!only_figures && named_number != DEFAULT_DATABASE)
                 add_named_database(o, s, named_number, &reading);

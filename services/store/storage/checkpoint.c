@@ -64,7 +64,7 @@ struct checkpoint {
 
         atomic_bool broken, soon, hurry; /* hurry: the writer waits for the checkpoint */
         atomic_bool held_up;             /* the checkpoint waits for readers */
-        atomic_uint_fast64_t index, count, us_last, us_max;
+        atomic_uint_fast64_t index, count, us_last, us_max, ended_us;
 };
 
 /* The thread */
@@ -349,6 +349,7 @@ static void finish(checkpoint *c, const state_file *state) {
         c->told = RQ_OK;
         atomic_store(&c->index, state->position.index);
         atomic_store(&c->us_last, took_us);
+        atomic_store(&c->ended_us, now_us);
         if (took_us > atomic_load(&c->us_max))
                 atomic_store(&c->us_max, took_us);
         (void) atomic_fetch_add(&c->count, 1);
@@ -493,7 +494,8 @@ uint64_t checkpoint_index(const checkpoint *c) {
 
 checkpoint_counts checkpoint_counts_get(const checkpoint *c) {
         return (checkpoint_counts) {
-                .count = atomic_load(&c->count), .us_last = atomic_load(&c->us_last), .us_max = atomic_load(&c->us_max)
+                .count = atomic_load(&c->count), .us_last = atomic_load(&c->us_last),
+                .us_max = atomic_load(&c->us_max), .ended_us = atomic_load(&c->ended_us),
         };
 }
 

@@ -100,6 +100,7 @@ uint64_t checkpoint_index(const checkpoint *c);
 
 typedef struct checkpoint_counts {
         uint64_t count, us_last, us_max; /* us: from its beginning to *state* */
+        uint64_t ended_us;               /* of the last one; monotonic */
 } checkpoint_counts;
 checkpoint_counts checkpoint_counts_get(const checkpoint *c);
 

@@ -558,6 +558,7 @@ void files_stats_get(const files *f, files_stats *ret_stats) {
                 .checkpoints = counts.count,
                 .checkpoint_us_last = counts.us_last,
                 .checkpoint_us_max = counts.us_max,
+                .checkpoint_ended_us = counts.ended_us,
                 .writer_held_us_max = atomic_load(&f->writer_held_us_max),
         };
 }

@@ -228,7 +228,7 @@ typedef struct files_stats {
         uint64_t database_bytes, wal_bytes, wal_frames;
         uint64_t written_bytes;   /* committed to the WAL since the files were opened, across its restarts */
         uint64_t old_pages_bytes; /* saved for open transactions and reads */
-        uint64_t checkpoints, checkpoint_us_last, checkpoint_us_max, writer_held_us_max;
+        uint64_t checkpoints, checkpoint_us_last, checkpoint_us_max, checkpoint_ended_us, writer_held_us_max;
 } files_stats;
 void files_stats_get(const files *f, files_stats *ret_stats);
 

@@ -1,5 +1,5 @@
 // Requests to the node that served this page. Failures are an ApiError whose message a person can read.
-import { databaseName, withDatabase } from "./database.js";
+import { basePath, withDatabase } from "./database.js";
 
 export class ApiError extends Error {
   /**
@@ -20,7 +20,7 @@ export class ApiError extends Error {
  * @param {string} path
  */
 export function urlOf(path) {
-  const base = databaseName !== "" && path.startsWith("/db/") ? `/databases/${databaseName}` : "";
+  const base = path.startsWith("/db/") ? basePath : "";
   return `${window.location.origin}${window.location.pathname.replace(/\/console\/[^/]*$/, "")}${base}${path}`;
 }
 

@@ -6,6 +6,9 @@ const asked = new URLSearchParams(window.location.search).get("database");
 /** "": the default database. */
 export const databaseName = asked === null || asked === "default" ? "" : asked;
 
+/** The path of its base URL, without the final slash. */
+export const basePath = databaseName === "" ? "" : `/databases/${databaseName}`;
+
 /** Throws unless the URL names no database, or has a valid name. */
 export function checkDatabaseName() {
   if (asked !== null && !/^[a-z0-9][a-z0-9_-]{0,62}$/.test(asked)) throw new Error(`"${asked}" is not a database name.`);

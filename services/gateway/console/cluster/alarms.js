@@ -18,7 +18,7 @@ function line(alarm, nodes) {
   return h("p", { "data-level": alarm.level }, h("strong", {}, alarm.node ? `${alarm.node}: ${alarm.text}.` : sentence(alarm.text, nodes)), " ", sentence(alarm.remedy, nodes), more);
 }
 
-/** Of the chosen database. The status covers only the default one. */
+/** Of the chosen database. The status of a named one needs a privilege on all of its tables. */
 async function foreignKeys() {
   if (databaseName === "") return json("/status?key=store.foreign_keys");
   return may("query") ? json("/db/foreign-keys?level=none") : undefined;

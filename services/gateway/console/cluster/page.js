@@ -41,11 +41,12 @@ const stateOf = (service) => (service.status || service.state).replace(/,? at (e
 
 /** What takes the disk space of a node: name, bytes, and when it expires. @param {any} store @returns {[string, number, string][]} */
 function diskUse(store) {
-  const space = store.space ?? {};
+  const all = store.databases?.count + store.databases?.dropped > 0 ? store.all_databases : undefined;
+  const space = (all ?? store).space ?? {};
   return [
-    ["Database", space.database?.size ?? 0, ""],
-    ["History", space.history?.size ?? 0, expiryOf(space.history, atLimit(store.history, "-history-limit"))],
-    ["Changes", space.changes?.size ?? 0, expiryOf(space.changes, atLimit(store.changes, "-changes-limit"))],
+    [all ? "All databases" : "Database", space.database?.size ?? 0, ""],
+    ["History", space.history?.size ?? 0, expiryOf(space.history, all ? "after -history-time" : atLimit(store.history, "-history-limit"))],
+    ["Changes", space.changes?.size ?? 0, expiryOf(space.changes, all ? "after -history-time; change streams at -changes-limit" : atLimit(store.changes, "-changes-limit"))],
     ["Old pages", space.old_pages?.size ?? 0, space.old_pages?.size ? "when open transactions and reads end" : ""],
     ["Write-ahead log", space.wal?.size ?? 0, ""],
     ["Raft log", store.raft?.log_size ?? 0, ""],

@@ -29,7 +29,7 @@ const DAY_MS = 86_400_000, FIRST_POSITION = 0.8, SETTLE_MS = 150, LONG_AGO = "20
 export async function historyOfNode() {
   if (databaseName === "") return may("status") ? json("/status?key=store.history").catch(() => undefined) : undefined;
   if (!may("past") || !may("query")) return undefined;
-  // The status covers only the default database. The summary of a period before all history says where the history begins.
+  // A tenant may lack the status permission. The summary of a period before all history says where the history begins.
   return json(`/db/undo?from=${LONG_AGO}&to=${LONG_AGO}`).then(({ oldest }) => ({ on: true, oldest }),
     (error) => (error.status === 404 && error.code !== "NO_DATABASE" ? { on: false } : undefined));
 }

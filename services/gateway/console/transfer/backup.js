@@ -1,6 +1,6 @@
 // Fetches a copy of the database from /db/backup.
 import { h } from "../base/dom.js";
-import { databaseName } from "../base/database.js";
+import { basePath, databaseName } from "../base/database.js";
 import { json, request } from "../base/api.js";
 import { bytes, seconds } from "../base/format.js";
 import { may, session } from "../base/session.js";
@@ -28,8 +28,8 @@ export class Backup {
 
   /** How large it will be, as far as that is known. @param {number} form */
   async size(form) {
-    if (form !== 0 || this.packed.checked || !may("status") || databaseName !== "") return 0;
-    return json("/status?key=store.sqlite3.db_size").then(Number, () => 0);
+    if (form !== 0 || this.packed.checked || !may("status")) return 0;
+    return json(`${basePath}/status?key=store.sqlite3.db_size`).then((size) => Number(size) || 0, () => 0);
   }
 
   async start() {
