@@ -31,12 +31,24 @@ static void make_ready(thread_pool *p, pool_task *task) {
         rq_list_append(&p->ready, &task->node);
 }
 
+/* Each open database may have a timer, so the search begins at the nearer end. */
+static bool is_nearer_to_first(const thread_pool *p, uint64_t due_us) {
+        return !rq_list_empty(&p->timed) &&
+               due_us < (task_of(p->timed.next)->due_us + task_of(p->timed.prev)->due_us) / 2;
+}
+
 static void make_timed(thread_pool *p, pool_task *task, uint32_t ms) {
         rq_list *after = &p->timed;
         task->due_us = rq_clock_mono_us() + (uint64_t) ms * 1000;
         task->phase = TASK_TIMED;
-        while (after->prev != &p->timed && task_of(after->prev)->due_us > task->due_us)
-                after = after->prev;
+        if (is_nearer_to_first(p, task->due_us)) {
+                after = after->next;
+                while (task_of(after)->due_us <= task->due_us)
+                        after = after->next;
+        } else {
+                while (after->prev != &p->timed && task_of(after->prev)->due_us > task->due_us)
+                        after = after->prev;
+        }
         rq_list_append(after, &task->node);
 }
 

@@ -15,13 +15,11 @@ void store_tell_access(store *s, ipc_link *new_link) {
         state.catching_up = s->first_commit_index == 0 || c->index < s->first_commit_index;
         const bool is_news = state.index != told->index || state.enabled != told->enabled ||
                              state.damaged != told->damaged || state.catching_up != told->catching_up ||
-                             catalog_names_version(c) != s->told_names;
+                             catalog_names_version(c) != s->told_names.version;
         if (!is_news && new_link == NULL)
                 return;
         s->told_access = state;
-        s->told_names = catalog_names_version(c);
-        uint8_t payload[CATALOG_NAMES_BYTES_MAX];
-        const rq_bytes names = catalog_names_pack(c, payload);
+        const rq_bytes names = catalog_names_update(&s->told_names, c);
         const rq_bytes packed = rq_bytes_of(body, rq__access_state__pack(&state, body));
         for (rq_list *node = s->gateways.all.next; node != &s->gateways.all; node = node->next) {
                 ipc_link *link = RQ_LIST_ENTRY(node, gateway, node)->link;

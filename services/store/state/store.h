@@ -2,6 +2,7 @@
 #ifndef RQ_STORE_STORE_H
 #define RQ_STORE_STORE_H
 
+#include "catalog_names.h"
 #include "compare/profile.h"
 #include "core/commit_stream.h"
 #include "database/database.h"
@@ -38,7 +39,7 @@ typedef struct store {
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
-        uint64_t told_names;          /* catalog_names_version() of its payload */
+        catalog_names told_names;     /* its payload */
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;
         horizon *horizon;
