@@ -43,12 +43,6 @@ static void on_progress(void *arg) {
         store_stop_if_done(s);
 }
 
-static void on_vacated(void *arg) {
-        const store *s = arg;
-        if (s->reads != NULL)
-                reads_disconnect(s->reads);
-}
-
 /* The store cannot run without it. At the start, the caller has the error. */
 static void on_default_damaged(const store *s, const char *why) {
         if (s->listener == NULL)
@@ -118,7 +112,7 @@ rq_err store_databases_new(store *s) {
                 .loop = rq_service_loop(s->service), .database = options_of_database(s), .open_max = budget.databases,
                 .declares_no_extensions = rq_config_is_set(config, "extensions-path") &&
                                           rq_config_string(config, "extensions-path")[0] == '\0',
-                .events = { on_output, on_digest, on_progress, on_damaged, on_broken, s, on_vacated },
+                .events = { on_output, on_digest, on_progress, on_damaged, on_broken, s },
         };
         const rq_err r = router_new(&options, &s->router);
         if (r < 0)

@@ -43,7 +43,8 @@ static void on_tick(void *arg) {
         watchdog_tick(s);
         router_tick(s->router);
                 inventory_tick(&s->inventory, s->router, &s->totals);
-        if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->inventory, s->db, s->config.history_bytes_max))
+        if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->inventory, s->db,
+                                       s->config.history_bytes_max))
                 stream_report_soon(s, true);
         if (outcomes_tick(s))
                 stream_report_soon(s, true);

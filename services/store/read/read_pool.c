@@ -28,9 +28,7 @@ struct read_worker {
         read_pool *pool;
         pthread_t thread;
         pthread_cond_t changed; /* signalled for a job, for credit, and at the end */
-        db_reader *reader;      /* set under the mutex */
-        const database *reader_of; /* likewise: the database of that connection */
-        db_reader *borrowed;    /* likewise: from the cache of the job's database */
+        db_reader *borrowed;    /* from the cache of the job's database; set under the mutex */
         read_job *job;
         read_event *piece;      /* an event with room for one piece, which its reader fills */
         ipc_window window;      /* pieces of a file are written there instead; without data: there is none */
@@ -38,7 +36,7 @@ struct read_worker {
         uint32_t window_at;     /* where the next piece goes */
         uint64_t waits_since_us; /* since when it waits for credit; 0: it doesn't */
         uint64_t waited_us;      /* how long it waited before that, in this job */
-        bool idle, lent; /* lent: the loop's thread uses its connection */
+        bool idle;
 };
 
 struct read_pool {
@@ -255,24 +253,15 @@ read_event *read_worker_finish(read_worker *w, uint64_t index, rq_bytes json, co
 db_reader *read_worker_connection(read_worker *w) {
         const read_job *job = w->job;
         const database *d = job->database;
-        if (job->readers == NULL && w->reader_of == d)
-                return w->reader;
-        db_reader *reader = job->readers != NULL ? reader_cache_take(job->readers) : NULL;
+        db_reader *reader = reader_cache_take(job->readers);
         const rq_err r = reader != NULL ? RQ_OK : db_reader_new(d->files, d->applier, &reader);
         if (r < 0) {
                 (void) rq_log_error(r, "Cannot open a read connection");
                 return NULL;
         }
-        db_reader *before = NULL;
         (void) pthread_mutex_lock(&w->pool->mutex);
-        if (job->readers != NULL) {
-                w->borrowed = reader;
-        } else {
-                before = RQ_TAKE(w->reader, reader);
-                w->reader_of = d;
-        }
+        w->borrowed = reader;
         (void) pthread_mutex_unlock(&w->pool->mutex);
-        (void) db_reader_free(before);
         return reader;
 }
 
@@ -344,9 +333,7 @@ static bool next_job(read_worker *w) {
                 if (until_us == 0)
                         until_us = rq_clock_mono_us() + (p->stats.threads > p->cpus ? IDLE_EXTRA_US : IDLE_US);
                 bool woken = wait_until(w, until_us);
-                if (w->lent)
-                        until_us = 0;
-                else if (!woken && w->job == NULL && p->stats.threads > THREADS_KEPT &&
+                if (!woken && w->job == NULL && p->stats.threads > THREADS_KEPT &&
                     rq_clock_mono_us() >= until_us) {
                         p->stats.idle_closed++;
                         break;
@@ -360,14 +347,10 @@ static bool next_job(read_worker *w) {
         return w->job != NULL;
 }
 
-/* Whoever joins the thread may come much later, and until then its connection would keep its cache. The last one that
- * ends behind a rush gives back what the allocator keeps, too. Under the mutex, which it leaves meanwhile. */
-static void close_reader(read_worker *w) {
-        read_pool *p = w->pool;
-        (void) pthread_mutex_unlock(&p->mutex);
-        w->reader = db_reader_free(w->reader);
-        (void) pthread_mutex_lock(&p->mutex);
-        if (p->quit || p->closing > 1 || p->stats.threads > THREADS_KEPT)
+/* The last thread that ends after a burst returns the allocator's free memory. Under the mutex, which it leaves
+ * meanwhile. */
+static void trim_if_last(read_pool *p) {
+        if (p->quit || p->stats.threads > THREADS_KEPT)
                 return;
         (void) pthread_mutex_unlock(&p->mutex);
         sqlite_memory_trim();
@@ -397,7 +380,7 @@ static void *run(void *arg) {
         *at = w->next;
         p->stats.threads--;
         p->closing++;
-        close_reader(w);
+        trim_if_last(p);
         p->closing--;
         w->next_ended = p->ended;
         p->ended = w;
@@ -409,19 +392,16 @@ static void *run(void *arg) {
 /* --- the loop's side ------------------------------------------------------------------ */
 
 static void worker_free(read_worker *w) {
-        (void) db_reader_free(w->reader);
         (void) pthread_cond_destroy(&w->changed);
         free(w);
 }
 
-/* reader: a connection to `of`, or NULL. Under the mutex. */
-static rq_err add_worker(read_pool *p, db_reader *reader, const database *of) {
+/* Under the mutex. */
+static rq_err add_worker(read_pool *p) {
         read_worker *w = calloc(1, sizeof *w);
         if (w == NULL)
                 return RQ_ENOMEM;
         w->pool = p;
-        w->reader = reader;
-        w->reader_of = of;
         w->window_fd = -1;
         pthread_condattr_t condition;
         (void) pthread_condattr_init(&condition);
@@ -435,7 +415,6 @@ static rq_err add_worker(read_pool *p, db_reader *reader, const database *of) {
         int e = pthread_create(&w->thread, &attributes, run, w);
         (void) pthread_attr_destroy(&attributes);
         if (e != 0) {
-                w->reader = NULL; /* the caller keeps it */
                 worker_free(w);
                 return rq_err_from_errno(e);
         }
@@ -449,9 +428,8 @@ static rq_err add_worker(read_pool *p, db_reader *reader, const database *of) {
 static void interrupt(read_worker *w) {
         if (w->job != NULL) {
                 atomic_store(&w->job->stop, true);
-                db_reader *reader = w->job->readers != NULL ? w->borrowed : w->reader;
-                if (reader != NULL)
-                        db_reader_interrupt(reader);
+                if (w->borrowed != NULL)
+                        db_reader_interrupt(w->borrowed);
         }
         (void) pthread_cond_signal(&w->changed);
 }
@@ -468,17 +446,11 @@ static void join_ended(read_pool *p) {
         }
 }
 
-rq_err read_pool_new(read_runner runner, database *first, uint32_t threads_max, rq_wake *wake, read_pool **ret_pool) {
+rq_err read_pool_new(read_runner runner, uint32_t threads_max, rq_wake *wake, read_pool **ret_pool) {
         rq_assert(threads_max > 0);
-        db_reader *reader;
-        rq_err r = db_reader_new(first->files, first->applier, &reader);
-        if (r < 0)
-                return r;
         read_pool *p = calloc(1, sizeof *p);
-        if (p == NULL) {
-                (void) db_reader_free(reader);
+        if (p == NULL)
                 return RQ_ENOMEM;
-        }
         long cpus = sysconf(_SC_NPROCESSORS_ONLN);
         *p = (read_pool) {
                 .runner = runner,
@@ -490,12 +462,10 @@ rq_err read_pool_new(read_runner runner, database *first, uint32_t threads_max, 
         (void) pthread_mutex_init(&p->mutex, NULL);
         (void) pthread_cond_init(&p->settled, NULL);
         (void) pthread_mutex_lock(&p->mutex);
-        r = add_worker(p, reader, first);
+        const rq_err r = add_worker(p);
         (void) pthread_mutex_unlock(&p->mutex);
-        if (r < 0) {
-                (void) db_reader_free(reader);
+        if (r < 0)
                 return read_pool_free(p), r;
-        }
         *ret_pool = p;
         return RQ_OK;
 }
@@ -565,17 +535,6 @@ void read_pool_interrupt_database(read_pool *p, const database *d) {
         (void) pthread_mutex_unlock(&p->mutex);
 }
 
-void read_pool_disconnect(read_pool *p) {
-        (void) pthread_mutex_lock(&p->mutex);
-        for (read_worker *w = p->all; w != NULL; w = w->next) {
-                w->reader = db_reader_free(w->reader);
-                w->reader_of = NULL;
-        }
-        while (p->closing > 0)
-                (void) pthread_cond_wait(&p->settled, &p->mutex);
-        (void) pthread_mutex_unlock(&p->mutex);
-}
-
 static bool is_busy(const read_pool *p) {
         bool busy = p->first != NULL;
         for (const read_worker *w = p->all; w != NULL && !busy; w = w->next)
@@ -622,7 +581,7 @@ rq_err read_pool_submit(read_pool *p, read_job *job, bool *ret_waits) {
                 /* More threads than processors are made only when readers block: see
                  * read_pool_tend(). */
                 if (p->stats.threads < p->cpus && p->stats.threads < p->threads_max)
-                        (void) add_worker(p, NULL, NULL);
+                        (void) add_worker(p);
         }
         (void) pthread_mutex_unlock(&p->mutex);
         if (w != NULL)
@@ -632,45 +591,18 @@ rq_err read_pool_submit(read_pool *p, read_job *job, bool *ret_waits) {
         return r;
 }
 
-static bool try_on(db_reader *reader, const read_job *job, read_answer answer, void *arg) {
+bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *arg) {
+        reader_cache *readers = job->readers;
+        db_reader *reader = reader_cache_take(readers);
+        if (reader == NULL)
+                return false;
         uint64_t index;
-        size_t bytes_max = job->credit < READ_PIECE_BYTES_MAX ? (size_t) job->credit : READ_PIECE_BYTES_MAX;
-        bool done = db_reader_try(reader, job->query, bytes_max, &index);
+        const size_t bytes_max = job->credit < READ_PIECE_BYTES_MAX ? (size_t) job->credit : READ_PIECE_BYTES_MAX;
+        const bool done = db_reader_try(reader, job->query, bytes_max, &index);
         if (done)
                 answer(arg, index, db_reader_json(reader), db_reader_status(reader));
-        return done;
-}
-
-static bool try_named(read_pool *p, const read_job *job, read_answer answer, void *arg) {
-        db_reader *reader = reader_cache_take(job->readers);
-        if (reader == NULL)
-                return false;
-        const bool done = try_on(reader, job, answer, arg);
-        reader_cache_put(job->readers, reader);
-        (void) pthread_mutex_lock(&p->mutex);
-        p->stats.here += done;
-        (void) pthread_mutex_unlock(&p->mutex);
-        return done;
-}
-
-bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *arg) {
-        if (job->readers != NULL)
-                return try_named(p, job, answer, arg);
-        (void) pthread_mutex_lock(&p->mutex);
-        read_worker *w = p->first == NULL ? p->idle : NULL;
-        while (w != NULL && w->job != NULL) /* it has been given a job, and isn't awake yet */
-                w = w->next_idle;
-        db_reader *reader = w != NULL && w->reader_of == job->database ? w->reader : NULL;
-        if (reader != NULL)
-                w->lent = true;
-        (void) pthread_mutex_unlock(&p->mutex);
-        if (reader == NULL)
-                return false;
-        const bool done = try_on(reader, job, answer, arg);
-        (void) pthread_mutex_lock(&p->mutex);
-        w->lent = false;
-        p->stats.here += done;
-        (void) pthread_mutex_unlock(&p->mutex);
+        reader_cache_put(readers, reader);
+        p->stats.here += done; /* only the loop uses this member */
         return done;
 }
 
@@ -735,7 +667,7 @@ bool read_pool_tend(read_pool *p) {
         uint64_t now_us = rq_clock_mono_us();
         if (waits && now_us - p->first->queued_us >= READ_TEND_US) {
                 if (p->stats.threads < p->threads_max)
-                        (void) add_worker(p, NULL, NULL);
+                        (void) add_worker(p);
                 else
                         make_room(p, now_us);
         }

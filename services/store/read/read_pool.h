@@ -1,6 +1,6 @@
 /* The reader threads. The pool queues jobs, runs each on a thread, and passes its output to the loop as events, within
  * the job's credit. What a job does is the runner's concern (read_job.h). There are as many threads as are needed,
- * within a limit, and an idle one ends after a while. A thread keeps its connection to the default database.
+ * within a limit, and an idle one ends after a while. A job borrows a connection from its database.
  * A job whose client is slow waits for credit, and holds its thread meanwhile.
  *
  * read_pool_*() are the loop's, read_worker_*() the runner's. */
@@ -35,7 +35,7 @@ typedef struct read_worker read_worker; /* one of its threads */
  * read_pool_cancel() said that none will come. */
 typedef struct read_job {
         database *database;     /* it runs until the job has ended */
-        reader_cache *readers;  /* of a named database; else NULL */
+        reader_cache *readers;  /* of that database */
         const Rq__Request *query; /* borrowed until then */
         struct archive_job *archive; /* if the query exports an archive; else NULL */
         uint64_t credit;        /* bytes that may be sent; read_pool_credit() adds to them */
@@ -87,7 +87,7 @@ void read_event_free(read_event *e); /* closes window_fd, if nobody has taken it
 /* Runs a job and returns its last event. NULL: it was stopped, or memory is out. */
 typedef read_event *(*read_runner)(read_worker *w, read_job *job);
 
-/* The thread's connection to the job's database. Cancelling the job interrupts it. NULL: it cannot be opened, which is
+/* Borrows a connection until the job ends. Cancelling the job interrupts it. NULL: it cannot be opened, which is
  * logged. */
 db_reader *read_worker_connection(read_worker *w);
 
@@ -105,9 +105,9 @@ read_event *read_worker_finish(read_worker *w, uint64_t index, rq_bytes json, co
 
 /* --- on the loop ------------------------------------------------------------------------------- */
 
-/* Starts one thread, with a connection to `first`. threads_max > 0. wake is signalled when there are events.
- * Errors: those of db_reader_new. */
-rq_err read_pool_new(read_runner runner, database *first, uint32_t threads_max, rq_wake *wake, read_pool **ret_pool);
+/* Starts one thread. threads_max > 0. wake is signalled when there are events.
+ * Errors: RQ_ENOMEM, or that of pthread_create(). */
+rq_err read_pool_new(read_runner runner, uint32_t threads_max, rq_wake *wake, read_pool **ret_pool);
 
 /* Interrupts what runs, and waits for it. Events that weren't taken are dropped. */
 read_pool *read_pool_free(read_pool *p);
@@ -117,8 +117,6 @@ void read_pool_interrupt(read_pool *p);
 
 /* The same for the jobs of one database. */
 void read_pool_interrupt_database(read_pool *p, const database *d);
-/* Closes the threads' connections to the default database, which must have no job. */
-void read_pool_disconnect(read_pool *p);
 
 /* Waits until there is an event. False: there is none, and no job runs or is queued. */
 bool read_pool_settle(read_pool *p);
@@ -127,8 +125,8 @@ bool read_pool_settle(read_pool *p);
  * RQ_EFULL. */
 rq_err read_pool_submit(read_pool *p, read_job *job, bool *ret_waits);
 
-/* Runs a query here and now, if it is known to be quick and no other job waits. It borrows the
- * connection of an idle thread. True: answer was called with the whole answer, in borrowed bytes.
+/* Runs a query here and now, if it is known to be quick, and its database has an idle
+ * connection. True: answer was called with the whole answer, in borrowed bytes.
  * False: nothing was done, so submit the job. */
 typedef void (*read_answer)(void *arg, uint64_t index, rq_bytes json, const result_status *status);
 bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *arg);

@@ -1,14 +1,23 @@
 #include "read/reader_cache.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
-enum { IDLE_MAX = 4 };
+enum {
+        SURPLUS_MAX     = 256, /* idle connections of the process, besides the first of each database */
+        IDLE_TICKS      = 5,
+        CLOSES_PER_TICK = 32,
+};
+
+static atomic_uint surplus;
 
 struct reader_cache {
         pthread_mutex_t mutex;
-        db_reader *idle[IDLE_MAX];
         size_t count;
+        uint64_t tick;
+        struct { db_reader *reader; uint64_t since_tick; } idle[1 + SURPLUS_MAX]; /* the warmest is last */
 };
 
 reader_cache *reader_cache_new(void) {
@@ -21,8 +30,8 @@ reader_cache *reader_cache_new(void) {
 reader_cache *reader_cache_free(reader_cache *c) {
         if (c == NULL)
                 return NULL;
-        for (size_t i = 0; i < c->count; i++)
-                (void) db_reader_free(c->idle[i]);
+        while (c->count > 0)
+                (void) db_reader_free(reader_cache_take(c));
         (void) pthread_mutex_destroy(&c->mutex);
         free(c);
         return NULL;
@@ -30,17 +39,38 @@ reader_cache *reader_cache_free(reader_cache *c) {
 
 db_reader *reader_cache_take(reader_cache *c) {
         (void) pthread_mutex_lock(&c->mutex);
-        db_reader *reader = c->count > 0 ? c->idle[--c->count] : NULL;
+        db_reader *reader = c->count > 0 ? c->idle[--c->count].reader : NULL;
+        if (c->count > 0)
+                surplus--;
         (void) pthread_mutex_unlock(&c->mutex);
         return reader;
 }
 
 void reader_cache_put(reader_cache *c, db_reader *take_reader) {
         (void) pthread_mutex_lock(&c->mutex);
-        const bool kept = c->count < IDLE_MAX;
-        if (kept)
-                c->idle[c->count++] = take_reader;
+        const bool kept = c->count == 0 || surplus++ < SURPLUS_MAX;
+        if (kept) {
+                c->idle[c->count].reader = take_reader;
+                c->idle[c->count++].since_tick = c->tick;
+        }
         (void) pthread_mutex_unlock(&c->mutex);
-        if (!kept)
+        if (!kept) {
+                surplus--;
                 (void) db_reader_free(take_reader);
+        }
+}
+
+void reader_cache_tick(reader_cache *c) {
+        db_reader *expired[CLOSES_PER_TICK];
+        unsigned n = 0;
+        (void) pthread_mutex_lock(&c->mutex);
+        c->tick++;
+        for (; n < CLOSES_PER_TICK && n + 1 < c->count && c->tick - c->idle[n].since_tick > IDLE_TICKS; n++)
+                expired[n] = c->idle[n].reader;
+        c->count -= n;
+        surplus -= n;
+        memmove(c->idle, c->idle + n, c->count * sizeof c->idle[0]);
+        (void) pthread_mutex_unlock(&c->mutex);
+        while (n > 0)
+                (void) db_reader_free(expired[--n]);
 }

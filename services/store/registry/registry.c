@@ -181,6 +181,7 @@ void registry_tick(registry *r, const record_header *last) {
                 if (s->phase != SLOT_RUNNING)
                         continue;
                 database_tend(&s->db);
+                reader_cache_tick(s->readers);
                 if (RQ_TAKE(s->was_used, false))
                         s->used_us = now_us;
                 slot_end_abandoned_load(s, last);

@@ -29,7 +29,6 @@ typedef struct registry_events {
         void (*on_damaged)(void *arg, uint64_t number, const char *why);
         void (*on_broken)(void *arg);                    /* only a restart helps; the reason was logged */
         void *arg;
-        void (*on_vacated)(void *arg); /* optional: the reader pool must close its connections */
 } registry_events;
 
 typedef struct registry_options {

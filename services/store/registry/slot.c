@@ -318,10 +318,7 @@ static void evict_soon(slot *s, slot_event event) {
 }
 
 static void forget_replaced(slot *s) {
-        const registry_events *events = &s->registry->options.events;
         (void) transactions_list(s->db.transactions, &s->lost); /* else clients get a general message */
-        if (s->readers == NULL && events->on_vacated != NULL)
-                events->on_vacated(events->arg);
 }
 
 void slot_retire(slot *s) {

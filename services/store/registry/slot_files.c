@@ -90,7 +90,7 @@ static rq_err open_files(slot *s) {
                 r = damaged(s, "its files are older than the catalog says");
         if (r >= 0)
                 r = database_start(&s->db);
-        if (r >= 0 && !slot_is_default(s) && (s->readers = reader_cache_new()) == NULL)
+        if (r >= 0 && (s->readers = reader_cache_new()) == NULL)
                 r = RQ_ENOMEM;
         return r;
 }

@@ -275,10 +275,9 @@ rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads *
         if (r == NULL)
                 return RQ_ENOMEM;
         *r = (reads) { .router = databases, .registry = router_registry(databases), .wake.fd = -1 };
-        database *d = registry_default(r->registry);
         rq_random_bytes(&r->last_number, sizeof r->last_number);
         r->last_number >>= 1; /* it never wraps */
-        r->main = d;
+        r->main = registry_default(r->registry);
         rq_list_init(&r->archives);
         rq_err e = rq_wake_init(&r->wake, loop, on_events, r);
         if (e >= 0)
@@ -288,7 +287,7 @@ rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads *
         if (e >= 0)
                 e = rq_task_init(&r->turn_end, loop, on_turn_end, r);
         if (e >= 0)
-                e = read_pool_new(read_job_run, d, threads_max, &r->wake, &r->pool);
+                e = read_pool_new(read_job_run, threads_max, &r->wake, &r->pool);
         if (e < 0)
                 return reads_free(r), e;
         *ret_reads = r;
@@ -315,8 +314,6 @@ void reads_interrupt(reads *r) {
         if (r->pool != NULL)
                 read_pool_interrupt(r->pool);
 }
-
-void reads_disconnect(reads *r) { read_pool_disconnect(r->pool); }
 
 void reads_end_running(reads *r) {
         reads_cancel_archives(r);

@@ -72,9 +72,6 @@ void reads_disk_full(reads *r, bool full);
  * why (static text), until a call with NULL. Reads that run go on. */
 void reads_refuse(reads *r, const char *why);
 
-/* Closes the pool's connections to the default database, on which no read may run. */
-void reads_disconnect(reads *r);
-
 /* Interrupts the running reads of all databases, and waits for them. */
 void reads_end_running(reads *r);
 

@@ -385,6 +385,7 @@ typedef struct pooled {
         bool keeps;
         rq_buf file;            /* what came, if it keeps */
         ipc_window window;
+        reader_cache *readers;
 } pooled;
 
 static void look_into_window(pooled *p, read_event *e) {
@@ -418,19 +419,21 @@ static void on_events(void *arg) {
 }
 
 static void pooled_open(pooled *p, bench *b, uint32_t threads_max) {
-        *p = (pooled) { .db = { .files = b->files, .applier = b->applier } };
+        *p = (pooled) { .db = { .files = b->files, .applier = b->applier }, .readers = reader_cache_new() };
         assert_int_equal(rq_loop_new(&p->loop), RQ_OK);
         assert_int_equal(rq_wake_init(&p->wake, p->loop, on_events, p), RQ_OK);
-        assert_int_equal(read_pool_new(read_job_run, &p->db, threads_max, &p->wake, &p->pool), RQ_OK);
+        assert_int_equal(read_pool_new(read_job_run, threads_max, &p->wake, &p->pool), RQ_OK);
 }
 
 static rq_err submit(pooled *p, read_job *job) {
         job->database = &p->db;
+        job->readers = p->readers;
         return read_pool_submit(p->pool, job, NULL);
 }
 
 static void pooled_close(pooled *p) {
         p->pool = read_pool_free(p->pool);
+        p->readers = reader_cache_free(p->readers);
         rq_wake_done(&p->wake);
         p->loop = rq_loop_free(p->loop);
 }

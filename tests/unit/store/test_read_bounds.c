@@ -323,6 +323,7 @@ typedef struct pooled {
         read_pool *pool;
         uint32_t ended, starved, crowded;
         char last[512];
+        reader_cache *readers;
 } pooled;
 
 static void on_events(void *arg) {
@@ -339,20 +340,51 @@ static void on_events(void *arg) {
         }
 }
 
+static void put_readers(bench *b, reader_cache *c, int count) {
+        for (db_reader *reader; count > 0; count--) {
+                assert_int_equal(db_reader_new(b->files, b->applier, &reader), RQ_OK);
+                reader_cache_put(c, reader);
+        }
+}
+
+static int close_readers(reader_cache *c) {
+        int count = 0;
+        for (db_reader *reader; (reader = reader_cache_take(c)) != NULL; count++)
+                (void) db_reader_free(reader);
+        return count;
+}
+
+static void test_idle_connections_share_a_limit_and_expire(void **state) {
+        reader_cache *first = reader_cache_new(), *second = reader_cache_new();
+        put_readers(*state, first, 260);
+        put_readers(*state, second, 3);
+        assert_int_equal(close_readers(second), 1);
+        for (int tick = 0; tick < 20; tick++)
+                reader_cache_tick(first);
+        put_readers(*state, second, 3);
+        reader_cache_tick(second);
+        assert_int_equal(close_readers(first), 1);
+        assert_int_equal(close_readers(second), 3);
+        (void) reader_cache_free(first);
+        (void) reader_cache_free(second);
+}
+
 static void pooled_open(pooled *p, bench *b, uint32_t threads_max) {
-        *p = (pooled) { .db = { .files = b->files, .applier = b->applier } };
+        *p = (pooled) { .db = { .files = b->files, .applier = b->applier }, .readers = reader_cache_new() };
         assert_int_equal(rq_loop_new(&p->loop), RQ_OK);
         assert_int_equal(rq_wake_init(&p->wake, p->loop, on_events, p), RQ_OK);
-        assert_int_equal(read_pool_new(read_job_run, &p->db, threads_max, &p->wake, &p->pool), RQ_OK);
+        assert_int_equal(read_pool_new(read_job_run, threads_max, &p->wake, &p->pool), RQ_OK);
 }
 
 static rq_err submit(pooled *p, read_job *job) {
         job->database = &p->db;
+        job->readers = p->readers;
         return read_pool_submit(p->pool, job, NULL);
 }
 
 static void pooled_close(pooled *p) {
         p->pool = read_pool_free(p->pool);
+        p->readers = reader_cache_free(p->readers);
         rq_wake_done(&p->wake);
         p->loop = rq_loop_free(p->loop);
 }
@@ -397,18 +429,17 @@ static void test_the_pool_lends_an_idle_connection(void **state) {
         read_pool_stats_get(p.pool, &stats);
         assert_int_equal(stats.here, 1);
 
-        /* While its thread works there is nothing to lend. */
-        question rows;
-        read_job long_job = { .query = question_init(&rows, COUNT_TO, 10000000000), .credit = 1000 };
-        assert_int_equal(submit(&p, &long_job), RQ_OK);
+        /* While a thread has the connection there is nothing to lend. */
+        db_reader *borrowed = reader_cache_take(p.readers);
         for (int i = 0; i < 10; i++)
                 assert_false(read_pool_try(p.pool, &job, on_answer, &p));
+        reader_cache_put(p.readers, borrowed);
         pooled_close(&p);
 }
 
 #define MANY_ROWS "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT ?) SELECT x FROM c"
 
-/* One thread serves two databases in turn. Its connection is never used, or lent, for the other one. */
+/* One thread serves two databases in turn. A connection is never used, or lent, for the other one. */
 static void test_a_job_runs_on_its_own_database(void **state) {
         bench *b = bench_new();
         pooled p;
@@ -417,17 +448,20 @@ static void test_a_job_runs_on_its_own_database(void **state) {
         apply(b, "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)");
         apply(b, "INSERT INTO t VALUES (2, 'other')");
         database other = { .files = b->files, .applier = b->applier };
+        reader_cache *others = reader_cache_new();
         pooled_open(&p, *state, 1);
         for (uint32_t i = 0; i < 20; i++) {
                 read_job job = { .database = i % 2 == 0 ? &other : &p.db, .query = question_init(&q, POINT, 2),
-                                 .credit = 1000 };
-                assert_false(read_pool_try(p.pool, &job, on_answer, &p));
+                                 .readers = i % 2 == 0 ? others : p.readers, .credit = 1000 };
+                if (read_pool_try(p.pool, &job, on_answer, &p))
+                        assert_true(i >= 2 && (strstr(p.last, "other") != NULL) == (i % 2 == 0));
                 for (uint32_t k = 1; k <= 3; k++) {
                         assert_int_equal(read_pool_submit(p.pool, &job, NULL), RQ_OK);
                         TURN_UNTIL(&p, p.ended == 3 * i + k);
                         assert_non_null(strstr(p.last, i % 2 == 0 ? "other" : "two"));
                 }
         }
+        (void) reader_cache_free(others);
         pooled_close(&p);
         bench_free(b);
 }
@@ -501,6 +535,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_lengthy_functions_are_not_tried, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_large_answers_and_values_are_not_tried, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_one_read_has_its_limit, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_idle_connections_share_a_limit_and_expire, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_the_pool_lends_an_idle_connection, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_job_runs_on_its_own_database, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_who_takes_no_rows_makes_room_for_others, setup, teardown),
