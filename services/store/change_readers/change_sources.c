@@ -39,7 +39,7 @@ struct change_sources {
 
 #define EACH(list, type, item)                                                                                         \
         for (rq_list *at_ = (list)->next, *next_ = at_->next; at_ != (list); at_ = next_, next_ = at_->next)           \
-                for (type *(item) = RQ_LIST_ENTRY(at_, type, node); (item) != NULL; (item) = NULL)
+                for (__typeof__(type) *(item) = RQ_LIST_ENTRY(at_, type, node); (item) != NULL; (item) = NULL)
 
 /* A number above the routed position may still come: a restarted store replays its catalog. */
 bool change_sources_is_gone(const change_sources *all, uint64_t number) {

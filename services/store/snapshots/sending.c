@@ -212,10 +212,12 @@ static rq_err send_next_chunk(snapshots *n, outgoing *o, bool *ret_sent) {
         RQ_CLEANUP(rq_freep) snapshot_chunk *own = NULL;
         const snapshot_chunk *c = NULL;
         rq_err r = RQ_OK;
-        if (o->stream != NULL)
+        if (o->stream != NULL) {
                 r = set_stream_take(o->stream, &c);
-        else
-                c = own = o->set != NULL ? set_source_take(o->set) : image_pump_take(o->pump);
+        } else {
+                own = o->set != NULL ? set_source_take(o->set) : image_pump_take(o->pump);
+                c = own;
+        }
         *ret_sent = c != NULL;
         return r < 0 || c == NULL ? r : send_chunk(n, o, c);
 }
