@@ -11,6 +11,7 @@ from cli.databases import Tools
 from cluster_nodes import wait_for
 from http_api.base_urls import WRITE, Base, create, started
 from rqnode import HANG
+from rqproxy import Proxy
 
 FILL = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT %d) INSERT INTO t(v) SELECT randomblob(1000) FROM n"
 COUNTERS = "rq_store_writes_total", "rq_store_write_errors_total", "rq_store_checkpoints_total", 'rq_stage_duration_seconds_count{stage="apply"}'
@@ -69,6 +70,14 @@ def closed_databases_are_covered(c):
     c.check(re.search(r"default .* kB", listed), listed)
     t.expect(0, "--database NAME: shop", "rqctl", "history")
     c.check("--database NAME" not in t.run("rqctl", "--database", "shop", "history")[1], "a hint although the database was chosen")
+    proxy = Proxy(c.args.rqd, [node], flags=["-database", "shop"])
+    try:
+        proxy.start()
+        proxy.wait_ready(HANG)
+        shown = t.expect(0, "not enforced. To enforce them", "rqctl", "status", host="http://" + proxy.address())
+        c.check("changes" in shown and "most disk space" not in shown, "through its proxy: %s" % shown)
+    finally:
+        proxy.remove()
     root.json("DELETE", "/databases/shop")
     c.check("not enforced" not in t.run("rqctl", "status")[1], "a warning for a dropped database")
 
@@ -83,5 +92,20 @@ def caches_share_the_budget(c):
     c.check([Base(node, name).values("SELECT sum(length(v)) FROM t") for name in "ab"] == [[6e6]] * 2, "the rows")
 
 
+def outcomes_do_not_depend_on_the_budget(c):
+    small = started(c, "-cache-size", "1MiB")
+    large = c.node("n2", "-join", small.raft_address())
+    large.wait_ready(HANG)
+    shop = create(small, "shop")
+    for sql in (FILL % 2000, "CREATE INDEX i ON t(v)", "DELETE FROM t WHERE id % 3 = 0", "CREATE TABLE u AS SELECT group_concat(id), max(v) FROM t GROUP BY id % 7", "VACUUM"):
+        shop.execute(sql)
+    bases = shop, Base(large, "shop")
+    found = [base.values("SELECT * FROM u") for base in bases]
+    wait_for("equal outcomes", HANG, lambda: len({base.json("GET", "/status")["store"]["outcome_hash"] for base in bases}) == 1)
+    c.check(found[0] == found[1] and metrics(small)["rq_cache_evictions_total"] > metrics(large)["rq_cache_evictions_total"], "the nodes differ, or none has evicted")
+
+
+TESTS = [counters_never_fall, closed_databases_are_covered, caches_share_the_budget, outcomes_do_not_depend_on_the_budget]
+
 if __name__ == "__main__":
-    sys.exit(cases.main([counters_never_fall, closed_databases_are_covered, caches_share_the_budget], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
