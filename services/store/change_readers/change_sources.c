@@ -146,6 +146,13 @@ static bool activate(source *s) {
         return true;
 }
 
+/* A database that cannot be opened gives no output, and its readers must not be told that nothing has changed. */
+static bool has_unopened_entries(const source *s) {
+        const store *st = s->all->store;
+        return registry_running(st->registry, s->number) == NULL &&
+               registry_reached_index(st->registry, s->number) < router_catalog(st->router)->index;
+}
+
 static bool has_read_all(const source *s, const change_ask *ask) {
         return s->span.on && ask->form == CHANGES_AS_LINES && !ask->of_branch && !ask->newest &&
                ask->from.index > s->span.newest && ask->from.index >= s->span.oldest;
@@ -188,6 +195,8 @@ static void tend(source *s, uint64_t now_us, bool is_crowded) {
                 try_to_rest(s);
         if (!rests(s))
                 tend_soon(s->all);
+        else if (has_unopened_entries(s))
+                (void) activate(s);
         else
                 EACH(&s->readers, change_reader, reader)
                         answer_when_due(s, reader, now_us);
@@ -253,7 +262,7 @@ void change_sources_add(change_sources *all, change_reader *reader) {
         rq_list_append(&s->readers, &reader->node);
         if (s->asks != NULL)
                 start_reader(s, reader);
-        else if (rests(s) && has_read_all(s, reader->ask))
+        else if (rests(s) && has_read_all(s, reader->ask) && !has_unopened_entries(s))
                 answer_when_due(s, reader, rq_clock_mono_us());
         else if (!rests(s) || activate(s))
                 follow_database(s);

@@ -17,20 +17,30 @@ enum {
         CHECKPOINT_THREADS = 8,
         OPEN_THREADS       = 8,
         COPY_THREADS       = 4,
+        EVICT_POLL_US      = 20 * 1000,
         STACK_BYTES        = 64 * 1024 * 1024, /* these threads parse schemas */
         USES_MAX           = 4096,             /* of a named database: a quarter of all reads */
 };
 
 /* --- which databases are open ----------------------------------------------------------------- */
 
-/* Whether closing it would lose something. Nobody can reach the transactions and branches of one that is gone. */
-static bool is_pinned(const slot *s) {
+/* Whether it must stay open between requests. Nobody can reach the transactions and branches of one that is gone. */
+static bool is_held(const slot *s) {
         transactions_stats stats;
-        if (slot_is_default(s) || s->use_count > 0 || s->fork_count > 0 || applier_is_loading(s->db.applier) ||
+        if (slot_is_default(s) || s->fork_count > 0 || applier_is_loading(s->db.applier) ||
             cuts_keep_open(s->db.options.applier.cuts, s->entry.number))
                 return true;
         transactions_stats_get(s->db.transactions, &stats);
         return (stats.open > 0 || branches_count(s->db.branches) > 0) && !slot_is_gone(s);
+}
+
+static bool is_pinned(const slot *s) { return s->use_count > 0 || is_held(s); }
+
+static bool are_all_held(const registry *r) {
+        EACH_SLOT(&r->open, s)
+                if (s->phase == SLOT_RUNNING && !is_held(s))
+                        return false;
+        return true;
 }
 
 /* Closes databases for those that wait, and a few more, so that the next ones need not wait for a checkpoint.
@@ -43,7 +53,7 @@ static bool make_room(registry *r) {
                 if (wanted <= r->options.open_max + coming)
                         return true;
                 if (s->phase != SLOT_RUNNING) {
-                        may_come = true;
+                        may_come |= s->blocked_by == RQ_OK;
                 } else if (!is_pinned(s)) {
                         may_come = true;
                         if (!slot_is_busy(s)) {
@@ -57,9 +67,11 @@ static bool make_room(registry *r) {
 
 static void on_settle(void *arg) {
         registry *r = arg;
-        if (r->phase_counts[SLOT_LEAVING] + r->phase_counts[SLOT_RETIRING] > 0)
+        if (r->phase_counts[SLOT_LEAVING] + r->phase_counts[SLOT_RETIRING] > 0) {
+                rq_timer_set(&r->evict, EVICT_POLL_US);
                 EACH_SLOT(&r->open, s)
                         slot_advance(s);
+        }
         EACH_SLOT(&r->waiting, s) {
                 if (s->pending.size == 0 && s->use_count == 0)
                         slot_free(s);
@@ -68,9 +80,10 @@ static void on_settle(void *arg) {
         }
         if (r->finishing || make_room(r))
                 return;
-        /* The log cannot wait for clients to end their transactions. The others then take turns in this extra place. */
+        /* The log waits for no client, and a read only for other reads. Databases take turns in the extra place. */
+        const bool admits_uses = are_all_held(r);
         EACH_SLOT(&r->waiting, s) {
-                if (s->pending.size > 0) {
+                if (s->pending.size > 0 || admits_uses) {
                         slot_open(s);
                         return;
                 }

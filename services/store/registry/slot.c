@@ -314,7 +314,7 @@ static void on_closed(slot *s) {
 static void evict_soon(slot *s, slot_event event) {
         transition(s, event);
         s->evict_us = rq_clock_mono_us() + EVICT_US;
-        rq_timer_set(&s->registry->evict, EVICT_US);
+        rq_task_post(&s->registry->settle);
 }
 
 static void forget_replaced(slot *s) {

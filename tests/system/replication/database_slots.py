@@ -35,6 +35,8 @@ def idle_databases_close_before_descriptors_run_out(c):
     begun = for_each(bases, lambda base: ask(node, "POST", base + "/db/tx", ["SELECT 1"]))
     c.check({r.status < 300 for r in begun} == {True, False} and all(r.status < 300 or b"too many databases" in r.body for r in begun),
             "transactions cannot keep all databases open")
+    others = [base for base, response in zip(bases, begun) if response.status >= 300]
+    c.check(all(ask(node, "POST", base + "/db/branches").status < 300 for base in others[:-1][:16]), "branches keep further ones open")
     for_each(bases, lambda base: execute(node, "UPDATE t SET v = 2", base=base))
     found = for_each(bases, lambda base: query(node, "SELECT v FROM t", "weak", base=base))
     c.check(found == [[(2,)]] * len(bases), "all take writes and reads meanwhile")
@@ -92,6 +94,24 @@ def every_database_can_have_a_change_stream(c):
     c.check(b'"op"' not in rest, "the stream of a dropped database ends")
 
 
+def a_change_stream_notices_damage_of_a_closed_database(c):
+    node, (base, *others) = crowded(c)
+    ask(node, "PUT", base + "/db/changes")
+    index = execute(node, "INSERT INTO t VALUES(1)", params="raft_index", base=base)["raft_index"]
+    target = "%s/db/changes?once&timeout=1s&from=%d" % (base, index + 1)
+    c.need(ask(node, "GET", target).status == 200, "a reader has all changes")
+    directory = os.path.join(node.data_dir, "store/databases", str(json.loads(ask(node, "GET", base).body)["id"]))
+
+    def is_closed():
+        for_each(others, lambda other: query(node, "SELECT 1", "none", base=other))
+        return os.path.exists(directory + "/closed")
+    wait_for("the database to close", LONG, is_closed)
+    os.unlink(directory + "/state")
+    ask(node, "POST", base + "/db/execute?timeout=300ms", ["INSERT INTO t VALUES(2)"])
+    c.need(node.log_says("Cannot use the database"), "the next write finds the damage")
+    c.check(ask(node, "GET", target).status == 503, "the reader is sent to another node")
+
+
 def a_drop_ends_a_load(c):
     node = c.started(1)[0]
     rows = b"INSERT INTO t VALUES('%s');\n" % (b"x" * 1000) * 6000
@@ -117,7 +137,7 @@ def a_drop_ends_a_load(c):
 
 
 TESTS = [idle_databases_close_before_descriptors_run_out, a_slow_backup_leaves_descriptors, every_database_can_have_a_change_stream,
-         a_drop_ends_a_load]
+         a_change_stream_notices_damage_of_a_closed_database, a_drop_ends_a_load]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
