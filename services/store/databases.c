@@ -8,6 +8,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "replication/outcomes.h"
+#include "replication/size_limits.h"
 #include "replication/stream.h"
 #include "snapshots/snapshots.h"
 #include "transfer/cuts.h"
@@ -15,6 +16,7 @@
 static void on_output(void *arg, database *d, apply_output *out) {
         store *s = arg;
         if (d != NULL) {
+                store_note_size(s, d);
                 outcomes_note(s, d, out);
                 change_links_applied(s->change_links, d->options.number);
         }

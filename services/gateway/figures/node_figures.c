@@ -193,7 +193,7 @@ static void put_rows(const exchange *ex, json_t *of_cdc, figure_writer *w) {
         }
 }
 
-static void put_node(const gateway *gw, figure_writer *w) {
+static void put_node(const gateway *gw, const json_t *of_store, figure_writer *w) {
         const node_view *node = &gw->node;
         w->name(w, "rq_info", FIGURE_GAUGE, "Always 1; the label says what runs");
         w->value(w, labelled("version", RQ_VERSION), 1);
@@ -206,7 +206,8 @@ static void put_node(const gateway *gw, figure_writer *w) {
                 "How often the service was started again since rq-gateway was started");
         w->value(w, labelled("service", "rq-consensus"), (double) gw->seen_consensus.restarts);
         w->value(w, labelled("service", "rq-store"), (double) gw->seen_store.restarts);
-        put(w, "rq_ready", "Whether the node serves reads and writes", node->known && node->ready);
+        put(w, "rq_ready", "Whether the node serves reads and writes",
+            node->known && node->ready && !json_is_true(json_object_get(of_store, "catching_up")));
         put(w, "rq_leader", "Whether this node leads the cluster", node->known && node->role == ROLE_LEADER);
         put(w, "rq_leader_known", "Whether this node knows a leader", node->known && node->leader_id[0] != '\0');
         if (node->members > 0)
@@ -364,7 +365,7 @@ void node_figures_write(const exchange *ex, figure_writer *w) {
                 { "rq-gateway", own },
                 { "rq-backup", documents_of(ex, DOCUMENT_OF_BACKUP) },
         };
-        put_node(ex->gw, w);
+        put_node(ex->gw, documents_of(ex, DOCUMENT_OF_STORE), w);
         put_rows(ex, of_cdc, w);
         put_processes(services, w);
         put_alarms(ex, w);

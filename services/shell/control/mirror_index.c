@@ -57,7 +57,7 @@ void control_mirror_status(control *c, int count, char **words) {
                                runs ? "true" : "false", state.database);
         else
                 control_done(c, "%s is at index %" PRIu64 ", and %s.", words[1], state.index,
-                             runs      ? "rqctl mirror keeps it up to date"
+                             runs      ? "rqctl mirror keeps it up to date, unless its log reports a problem"
                              : current ? "nothing keeps it up to date: rqctl mirror is not running"
                                        : "may be older: the machine has restarted, and rqctl mirror is not running");
 }

@@ -165,9 +165,14 @@ static void put_alarms(rq_buf *row, const json_value *status, const char *otherw
         cell_put_text(row, otherwise != NULL && text[0] == '\0' ? otherwise : text);
 }
 
+static bool catches_up(const json_value *status) {
+        return document_is_true(document_find(status, "store.catching_up"));
+}
+
 static void put_state(rq_buf *row, const json_value *status, const char *unknown, bool all) {
         const char *state = status == NULL                                             ? unknown
                             : document_is_true(document_find(status, "http.draining")) ? "drained"
+                            : catches_up(status)                                       ? "not ready"
                             : document_is_true(document_find(status, "store.ready"))   ? "ready"
                                                                                        : "not ready";
         if (all || status == NULL || strcmp(state, "drained") == 0)
@@ -224,7 +229,7 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
                 cell_put(&row, document_find(status, "build.version"));
                 cell_put(&row, document_find(status, "store.applied_index"));
         }
-        cell_put(&row, behind);
+        cell_put(&row, catches_up(status) ? document_find(status, "store.raft.fsm_pending") : behind);
         cell_put(&row, document_find(status, all ? "store.sqlite3.db_size" : "store.sqlite3.db_size_friendly"));
         if (all) {
                 cell_put(&row, json_member(seen, "outcomes"));

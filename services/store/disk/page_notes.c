@@ -11,7 +11,6 @@ enum {
         PAGES_MAX   = 4 * 1024 * 1024, /* 16 MiB */
         COMMITS_MAX = 1024 * 1024,     /* likewise */
 };
-#define WANTED_US (UINT64_C(10) * 60 * 1000 * 1000)
 
 typedef struct noted_commit {
         uint64_t index;
@@ -116,7 +115,24 @@ void page_notes_want(page_notes *n) {
         (void) pthread_mutex_lock(&n->mutex);
         if (n->wanted_until_us == 0)
                 n->from = n->index;
-        n->wanted_until_us = rq_clock_mono_us() + WANTED_US;
+        n->wanted_until_us = rq_clock_mono_us() + PAGE_NOTES_WANTED_US;
+        (void) pthread_mutex_unlock(&n->mutex);
+}
+
+uint64_t page_notes_wanted_until_us(page_notes *n) {
+        (void) pthread_mutex_lock(&n->mutex);
+        const uint64_t until_us = n->wanted_until_us;
+        (void) pthread_mutex_unlock(&n->mutex);
+        return until_us;
+}
+
+void page_notes_resume(page_notes *n, const rq_uuid *id, uint64_t index, uint64_t wanted_until_us) {
+        (void) pthread_mutex_lock(&n->mutex);
+        if (n->frames == 0) { /* else pages have been written since the opening */
+                n->id = *id;
+                n->from = n->index = index;
+                n->wanted_until_us = wanted_until_us;
+        }
         (void) pthread_mutex_unlock(&n->mutex);
 }
 

@@ -11,6 +11,8 @@
 #include "base/rng.h"
 #include "disk/wal_index.h"
 
+#define PAGE_NOTES_WANTED_US (UINT64_C(10) * 60 * 1000 * 1000)
+
 typedef struct page_notes page_notes;
 
 rq_err page_notes_new(page_notes **ret_notes);
@@ -25,6 +27,10 @@ void page_notes_add(page_notes *n, uint64_t index, wal_index *w, const wal_posit
 
 /* From here on all commits are noted for some minutes. */
 void page_notes_want(page_notes *n);
+uint64_t page_notes_wanted_until_us(page_notes *n); /* monotonic */
+
+/* Continues the notes of the same files, which were closed at that index. To be called before any read. */
+void page_notes_resume(page_notes *n, const rq_uuid *id, uint64_t index, uint64_t wanted_until_us);
 
 /* Appends the numbers of the pages that commits behind this index have changed, as uint32_t, ascending, each once.
  * Errors: RQ_ENOENT (not all of them were noted), RQ_ENOMEM. */

@@ -156,10 +156,9 @@ static rq_err send_changed(copy_answer *a, const page_question *question, page_a
         return r < 0 ? r : page_writer_end(to, 0);
 }
 
-/* The databases of a cluster share its id, and a mirror of one must not be taken for a mirror of another. */
-static rq_uuid mirror_identity(const copy_answer *a) {
-        rq_uuid id = applier_database_id(a->applier);
-        rq_put_u64(id.bytes + 8, rq_get_u64(id.bytes + 8) ^ a->database);
+rq_uuid mirror_identity(const applier *a, uint64_t number) {
+        rq_uuid id = applier_database_id(a);
+        rq_put_u64(id.bytes + 8, rq_get_u64(id.bytes + 8) ^ number);
         return id;
 }
 
@@ -170,7 +169,7 @@ static rq_err send_pages(copy_answer *a, const Rq__Pages *pages) {
                 (void) snprintf(a->problem, sizeof a->problem, "the body isn't what rqctl mirror sends");
                 return RQ_EINVAL;
         }
-        filter.answer = (page_answer) { .index = a->index, .database_id = mirror_identity(a),
+        filter.answer = (page_answer) { .index = a->index, .database_id = mirror_identity(a->applier, a->database),
                                         .notes = *page_notes_id(files_page_notes(a->files)) };
         if (filter.question.follows)
                 return send_changed(a, &filter.question, &filter.answer, &to);

@@ -34,4 +34,7 @@ void copy_answer_prepare(files *f, const Rq__Request *request);
  * db_copy_out(). */
 rq_err copy_answer_run(copy_answer *a, const Rq__Export *export);
 
+/* The databases of a cluster share its id, and a mirror of one must not be taken for a mirror of another. */
+rq_uuid mirror_identity(const applier *a, uint64_t number);
+
 #endif

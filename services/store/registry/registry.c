@@ -208,6 +208,7 @@ void registry_tick(registry *r, const record_header *last) {
         }
         registry_flush(r, &r->disk_uuid);
         blocked_slots_tick(r);
+        closed_pages_expire(r, now_us);
         rq_task_post(&r->settle);
 }
 
@@ -262,6 +263,7 @@ void registry_close(registry *r) {
         for (size_t i = 0; i < sizeof pools / sizeof pools[0]; i++)
                 *pools[i] = thread_pool_free(*pools[i]);
         rq_closep(&r->directory_fd);
+        closed_pages_expire(r, UINT64_MAX);
         if (r->main != NULL && r->main->phase == SLOT_RETIRING) {
                 slot_close_retired(r->main);
                 rq_buf_done(&r->left_out); /* consensus repeats it after FETCH */
@@ -295,6 +297,7 @@ rq_err registry_new(const registry_options *options, database_catalog *catalog, 
         rq_list_init(&r->waiting);
         rq_list_init(&r->others);
         rq_list_init(&r->touched);
+        rq_list_init(&r->closed);
         if (asprintf(&r->directory_path, "%s/" DATABASES_DIRECTORY, main->folder_path) < 0)
                 r->directory_path = NULL;
         if (r->directory_path == NULL || rq_task_init(&r->settle, options->loop, on_settle, r) < 0 ||
@@ -318,6 +321,7 @@ registry *registry_free(registry *r) {
         rq_timer_done(&r->evict);
         rq_task_done(&r->settle);
         rq_table_done(&r->slots);
+        rq_table_done(&r->closed_by_number);
         rq_buf_done(&r->left_out);
         free(r->directory_path);
         free(r);

@@ -180,6 +180,7 @@ void slot_open(slot *s) {
 
 void slot_drain(slot *s) {
         transition(s, SLOT_ON_UNUSED);
+        closed_pages_keep(s);
         apply_thread_checkpoint(s->db.writer);
         slot_advance(s);
 }
@@ -278,6 +279,7 @@ static void on_opened(slot *s) {
                 return;
         }
         transition(s, SLOT_ON_OPENED);
+        closed_pages_resume(s);
         if (s->evict_us != 0)
                 log_replaced(s);
         s->evict_us = 0;

@@ -74,6 +74,8 @@ struct registry {
         uint32_t open_count, waiting_count; /* without slot 0 */
         uint32_t phase_counts[SLOT_PHASES];
         rq_list touched;            /* slots with new pending records */
+        rq_list closed;             /* closed_pages.c */
+        rq_table closed_by_number;
         rq_task settle;
         rq_timer evict;
 
@@ -133,6 +135,11 @@ uint32_t slot_close_task(void *arg);
 uint32_t slot_copy_task(void *arg);
 rq_err slot_open_files(slot *s); /* closes them first */
 void slot_close_files(slot *s);
+
+/* closed_pages.c. When it begins to drain; when it has been opened; about each second. */
+void closed_pages_keep(slot *s);
+void closed_pages_resume(slot *s);
+void closed_pages_expire(registry *r, uint64_t now_us);
 
 /* writers.c. Tells a new writer what the others were told. Errors: RQ_ENOMEM. */
 rq_err slot_brief_writer(const slot *s);

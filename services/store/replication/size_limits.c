@@ -26,6 +26,16 @@ void store_tell_full_databases(store *s, bool again) {
         s->told_full = RQ_TAKE(body, (rq_buf) {0});
 }
 
+void store_note_size(store *s, const database *d) {
+        catalog_entry *e = catalog_find(router_catalog(s->router), d->options.number);
+        if (e == NULL || e->size_limit == 0)
+                return;
+        const bool was_full = e->bytes > e->size_limit;
+        e->bytes = applier_used_bytes(d->applier);
+        if (was_full != (e->bytes > e->size_limit))
+                store_tell_full_databases(s, false);
+}
+
 bool store_nears_size_limit(const store *s) {
         const database_catalog *c = router_catalog(s->router);
         for (size_t i = 0; i < c->count; i++) {

@@ -79,6 +79,7 @@ static inline bool read_exports_archive(const Rq__Request *query) {
 }
 
 /* reads.c */
+bool read_has_stale_rights(const reads *r, const Rq__Request *query);
 void read_run(reads *r, read_request *q);
 void read_free(reads *r, read_request *q);
 
@@ -96,6 +97,10 @@ void read_send_piece(reads *r, const read_request *q, const result_header *heade
 void read_send_whole(reads *r, const read_request *q, const result_header *end, rq_bytes bytes);
 void read_send_event(reads *r, read_request *q, read_event *e);
 void read_answer_catalog(reads *r, read_request *q); /* frees it */
+
+/* read_mirrors.c. Both return false for other requests. */
+bool read_lacks_change(const reads *r, const read_request *q);
+bool read_confirm_mirror(reads *r, read_request *q); /* true: its database is closed; it was answered and freed */
 
 /* read_archives.c */
 bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us);

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "database/page_stream.h"
 
 /* After so long without a word of consensus, level none is served anyway. */
 enum { ALONE_US = 3 * 1000 * 1000 };
@@ -71,24 +70,6 @@ static bool begin_survey(reads *r, read_request *q, uint64_t index, uint64_t dea
         if (router_is_active(r->router) && router_catalog(r->router)->index < index)
                 return wait_for(r, q, WAIT_ROUTER, index, deadline_us);
         return continue_survey(r, q, deadline_us);
-}
-
-/* --- mirrors ------------------------------------------------------------------------------------ */
-
-static bool follows_pages(const Rq__Request *query) {
-        if (request_export_content(query) != RQ__EXPORT__CONTENT_PAGES)
-                return false;
-        const ProtobufCBinaryData *body = &query->exported->pages->sums;
-        page_question question;
-        return page_question_decode(rq_bytes_of(body->data, body->len), &question) && question.follows;
-}
-
-/* A mirror asks for the index after its database's last entry. Entries of other databases must not end that wait,
- * or the mirror would ask again at once. It waits without a use, so it keeps no database open. */
-static bool lacks_change(const reads *r, const read_request *q) {
-        const database *d = registry_running(r->registry, q->database);
-        const catalog_entry *entry = registry_entry(r->registry, q->database);
-        return d != NULL && d->state.index < q->job.query->min_index && entry != NULL && entry->state == DATABASE_LIVE;
 }
 
 /* --- its own database --------------------------------------------------------------------------- */
@@ -180,8 +161,10 @@ bool read_advance(reads *r, read_request *q, uint64_t deadline_us) {
                         return wait_for(r, q, WAIT_ROUTER, index, deadline_us);
                 if (query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE && router_applied_index(r->router) < index)
                         return wait_for(r, q, WAIT_EVERYWHERE, index, deadline_us);
-                if (q->use.slot == NULL && follows_pages(query) && lacks_change(r, q))
+                if (read_lacks_change(r, q))
                         return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);
+                if (read_confirm_mirror(r, q))
+                        return false;
                 if (q->archive == NULL && read_exports_archive(query))
                         return read_begin_archive(r, q, deadline_us);
                 if (query->kind == RQ__REQUEST__KIND__CATALOG && q->database == DEFAULT_DATABASE) {
@@ -215,7 +198,7 @@ static void advance_mirrors(reads *r) {
         for (rq_list *node = list->by_index.next, *next; node != &list->by_index; node = next) {
                 read_request *q = of_index_node(node);
                 next = node->next;
-                if (lacks_change(r, q))
+                if (read_lacks_change(r, q))
                         continue;
                 wait_applied_remove(list, &q->wait);
                 wait_applied_add(&changed, &q->wait, 0, q->wait.deadline_us);

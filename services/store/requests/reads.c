@@ -120,14 +120,14 @@ static bool run_here(reads *r, read_request *q) {
 }
 
 /* A transaction can always be rolled back. */
-static bool has_stale_rights(const reads *r, const Rq__Request *query) {
+bool read_has_stale_rights(const reads *r, const Rq__Request *query) {
         return request_rights(query).size > 0 && router_rights_are_stale(r->router, request_rights(query)) &&
                (query->interactive == NULL || query->interactive->step != RQ__INTERACTIVE__STEP__ROLLBACK);
 }
 
 void read_run(reads *r, read_request *q) {
         bool waits;
-        if (has_stale_rights(r, q->job.query)) {
+        if (read_has_stale_rights(r, q->job.query)) {
                 read_refuse(r, q, RQ__REQUEST_FAILED__REASON__STALE_RIGHTS, ACCESS_STALE_TEXT);
                 return;
         }

@@ -15,6 +15,11 @@ static void note_failure(void *arg, database *d) {
                 *earliest = status;
 }
 
+bool store_catches_up(const store *s) {
+        return registry_catches_up(s->registry, DEFAULT_DATABASE, s->first_commit_index) ||
+               registry_next_catching_up(s->registry, DEFAULT_DATABASE, s->first_commit_index) != UINT64_MAX;
+}
+
 char *store_condition(store *s, char *text, size_t size) {
         apply_status status = { .condition = APPLY_WORKING };
         registry_visit(s->registry, note_failure, &status);

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """/readyz of a node with named databases: it waits for one that catches up, but not for a tenant's long write."""
 
+import json
 import os
 import signal
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -43,6 +45,12 @@ def a_returning_node_waits_for_each_database(c):
         else:
             signal_all(away.members(), signal.SIGCONT)
         wait_for("the write to run", LONG, lambda write=write, away=away: os.path.exists(write.file_of(away) + ".running"))
+        if restarts:
+            shown = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", others[0].address(), "status", "--json"],
+                                   capture_output=True, text=True, check=False).stdout
+            row, = (row for row in json.loads(shown) if row["node"] == away.node_id)
+            c.check(row["state"] == "not ready" and row["behind"] > 0, "rqctl status shows it: %s" % row)
+            c.check(b"\nrq_ready 0" in ask(away, "GET", "/metrics").body, "so do the metrics")
         expect_unready_until_released(c, write, away, bases[2])
 
 

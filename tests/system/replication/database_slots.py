@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """More databases than a node can keep open: writes, transactions, change streams and loads hold up no other one."""
 
+import contextlib
 import glob
 import http.client
 import json
 import os
+import struct
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -112,6 +114,36 @@ def a_change_stream_notices_damage_of_a_closed_database(c):
     c.check(ask(node, "GET", target).status == 503, "the reader is sent to another node")
 
 
+def mirrors_follow_databases_that_close(c):
+    node, bases = crowded(c)
+
+    def take(answer, pages):
+        size, at = struct.unpack_from("<I", answer, 4)[0], 48
+        while number := struct.unpack_from("<I", answer, at)[0]:
+            pages[number] = answer[at + 8 + (100 if number == 1 else 0):at + 8 + size]  # a copy has a header of its own
+            at += 8 + size
+        c.need(struct.unpack_from("<I", answer, at + 4)[0] == len(pages), "the mirror need not compare all pages")
+        return pages
+
+    def post(base, after=None, params=""):
+        with contextlib.closing(node.client()) as client:
+            return client.request("POST", base + "/db/pages" + params, b"rqPF" + after[4:16] + after[32:48] if after else b"")
+
+    def closed():
+        return set(glob.glob(os.path.join(node.data_dir, "store/databases/*/closed")))
+    last = {base: post(base).body for base in bases}
+    copies = {base: take(last[base], {}) for base in bases}
+    before = wait_for("closed databases", LONG, closed)
+    for base in bases:
+        wait = "?timeout=20ms&min_index=%d" % (struct.unpack_from("<Q", last[base], 8)[0] + 1)
+        c.need(post(base, last[base], wait).status == 204, "an idle mirror waits")
+        take(post(base, last[base]).body, copies[base])
+    c.check(before <= closed(), "idle mirrors open no database")
+    for base in bases:
+        execute(node, "INSERT INTO t VALUES(randomblob(9000))", base=base)
+        c.need(take(post(base, last[base]).body, copies[base]) == take(post(base).body, {}), "a mirror gets the changed pages")
+
+
 def a_drop_ends_a_load(c):
     node = c.started(1)[0]
     rows = b"INSERT INTO t VALUES('%s');\n" % (b"x" * 1000) * 6000
@@ -137,7 +169,7 @@ def a_drop_ends_a_load(c):
 
 
 TESTS = [idle_databases_close_before_descriptors_run_out, a_slow_backup_leaves_descriptors, every_database_can_have_a_change_stream,
-         a_change_stream_notices_damage_of_a_closed_database, a_drop_ends_a_load]
+         a_change_stream_notices_damage_of_a_closed_database, mirrors_follow_databases_that_close, a_drop_ends_a_load]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)

@@ -1,0 +1,70 @@
+#include "registry/closed_pages.h"
+
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "disk/page_notes.h"
+#include "read/copy_answer.h"
+#include "registry/slot.h"
+#include "sqlite/connection.h"
+
+typedef struct kept_pages {
+        rq_list node;
+        closed_pages pages;
+        uint64_t wanted_until_us;
+} kept_pages;
+
+static void forget(registry *r, kept_pages *k) {
+        (void) rq_table_remove(&r->closed_by_number, k->pages.number);
+        rq_list_remove(&k->node);
+        free(k);
+}
+
+const closed_pages *registry_closed_pages(const registry *r, uint64_t number) {
+        kept_pages *k = rq_table_get(&r->closed_by_number, number);
+        const slot *s = slot_find(r, number);
+        if (k == NULL || (s != NULL && (slot_is_busy(s) || s->phase == SLOT_FAILED)))
+                return NULL;
+        k->wanted_until_us = rq_clock_mono_us() + PAGE_NOTES_WANTED_US;
+        return &k->pages;
+}
+
+/* After a failure, its mirrors compare all pages. */
+void closed_pages_keep(slot *s) {
+        const database *d = &s->db;
+        page_notes *notes = files_page_notes(d->files);
+        const uint64_t until_us = page_notes_wanted_until_us(notes);
+        if (until_us <= rq_clock_mono_us())
+                return;
+        const int64_t count = connection_get_number(d->status_db, "PRAGMA page_count"),
+                      size = connection_get_number(d->status_db, "PRAGMA page_size");
+        kept_pages *k = count > 0 && size > 0 ? malloc(sizeof *k) : NULL;
+        if (k == NULL || rq_table_put(&s->registry->closed_by_number, s->entry.number, k) < 0) {
+                free(k);
+                return;
+        }
+        const page_answer answer = { .page_size = (uint32_t) size, .index = d->state.index,
+                                     .database_id = mirror_identity(d->applier, s->entry.number),
+                                     .notes = *page_notes_id(notes) };
+        *k = (kept_pages) { .pages = { s->entry.number, answer, (uint32_t) count }, .wanted_until_us = until_us };
+        rq_list_append(&s->registry->closed, &k->node);
+}
+
+void closed_pages_resume(slot *s) {
+        kept_pages *k = slot_is_default(s) ? NULL : rq_table_get(&s->registry->closed_by_number, s->entry.number);
+        if (k == NULL)
+                return;
+        const page_answer *last = &k->pages.answer;
+        if (last->index == s->db.state.index)
+                page_notes_resume(files_page_notes(s->db.files), &last->notes, last->index, k->wanted_until_us);
+        forget(s->registry, k);
+}
+
+void closed_pages_expire(registry *r, uint64_t now_us) {
+        for (rq_list *at = r->closed.next, *next; at != &r->closed; at = next) {
+                kept_pages *k = RQ_LIST_ENTRY(at, kept_pages, node);
+                next = at->next;
+                if (k->wanted_until_us <= now_us)
+                        forget(r, k);
+        }
+}
