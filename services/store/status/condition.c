@@ -16,8 +16,9 @@ static void note_failure(void *arg, database *d) {
 }
 
 bool store_catches_up(const store *s) {
-        return registry_catches_up(s->registry, DEFAULT_DATABASE, s->first_commit_index) ||
-               registry_next_catching_up(s->registry, DEFAULT_DATABASE, s->first_commit_index) != UINT64_MAX;
+        const uint64_t index = s->missed.index > s->first_commit_index ? s->missed.index : s->first_commit_index;
+        return registry_catches_up(s->registry, DEFAULT_DATABASE, index) ||
+               registry_next_catching_up(s->registry, DEFAULT_DATABASE, index) != UINT64_MAX;
 }
 
 char *store_condition(store *s, char *text, size_t size) {
