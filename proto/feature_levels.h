@@ -18,6 +18,7 @@ enum {
         HORIZON_LEVEL          = 5, /* reads can pass a long write */
         DATABASES_LEVEL        = 5, /* there may be other databases than the default one (catalog.h) */
         ACCESS_LEVEL           = 6, /* there may be an access catalog, and entries with rights (access_record.h) */
+        NAMED_HORIZON_LEVEL    = 6, /* every leader reports the read horizon of named databases */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

@@ -42,9 +42,9 @@ static void on_tick(void *arg) {
                 return;
         watchdog_tick(s);
         router_tick(s->router);
-                inventory_tick(&s->inventory, s->router, &s->totals);
+        inventory_tick(&s->inventory, s->router, &s->totals);
         if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->inventory, s->db,
-                                       s->config.history_bytes_max))
+                                               s->config.history_bytes_max))
                 stream_report_soon(s, true);
         if (outcomes_tick(s))
                 stream_report_soon(s, true);

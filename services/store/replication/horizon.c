@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/table.h"
 #include "requests/messages.h"
@@ -14,7 +15,9 @@ enum {
         BEHIND_US = 10 * 1000 * 1000, /* for so long a node stays ready after others have finished its entry */
 };
 
-/* Watches a database for which reads wait, or have waited lately. */
+enum { OVERDUE_MAX = 16 }; /* databases that one tick inquires about; the leader serves 32 at a time */
+
+/* Watches a database that lags, or for which reads wait or have waited lately. */
 typedef struct watch {
         horizon *horizon;
         rq_list node;
@@ -27,6 +30,7 @@ typedef struct watch {
         uint64_t silent_us;    /* since when /readyz has waited without a response; 0: it hasn't */
         uint64_t level_index;  /* what the database had reached when no other store was last seen ahead */
         uint64_t ready_until_us, excused_until_us; /* it counts as level: for its own readiness; for the node's */
+        uint64_t ready_index;  /* what the node's /readyz waits for, according to the last response */
 } watch;
 
 struct horizon {
@@ -34,20 +38,21 @@ struct horizon {
         rq_list watches;
         rq_table by_database;
         uint64_t earlier_reads; /* reads up to this number came over an earlier link */
+        uint64_t ticked_index, overdue_index; /* the commit index at the last tick, and at the one before */
 };
 
 static watch *watch_of(rq_list *node) { return RQ_LIST_ENTRY(node, watch, node); }
 
 static uint64_t reached(const store *s, uint64_t number) { return registry_reached_index(s->registry, number); }
 
-/* The token of a request is the number of the last read before it, so a late response still says whom it is for. */
+/* A request is numbered like a read, so a late response still says whom it is for. */
 static void request_horizon(watch *w) {
         store *s = w->horizon->s;
         const uint16_t minor = w->database == DEFAULT_DATABASE ? IPC_MINOR_HORIZON : IPC_MINOR_NAMED_HORIZON;
         if (s->consensus == NULL || ipc_link_protocol_minor(s->consensus) < minor)
                 return;
         w->requested_us = rq_clock_mono_us();
-        send_horizon_request(s->consensus, reads_last_number(s->reads), w->database);
+        send_horizon_request(s->consensus, reads_next_number(s->reads), w->database);
 }
 
 static bool has_moved(const watch *w) { return w->armed_index != reached(w->horizon->s, w->database); }
@@ -93,7 +98,8 @@ static void on_timer(void *arg) {
         horizon *h = w->horizon;
         const bool moved = has_moved(w);
         w->armed = false;
-        pass_survey_if_silent(w);
+        if (h->s->members_level < NAMED_HORIZON_LEVEL)
+                pass_survey_if_silent(w);
         if (!reads_await_horizon(h->s->reads, w->database, 0))
                 return;
         w->stalled = !moved;
@@ -150,14 +156,40 @@ static void note_work(void *arg, database *d) {
         (void) writer_problem(d);
 }
 
+static void inquire_about_overdue(horizon *h) {
+        const registry *r = h->s->registry;
+        uint64_t number = DEFAULT_DATABASE;
+        for (unsigned i = 0; i < OVERDUE_MAX && number != UINT64_MAX; i++) {
+                watch *w = registry_catches_up(r, number, h->overdue_index) ? watch_for(h, number) : NULL;
+                if (w != NULL)
+                        request_horizon(w);
+                number = registry_next_catching_up(r, number, h->overdue_index);
+        }
+}
+
 void horizon_tick(horizon *h) {
         const uint64_t now_us = rq_clock_mono_us();
         registry_visit(h->s->registry, note_work, NULL);
+        h->overdue_index = RQ_TAKE(h->ticked_index, h->s->commit_index);
         for (rq_list *node = h->watches.next, *next = node->next; node != &h->watches; node = next, next = node->next) {
                 watch *w = watch_of(node);
-                if (!w->armed && !is_stalled(w) && now_us >= w->excused_until_us)
+                if (!w->armed && !is_stalled(w) && now_us >= w->excused_until_us &&
+                    !registry_catches_up(h->s->registry, w->database, h->overdue_index))
                         watch_free(w);
         }
+        inquire_about_overdue(h);
+}
+
+bool horizon_catches_up(const horizon *h) {
+        const registry *r = h->s->registry;
+        for (rq_list *node = h->watches.next; node != &h->watches; node = node->next) {
+                const watch *w = watch_of(node);
+                if (registry_catches_up(r, w->database, w->ready_index) &&
+                    registry_catches_up(r, w->database, h->overdue_index))
+                        return true;
+        }
+        return registry_catches_up(r, DEFAULT_DATABASE, h->s->first_commit_index) ||
+               registry_next_catching_up(r, DEFAULT_DATABASE, h->s->first_commit_index) != UINT64_MAX;
 }
 
 /* What the reads of /readyz wait for, if some store has reached `furthest`. A database's indexes have gaps, so stores
@@ -176,6 +208,7 @@ static void decide_readiness(watch *w, uint64_t furthest, reads_horizon *h) {
         h->readiness = writer_problem(d) != NULL ? UINT64_MAX : now_us < w->ready_until_us ? own : furthest;
         h->survey = now_us < w->excused_until_us ? own : furthest;
         h->sync = is_level ? own : furthest;
+        w->ready_index = w->database == DEFAULT_DATABASE ? h->readiness : h->survey;
 }
 
 rq_err horizon_on_response(horizon *h, const ipc_frame *frame) {

@@ -13,8 +13,10 @@ horizon *horizon_free(horizon *h); /* accepts NULL, returns it */
 
 /* To be called for each new link to consensus: reads from earlier links keep their index. */
 void horizon_consensus_up(horizon *h);
-/* To be called about once a second: checks whether the writers make progress. */
+/* To be called about once a second: checks whether the writers make progress, and whether other stores are ahead. */
 void horizon_tick(horizon *h);
+/* Whether /readyz would wait for entries that were committed before this process started, or over a tick ago. */
+bool horizon_catches_up(const horizon *h);
 
 /* Frames of consensus: the response to HORIZON, and VISIBLE. Errors: RQ_EPROTO. */
 rq_err horizon_on_response(horizon *h, const ipc_frame *frame);

@@ -1,7 +1,6 @@
 #include "replication/stream.h"
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "disk/place.h"
 #include "log/log.h"
 #include "replication/outcomes.h"
@@ -12,7 +11,6 @@
 
 enum {
         STREAM_WINDOW_BYTES = 16 * 1024 * 1024, /* proto/README.md */
-        MISSED_US           = 60 * 1000 * 1000,
         TELL_APPLIED_US     = 5 * 1000,
         REFETCH_US          = 100 * 1000,       /* between two FETCH after a batch that didn't fit */
 };
@@ -100,19 +98,6 @@ static rq_err route(store *s, const committed_batch *batch, rq_bytes records) {
         return r;
 }
 
-/* The first commit index may be only the end of this node's own log, so the entry clock decides. The time limit is for
- * a node whose clock is far ahead. */
-static void note_missed(store *s, rq_bytes records) {
-        const uint64_t now_us = rq_clock_mono_us();
-        s->missed.until_us = s->missed.until_us ?: now_us + MISSED_US;
-        for (size_t at = 0; at < records.size && s->missed.wall_us != 0; at += record_peek_bytes(records.data + at)) {
-                if (now_us < s->missed.until_us && record_peek_clock_us(records.data + at) < s->missed.wall_us)
-                        s->missed.index = record_peek_index(records.data + at);
-                else
-                        s->missed.wall_us = 0;
-        }
-}
-
 rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_index, rq_bytes records) {
         if (s->stopping || s->replacing)
                 return RQ_OK;
@@ -139,8 +124,6 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
                 r = route(s, batch, records);
                 if (r < 0)
                         return r == RQ_EAGAIN ? RQ_OK : r;
-                if (s->missed.wall_us != 0)
-                        note_missed(s, records);
                 commit_stream_taken(&s->stream, batch->first_index + batch->count - 1, last_term);
         }
         if (s->commit_index < commit_index)
@@ -220,7 +203,6 @@ void stream_progressed(store *s) {
 }
 
 rq_err stream_init(store *s) {
-        s->missed.wall_us = rq_clock_wall_us();
         const rq_err r = rq_timer_init(&s->refetch, rq_service_loop(s->service), on_refetch, s);
         return r < 0 ? r : rq_timer_init(&s->tell, rq_service_loop(s->service), tell_applied, s);
 }

@@ -245,6 +245,7 @@ void reads_on_wait(reads *r, reads_wait_handler *handler, void *arg) {
 }
 
 uint64_t reads_last_number(const reads *r) { return r->last_number; }
+uint64_t reads_next_number(reads *r) { return ++r->last_number; }
 
 static bool awaits_horizon(const read_request *q, uint64_t database_number, uint64_t after) {
         return may_be_lowered(q) && q->number > after && q->database == database_number;

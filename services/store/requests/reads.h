@@ -36,6 +36,7 @@ void reads_routed(reads *r);
 
 /* For horizon.h. Reads are numbered as they arrive, starting from a random number. */
 uint64_t reads_last_number(const reads *r);
+uint64_t reads_next_number(reads *r); /* takes one, which no read will have */
 /* Whether a read of that database with a number above `after` waits for an index that reads_lower() could lower. */
 bool reads_await_horizon(const reads *r, uint64_t database_number, uint64_t after);
 bool reads_await_readiness(const reads *r, uint64_t database_number); /* likewise, for /readyz */

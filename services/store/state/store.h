@@ -41,11 +41,6 @@ typedef struct store {
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
         catalog_names told_names;     /* its payload */
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
-        struct {                     /* the entries that were written before this process started */
-                uint64_t index;      /* the last one that has come */
-                uint64_t wall_us;    /* the start; 0: no more of them come */
-                uint64_t until_us;   /* monotonic; 0: no batch has come */
-        } missed;
         reads *reads;
         horizon *horizon;
         results *results;

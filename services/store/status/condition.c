@@ -15,12 +15,6 @@ static void note_failure(void *arg, database *d) {
                 *earliest = status;
 }
 
-bool store_catches_up(const store *s) {
-        const uint64_t index = s->missed.index > s->first_commit_index ? s->missed.index : s->first_commit_index;
-        return registry_catches_up(s->registry, DEFAULT_DATABASE, index) ||
-               registry_next_catching_up(s->registry, DEFAULT_DATABASE, index) != UINT64_MAX;
-}
-
 char *store_condition(store *s, char *text, size_t size) {
         apply_status status = { .condition = APPLY_WORKING };
         registry_visit(s->registry, note_failure, &status);

@@ -7,7 +7,4 @@
 char *store_condition(store *s, char *text, size_t size); /* returns text */
 void store_tell_condition(store *s);                      /* tells the supervisor if it has changed */
 
-/* Whether a database still applies entries that were written before this process started. */
-bool store_catches_up(const store *s);
-
 #endif

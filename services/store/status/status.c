@@ -16,6 +16,7 @@
 #include "history/history.h"
 #include "json/json_figures.h"
 #include "record.h"
+#include "replication/horizon.h"
 #include "replication/size_limits.h"
 #include "snapshots/snapshots.h"
 #include "sqlite/cache_budget.h"
@@ -402,7 +403,7 @@ static json_t *databases(const store *s) {
 
 /* For /metrics, which is asked for again and again: no pragma, and few calls of the system. */
 static void add_figures(json_t *o, const store *s, const apply_status *apply) {
-        (void) json_object_set_new(o, "catching_up", json_boolean(store_catches_up(s)));
+        (void) json_object_set_new(o, "catching_up", json_boolean(horizon_catches_up(s->horizon)));
         (void) json_object_set_new(o, "applied_index", number(router_applied_index(s->router)));
         if (router_is_active(s->router))
                 (void) json_object_set_new(o, "databases", databases(s));

@@ -13,6 +13,12 @@ from cluster_nodes import ask, execute, led, query, signal_all, wait_for
 from replication.long_writes import LONG, Case, LongWrite, named_database, readiness, why_not
 
 
+def unready_rows(c, node):
+    shown = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", node.address(), "status", "--json"],
+                           capture_output=True, text=True, check=False).stdout
+    return {row["node"]: row for row in json.loads(shown) if row["state"] == "not ready"}
+
+
 def expect_unready_until_released(c, write, away, other):
     for target in ("/readyz?timeout=500ms", "/readyz?sync&timeout=500ms"):
         def names_the_cause(target=target):
@@ -25,6 +31,7 @@ def expect_unready_until_released(c, write, away, other):
     write.release([away])
     wait_for("/readyz", LONG, lambda: readiness([away]) == [200])
     c.check(write.rows(away, "none") == 1, "a ready node has the row")
+    c.check(b"\nrq_ready 1" in ask(away, "GET", "/metrics").body, "the metrics agree")
 
 
 def a_returning_node_waits_for_each_database(c):
@@ -45,12 +52,9 @@ def a_returning_node_waits_for_each_database(c):
         else:
             signal_all(away.members(), signal.SIGCONT)
         wait_for("the write to run", LONG, lambda write=write, away=away: os.path.exists(write.file_of(away) + ".running"))
-        if restarts:
-            shown = subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", others[0].address(), "status", "--json"],
-                                   capture_output=True, text=True, check=False).stdout
-            row, = (row for row in json.loads(shown) if row["node"] == away.node_id)
-            c.check(row["state"] == "not ready" and row["behind"] > 0, "rqctl status shows it: %s" % row)
-            c.check(b"\nrq_ready 0" in ask(away, "GET", "/metrics").body, "so do the metrics")
+        row = wait_for("rqctl status to show it", LONG, lambda away=away, via=others[0]: unready_rows(c, via).get(away.node_id), 0.2)
+        c.check(row["behind"] > 0, "rqctl status shows the lag, although nobody has asked /readyz: %s" % row)
+        c.check(b"\nrq_ready 0" in ask(away, "GET", "/metrics").body, "so do the metrics")
         expect_unready_until_released(c, write, away, bases[2])
 
 
@@ -65,6 +69,7 @@ def a_node_that_is_slower_with_a_long_write_stays_ready(c):
     c.check(readiness([slow], "?sync&timeout=500ms") == [503], "sync waits for an acknowledged write")
     wait_for("the database to turn unready", LONG, lambda: ask(slow, "GET", write.base + "/readyz?timeout=1s").status == 503, 0.2)
     c.check(wait_for("/readyz", LONG, lambda: readiness(nodes) == [200] * 3), "the nodes stay ready")
+    c.check(not unready_rows(c, first), "rqctl status agrees")
     write.finish()
 
 
