@@ -112,7 +112,13 @@ def an_alarm_precedes_the_limit(c):
         c.check(root.ask("GET", "/readyz").status == 200, "the node stays ready")
 
 
-TESTS = [an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
+def the_next_write_sees_the_size(c):
+    b = made(started(c), "shop", size_limit=LIMIT)
+    seen = {tuple(b.ask("POST", "/db/execute", [sql]).status for sql in (BLOBS % 30, WRITE, "DELETE FROM t")) for _ in range(50)}
+    c.check(seen == {(200, 507, 200)}, "only the write after the large one is refused: %s" % seen)
+
+
+TESTS = [the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
