@@ -393,7 +393,7 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
                                                       body->marks[mark_count]->hash };
         applied_ranges ranges;
         read_ranges(body, &ranges);
-        c->store_full = body->disk_full;
+        storage_note_store_full(c, body->disk_full);
         c->store_blocked = body->blocked;
         if (body->damaged && !c->store_damaged)
                 consensus_wake(c);
@@ -546,7 +546,8 @@ static void on_store_up(void *arg, ipc_link *link) {
 static void on_store_down(void *arg, ipc_link *link) {
         consensus *c = arg;
         (void) link;
-        c->store_full = c->store_damaged = c->store_blocked = false;
+        storage_note_store_full(c, false);
+        c->store_damaged = c->store_blocked = false;
         driver_store_gone(c->driver);
         c->last_fetch = (stream_fetch) {0};
         feed_try_again(c);

@@ -228,6 +228,12 @@ bool storage_is_full(const consensus *c) {
                (refused_bytes > 0 && look_for_room(c, refused_bytes) == RQ_ENOSPC);
 }
 
+void storage_note_store_full(consensus *c, bool is_full) {
+        if ((is_full || c->store_full) && c->storage->writer != NULL) /* the writer may be a new one */
+                log_writer_yield_space(c->storage->writer, is_full);
+        c->store_full = is_full;
+}
+
 void storage_write_hint(consensus *c, bool now) {
         const storage *s = c->storage;
         if (c->storage_failed || s->writer == NULL || consensus_commit_hint(c) <= s->hint ||

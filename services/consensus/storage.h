@@ -23,6 +23,8 @@ const char *storage_refusal(const storage *s); /* why the last one wasn't, for t
 /* There is no space for what is to be written: the last entry that wasn't admitted, or one that was; or for the own
  * store. One that is too large for what is free doesn't make a disk full: others go on. */
 bool storage_is_full(const consensus *c);
+/* Sets store_full. The log then frees its unused segments instead of reusing them. */
+void storage_note_store_full(consensus *c, bool is_full);
 /* What was handed over waits for space. So does all that a leader sends from now on, and the store gets none of it. */
 bool storage_is_stalled(const storage *s);
 

@@ -20,6 +20,7 @@ enum {
         HURRY_MS    = 1000,      /* two files taken within that time: a load, or many writers */
         RETRY_MS    = 250,
         REST_MS     = 10 * 1000, /* all but what is made ahead go when none was taken for so long */
+        YIELD_MS    = 1500,      /* long enough for the store to retry its writes and its catalog */
         FILL_BYTES  = 256 * 1024,
         FILL_PAUSE_US = 1000,
 };
@@ -38,6 +39,8 @@ struct log_spare {
         uint64_t next_serial;
         uint64_t taken_us; /* when the last one was taken; 0: none was */
         bool hurried;
+        bool yields;       /* the store lacks space */
+        uint64_t freed_us; /* when files were last deleted for it; 0: never */
         bool any_used;     /* one of them may have been a segment */
         rq_err trouble;   /* of the last attempt: RQ_OK, RQ_ENOSPC, RQ_EIO */
         bool stop;
@@ -120,17 +123,8 @@ static rq_err make_ahead(log_spare *s) {
         return r;
 }
 
-/* Waits for work. If there is none for a while, the files go that a busy time has left beyond what is
- * made ahead: a node at rest takes little of the disk. Called under the mutex, which it gives up
- * meanwhile. */
-static void rest(log_spare *s) {
-        if (s->ready_count <= MADE_AHEAD) {
-                (void) pthread_cond_wait(&s->work, &s->mutex);
-                return;
-        }
-        const struct timespec until = deadline_after(REST_MS);
-        if (pthread_cond_timedwait(&s->work, &s->mutex, &until) == 0)
-                return;
+/* Called under the mutex, which it releases meanwhile. */
+static void delete_surplus(log_spare *s) {
         s->hurried = false;
         while (!s->stop && s->ready_count > MADE_AHEAD) {
                 char name[SPARE_NAME_BYTES];
@@ -141,11 +135,48 @@ static void rest(log_spare *s) {
         }
 }
 
+static bool has_freed_within(const log_spare *s, uint64_t ms) {
+        return s->freed_us != 0 && rq_clock_mono_us() - s->freed_us < ms * 1000;
+}
+
+/* Frees space, or waits for the store to use it. The wait is limited, because the store may need a later entry, such
+ * as a purge. False: there is nothing to do for the store. */
+static bool yield_to_store(log_spare *s) {
+        if (s->ready_count > MADE_AHEAD) {
+                delete_surplus(s);
+                s->freed_us = rq_clock_mono_us();
+                return true;
+        }
+        if (!has_freed_within(s, YIELD_MS))
+                return false;
+        if (s->ready_count == 0)
+                s->trouble = RQ_ENOSPC; /* so that a waiting writer continues to drop segments */
+        const struct timespec until = deadline_after(RETRY_MS);
+        (void) pthread_cond_timedwait(&s->work, &s->mutex, &until);
+        return true;
+}
+
+/* Waits for work. If there is none for a while, the files go that a busy time has left beyond what is
+ * made ahead: a node at rest takes little of the disk. Called under the mutex, which it gives up
+ * meanwhile. */
+static void rest(log_spare *s) {
+        if (s->ready_count <= MADE_AHEAD) {
+                (void) pthread_cond_wait(&s->work, &s->mutex);
+                return;
+        }
+        const struct timespec until = deadline_after(REST_MS);
+        if (pthread_cond_timedwait(&s->work, &s->mutex, &until) != 0)
+                delete_surplus(s);
+}
+
 static void *run(void *arg) {
         log_spare *s = arg;
         (void) pthread_mutex_lock(&s->mutex);
         while (!s->stop) {
-                if (s->ready_count >= (s->hurried ? MADE_AHEAD_HURRIED : MADE_AHEAD)) {
+                if (s->yields && yield_to_store(s))
+                        continue;
+                const bool hurries = s->hurried && !s->yields && !has_freed_within(s, REST_MS);
+                if (s->ready_count >= (hurries ? MADE_AHEAD_HURRIED : MADE_AHEAD)) {
                         s->trouble = RQ_OK;
                         rest(s);
                         continue;
@@ -304,6 +335,13 @@ rq_err log_spare_delete_used(log_spare *s) {
                 if (s->io->unlink(s->io->arg, s->dir_fd, spare_name(serials[i], name)) != 0 && errno != ENOENT)
                         return RQ_EIO;
         return RQ_OK;
+}
+
+void log_spare_yield(log_spare *s, bool yields) {
+        (void) pthread_mutex_lock(&s->mutex);
+        s->yields = yields;
+        (void) pthread_cond_signal(&s->work);
+        (void) pthread_mutex_unlock(&s->mutex);
 }
 
 bool log_spare_is_full(log_spare *s) {

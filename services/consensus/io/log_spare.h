@@ -40,5 +40,7 @@ bool log_spare_is_name(const char *name);
 /* Any thread. */
 bool log_spare_is_full(log_spare *spare);     /* there was no space for the last one */
 uint32_t log_spare_ready(log_spare *spare);
+/* While the store lacks space, the thread keeps only one spare, and briefly leaves the freed space alone. */
+void log_spare_yield(log_spare *spare, bool yields);
 
 #endif

@@ -235,6 +235,8 @@ rq_err log_writer_admits(log_writer *w, uint64_t record_bytes, uint64_t pending_
         return err < 0 ? RQ_EIO : log_batch_admits(&w->batch, stalled, room, record_bytes, pending_bytes);
 }
 
+void log_writer_yield_space(log_writer *w, bool yields) { log_spare_yield(w->batch.place.spare, yields); }
+
 void log_writer_get_stats(log_writer *w, log_writer_stats *ret_stats) {
         lock(w);
         *ret_stats = w->stats;

@@ -54,6 +54,8 @@ void log_writer_collect(log_writer *writer, log_report *report);
  * on their way. Errors: RQ_ENOSPC, RQ_EIO (the writer has failed). */
 rq_err log_writer_admits(log_writer *writer, uint64_t record_bytes, uint64_t pending_bytes);
 
+void log_writer_yield_space(log_writer *writer, bool yields); /* see log_spare_yield() */
+
 void log_writer_get_stats(log_writer *writer, log_writer_stats *ret_stats);
 
 #endif

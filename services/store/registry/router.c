@@ -16,7 +16,10 @@
 #include "registry/stale_rights.h"
 #include "wire.h"
 
-enum { HISTORY_FIELD = 25 };
+enum {
+        HISTORY_FIELD = 25,
+        SAVE_BYTES    = 4 * 1024 * 1024, /* of records between two attempts to raise the floor, at most */
+};
 
 struct router {
         registry_events events; /* the service's */
@@ -35,6 +38,7 @@ struct router {
         apply_output results;     /* of the batch at hand */
 
         uint64_t wanted_floor;
+        uint64_t unsaved_bytes;   /* of the records since the last attempt */
         uint32_t keep_count;
         bool save_lacks_space, has_discarded; /* the latter: at the last tick */
         rq_log_limit save_log;
@@ -95,6 +99,15 @@ static void save_from(router *r, uint64_t least) {
         const uint64_t index = durable_catalog_is_busy(r->durable) ? 0 : possible_floor(r);
         if (index >= least && index > router_durable_catalog(r)->index)
                 (void) durable_catalog_save(r->durable, index, &r->catalog); /* else the next tick tries again */
+}
+
+/* A full disk cannot take a new catalog file, and frees only the log below the last one. */
+static void save_by_volume(router *r, size_t bytes) {
+        r->unsaved_bytes += bytes;
+        if (r->unsaved_bytes < SAVE_BYTES)
+                return;
+        r->unsaved_bytes = 0;
+        save_from(r, 0);
 }
 
 static bool wants_floor(const router *r) {
@@ -343,6 +356,7 @@ static rq_err route_all(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
         rq_err e = r->durable == NULL ? begin_catalog(r) : RQ_OK;
         if (e < 0)
                 return e;
+        save_by_volume(r, records.size);
         r->disk_uuid = *disk_uuid;
         for (size_t at = 0, size; e >= 0 && !r->halted && at < records.size; at += size) {
                 size = record_peek_bytes(records.data + at);

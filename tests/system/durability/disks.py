@@ -315,7 +315,7 @@ def full_disk_while_a_member_is_away(c):
                 term = state_of(leader)["term"]
     write(300)
     c.disks.fill(cluster.index(full))
-    write(300)
+    write(800)  # more than the whole log of that node, so its store must continue, too
     c.check(not failed, "a write fails: %s" % failed)
     c.disks.free(cluster.index(full))
     away.start()
