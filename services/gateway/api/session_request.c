@@ -299,6 +299,7 @@ static void respond(session_request *r) {
 static void resume(session_work *work) {
         session_request *r = (session_request *) work;
         while (r->at < r->run.size) {
+                work->share.gathered_bytes = r->results.size;
                 start_next(r);
                 if (work->waiting)
                         return;
@@ -380,7 +381,7 @@ void session_request_start(exchange *ex, bool as_query) {
                 return;
         }
         r->stream.session.gw = ex->gw;
-        r->work = (session_work) { .protocol = &protocol, .session = &r->stream.session, .client = ex };
+        session_work_init(&r->work, &protocol, &r->stream.session, ex);
         ex->op->as_query = as_query;
         r->may_write = ex->may_write;
         r->pretty = ex->params.pretty;

@@ -160,7 +160,7 @@ static void start(exchange *ex, session_phase phase) {
         ex->on_free = on_free;
         step->session = (session) { .gw = ex->gw, .phase = phase, .database = ex->params.database,
                                     .transaction = request->id };
-        step->work = (session_work) { .protocol = &protocol, .session = &step->session, .client = ex };
+        session_work_init(&step->work, &protocol, &step->session, ex);
         if (begins && ex->params.has_session && !session_restore_state(&step->session, ex->params.session)) {
                 api_refuse_invalid(ex, API_BAD_SESSION);
                 return;

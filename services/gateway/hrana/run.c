@@ -278,7 +278,7 @@ static void disown_temporary(session *s, call *c) {
 
 static int before_call(session_work *work, call *c, call_result *ret_result) {
         hrana_run *run = (hrana_run *) work;
-        run->share.gathered_bytes = run->gathered + run->answer.size + run->errors.size;
+        run->work.share.gathered_bytes = run->gathered + run->answer.size + run->errors.size;
         if (run->memory == NULL || c->kind == CALL_RESOLVE)
                 return 0;
         /* A sequence has one step, and each of its parts may be a write. No other request has parts. */
@@ -442,9 +442,8 @@ void hrana_run_init(hrana_run *run, hrana_stream *stream, exchange *client, void
                 .put = put, .on_result = on_result, .resume = on_step, .is_followed = is_followed,
                 .before_call = before_call, .after_call = after_call, .typed = true,
         };
-        *run = (hrana_run) { .work = { .protocol = &protocol, .session = &stream->session, .client = client },
-                             .stream = stream, .done = done };
-        client->op->share = &run->share;
+        *run = (hrana_run) { .stream = stream, .done = done };
+        session_work_init(&run->work, &protocol, &stream->session, client);
 }
 
 void hrana_run_start(hrana_run *run, const hrana_request *request) {
@@ -497,7 +496,6 @@ void hrana_run_drop_answer(hrana_run *run) {
 }
 
 void hrana_run_done(hrana_run *run) {
-        response_release(run->work.client->gw, &run->share);
         session_work_done(&run->work);
         named_unlock(&run->lock);
         rq_buf_done(&run->answer);

@@ -6,7 +6,6 @@
 #include "hrana/request.h"
 #include "hrana/stream.h"
 #include "session/named.h"
-#include "session/response_budget.h"
 
 typedef struct hrana_run hrana_run;
 
@@ -38,7 +37,6 @@ struct hrana_run {
         hrana_stop stop;         /* if it has a status, the answer is incomplete, and no request may follow */
         rq_buf answer;           /* JSON */
         size_t gathered;         /* bytes of answers before it that wait to be sent with it */
-        response_share share;
 
         /* Its own. */
         const hrana_request *request;

@@ -97,7 +97,7 @@ static void on_done(hrana_run *run) {
                 stream->has_entries = !run->failed && !run->work.no_memory;
                 set_entries(stream, stream->has_entries ? RQ_TAKE(run->answer, (rq_buf) {0}) : (rq_buf) {0});
         }
-        response_release(gw, &run->share);
+        response_release(gw, &run->work.share);
         if (run->work.no_memory)
                 hrana_socket_refuse(stream->socket, request, "out of memory: what the request did is not known");
         else if (run->failed)
@@ -234,8 +234,8 @@ static void open_stream(hrana_socket *s, const hrana_request *request) {
         stream->id = request->stream;
         stream->stream.session.gw = s->ex->gw;
         hrana_run_init(&stream->run, &stream->stream, client, on_done);
-        stream->run.share.socket = s->ex->conn;
-        stream->run.share.cursor_bytes = &s->cursor_bytes;
+        stream->run.work.share.socket = s->ex->conn;
+        stream->run.work.share.cursor_bytes = &s->cursor_bytes;
         rq_list_append(&s->streams, &stream->node);
         s->stream_count++;
         s->ex->gw->idle_exchanges++;

@@ -1,4 +1,4 @@
-/* Bounds the memory of responses that are assembled before they are sent, as Hrana's are (decision 0245). A response
+/* Bounds the memory of sessions' responses, which are assembled before they are sent (decision 0245). A response
  * is "growing" while its statements run, and "unsent" until its client has taken it. */
 #ifndef RQ_GATEWAY_RESPONSE_BUDGET_H
 #define RQ_GATEWAY_RESPONSE_BUDGET_H

@@ -467,7 +467,13 @@ void session_command(session_work *w, session_event command) {
         dispatch(w, command, (call) { .may_be_read = describe, .describe = describe }, false);
 }
 
+void session_work_init(session_work *w, const session_protocol *protocol, session *s, exchange *client) {
+        *w = (session_work) { .protocol = protocol, .session = s, .client = client };
+        client->op->share = &w->share;
+}
+
 void session_work_done(session_work *w) {
+        response_release(w->client->gw, &w->share);
         if (RQ_TAKE(w->waiting, false)) {
                 call_cancel(w->client, !w->session->gw->stopping);
                 if (w->may_be_logged && !call_is_step(w->kind))

@@ -4,6 +4,7 @@
 #define RQ_GATEWAY_SESSION_WORK_H
 
 #include "session/calls.h"
+#include "session/response_budget.h"
 #include "session/session.h"
 
 /* The outcome of a statement. Everything in it is borrowed. */
@@ -50,6 +51,7 @@ struct session_work {
         session *session;
         exchange *client;
         rq_bytes key;            /* the idempotency key of its only call; empty: none */
+        response_share share;    /* its public fields */
 
         /* The protocol may read these. */
         rq_buf statements;
@@ -70,6 +72,9 @@ struct session_work {
 
 /* With more results than this waiting to be sent, no further statement is started. */
 enum { SESSION_RESULTS_BYTES_MAX = 64 * 1024 * 1024 };
+
+/* Until session_work_done(), the client's calls count toward the response budget, and the work must not move. */
+void session_work_init(session_work *work, const session_protocol *protocol, session *s, exchange *client);
 
 /* Runs the current statement, which may be a text of several. sql: its text, borrowed until on_result(). may_cut: it
  * has no parameters, and may be cut where a transaction begins or ends. */

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""The gateway's memory stays bounded under large Hrana responses, and slow clients harm no others."""
+"""The gateway's memory stays bounded under large assembled responses, and slow clients harm no others."""
 
 import http.client
 import json
 import os
 import re
 import sys
+from urllib.parse import urlencode
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -39,15 +40,20 @@ def check_peak(c, node, what, limit_mib=BUDGET_MIB + MARGIN_MIB):
     node.reset_peak()
 
 
-def post(server, path, body, timeout="5m"):
+def post(server, path, body, timeout="5m", **params):
     """The response, whose body has not been read."""
     conn = http.client.HTTPConnection(server.host, server.http_port, timeout=HANG)
-    conn.request("POST", f"{BASE}{path}?timeout={timeout}", json.dumps(body), {"Connection": "close"})
+    conn.request("POST", f"{BASE}{path}?{urlencode({'timeout': timeout, **params})}", json.dumps(body), {"Connection": "close"})
     return conn.getresponse()
 
 
 def pipeline(server, *statements, timeout="5m"):
     return post(server, "/v3/pipeline", {"requests": [*map(execute, statements), {"type": "close"}]}, timeout)
+
+
+def session_url(server):
+    """The path of a new session URL, below BASE."""
+    return "/session/" + json.load(post(server, "/session", {}))["session"]
 
 
 def size_of(response):
@@ -73,6 +79,11 @@ def concurrent_reads(c):
         "many small results": lambda: pipeline(node, *[READ + " LIMIT 1"] * ROWS),
         "cursor": lambda: post(node, "/v3/cursor", batch((READ, None))),
         "Hrana 1": lambda: post(node, "/v1/execute", execute(READ)),
+        "/db/tx": lambda: post(node, "/db/tx", [READ]),
+        "session": lambda: post(node, "/db/request", ["BEGIN", READ], session=""),
+        "session, many small results": lambda: post(node, "/db/request", ["BEGIN", *[READ + " LIMIT 1", "SAVEPOINT s"] * ROWS], session=""),
+        "session URL": lambda: post(node, session_url(node) + "/db/request", ["BEGIN", READ]),
+        "/db/tx through the proxy": lambda: post(proxy, "/db/tx", [READ]),
         "RETURNING": lambda: pipeline(node, WRITE),
         "proxy": lambda: pipeline(proxy, READ),
     }
@@ -123,5 +134,32 @@ def exhausted_budget(c):
     wait_for("the budget to be free", HANG, lambda: codes(READ, WRITE) == [None, None])
 
 
+def exhausted_by_transactions(c):
+    db = filled(c)
+    node = db.server
+    increment = "UPDATE counter SET n = n + 1"
+    unread = [post(node, "/db/tx", [READ]) for _ in range(7)]
+
+    def refused(response, wanted, what):
+        found = response.status, response.getheader("X-Rq-Error")
+        c.check(found == wanted, f"{what}: {found} {response.read(300)}")
+
+    refused(post(node, "/db/tx", [increment, READ], "6s"), (503, "OVERLOADED"), "a first step can be resent")
+    for server in (node, rqproxy.started(c, [node])):
+        tx = "/db/tx/" + json.load(post(server, "/db/tx", [increment]))["transaction"]
+        refused(post(server, tx, [READ], "6s"), (503, "NOT_COMMITTED"), "a later step ends its transaction")
+        c.check(post(server, tx + "/commit", []).status in (404, 409), "which cannot be committed")
+        token = json.load(post(server, "/db/request", ["BEGIN", increment], session=""))["session"]
+        refused(post(server, "/db/request", [READ, "COMMIT"], "6s", session=token), (503, "NOT_COMMITTED"), "likewise in a session")
+        tx = "/db/tx/" + json.load(post(server, "/db/tx", [increment]))["transaction"]
+        c.check(post(server, tx + "/commit", []).status == 200, "a small transaction commits")
+    c.check(db.sql("SELECT n FROM counter") == [[2]], "only the small transactions were applied")
+    c.check(size_of(post(node, "/db/query", [READ])) == SIZE, "a streamed response doesn't wait")
+    check_peak(c, node, "unread transactions")
+    c.check([size_of(response) for response in unread] == [SIZE] * 7, "slow clients get all rows")
+    c.check(size_of(post(node, "/db/tx", [READ])) == SIZE, "the budget is free again")
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main([concurrent_reads, one_slow_websocket, exhausted_budget], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([concurrent_reads, one_slow_websocket, exhausted_budget, exhausted_by_transactions], cases.Case,
+                        cases.arguments(__doc__).parse_args()))
