@@ -23,4 +23,6 @@ add_test(NAME sim/determinism COMMAND rq-sim --seeds 30-34 --mode wild --steps 5
 add_test(NAME sim/outdated_snapshot COMMAND rq-sim --seed 159502047 --mode duel --steps 20000)
 # A refused copy restarts nine times while its node is silent. Mutant 101 shows that the seed still gets there.
 add_test(NAME sim/restarting_copy COMMAND rq-sim --seed 1729219392 --mode faults --steps 20000)
+# Only a demoted voter can apply an entry. Mutant 102 shows that the seed still gets there.
+add_test(NAME sim/needed_replica COMMAND rq-sim --seed 819753782 --mode faults --steps 20000)
 set_tests_properties(sim/all_modes sim/determinism PROPERTIES TIMEOUT 900 COST 10)

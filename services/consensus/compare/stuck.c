@@ -14,6 +14,7 @@
 enum {
         LOOK_US        = 250 * 1000,
         SAY_US         = 30 * 1000 * 1000, /* from one line about the members that are waited for to the next */
+        VOTERS_WAIT_US = 30 * 1000 * 1000, /* for voters to try an entry, before a read replica is promoted */
         TOLD_AT_A_TIME = 16,
         PACKED_BYTES   = TOLD_AT_A_TIME * 11 + 32,
 };
@@ -214,16 +215,28 @@ bool stuck_waits_for(const consensus *c, raft_id id) {
         return waits;
 }
 
+/* Whether the voters need a read replica's database. A replica that merely responds first keeps its role. */
+static bool needs_replica(const consensus *c, const membership *now, raft_index index, uint64_t now_us) {
+        for (uint32_t i = 0; i < now->count; i++) {
+                const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
+                if (now->members[i].voter && obstacles_waits_for(&c->stuck->members, id, index) &&
+                    !never_had(c, id, index))
+                        return now_us - c->stuck->asked_us >= VOTERS_WAIT_US;
+        }
+        return true;
+}
+
 static void ask(consensus *c, const membership *now, raft_index index, uint64_t now_us) {
         const bool says = now_us - c->stuck->said_us >= SAY_US;
         if (index != c->stuck->asked_index) {
                 c->stuck->asked_index = index;
                 c->stuck->asked_us = now_us;
         }
+        const bool promotes = needs_replica(c, now, index, now_us);
         for (uint32_t i = 0; i < now->count; i++) {
                 const member *m = &now->members[i];
                 const raft_id id = membership_raft_id(&m->disk_uuid);
-                const bool alone = obstacles_has_passed(&c->stuck->members, id, index);
+                const bool alone = promotes && obstacles_has_passed(&c->stuck->members, id, index);
                 if (id == c->raft_id || !(alone || obstacles_waits_for(&c->stuck->members, id, index)) ||
                     never_had(c, id, index))
                         continue;
@@ -237,7 +250,7 @@ static void ask(consensus *c, const membership *now, raft_index index, uint64_t 
                 char field[48];
                 const char *fields[] = { RQ_MSG_ENTRY_OBSTACLE,
                                          rq_log_field_u64(field, sizeof field, RQ_FIELD_INDEX, index), NULL };
-                if (alone)
+                if (alone && is_up)
                         rq_log_write(LOG_ERR, fields,
                                      "The write at index %" PRIu64 " ends the store of each voter, and read replica "
                                                                    "\"%s\" alone has applied it: it becomes "

@@ -46,9 +46,10 @@ void reseed_make_voter(consensus *c, raft_id id) {
         for (uint32_t i = 0; i < target->count; i++) {
                 member *m = &target->members[i];
                 const raft_id own = membership_raft_id(&m->disk_uuid);
-                if (m->voter || m->witness || (id != 0 ? own != id : !peers_is_up(c->peers, own)))
+                if (m->voter || m->witness || (id != 0 && own != id) || !peers_is_up(c->peers, own))
                         continue;
                 m->voter = true;
+                m->stays = false;
                 if (driver_configure(c->driver, target) >= 0) {
                         rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED,
                                      "Read replica \"%s\" becomes a voter: no other node can give its database to the "

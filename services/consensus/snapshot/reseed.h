@@ -18,8 +18,8 @@
 rq_err reseed_store(consensus *c, raft_index index, const char *reason);
 
 /* Makes a read replica a voter, if it alone has a database that the voters need: only leaders send
- * databases. id 0: any member that is there. To be called on the leader. Nothing happens while the
- * members change. */
+ * databases. id 0: any replica. To be called on the leader. Nothing happens while the members
+ * change, or while the replica is not connected. */
 void reseed_make_voter(consensus *c, raft_id id);
 
 #endif
