@@ -11,9 +11,25 @@ static bool another_is_beyond(const world *w, const sim_node *n, raft_index inde
         return false;
 }
 
+static uint8_t removed_holders(const world *w, raft_index index) {
+        _Static_assert(WORLD_NODES_MAX <= 8, "a bit for each node");
+        uint8_t set = 0;
+        for (unsigned i = 0; i < w->node_count; i++)
+                if (!checks_is_member(w, w->nodes[i]->id) && node_shadow_last(w->nodes[i]) >= index)
+                        set |= (uint8_t) (1u << i);
+        return set;
+}
+
 static void check_fate(world *w, const sim_node *n, raft_index index, committed_entry *entry, bool omitted) {
         const uint8_t fate = omitted ? FATE_LEFT_OUT : FATE_APPLIED;
         const bool differs = entry->fate != FATE_OPEN && entry->fate != fate;
+        if (omitted && entry->fate != fate)
+                entry->removed = removed_holders(w, index);
+        /* Nobody asks a removed node, so it may finish the entry after the members have left it out (decision 0025). */
+        if (differs && !omitted && (entry->removed >> n->number & 1) != 0) {
+                w->checks.spread = true;
+                return;
+        }
         if (differs && another_is_beyond(w, n, index, true))
                 world_fail(w, "obstacles", "node %u %s entry %lu, which another one has %s", n->number,
                            omitted ? "leaves out" : "applies", (unsigned long) index, omitted ? "applied" : "left out");

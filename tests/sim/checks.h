@@ -21,6 +21,7 @@ typedef struct committed_entry {
         uint64_t chain, request, clock_us;
         uint8_t kind;
         uint8_t fate;            /* by the first store that came to it: store_fate */
+        uint8_t removed;         /* a bit for each node that had it, but was no member, when it was first left out */
 } committed_entry;
 typedef enum store_fate { FATE_OPEN, FATE_APPLIED, FATE_LEFT_OUT } store_fate;
 

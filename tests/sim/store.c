@@ -118,6 +118,7 @@ static void fetch(world *w, sim_node *n) {
         s->told = s->now.applied;
         n->feed_failed = false;
         rq_err r = driver_fetch(n->driver, &fetch, &s->stream_id);
+        s->awaits_stream = r < 0;
         if (r < 0 && !s->may_misfit)
                 world_fail(w, "store", "node %u: the store at index %lu of term %lu doesn't fit its log: %s", n->number,
                            (unsigned long) s->now.applied, (unsigned long) s->now.term,
@@ -143,6 +144,9 @@ void store_fetch_again(world *w, sim_node *n) {
 void store_send_batch(world *w, sim_node *n, const driver_batch *batch, uint32_t count, const rq_bytes *pieces,
                       size_t piece_count) {
         size_t size = 0, at = 0;
+        if (n->store.awaits_stream) /* as in commit_stream_judge() */
+                n->store.stream_id = batch->stream_id;
+        n->store.awaits_stream = false;
         for (size_t i = 0; i < piece_count; i++)
                 size += pieces[i].size;
         batch_message *message = malloc(sizeof *message + size);

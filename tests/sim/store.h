@@ -62,6 +62,7 @@ typedef struct store {
         uint64_t incarnation;
         rq_uuid stream_id;
         bool asked;              /* FETCH is out */
+        bool awaits_stream;      /* FETCH was refused; consensus opens the stream if its log catches up */
         raft_index told;         /* APPLIED is out */
         uint64_t busy_until_us;
         rq_buf reads;            /* store_read: wait for their index */
