@@ -339,15 +339,23 @@ def full_disk_and_leader_again(c):
     leader = led(cluster)
     others = [n for n in cluster if n is not leader]
     offers = "offering leadership"
-    c.disks.fill(cluster.index(leader))
-    try:
-        execute(leader, ["INSERT INTO t(pad) VALUES(?)", "x" * (3 << 20)])
-        c.check(False, "a full disk takes 3 MiB")
-    except Refused as e:
-        c.check(e.status == 503, "a write to a full disk: %s" % e)
+
+    def overflow():
+        c.disks.fill(cluster.index(leader))
+        try:
+            execute(leader, ["INSERT INTO t(pad) VALUES(?)", "x" * (3 << 20)])
+            c.check(False, "a full disk takes 3 MiB")
+        except Refused as e:
+            c.check(e.status == 503, "a write to a full disk: %s" % e)
+
+    overflow()
     led(others, AGAIN)
     given, before = time.monotonic(), leader.log().count(offers)
     give(leader)
+    # If the store ran out of space before the log, it may resume with space of its own. Then nothing waits for any.
+    wait_for("an offer, or the store", AGAIN, lambda: leader.log().count(offers) > before or "Applying again" in leader.log(), 0.2)
+    if leader.log().count(offers) == before:
+        overflow()
     wait_for("another leader, again", AGAIN, lambda: leader.log().count(offers) > before, 0.2)
     led(others, AGAIN)
     print("    it leads for %.0f s with a full disk" % (time.monotonic() - given), flush=True)
