@@ -12,6 +12,7 @@ _rqctl() {
   -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --as-of | --to-time | --cluster | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
+  --access) mapfile -t COMPREPLY < <(compgen -W 'replace skip' -- "$cur") ;;
   foreign-keys) mapfile -t COMPREPLY < <(compgen -W 'check off on' -- "$cur") ;;
   history) mapfile -t COMPREPLY < <(compgen -W 'forget off on' -- "$cur") ;;
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
@@ -25,7 +26,7 @@ _rqctl() {
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
-      mapfile -t COMPREPLY < <(compgen -W '--all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
+      mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --rate --reads --replace --role --scheme --seconds --size-limit --skewed --socket --strict --table --to --to-index --to-time --token-file --user --version --watch --yes' -- "$cur")
     else
       mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel consistency database debug doctor dump foreign-keys grant history init jwt-key leader load logs mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")

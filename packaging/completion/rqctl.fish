@@ -37,6 +37,7 @@ complete -c rqctl -l claims -x -d 'jwt-key add: other claims that its JWTs may h
 complete -c rqctl -l expires -x -d 'token create, database create: when the token expires'
 complete -c rqctl -l comment -x -d 'token create: what the token is for'
 complete -c rqctl -l owner -x -d 'database create: also create a user confined to it'
+complete -c rqctl -l access -x -a 'replace skip' -d 'load --all: what to do with the users in the archive'
 complete -c rqctl -l no-password -d 'user create, user password: only tokens'
 complete -c rqctl -l all -d 'backup, load, restore: all databases, as one archive'
 complete -c rqctl -l as-of -x -d 'backup, dump, database fork: a past state'

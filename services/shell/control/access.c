@@ -5,6 +5,8 @@
 const char *control_misused_access_option(const control *c, control_run run) {
         const access_options *a = &c->access;
         const bool grants = run == control_grant || run == control_revoke;
+        if (a->load_mode != NULL && strcmp(a->load_mode, "replace") != 0 && strcmp(a->load_mode, "skip") != 0)
+                return "--access must be replace or skip";
         if (a->owner != NULL && run != control_database_create)
                 return "--owner applies only to database create";
         if (a->expires != NULL && run != control_token_create && a->owner == NULL)

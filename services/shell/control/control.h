@@ -30,6 +30,7 @@ typedef struct database_options {
 typedef struct access_options {
         const char *roles, *claims;   /* separated by commas */
         const char *expires, *comment, *owner;
+        const char *load_mode;        /* --access: "replace" or "skip" */
         bool no_password;
         bool repeats_list;            /* --role, --claims or --table was given twice */
 } access_options;

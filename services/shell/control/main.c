@@ -18,7 +18,7 @@ enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, 
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
        LIST, CLUSTER,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
-       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD };
+       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD, ACCESS };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -188,6 +188,7 @@ static const struct {
         { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
         { { "backup", "dump", "database fork" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
         { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
+        { { "load" }, "--access MODE", "with --all: replace the cluster's users with the archive's, or skip those" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
         { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
         { { "restore" }, "--replace", "replace the node in DATA_DIR, and keep the old one" },
@@ -325,6 +326,7 @@ static const struct option flags[] = {
         { "role", required_argument, NULL, ROLE },       { "claims", required_argument, NULL, CLAIMS },
         { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
         { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
+        { "access", required_argument, NULL, ACCESS },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
         { "rate", required_argument, NULL, RATE },
@@ -414,6 +416,7 @@ static rq_err take(void *arg, int flag) {
         case COMMENT: c->access.comment = optarg; return RQ_OK;
         case OWNER: c->access.owner = optarg; return RQ_OK;
         case NO_PASSWORD: c->access.no_password = true; return RQ_OK;
+        case ACCESS: c->access.load_mode = optarg; return RQ_OK;
         case AS_OF: c->as_of = optarg; return RQ_OK;
         case ONCE: c->once = true; return RQ_OK;
         case REPLACE: c->replace = true; return RQ_OK;
@@ -550,6 +553,8 @@ static const char *misplaced_option(const control *c, const control_task *task) 
         const bool forks = task->run == control_database_fork, creates = task->run == control_database_create;
         if (c->all && task->run_all == NULL)
                 return "--all applies only to backup, load and restore";
+        if (c->access.load_mode != NULL && (!c->all || task->run_all != control_load_all))
+                return "--access applies only to load --all";
         if (c->all && c->as_of != NULL)
                 return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
         if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
