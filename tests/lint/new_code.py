@@ -67,7 +67,7 @@ def include_flags(path: pathlib.Path, commands: list[dict[str, str]]) -> list[st
     home = path.parent if path.suffix == ".h" else None
     if path.parent.name == "fuzz" and path.name.startswith("fuzz_") and path.suffix == ".c":
         home = path.parents[2] / "services" / path.stem.split("_")[1]
-    neighbor = next((c for c in commands if pathlib.Path(c["file"]).parent == home), {})
+    neighbor = next((c for c in commands if os.path.dirname(c["file"]) == str(home)), {}) if home else {}
     return ["--extra-arg=" + word for word in shlex.split(neighbor.get("command", "")) if word.startswith("-I")]
 
 
@@ -79,14 +79,19 @@ def clang_tidy(tree: Tree, names: list[str]) -> str:
 
     checks = [] if tree.analyzer else ["--checks=-clang-analyzer-*"]
 
-    def check(name: str) -> str:
+    def check(batch: list[str]) -> str:
         # Compiler warnings are the build's job.
         output = complaints([CLANG_TIDY, "--quiet", "--config-file", ROOT / ".clang-tidy", "-p", tree.build, "--extra-arg=-w",
-                             *checks, *include_flags(tree.root / name, commands), name], tree.root)
-        return without_cleanup_variables(output, (tree.root / name).read_text())
+                             *checks, *include_flags(tree.root / batch[0], commands), *batch], tree.root)
+        return without_cleanup_variables(output, (tree.root / batch[0]).read_text()) if tree.analyzer else output
+
+    # Without the analyzer, whose findings are filtered by file, starting clang-tidy takes half of the time. So files share a process.
+    batches: dict[object, list[str]] = {}
+    for name in names:
+        batches.setdefault(name if tree.analyzer else (*name.split("/")[:2], *include_flags(tree.root / name, commands)), []).append(name)
 
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("RQ_TEST_CORES") or len(os.sched_getaffinity(0)))) as pool:
-        return "".join(pool.map(check, names))
+        return "".join(pool.map(check, sorted(batches.values(), key=len, reverse=True)))
 
 
 def eslint(tree: Tree, names: list[str]) -> str:

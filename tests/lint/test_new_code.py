@@ -140,6 +140,9 @@ def clang_tidy_can_omit_the_analyzer(root):
     write(root, {"c/bad.c": BAD_HEADER + BAD_C})
     code, output = lint(root, base, analyzer=False)
     expect("only the other checks run", code == 1 and "bugprone-macro-parentheses" in output and "clang-analyzer" not in output, output)
+    write(root, {"c/many/a.c": BAD_HEADER, "c/many/b.c": "int b;\n", "c/many/c.h": BAD_HEADER, "c/many/d.c": "int d;\n"})
+    output = lint(root, base, analyzer=False)[1]
+    expect("each file of a batch is checked", "many/a.c:" in output and "many/c.h:" in output, output)
 
 
 def an_archive_has_the_files_of_its_checkout(root):
