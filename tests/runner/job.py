@@ -1,5 +1,6 @@
 """One build or suite: its process, its log and its verdict."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -13,6 +14,7 @@ import times
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build-check" / "logs"
 LIMIT_SECONDS = 1800    # a job that takes longer hangs
+BACKGROUND_NICENESS = "10"
 SUMMARY = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?", re.M)
 FAILURE = re.compile(r"^\s*(FAIL|\[  FAILED|\[\s+(ERROR|LINE)|.*(ERROR: \w+Sanitizer|runtime error:)|.*\*\*\*(Failed|Exception))")
 SKIP = re.compile("SKIP")
@@ -37,6 +39,7 @@ class Job:
         self.alone: bool = row.get("alone", False)
         self.fills: bool = row.get("fills", False)
         self.parallel: bool = row.get("parallel", False)
+        self.background: bool = row.get("background", False)
         self.apart: bool = row.get("apart", False)
         self.outside: bool = row.get("outside", not is_suite)
         self.log = LOGS / (re.sub(r"[^\w]+", "-", self.name).strip("-") + ".log")
@@ -48,11 +51,15 @@ class Job:
     def start(self, namespaces: bool, on_one_core: bool) -> None:
         self.begun = time.monotonic()
         one_core = ["taskset", "--cpu-list", str(max(os.sched_getaffinity(0)))] if on_one_core else []
+        priority = ["nice", "-n", BACKGROUND_NICENESS] if self.background else []
         own_network = ["--network"] if namespaces and not self.outside else []
         with open(self.log, "wb") as log:
             # A session of its own: Ctrl-C reaches this program, which passes it on.
-            self.process = subprocess.Popen([*machine.CONTAINED, *own_network, str(self.log) + ".cpu", *one_core, *self.command],
+            self.process = subprocess.Popen([*machine.CONTAINED, *own_network, str(self.log) + ".cpu", *one_core, *priority, *self.command],
                                             cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        if self.background:
+            with contextlib.suppress(OSError):    # with autogroups, nice only ranks the processes within one session: sched(7)
+                pathlib.Path("/proc/%d/autogroup" % self.process.pid).write_text(BACKGROUND_NICENESS, encoding="ascii")
 
     def ended(self) -> bool:
         assert self.process is not None

@@ -73,6 +73,7 @@ def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
     def add(row: dict[str, Any], command: list[str], needs: list[str], is_suite: bool) -> None:
         job = Job(row, command, needs, known.get((wanted.times_tier, row["name"]), times.UNKNOWN), is_suite)
         job.alone &= not wanted.is_sampled
+        job.background &= wanted.is_sampled
         if wanted.tier == "long":
             job.fills, job.limit = False, LONG_LIMIT_SECONDS
         jobs.append(job)

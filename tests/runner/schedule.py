@@ -24,6 +24,8 @@ class Run:
 
     def demand(self, job: Job) -> float:
         """In cores. A parallel job declares it, because its recorded share is only what others left."""
+        if job.background:
+            return 0.0
         if job.parallel:
             return PARALLEL_SHARE * self.cores
         return max(LEAST_DEMAND, min(HEADROOM * job.expected.cores, max(1.0, job.expected.cores))) if job.is_suite else 2 * LEAST_DEMAND
@@ -33,6 +35,8 @@ class Run:
         both = self.waiting + self.running
         if any(j.name in job.needs for j in both):
             return False
+        if job.background:    # a compiler leaves no idle time
+            return not any(j.background or (j.parallel and not j.is_suite) for j in self.running)
         if self.is_final(job):    # one of each kind at a time
             return all(j.alone or j.fills for j in both) and not any(j.alone == job.alone for j in self.running)
         return True
@@ -45,7 +49,7 @@ class Run:
         """While a build or a parallel job waits, smaller ones get only the share that it won't need. Otherwise they would starve it."""
         free = self.cores - sum(map(self.demand, self.running))
         for job in filter(self.is_due, self.waiting):
-            if not self.running or self.is_final(job) or self.demand(job) <= free:
+            if not self.running or self.is_final(job) or job.background or self.demand(job) <= free:
                 return job
             if job.parallel:
                 free = min(free, self.cores - self.demand(job) - sum(self.demand(j) for j in self.running if not j.parallel))
@@ -56,7 +60,8 @@ class Run:
     def minutes_left(self) -> int:
         now = time.monotonic()
         left = [(j, max(0.0, j.expected.seconds - (now - j.begun if j.process else 0.0))) for j in self.waiting + self.running if not j.fills]
-        return round(sum(seconds if j.alone else seconds * self.demand(j) / self.cores for j, seconds in left) / 60)
+        scheduled = sum(seconds if j.alone else seconds * self.demand(j) / self.cores for j, seconds in left)
+        return round(max(scheduled, sum(seconds * j.expected.cores / self.cores for j, seconds in left)) / 60)
 
     def say(self, job: Job, verdict: Verdict) -> None:
         minutes, seconds = divmod(int(time.monotonic() - self.begun), 60)

@@ -3,6 +3,7 @@
 
 import contextlib
 import io
+import os
 import pathlib
 import select
 import subprocess
@@ -66,7 +67,8 @@ def named_forms():
 def real_table():
     table = plan.read_suites()
     rows = table["build"] + table["suite"]
-    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "long", "needs", "whole_needs", "parallel", "alone", "fills", "apart", "outside"}
+    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "long", "needs", "whole_needs", "parallel",
+                                                      "background", "alone", "fills", "apart", "outside"}
     expect("suites.toml has only known keys", not unknown, unknown)
     expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
     expect("--long runs every suite", sum(j.is_suite for j in planned("--long", table)) == len(table["suite"]), None)
@@ -93,13 +95,27 @@ def scheduling():
                 if any(j.alone for j in busy):
                     is_fine = len(busy) <= 2 and sum(not j.fills for j in busy) == 1
                 else:
-                    is_fine = len(busy) == 1 or sum(j.parallel for j in busy) <= 1 and sum(j.expected.cores for j in busy if j.is_suite and not j.parallel) <= cores
+                    front = [j for j in busy if not j.background]
+                    is_fine = len(front) == 1 or sum(j.parallel for j in front) <= 1 and sum(j.expected.cores for j in front if j.is_suite and not j.parallel) <= cores
+                    is_fine &= len(busy) - len(front) <= (0 if words else 1)
                 if not is_fine or any(other.name in j.needs for j in busy for other in busy + whole.waiting):
                     faults.add(tuple(j.name for j in busy))
                 first = min(busy, key=lambda j: j.begun + j.expected.seconds)
                 now = first.begun + first.expected.seconds
                 busy.remove(first)
             expect("./check %s on %d cores" % (words, cores), not faults, faults)
+
+
+def background():
+    table = {"build": [{"name": "glaze", "run": "nice", "parallel": True, "background": True}],
+             "suite": [{"name": "jars", "run": "true", "needs": ["glaze"]}, {"name": "cups", "run": "true", "needs": [], "parallel": True}]}
+    for words, wanted in (("", True), ("--full", False)):
+        jars, cups, glaze = planned(words, table)
+        whole = Run([jars, cups, glaze], 2, False)
+        with contextlib.redirect_stdout(io.StringIO()):
+            whole.all()
+        found = (cups.begun < glaze.begun + glaze.took, int(glaze.output()))
+        expect("./check %s: overlap and niceness of a background job" % words, found == (wanted, min(19, os.nice(0) + 10 * wanted)), found)
 
 
 def quotas(directory):
@@ -150,6 +166,7 @@ def main():
     job.LOGS.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=job.LOGS) as name:
         job.LOGS = pathlib.Path(name)
+        background()
         quotas(job.LOGS)
         verdicts(job.LOGS)
     print("%d passed, %d failed" % (sum(results), len(results) - sum(results)))

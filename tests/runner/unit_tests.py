@@ -23,8 +23,8 @@ def main() -> int:
         os.environ["RQ_TEST_" + args.length.upper()] = "1"
     (ROOT / "build-check/Testing/Temporary/CTestCostData.txt").unlink(missing_ok=True)    # the previous run would decide the order
     with tempfile.TemporaryDirectory() as directory:
-        # One test more than cores, because many of them wait for timers or the disk.
-        code = subprocess.run(["ctest", "--test-dir", ROOT / "build-check", "--output-on-failure", "-j", str(machine.cores() + 1),
+        # Two tests per core, because many of them wait for timers or the disk.
+        code = subprocess.run(["ctest", "--test-dir", ROOT / "build-check", "--output-on-failure", "-j", str(2 * machine.cores()),
                                "--test-output-size-passed", "4096", "--test-output-truncation", "head", "--output-junit", directory + "/results"], check=False).returncode
         programs = ElementTree.parse(directory + "/results").findall("testcase")
     skipped = sorted({(program.get("name"), case) for program in programs
