@@ -257,7 +257,7 @@ def check_peers(t, d, parent):
     tls = ["-node-cert", cert, "-node-key", key]
     mutual = [*tls, "-node-ca-cert", cert, "-node-verify-client"]
     for host, flags, text in (("localhost", [], "only from this machine"), ("0.0.0.0", [], "verifies no peer: it has no TLS"),
-                              ("0.0.0.0", ["-witness"], "it has no TLS"),
+                              ("0.0.0.0", ["-witness"], "it has no TLS"), ("[::]", [], "it has no TLS"), ("", [], "it has no TLS"),
                               ("0.0.0.0", tls, "-node-verify-client is off"), ("0.0.0.0", mutual, "requires a certificate"),
                               ("0.0.0.0", [*tls, "-node-verify-client"], "any CA that the system trusts"),
                               ("0.0.0.0", [*mutual, "-node-tls-transition"], "also admits peers without TLS")):
