@@ -552,6 +552,33 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
         default: {$ref: '#/components/responses/AccessRefused'}
+  /access/restore:
+    post:
+      operationId: restoreAccess
+      summary: Restore the roles, users, tokens and JWT keys of an archive. Load its databases first
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [catalog]
+              properties:
+                catalog: {type: string, description: "The archive's file access.catalog, in base64"}
+                replace:
+                  type: boolean
+                  description: Without it, the status is 409 if the cluster has ever had users or roles, or if access control is enabled here but was disabled in the archive
+      responses:
+        '200':
+          description: The change is committed
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessChanged'}}
+        default: {$ref: '#/components/responses/AccessRefused'}
   /access/roles:
     get:
       operationId: listRoles
@@ -3235,7 +3262,7 @@ components:
         warnings:
           type: array
           items: {type: string}
-          description: A role did not have a revoked privilege, or still has it; or a new user's name is also in the -auth file
+          description: A role did not have a revoked privilege, or still has it; a new user's name is also in the -auth file; or what to do after a restore
     Grant:
       type: object
       additionalProperties: false

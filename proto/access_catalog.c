@@ -227,7 +227,10 @@ rq_err access_catalog_change(access_catalog **a, const database_catalog *databas
         else if (change->n_operations > ACCESS_OPERATIONS_MAX)
                 draft_refuse(&d, ERROR_INVALID_REQUEST, "a change has at most %d operations", ACCESS_OPERATIONS_MAX);
         for (size_t i = 0; i < change->n_operations && draft_is_sound(&d); i++) {
-                draft_perform(&d, databases, change->operations[i], i);
+                if (change->operations[i]->kind == RQ__ACCESS_OPERATION__KIND__RESTORE)
+                        draft_restore(&d, databases, change->operations[i]);
+                else
+                        draft_perform(&d, databases, change->operations[i], i);
                 drops_user = drops_user || change->operations[i]->kind == RQ__ACCESS_OPERATION__KIND__DROP_USER;
         }
         if (draft_is_sound(&d) && drops_user)

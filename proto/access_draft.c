@@ -105,6 +105,7 @@ void draft_begin(access_draft *d, const Rq__AccessCatalog *before, const record_
         *d = (access_draft) { .before = before, .header = header, .enabled = before != NULL && before->enabled };
         if (before == NULL)
                 return;
+        d->was_populated = before->was_emptied || before->n_roles > 0 || before->n_users > 0;
         lists_of(before, from);
         for (size_t k = 0; k < LIST_COUNT && reserve(d, &d->lists[k], from[k].count); k++)
                 for (item_list *l = &d->lists[k]; l->count < from[k].count; l->count++) {
@@ -123,6 +124,7 @@ Rq__AccessCatalog draft_content(const access_draft *d) {
         c.n_roles = d->lists[LIST_ROLES].count;
         c.users = (Rq__AccessUser **) d->lists[LIST_USERS].items;
         c.n_users = d->lists[LIST_USERS].count;
+        c.was_emptied = d->was_populated && c.n_roles == 0 && c.n_users == 0;
         c.tokens = (Rq__AccessToken **) d->lists[LIST_TOKENS].items;
         c.n_tokens = d->lists[LIST_TOKENS].count;
         c.keys = (Rq__AccessKey **) d->lists[LIST_KEYS].items;
@@ -280,7 +282,7 @@ rq_err draft_commit(access_draft *d, access_catalog **a) {
                 return RQ_ENOMEM;
         made->content = draft_content(d);
         atomic_init(&made->references, 1);
-        made->hash = rq_hash_mix(made->content.index, d->enabled);
+        made->hash = rq_hash_mix(made->content.index, (d->enabled ? 1U : 0U) | (made->content.was_emptied ? 2U : 0U));
         for (size_t k = 0; k < LIST_COUNT; k++)
                 for (size_t i = 0; i < d->lists[k].count; i++)
                         made->hash = rq_hash_mix(made->hash, head_of(d->lists[k].items[i])->crc);
@@ -310,6 +312,7 @@ rq_err access_catalog_from(const Rq__AccessCatalog *message, access_catalog **re
         lists_of(message, from);
         draft_begin(&d, NULL, &header);
         d.enabled = message->enabled;
+        d.was_populated = message->was_emptied;
         for (access_list k = 0; k < LIST_COUNT; k++) {
                 if (k != LIST_RECEIPTS && !is_in_order(&from[k]))
                         return RQ_ECORRUPT;

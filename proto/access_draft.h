@@ -21,6 +21,7 @@ typedef struct access_draft {
         const record_header *header;
         item_list lists[LIST_COUNT];
         bool enabled, failed;
+        bool was_populated;              /* some earlier catalog had a role or user */
         access_outcome outcome;
 } access_draft;
 
@@ -63,5 +64,7 @@ int access_grant_compare(const Rq__AccessGrant *a, const Rq__AccessGrant *b);
 /* Runs one operation. position: its place in the change. */
 void draft_perform(access_draft *d, const struct database_catalog *databases, const Rq__AccessOperation *asked,
                    size_t position);
+/* Runs the operation RESTORE, which draft_perform() does not know. */
+void draft_restore(access_draft *d, const struct database_catalog *databases, const Rq__AccessOperation *asked);
 
 #endif

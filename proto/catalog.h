@@ -98,8 +98,8 @@ rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *que
 /* Reads the databases of a Catalog. Errors: RQ_ECORRUPT, RQ_EVERSION, RQ_ENOMEM. */
 rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog);
 
-/* The file: 0 magic "RQCATLG\0", 8 u32 version 1, 12 u32 CRC-32C of the rest, 16 a Catalog with its access catalog
- * and receipts. Errors: as above. */
+/* The file: 0 magic "RQCATLG\0", 8 u32 version, 12 u32 CRC-32C of the rest, 16 a Catalog with its access catalog
+ * and receipts. The version is 2 with an access catalog, otherwise 1. Errors: as above. */
 rq_err catalog_encode(const database_catalog *c, rq_buf *out);
 rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog);
 

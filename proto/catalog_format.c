@@ -1,12 +1,15 @@
 /* The catalog as messages and as a file. */
 #include "catalog.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/checksum.h"
 
-enum { FILE_VERSION = 1, VERSION_AT = 8, CRC_AT = 12, HEAD_BYTES = 16 };
+/* Release 0.4 would ignore an access catalog and serve the data to everybody, so it must refuse such a file. */
+enum { VERSION_PLAIN = 1, VERSION_WITH_ACCESS = 2 };
+enum { VERSION_AT = 8, CRC_AT = 12, HEAD_BYTES = 16 };
 static const uint8_t magic[8] = "RQCATLG";
 
 _Static_assert((int) DATABASE_DROPPED == (int) RQ__CATALOG_ENTRY__STATE__DROPPED &&
@@ -132,9 +135,10 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
 }
 
 static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_catalog) {
+        errno = 0;
         Rq__Catalog *m = rq__catalog__unpack(NULL, bytes.size, bytes.data);
-        if (m == NULL)
-                return RQ_ECORRUPT;
+        if (m == NULL) /* a lack of memory must not become the outcome of a log entry */
+                return errno == ENOMEM ? RQ_ENOMEM : RQ_ECORRUPT;
         database_catalog c = {
                 .index = m->index, .term = m->term,
                 .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
@@ -164,7 +168,7 @@ rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
         uint8_t head[HEAD_BYTES] = {0};
         const size_t start = out->size;
         memcpy(head, magic, sizeof magic);
-        rq_put_u32(head + VERSION_AT, FILE_VERSION);
+        rq_put_u32(head + VERSION_AT, c->access != NULL ? VERSION_WITH_ACCESS : VERSION_PLAIN);
         rq_err r = rq_buf_append(out, head, sizeof head);
         if (r >= 0)
                 r = catalog_pack(c, NULL, out);
@@ -184,5 +188,8 @@ rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog) {
         const rq_bytes rest = rq_bytes_of(bytes.data + HEAD_BYTES, bytes.size - HEAD_BYTES);
         if (rq_get_u32(bytes.data + CRC_AT) != rq_crc32c(0, rest.data, rest.size))
                 return RQ_ECORRUPT;
-        return rq_get_u32(bytes.data + VERSION_AT) == FILE_VERSION ? unpack(rest, true, ret_catalog) : RQ_EVERSION;
+        const uint32_t version = rq_get_u32(bytes.data + VERSION_AT);
+        if (version != VERSION_PLAIN && version != VERSION_WITH_ACCESS)
+                return RQ_EVERSION;
+        return unpack(rest, true, ret_catalog);
 }

@@ -11,6 +11,7 @@ static const uint8_t zeros[TAR_END_BYTES];
 
 void archive_done(archive *a) {
         free(a->databases);
+        rq_buf_done(&a->access);
         *a = (archive) {0};
 }
 
@@ -38,14 +39,19 @@ rq_err archive_end_member(const archive_database *d, rq_buf *out) {
         return rq_buf_append(out, zeros, tar_padding(d->bytes));
 }
 
+static rq_err append_member(const char *name, const rq_buf *content, rq_buf *out) {
+        tar_header header = { .bytes = content->size };
+        (void) snprintf(header.name, sizeof header.name, "%s", name);
+        const rq_err r = tar_header_append(&header, out) ?: rq_buf_append_bytes(out, rq_buf_bytes(content));
+        return r < 0 ? r : rq_buf_append(out, zeros, tar_padding(content->size));
+}
+
 rq_err archive_end(const archive *a, rq_buf *out) {
         RQ_CLEANUP(rq_buf_done) rq_buf manifest = {0};
         rq_err r = manifest_write(a, &manifest);
+        if (r >= 0 && a->access.size > 0)
+                r = append_member(ARCHIVE_ACCESS_NAME, &a->access, out);
         if (r >= 0)
-                r = tar_header_append(&(tar_header) { ARCHIVE_MANIFEST_NAME, manifest.size }, out);
-        if (r >= 0)
-                r = rq_buf_append_bytes(out, rq_buf_bytes(&manifest));
-        if (r >= 0)
-                r = rq_buf_append(out, zeros, tar_padding(manifest.size));
+                r = append_member(ARCHIVE_MANIFEST_NAME, &manifest, out);
         return r < 0 ? r : rq_buf_append(out, zeros, TAR_END_BYTES);
 }

@@ -1,6 +1,6 @@
-/* An archive of all databases of a cluster: a tar file with default.sqlite, NAME.sqlite for each live database, and
- * last manifest.json (docs/internals/disk-format-backup.md). This file describes and writes one; scan.h reads one.
- * No I/O. Any thread may call. */
+/* An archive of all databases of a cluster: a tar file with default.sqlite, NAME.sqlite for each live database,
+ * possibly access.catalog, and last manifest.json (docs/internals/disk-format-backup.md). This file describes and
+ * writes one; scan.h reads one. No I/O. Any thread may call. */
 #ifndef RQ_ARCHIVE_H
 #define RQ_ARCHIVE_H
 
@@ -11,9 +11,11 @@
 #define ARCHIVE_DEFAULT_NAME  "default"
 #define ARCHIVE_SUFFIX        ".sqlite"
 #define ARCHIVE_FIRST_MEMBER  ARCHIVE_DEFAULT_NAME ARCHIVE_SUFFIX /* an archive begins with this text and a NUL */
+#define ARCHIVE_ACCESS_NAME   "access.catalog"
 #define ARCHIVE_MANIFEST_NAME "manifest.json"
 
 enum { ARCHIVE_DATABASES_MAX = 1001, ARCHIVE_NAME_BYTES = 64, ARCHIVE_ERROR_BYTES = 200 };
+enum { ARCHIVE_ACCESS_BYTES_MAX = 20 * 1024 * 1024 };
 
 /* A plain SQLite file has no settings, and an archive of version 0.4 has only some. */
 typedef enum archive_setting { SETTING_UNKNOWN, SETTING_OFF, SETTING_ON } archive_setting;
@@ -34,8 +36,10 @@ typedef struct archive_database {
 typedef struct archive {
         archive_database *databases;
         size_t count;
-        uint64_t index;   /* all databases are as of this log entry; 0: not known */
-        bool omits_users; /* the cluster had access control enabled */
+        uint64_t index;      /* all databases are as of this log entry; 0: not known */
+        rq_buf access;       /* users, roles and tokens, with their hashes (proto/access_archive.h); may be empty */
+        bool omits_users;    /* the cluster had some, but the client was not allowed to read them */
+        bool access_enabled; /* the cluster had access control enabled */
 } archive;
 
 void archive_done(archive *a);

@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/checksum.h"
 #include "base/json_text.h"
 
-/* Release 0.4 ignores "error", so an archive that has one gets a version which that release refuses. */
-enum { VERSION_WHOLE = 1, VERSION_PARTIAL = 2 };
+/* Release 0.4 knows neither "error" nor users, so an archive with either gets a version which that release refuses. */
+enum { VERSION_0_4 = 1, VERSION_0_5 = 2 };
+
+static uint32_t access_checksum(const archive *a) { return rq_crc32c(0, a->access.data, a->access.size); }
 
 static rq_err write_setting(const char *name, archive_setting setting, rq_buf *out) {
         if (setting == SETTING_UNKNOWN)
@@ -34,8 +37,12 @@ static rq_err write_database(const char *before, const archive_database *d, rq_b
 
 rq_err manifest_write(const archive *a, rq_buf *out) {
         rq_err r = rq_buf_printf(out, "{\"version\":%d,\"index\":%" PRIu64 ",\"access_control\":%s",
-                                 archive_first_failed(a) != NULL ? VERSION_PARTIAL : VERSION_WHOLE, a->index,
-                                 a->omits_users ? "true" : "false");
+                                 archive_first_failed(a) != NULL || a->access.size > 0 ? VERSION_0_5 : VERSION_0_4,
+                                 a->index, a->access_enabled ? "true" : "false");
+        if (r >= 0 && a->access.size > 0)
+                r = rq_buf_printf(out, ",\"access_crc32c\":%" PRIu32, access_checksum(a));
+        if (r >= 0 && a->omits_users)
+                r = rq_buf_append_text(out, ",\"users_omitted\":true");
         if (r >= 0)
                 r = write_database(",\"default\":", &a->databases[0], out);
         if (r >= 0)
@@ -72,11 +79,15 @@ rq_err manifest_read(rq_bytes text, archive *a, const archive_database **ret_alt
         json_t *named = json_object_get(manifest, "databases"), *first = json_object_get(manifest, "default");
         const json_int_t version = json_integer_value(json_object_get(manifest, "version"));
         *ret_altered = NULL;
-        if (version > VERSION_PARTIAL)
+        if (version > VERSION_0_5)
                 return RQ_EVERSION;
         a->index = (uint64_t) json_integer_value(json_object_get(manifest, "index"));
-        a->omits_users = json_is_true(json_object_get(manifest, "access_control"));
-        bool is_good = version >= VERSION_WHOLE && json_array_size(named) + 1 == a->count &&
+        a->access_enabled = json_is_true(json_object_get(manifest, "access_control"));
+        a->omits_users = json_is_true(json_object_get(manifest, "users_omitted"));
+        const json_t *checksum = json_object_get(manifest, "access_crc32c");
+        if (a->access.size > 0 ? json_integer_value(checksum) != access_checksum(a) : checksum != NULL)
+                return RQ_ECORRUPT;
+        bool is_good = version >= VERSION_0_4 && json_array_size(named) + 1 == a->count &&
                        (first == NULL || read_database(first, &a->databases[0], ret_altered));
         for (size_t i = 1; i < a->count && is_good; i++)
                 is_good = read_database(json_array_get(named, i - 1), &a->databases[i], ret_altered);

@@ -10,7 +10,7 @@ enum { MANIFEST_BYTES_MAX = 2 * 1024 * 1024 };
 rq_err manifest_write(const archive *a, rq_buf *out);
 
 /* Completes the databases that a scan has found. *ret_altered: the first one whose checksum differs from the
- * manifest's, or NULL. Errors: RQ_ECORRUPT (it is malformed, or lists other databases), RQ_EVERSION. */
+ * manifest's, or NULL. Errors: RQ_ECORRUPT (it is malformed, or lists other databases or users), RQ_EVERSION. */
 rq_err manifest_read(rq_bytes text, archive *a, const archive_database **ret_altered);
 
 #endif

@@ -66,6 +66,10 @@ static rq_err take_header(archive_scan *s) {
                 return fail_here(s);
         s->gathered.size = 0;
         s->left = header.bytes;
+        if (strcmp(header.name, ARCHIVE_ACCESS_NAME) == 0) {
+                s->part = SCAN_ACCESS;
+                return s->content.access.size == 0 && header.bytes <= ARCHIVE_ACCESS_BYTES_MAX ? RQ_OK : fail_here(s);
+        }
         s->part = strcmp(header.name, ARCHIVE_MANIFEST_NAME) == 0 ? SCAN_MANIFEST : SCAN_DATABASE;
         if (s->part == SCAN_MANIFEST)
                 return header.bytes <= MANIFEST_BYTES_MAX ? RQ_OK : fail_here(s);
@@ -100,11 +104,14 @@ static rq_err take_end(archive_scan *s, rq_bytes chunk) {
 static rq_err take(archive_scan *s, rq_bytes chunk) {
         if ((s->part == SCAN_HEADER || s->part == SCAN_MANIFEST) && rq_buf_append_bytes(&s->gathered, chunk) < 0)
                 return fail(s, RQ_ENOMEM, "out of memory");
+        if (s->part == SCAN_ACCESS && rq_buf_append_bytes(&s->content.access, chunk) < 0)
+                return fail(s, RQ_ENOMEM, "out of memory");
         switch (s->part) {
         case SCAN_HEADER: return s->gathered.size == TAR_BLOCK_BYTES ? take_header(s) : RQ_OK;
         case SCAN_END: return take_end(s, chunk);
         case SCAN_PLAIN: return RQ_OK;
         case SCAN_DATABASE: current(s)->checksum = rq_crc32c(current(s)->checksum, chunk.data, chunk.size); break;
+        case SCAN_ACCESS:
         case SCAN_PADDING:
         case SCAN_MANIFEST: break;
         }

@@ -12,7 +12,7 @@ typedef struct archive_scan {
         uint64_t offset;
         char problem[256];  /* after an error: the cause and a remedy, about "it" */
 
-        enum { SCAN_HEADER, SCAN_DATABASE, SCAN_PADDING, SCAN_MANIFEST, SCAN_END, SCAN_PLAIN } part;
+        enum { SCAN_HEADER, SCAN_DATABASE, SCAN_ACCESS, SCAN_PADDING, SCAN_MANIFEST, SCAN_END, SCAN_PLAIN } part;
         uint64_t left;      /* bytes of that part; for a header, `gathered` tells */
         rq_buf gathered;    /* a header or the manifest */
         bool has_skipped;

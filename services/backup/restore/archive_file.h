@@ -19,9 +19,4 @@ rq_err archive_extract(int fd, const archive_database *member, int to_fd);
  * Errors, with a sentence: RQ_ENOENT, RQ_ECONFIG (there are several, and none is named). */
 rq_err archive_choose(const archive *a, const char *wanted, const archive_database **ret_chosen, rq_buf *problem);
 
-/* For whoever restores a cluster from a full backup. */
-#define RESTORED_WITHOUT_ACCESS_TEXT                                                                                   \
-        "A full backup has no users, roles or tokens. If the cluster used access control, that is now disabled: run "  \
-        "the node with -auth, then rqctl access enable and rqctl access import"
-
 #endif

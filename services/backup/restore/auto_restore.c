@@ -16,6 +16,7 @@
 #include "restore/fetch_thread.h"
 #include "restore/load_sender.h"
 #include "restore/restore_time.h"
+#include "restore/restored_access.h"
 #include "restored_databases.h"
 
 enum {
@@ -45,6 +46,7 @@ typedef enum step {
         PUBLISHING,
         SWITCHING,   /* the settings of a published database; of the default one, before its load */
         LIMITING,    /* last, since a database above its size limit takes no load */
+        GRANTING,    /* users, roles and tokens: after the named databases, to which their grants refer */
         CLEARING,    /* what an earlier load has left */
         LOADING,
         GIVING_UP,   /* a load: nothing of it is to stay */
@@ -55,7 +57,7 @@ typedef enum step {
 static const char *const step_names[] = {
         [LOOKING] = "waiting", [ASKING] = "waiting", [FETCHING] = "fetching", [CLEARING] = "loading",
         [LOADING] = "loading", [LISTING] = "waiting", [PURGING] = "loading", [CREATING] = "loading",
-        [PUBLISHING] = "loading", [SWITCHING] = "loading", [LIMITING] = "loading",
+        [PUBLISHING] = "loading", [SWITCHING] = "loading", [LIMITING] = "loading", [GRANTING] = "loading",
         [GIVING_UP] = "loading", [SETTLING] = "deciding", [DECIDED] = "decided",
 };
 
@@ -119,7 +121,8 @@ static void on_known_database(auto_restore *a) {
                 rq_log_notice("Automatic restore: restored cluster %s as of %s. Databases: %s",
                               full_backup_cluster(&a->fetched.meta), backup_time(a, text),
                               database_names_text(&a->fetched.names));
-                rq_log_notice("Automatic restore: " RESTORED_WITHOUT_ACCESS_TEXT);
+                if (a->fetched.access_notice != NULL)
+                        rq_log_warning("Automatic restore: %s", a->fetched.access_notice);
                 if (a->fetched.database.has_foreign_keys)
                         rq_log_notice(DATABASE_KEYS_ADVICE);
         } else if (a->starts_empty && a->settled && a->restored_count > 0) {
@@ -280,11 +283,37 @@ static void on_switched(auto_restore *a, const node_answer *answer) {
                 look_later(a, PAUSE_MIN_MS);
 }
 
+static void restore_access(auto_restore *a) {
+        restored_access access;
+        a->step = GRANTING;
+        if (!restored_access_fill(&access, &a->all))
+                switch_settings(a, DEFAULT_DATABASE);
+        else if (node_requests_change(a->node, &access.change) < 0)
+                look_later(a, PAUSE_MIN_MS);
+}
+
+static void on_access_restored(auto_restore *a, const node_answer *answer) {
+        if (answer->outcome != NODE_ANSWERED) {
+                (void) snprintf(a->problem, sizeof a->problem, "cannot restore the users: %s", answer->text);
+                rq_log_notice("Automatic restore: %s. Trying again", a->problem);
+                look_later(a, PAUSE_MIN_MS);
+                return;
+        }
+        if (answer->error == ERROR_CONFLICT)
+                a->fetched.access_notice = "access control was already set up, possibly by an earlier attempt, and is "
+                                           "unchanged. Check rqctl access status, and repeat any revocations since "
+                                           "the backup";
+        if (answer->error == ERROR_NONE || answer->error == ERROR_CONFLICT)
+                switch_settings(a, DEFAULT_DATABASE);
+        else
+                fail(a, "the backup's users, roles and tokens are invalid");
+}
+
 static void load_next(auto_restore *a) {
         if (is_at_named(a))
                 change_catalog(a, PURGING, RQ__CATALOG_CHANGE__OPERATION__PURGE);
         else
-                switch_settings(a, DEFAULT_DATABASE);
+                restore_access(a);
 }
 
 static void on_created(auto_restore *a, const Rq__CatalogEntry *entry) {
@@ -437,6 +466,7 @@ static void on_answer(void *arg, const node_answer *answer) {
         case CREATING:
         case PUBLISHING:
         case LIMITING: on_catalog_changed(a, answer); return;
+        case GRANTING: on_access_restored(a, answer); return;
         case SWITCHING: on_switched(a, answer); return;
         case CLEARING: on_cleared(a, answer); return;
         case LOADING: on_piece_answered(a, answer); return;
@@ -478,6 +508,7 @@ static void on_timer(void *arg) {
         case PUBLISHING:
         case SWITCHING:
         case LIMITING:
+        case GRANTING:
         case FETCHING:
         case CLEARING:
         case GIVING_UP:

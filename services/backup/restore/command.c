@@ -198,7 +198,7 @@ static rq_err make_folder(const full_source *source, const char *data_dir, rq_bu
         if (r >= 0 && f.database.has_foreign_keys)
                 (void) puts(DATABASE_KEYS_ADVICE);
         if (r >= 0)
-                (void) puts(RESTORED_WITHOUT_ACCESS_TEXT);
+                warn(f.access_notice);
         return r;
 }
 
@@ -364,7 +364,7 @@ static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_
         if (choice.uses_full)
                 return run_full(j, choice.full->key, problem);
         target.cluster = choice.cluster != NULL ? choice.cluster->id : NULL;
-        target.newest_access = j->data_dir != NULL;
+        target.newest_access = j->data_dir != NULL || j->o->all;
         target.accepts_damage = j->data_dir == NULL;
         target.check.database = j->o->database;
         return make_moment(j->o, &j->source, &target, j->data_dir, problem);

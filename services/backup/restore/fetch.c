@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "objects/sealed.h"
 #include "restore/archive_file.h"
+#include "restore/restored_access.h"
 
 enum { SPARED_BYTES = 64 * 1024 * 1024 }; /* of the disk are left to the node */
 
@@ -98,6 +99,7 @@ static rq_err check_all(const fetch_source *source, int fd, const char *path, co
         rq_err r = archive_read(fd, !f->content.sealed, &all, cause);
         if (r < 0 || archive_is_plain(&all))
                 return r < 0 ? r : database_check(path, stop, &f->database, cause);
+        f->access_notice = restored_access_notice(&all);
         for (const archive_database *d = all.databases; d < all.databases + all.count && r >= 0; d++) {
                 if (d > all.databases && d->error[0] == '\0')
                         database_names_add(&f->names, d->name);

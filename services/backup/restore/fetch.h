@@ -27,6 +27,7 @@ typedef struct fetched {
         /* tables are those of all databases. has_foreign_keys: the default one has some, and its setting is unknown. */
         database_facts database;
         database_names names;
+        const char *access_notice; /* of restored_access_notice() */
 } fetched;
 
 static inline bool fetched_is_empty(const fetched *f) { return f->database.tables == 0; }

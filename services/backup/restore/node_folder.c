@@ -15,6 +15,7 @@
 #include "record.h"
 #include "restore/archive_file.h"
 #include "restore/database_settings.h"
+#include "restore/restored_access.h"
 
 enum { HEAD_BYTES = 40, END_BYTES = 12 }; /* of what rq-consensus restore is told: membership/restored.h there */
 
@@ -109,6 +110,16 @@ static rq_err write_named(writing *w, archive_database *d) {
         return r < 0 ? r : write_database(w, w->header.index, d);
 }
 
+static rq_err write_access(writing *w) {
+        restored_access access;
+        if (!restored_access_fill(&access, &w->all))
+                return RQ_OK;
+        RQ_CLEANUP(rq_freep) uint8_t *body = malloc(rq__catalog_change__get_packed_size(&access.change));
+        if (body == NULL)
+                return RQ_ENOMEM;
+        return write_record(w, RECORD_CATALOG, rq_bytes_of(body, rq__catalog_change__pack(&access.change, body)));
+}
+
 static rq_err write_log(writing *w) {
         uint8_t head[HEAD_BYTES] = {0}, end[END_BYTES] = {0};
         memcpy(head, w->header.database_id.bytes, RQ_UUID_BYTES);
@@ -118,6 +129,8 @@ static rq_err write_log(writing *w) {
                 r = write_database(w, DEFAULT_DATABASE, &w->all.databases[0]);
         for (size_t i = 1; i < w->all.count && r >= 0; i++)
                 r = write_named(w, &w->all.databases[i]);
+        if (r >= 0)
+                r = write_access(w);
         rq_put_u64(end + 4, w->header.index);
         return r < 0 ? r : told_write(&w->told, rq_bytes_of(end, sizeof end));
 }

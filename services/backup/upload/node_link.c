@@ -213,6 +213,7 @@ bool node_link_copy(node_link *n, const node_copy *what) {
                 archive.vacuum = what->vacuum;
                 archive.skips_failed = what->skips_failed;
                 archive.plain_if_alone = what->content == COPY_BACKUP;
+                archive.with_access = true;
                 export.content_case = RQ__EXPORT__CONTENT_ARCHIVE;
                 export.archive = &archive;
         }

@@ -52,8 +52,8 @@ const char *node_link_store_fault(const node_link *link);
 typedef struct node_copy {
         enum {
                 COPY_FILE,
-                COPY_ARCHIVE,      /* of all databases */
-                COPY_BACKUP,       /* the same, or the default database's file if there is no other */
+                COPY_ARCHIVE,      /* of all databases and users */
+                COPY_BACKUP,       /* the same, or the default database's file if there is nothing else */
                 COPY_FOREIGN_KEYS, /* the JSON report */
                 COPY_CATALOG,      /* a Catalog message; of no one database */
         } content;

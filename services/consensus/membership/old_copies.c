@@ -134,10 +134,18 @@ void old_copies_keep_promises(const consensus *c) {
 
 /* --- what members say of themselves ------------------------------------------ */
 
+/* A downgraded member must not take the cluster below ACCESS_LEVEL again: that would block revocations, and let nodes
+ * join that enforce no grants. Its own store stops instead. */
+static bool is_new_level(const consensus *c, const rq_uuid *disk_uuid, uint32_t level) {
+        const uint32_t known = old_copies_level_of(c, disk_uuid);
+        if (level < ACCESS_LEVEL && known >= ACCESS_LEVEL && driver_feature_level(c->driver) >= ACCESS_LEVEL)
+                return false;
+        return level != 0 && level != known;
+}
+
 /* Notes the feature level of a node. False: it isn't new. */
 static bool note_level(consensus *c, const rq_uuid *disk_uuid, uint32_t level) {
-        const starts_seen *seen = starts_find(&c->copies->starts.file, disk_uuid);
-        if (level == 0 || level == (seen != NULL ? seen->level : 0))
+        if (!is_new_level(c, disk_uuid, level))
                 return false;
         starts_note_level(&c->copies->starts.file, disk_uuid, level, driver_membership(c->driver, NULL));
         return true;
@@ -230,9 +238,8 @@ static peers_start refuse(consensus *c, const peer_hello *from) {
 /* Judges the start of a member. What is new of it is on disk before its connection counts. */
 static peers_start judge_member(consensus *c, const peer_hello *from, start_mark *ret_known) {
         const raft_id id = membership_raft_id(&from->disk_uuid);
-        const starts_seen *seen = starts_find(&c->copies->starts.file, &from->disk_uuid);
         const starts_verdict verdict = starts_compare(ret_known, &from->start);
-        const bool levels = from->feature_level != 0 && (seen == NULL || seen->level != from->feature_level);
+        const bool levels = is_new_level(c, &from->disk_uuid, from->feature_level);
         /* Noted where it stands elsewhere: after some more starts of its own, the comparison wouldn't tell any more. */
         if (verdict == STARTS_OLD_COPY)
                 return is_elsewhere(c, from) ? refuse(c, from) : PEERS_START_OLD_COPY;

@@ -8,6 +8,7 @@
 #include "api/access_import.h"
 #include "api/access_members.h"
 #include "api/access_request.h"
+#include "api/access_restore.h"
 #include "api/access_revoke.h"
 #include "auth/password_thread.h"
 #include "base/cleanup.h"
@@ -296,7 +297,7 @@ static void revoke_jwt(exchange *ex, const char *name) {
         propose(ex);
 }
 
-/* --- imports --------------------------------------------------------------------------- */
+/* --- imports and restores -------------------------------------------------------------- */
 
 static void on_import_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         access_order *o = job_of(ex)->order;
@@ -310,6 +311,17 @@ static void on_import_loaded(exchange *ex, const Rq__AccessCatalog *access, cons
 static void import(exchange *ex, const char *name) {
         (void) name;
         load(ex, on_import_loaded);
+}
+
+static void on_restore_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        job *j = job_of(ex);
+        j->response = document_set(j->response, "warnings", access_restore_plan(j->order, j->body, access, databases));
+        propose(ex);
+}
+
+static void restore(exchange *ex, const char *name) {
+        (void) name;
+        load(ex, on_restore_loaded);
 }
 
 /* --- the request ----------------------------------------------------------------------- */
@@ -330,6 +342,7 @@ static const action actions[] = {
         { METHOD_POST,   "jwt-keys", "key",   "revoke", ACCESS_KIND(REVOKE_JWT),   REMOVES, revoke_jwt },
         { METHOD_DELETE, "jwt-keys", "key",   "",       ACCESS_KIND(DROP_KEY),     REMOVES, propose_plain },
         { METHOD_POST,   "import",   NULL,    "",       ACCESS_KIND(NONE),         REMOVES, import },
+        { METHOD_POST,   "restore",  NULL,    "",       ACCESS_KIND(RESTORE),      REMOVES, restore },
 };
 
 static const action *find_action(unsigned method, const access_path *path) {

@@ -10,8 +10,8 @@
 
 void access_request_refuse_path(exchange *ex) {
         api_refuse(ex, 404, ERROR_NOT_FOUND,
-                   "no such path for this method. Below /access are me, roles, users, tokens, jwt-keys, check, export "
-                   "and import");
+                   "no such path for this method. Below /access are me, roles, users, tokens, jwt-keys, check, export, "
+                   "import and restore");
 }
 
 /* Moves "/PART" from the front of *rest. False: it is empty, or doesn't fit. */

@@ -29,6 +29,7 @@ static void start(exchange *ex) {
         Rq__Archive archive = RQ__ARCHIVE__INIT;
         archive.vacuum = p->vacuum;
         archive.skips_failed = skips_failed(p);
+        archive.with_access = rq_permissions_cover(ex->may, RQ_MAY_ACCESS);
         if (message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_ARCHIVE, &archive.base) < 0 ||
             (p->compress && gzip_new(GZIP_DEFLATE, &ex->op->gzip) < 0)) {
                 api_refuse_busy(ex);

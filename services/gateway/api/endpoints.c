@@ -130,6 +130,8 @@
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
         ROW(access_change,           "/access/import",        EXACT,  POST,                         \
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
+        ROW(access_change,           "/access/restore",       EXACT,  POST,                         \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
         ROW(access_read,             "/access/",              PREFIX, GET,                          \
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
         ROW(access_change,           "/access/",              PREFIX, PUT | POST | DELETE,          \

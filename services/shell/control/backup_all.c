@@ -1,5 +1,6 @@
 /* rqctl backup --all: downloads an archive of all databases, and verifies it on the way. */
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "archive/scan.h"
 #include "base/cleanup.h"
@@ -14,6 +15,7 @@ typedef struct download {
         gzip *gzip;      /* NULL: the file is not compressed */
         rq_buf packed;
         int write_errno;
+        bool is_exposed; /* it has hashes, and could not be made private */
         archive_scan scan;
         size_t reported; /* databases */
         progress progress;
@@ -38,6 +40,14 @@ static rq_err write_out(download *d, rq_bytes chunk, bool is_last) {
         return d->write_errno != 0 ? RQ_EIO : RQ_OK;
 }
 
+/* A redirected standard output was created by the shell, usually readable by everybody. */
+static void make_private(download *d) {
+        struct stat st;
+        const int fd = fileno(d->file);
+        d->is_exposed = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & 0077) != 0 &&
+                        fchmod(fd, st.st_mode & 0700) < 0;
+}
+
 static rq_err on_chunk(void *arg, rq_bytes chunk) {
         download *d = arg;
         const rq_err r = archive_scan_add(&d->scan, chunk);
@@ -50,6 +60,8 @@ static rq_err on_chunk(void *arg, rq_bytes chunk) {
                 if (m->bytes > 0)
                         progress_done(&d->progress, "Copied", m->name, m->bytes);
         }
+        if (d->scan.content.access.size > 0)
+                make_private(d);
         return r < 0 ? r : write_out(d, chunk, false);
 }
 
@@ -60,6 +72,9 @@ static bool receive(session *s, download *d, const char *name) {
                                        .take = on_chunk, .take_arg = d, .endless = true };
         http_send(&s->http, &request, &answer);
         progress_clear(&d->progress);
+        if (d->is_exposed)
+                session_warning(s, "%s has password and token hashes, but cannot be made private: check who can read "
+                                   "it", name);
         if (answer.status == 200 && archive_scan_end(&d->scan) >= 0 && write_out(d, (rq_bytes) {0}, true) >= 0)
                 return true;
         if (d->write_errno != 0)
@@ -87,15 +102,16 @@ static void report(control *c, const archive *a, const char *name) {
                 name_list_add(&failed, rq_bytes_text(d->name));
         }
         if (a->omits_users)
-                session_warning(&c->s, "the archive has no users, roles or tokens. To save users and roles, run "
-                                       "rqctl access export");
+                session_warning(&c->s, "the archive has no users, roles or tokens. To include them, back up as a user "
+                                       "who also has the permission access");
         if (failed.count > 0)
                 session_error(&c->s, "the backup is incomplete: %s has %zu of %zu databases, without %s. If the "
                               "cluster has another node, repeat the backup there", is_stdout ? "the output" : name,
                               a->count - failed.count, a->count, failed.text);
         else if (!is_stdout)
-                control_done(c, "Backed up %zu database%s to %s, as of log index %" PRIu64 ".", a->count,
-                             a->count > 1 ? "s" : "", name, a->index);
+                control_done(c, "Backed up %zu database%s%s to %s, as of log index %" PRIu64 ".", a->count,
+                             a->count > 1 ? "s" : "", a->access.size > 0 ? " with users, roles and tokens" : "", name,
+                             a->index);
 }
 
 static void save(control *c, download *d, const char *name) {
@@ -107,6 +123,7 @@ static void save(control *c, download *d, const char *name) {
         }
         d->file = f.file;
         const bool has_come = receive(&c->s, d, name);
+        f.is_private = d->scan.content.access.size > 0;
         if (has_come && archive_first_failed(&d->scan.content) != NULL)
                 new_file_spare_old(&f, other_name);
         if (!new_file_close(&f, has_come))

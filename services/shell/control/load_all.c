@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "commands.h"
+#include "control/load_access.h"
 #include "control/reply.h"
 #include "io/archive_file.h"
 #include "other_databases.h"
@@ -167,9 +168,10 @@ static bool is_agreed(loading *l, const char *name) {
         for (const archive_database *d = a->databases; d < a->databases + a->count; d++)
                 if (d->error[0] == '\0')
                         name_list_add(find_existing(l, d->name) != NULL ? &replaced : &created, rq_bytes_text(d->name));
-        return rq_buf_printf(&question, "Load %s? It replaces the data and settings of %s%s%s.", name,
+        return rq_buf_printf(&question, "Load %s? It replaces the data and settings of %s%s%s.%s", name,
                              replaced.count > 0 ? replaced.text : "no database",
-                             created.count > 0 ? ", and creates " : "", created.text) >= 0 &&
+                             created.count > 0 ? ", and creates " : "", created.text,
+                             load_access_question(l->control, a)) >= 0 &&
                control_agreed(l->control, "load", (const char *) question.data);
 }
 
@@ -181,6 +183,8 @@ static bool prepare(loading *l, const char *name) {
                 return false;
         if (!archive_file_open(&l->file, name))
                 session_error(s, "nothing was loaded from %s: %s", name, l->file.scan.problem);
+        else if (load_access_replaces(l->control) && l->file.scan.content.access.size == 0)
+                session_error(s, "nothing was loaded: %s has no users for --access replace", name);
         else if (user_lacks_permission(s, "all", false))
                 session_error(s, "nothing was loaded: creating databases and changing their settings needs the "
                                  "permission all. Pass such a user with --user");
@@ -199,26 +203,27 @@ static void warn(const loading *l) {
                 session_warning(s, "these databases are not in the archive, and are unchanged: %s", untouched.text);
         if (a->databases[0].foreign_keys == SETTING_UNKNOWN && a->databases[0].error[0] == '\0')
                 session_warning(s, "the file has no settings for the default database. Check rqctl foreign-keys");
-        if (a->omits_users)
-                session_warning(s, "the original cluster had access control, but an archive has no users, roles or "
-                                   "tokens. In a new cluster, run rqctl access import and rqctl access enable");
 }
 
 void control_load_all(control *c, int count, char **words) {
         RQ_CLEANUP(loading_done) loading l = { .control = c, .file.progress.is_quiet = c->s.json_errors };
         const archive *a = &l.file.scan.content;
         name_list failed = {0};
+        bool has_databases = true;
         if (!prepare(&l, words[count - 1])) {
                 c->s.failed = true;
                 return;
         }
         for (const archive_database *d = a->databases; d < a->databases + a->count; d++)
-                if (l.gives_up || http_cancelled || !load_one(&l, d))
+                if (l.gives_up || http_cancelled || !load_one(&l, d)) {
                         name_list_add(&failed, rq_bytes_text(d->name));
+                        has_databases &= d->error[0] != '\0'; /* repeating the command would not bring that one */
+                }
         warn(&l);
+        load_access(c, a, has_databases);
         if (failed.count > 0)
                 session_error(&c->s, "only %zu of %zu databases were restored, and these were not: %s",
                               a->count - failed.count, a->count, failed.text);
-        else
+        else if (!c->s.failed)
                 control_done(c, "Restored %zu database%s.", a->count, a->count > 1 ? "s" : "");
 }

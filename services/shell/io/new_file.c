@@ -37,8 +37,9 @@ bool new_file_close(new_file *f, bool complete) {
         const mode_t mask = umask(0);
         (void) umask(mask);
         const int fd = fileno(f->file);
+        const mode_t mode = (f->is_private ? 0600 : 0666) & ~mask;
         int error = 0;
-        if (complete && f->part != NULL && (fchmod(fd, 0666 & ~mask) < 0 || fflush(f->file) != 0 || fsync(fd) < 0 ||
+        if (complete && f->part != NULL && (fchmod(fd, mode) < 0 || fflush(f->file) != 0 || fsync(fd) < 0 ||
                                             ferror(f->file)))
                 error = errno ?: EIO;
         if (fclose(f->file) != 0 && error == 0)

@@ -10,6 +10,7 @@ typedef struct new_file {
         const char *name;       /* borrowed */
         char *part;             /* written meanwhile; NULL: name is a pipe or a device, and is written at once */
         FILE *file;
+        bool is_private;        /* may be set until it is closed: only its owner can read it */
 } new_file;
 
 /* False: errno says why. */

@@ -3,11 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "access_archive.h"
 #include "base/cleanup.h"
 #include "log/log.h"
 
 _Static_assert(ARCHIVE_DATABASES_MAX == DATABASES_MAX + 1 && ARCHIVE_NAME_BYTES == DATABASE_NAME_BYTES_MAX + 1,
                "an archive holds every catalog");
+_Static_assert(ARCHIVE_ACCESS_BYTES_MAX >= 2 * CATALOG_BYTES_MAX, "and its file");
 
 struct archive_source {
         router *router;
@@ -28,19 +30,24 @@ static void add(archive_source *s, const catalog_entry *entry, uint64_t *numbers
 
 static rq_err begin(archive_source *s, cuts *all, const Rq__Archive *options) {
         const database_catalog *c = router_catalog(s->router);
+        const Rq__AccessCatalog *access = access_catalog_content(c->access);
         RQ_CLEANUP(rq_freep) uint64_t *numbers = calloc(c->count + 1, sizeof *numbers);
         s->entries = calloc(c->count + 1, sizeof *s->entries);
         s->content = (archive) {
                 .databases = calloc(c->count + 1, sizeof(archive_database)), .index = c->index,
-                .omits_users = c->access != NULL && access_catalog_content(c->access)->enabled,
+                .access_enabled = access != NULL && access->enabled,
+                .omits_users = access_is_in_use(access) && !options->with_access,
         };
         if (numbers == NULL || s->entries == NULL || s->content.databases == NULL)
+                return RQ_ENOMEM;
+        if (access_is_in_use(access) && options->with_access && catalog_encode(c, &s->content.access) < 0)
                 return RQ_ENOMEM;
         add(s, registry_entry(router_registry(s->router), DEFAULT_DATABASE), numbers);
         for (size_t i = 0; i < c->count; i++)
                 if (c->entries[i].state == DATABASE_LIVE)
                         add(s, &c->entries[i], numbers);
-        const bool is_plain = options->plain_if_alone && !options->skips_failed && s->content.count == 1;
+        const bool is_plain = options->plain_if_alone && !options->skips_failed && s->content.count == 1 &&
+                              s->content.access.size == 0;
         s->job = (archive_job) { .index = c->index, .vacuumed = options->vacuum, .is_plain = is_plain };
         s->skips_failed = options->skips_failed;
         return cut_begin(all, c->index, numbers, s->content.count, options->vacuum, &s->job.cut);

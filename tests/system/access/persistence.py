@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""The access catalog survives restarts, snapshots, restores and recoveries, and no download contains its hashes."""
+"""The access catalog survives restarts, snapshots, restores and recoveries, and only a manager's archive contains its hashes."""
 
 import argparse
 import base64
-import glob
-import gzip
+import json
 import os
 import pathlib
 import shutil
@@ -17,8 +16,7 @@ import database_sockets as sockets
 from access import harness
 from access.harness import grant
 from backup import moments
-from backup.databases import backup_now
-from cluster_nodes import PATIENT, Cluster, wait_for
+from cluster_nodes import PATIENT, Cluster, state_of, wait_for
 from replication import snapshots
 from replication.database_snapshots import SEEDED
 from replication.upgrade import RELEASED, build_released
@@ -26,6 +24,8 @@ from replication.upgrade import RELEASED, build_released
 LONG = 120.0
 SMALL_LOG = ("-raft-log-keep-size", "65536", "-raft-snap", "5", "-raft-snap-int", "100ms")
 READ = "/db/query?level=linearizable&q=SELECT+count(*)+FROM+t"
+BACKUP_USERS = [*harness.FILE_USERS, {"username": "cron", "password": "cron's", "perms": ["backup"]},
+                {"username": "keeper", "password": "keeper's", "perms": ["backup", "access"]}]
 
 
 def status_of(caller):
@@ -104,7 +104,7 @@ def the_catalog_survives_kills_snapshots_damage_and_recovery(c):
 
 def backed_up(c, **more):
     c.write_config(**more)
-    admin = harness.started(c, flags=("-auto-backup", c.config), enable=False)
+    admin = harness.started(c, flags=("-auto-backup", c.config), enable=False, users=BACKUP_USERS)
     wait_for("a base copy", LONG, lambda: c.stored_index() > 0)
     return admin
 
@@ -182,17 +182,115 @@ def no_download_has_a_hash(c):
         done = harness.tool(c, admin.node, "rqctl", *words, name)
         c.need(done.returncode == 0, str(done))
         found[name] = pathlib.Path(admin.node.work_dir, name).read_bytes()
-    backup_now(c, admin.node)
-    full, = glob.glob(os.path.join(c.objects, "db.sqlite.gz"))
-    found["the full backup"] = gzip.decompress(pathlib.Path(full).read_bytes())
+    found["a backup user's archive"] = admin.using(harness.basic("cron", "cron's")).request("GET", "/backup").body
+    c.check(b'"users_omitted":true' in found["a backup user's archive"], "its manifest says that users are omitted")
+    c.check(secrets[0] in admin.using(harness.basic("keeper", "keeper's")).request("GET", "/backup").body, "`access` adds the users")
     found["the journal"] = admin.node.log().encode()
     for name, content in found.items():
         c.check(not any(secret in content for secret in secrets), name + " has no secret")
     catalog = pathlib.Path(admin.node.data_dir, "store", "catalog")
     wait_for("the search to find a hash where there is one", LONG, lambda: secrets[0] in catalog.read_bytes())
 
-    code, said = c.command("--object", "db.sqlite.gz", c.node("full", start=False).data_dir)
-    c.check(code == 0 and "If the cluster used access control, that is now disabled" in said, said)
+    pathlib.Path(c.objects, "manual.tar").write_bytes(found["a backup user's archive"])
+    code, said = c.command("--object", "manual.tar", c.node("full", start=False).data_dir)
+    c.check(code == 0 and "access control is now disabled" in said, said)
+
+
+def rqctl(c, admin, *words, code=0, says="", **more):
+    done = harness.tool(c, admin.node, "rqctl", "--yes", *words, **more)
+    c.check(done.returncode == code and says in done.stdout + done.stderr, f"expected {code} and {says!r}: {done}")
+
+
+def an_archive_moves_users_to_a_new_cluster(c):
+    source = harness.started(c)
+    kept, revoked = populated(source)
+    revoke(source, revoked)
+    source.json("PUT", "/databases/shop")
+    source.within("shop").sql("CREATE TABLE t(x)")
+    source.role("shop", grant("select", "shop"), audit=True)
+    source.user("carol", "shop", password="carol's password")
+    root = source.member("root", permissions=["all"])
+    file, redirected = (pathlib.Path(source.node.work_dir, name) for name in ("all.tgz", "redirected.tar"))
+    rqctl(c, source, "backup", "--all", file, says="with users")
+    with redirected.open("wb") as output:
+        redirected.chmod(0o644)
+        subprocess.run([pathlib.Path(c.args.rqd).with_name("rqctl"), "backup", "--all", "-"], stdout=output, stderr=subprocess.DEVNULL, check=True,
+                       env={**os.environ, "RQLITE_HOST": "http://" + source.node.address(), "RQSQL_TOKEN": root.token}, timeout=LONG)
+    c.check([path.stat().st_mode & 0o777 for path in (file, redirected)] == [0o600] * 2, "archives with hashes are private")
+
+    admin = harness.started(c)
+    node, load = admin.node, ("load", "--all", file)
+    rqctl(c, admin, *load, "--access", "merge", code=2, says="replace or skip")
+    rqctl(c, admin, *load, "--access", "skip")
+    check_refuses(c, node, kept)
+    rqctl(c, admin, *load, says="repeat any later revocations")
+    check_node(c, node, kept, revoked)
+    c.check(status_of(admin.using(harness.basic("carol", "carol's password")).within("shop")) == 200, "passwords and grants work")
+    c.check(admin.json("GET", "/databases/shop")["id"] != source.json("GET", "/databases/shop")["id"], "although the number differs")
+    for path in ("/access/export", "/access/users", "/access/tokens"):
+        c.check(admin.json("GET", path) == source.json("GET", path), path + " is as in the source")
+    c.check(kept.on(node).request("POST", "/access/restore", {}).status == 403, "a restore needs `access`")
+    for body in ({}, {"catalog": 1}, {"catalog": "AAAA"}, {"catalog": "?"}):
+        c.check(admin.request("POST", "/access/restore", body).status == 400, f"{body} is refused")
+
+    late = admin.member("late", grant("select"))
+    revoke(admin, kept)
+    rqctl(c, admin, *load, says="pass --access replace")
+    check_node(c, node, late, kept)
+    rqctl(c, admin, "--json", "load", "--all", redirected, "--access", "replace", says="later revocations", env={"RQSQL_TOKEN": root.token})
+    check_node(c, node, kept, late)
+    wait_for("the journal", LONG, lambda: 'by "root": replace all roles' in node.log())
+
+
+def automatic_full_backups_have_the_users(c):
+    c.write_config(continuous=False, interval="1s", no_compress=True)
+    admin = harness.started(c, flags=("-auto-backup", c.config))
+    kept, revoked = populated(admin)
+    full = pathlib.Path(c.objects, "db.sqlite.gz")
+    for label in ("alone", "named"):
+        if label == "named":
+            admin.json("PUT", "/databases/shop")
+            admin.within("shop").sql("CREATE TABLE t(x)")
+            admin.json("POST", "/access/roles/kept/grant", grant("select", "shop"))
+        revoked = admin.member(label, grant("select"))
+        token_id = revoked.token_id.encode()
+        wait_for("a backup with the token", LONG, lambda t=token_id: full.exists() and t in full.read_bytes(), 0.1)
+        revoke(admin, revoked)
+        wait_for("a revocation to cause a backup", LONG, lambda t=token_id: t not in full.read_bytes(), 0.1)
+        manual, said = restored(c, label)
+        c.check("access control is enabled" in said and "later revocations" in said, said)
+        check_node(c, manual, kept, revoked)
+        config = pathlib.Path(manual.work_dir, "restore.json")
+        config.write_text(json.dumps({"version": 1, "type": "file", "sub": {"dir": c.objects, "name": full.name}}))
+        automatic = harness.add_node(c, label + "-automatic", "-auto-restore", str(config), users=None)
+        check_refuses(c, automatic, kept.using(None))
+        wait_for("the restore", LONG, lambda n=automatic: "later revocations" in n.log())
+        check_node(c, automatic, kept, revoked)
+        for node in (manual, automatic):
+            c.check(label == "alone" or status_of(kept.on(node).within("shop")) == 200, "grants follow the name")
+            node.stop()
+
+
+def an_archive_of_a_past_state_has_the_newest_users(c):
+    admin = backed_up(c)
+    admin.json("PUT", "/access")
+    kept, revoked = populated(admin)
+    point = kept.sql("INSERT INTO t VALUES(3)", params="raft_index")["raft_index"]
+    users = [{"name": f"user{i:060}", "roles": []} for i in range(9990)]       # more than a chunk of a download
+    export = admin.json("GET", "/access/export")
+    roles = [{"name": f"r{i}", "grants": [grant("select", table=f"{k:0250}") for k in range(15)]} for i in range(990)]
+    admin.json("POST", "/access/import", {**export, "users": export["users"] + users, "roles": export["roles"] + roles})
+    last = revoke(admin, revoked)
+    wait_for("the log", LONG, lambda: c.stored_index() >= last)
+    file = pathlib.Path(admin.node.work_dir, "past.tar")
+    code, said = c.command("--all", "--to", str(file), "--to-index", str(point))
+    c.need(code == 0 and file.stat().st_mode & 0o777 == 0o600, said)
+    target = harness.started(c, enable=False)
+    rqctl(c, target, "load", "--all", file, says="run rqctl access enable")
+    wait_for("access control", LONG, lambda: target.json("PUT", "/access"))
+    check_node(c, target.node, kept, revoked, rows=3)
+    c.check(target.json("GET", "/access/export") == admin.json("GET", "/access/export"), "a large catalog is complete")
+    rqctl(c, target, "backup", "--all", file, says="with users")
 
 
 def an_older_member_prevents_enabling(c):
@@ -212,14 +310,64 @@ def an_older_member_prevents_enabling(c):
     c.check(admin.on(old).rows("SELECT count(*) FROM t") == [(0,)], "the older member still applies the log")
 
 
+def check_serves_nothing(c, node, reason):
+    """The node has no -auth file, so release 0.4 would admit everybody."""
+    def has_refused():
+        try:
+            body = harness.Caller(node).request("GET", "/db/query?level=none&timeout=1s&q=SELECT+x+FROM+t").body
+        except (OSError, cases.HttpFailure):
+            body = b""
+        c.need(b"values" not in body, f"{node.node_id} serves data without a login: {body}")
+        return reason in node.log()
+    wait_for(f"{node.node_id} to log {reason!r}", LONG, has_refused, 0.1)
+    has_refused()
+
+
+def an_older_node_never_serves_protected_data(c):
+    old = os.path.join(build_released(RELEASED["0.4"]), "rqd")
+    admin = harness.started(c, flags=SMALL_LOG)
+    kept, revoked = populated(admin)
+    revoke(admin, revoked)
+    join = ("-join", admin.node.raft_address())
+    for name, flags in (("voter", ()), ("replica", ("-raft-non-voter",))):
+        node = c.node(name, *join, *flags, start=False)
+        node.command[0] = old
+        node.start()
+        check_serves_nothing(c, node, "too old for this cluster")
+        node.kill_tree()
+    c.check(list(admin.json("GET", "/nodes?nonvoters")) == ["n1"], "neither has become a member")
+
+    member = harness.add_node(c, "downgraded", *join, "-raft-non-voter", users=None)
+    check_node(c, member, kept, revoked)
+    member.stop()
+    new, member.command[0] = member.command[0], old
+    member.start()
+    check_serves_nothing(c, member, "version not supported")
+    member.kill_tree()
+
+    shutil.rmtree(pathlib.Path(member.data_dir, "store"))       # it now starts, connects, and gets a snapshot
+    index = admin.sql("CREATE TABLE filler(x)", params="raft_index")["raft_index"]
+    wait_for("the log to be dropped", LONG, lambda: admin.sql(["INSERT INTO filler VALUES(?)", "x" * 50000]) and
+             snapshots.first_index(admin.node) > index + 1, 0.1)
+    member.start()
+    check_serves_nothing(c, member, "The snapshot cannot be installed")
+    c.check(state_of(admin.node)["feature_level"] == 6, "a lower feature level would admit older nodes, and block revocations")
+    admin.user("late")
+    member.kill_tree()
+    member.command[0] = new
+    member.start()
+    check_node(c, member, kept, revoked)
+
+
 def why_not(test):
-    if test is an_older_member_prevents_enabling and build_released(RELEASED["0.4"]) is None:
+    if test.__name__.startswith("an_older") and build_released(RELEASED["0.4"]) is None:
         return "this clone lacks the commit of version 0.4"
     return None
 
 
 TESTS = [the_catalog_survives_kills_snapshots_damage_and_recovery, a_restore_takes_the_newest_catalog,
-         no_download_has_a_hash, an_older_member_prevents_enabling]
+         no_download_has_a_hash, an_archive_moves_users_to_a_new_cluster, automatic_full_backups_have_the_users,
+         an_archive_of_a_past_state_has_the_newest_users, an_older_member_prevents_enabling, an_older_node_never_serves_protected_data]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, moments.Case, cases.arguments(__doc__).parse_args(namespace=argparse.Namespace(seed=0)), why_not))

@@ -431,6 +431,7 @@ def plain_backups_say_what_they_leave_out(c):
     c.rqctl(node, *cron, "backup", "--all", file, says=["no users"])
     c.rqctl(node, *cron, "load", "--all", "--yes", file, code=1, says=["nothing was loaded", "permission all"])
     c.rqctl(node, *admin, "load", "--all", "--yes", file, says=["no users"])
+    c.rqctl(node, *admin, "load", "--all", "--yes", "--access", "replace", file, code=1, says=["nothing was loaded", "no users"])
     c.rqctl(node, *admin, "backup", "--all", "/dev/full", code=1, says=["No space left"])
 
 

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "access_changes.h"
+#include "base/checksum.h"
 #include "base/cleanup.h"
 #include "load_chunk.h"
 
@@ -341,6 +342,78 @@ static void test_a_restore_adopts_a_later_catalog(void **state) {
         assert_int_equal(privileges_of("alice", lost, "t"), 0);
 }
 
+static error_code restore_archive(const rq_buf *file, bool replaces) {
+        Rq__AccessOperation op = step_message(&(access_step) STEP(RESTORE, NULL)), *list = &op;
+        Rq__AccessChange access = RQ__ACCESS_CHANGE__INIT;
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        uint8_t body[2048];
+        op.catalog = (ProtobufCBinaryData) { file->size, file->data };
+        op.replaces = replaces;
+        access.operations = &list;
+        access.n_operations = 1;
+        change.operation = OP(ACCESS);
+        change.access = &access;
+        return apply_bytes(rq_bytes_of(body, rq__catalog_change__pack(&change, body)));
+}
+
+static void test_an_archive_maps_grants_by_name(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
+        static const char *const names[] = { "shop", "dropped", "missing" };
+        (void) state;
+        make_alice();
+        for (size_t i = 0; i < 3; i++) {
+                (void) change_database(OP(CREATE), names[i]);
+                expect(NONE, STEP(GRANT, "app", .privileges = PRIVILEGE_DELETE, .database = names[i]));
+        }
+        (void) change_database(OP(DROP), "dropped");
+        expect(NONE, STEP(CREATE_TOKEN, "t2", .user = "alice", .lifetime_s = 1), STEP(REVOKE_JWT, "web", .jti = "j"));
+        assert_int_equal(catalog_encode(&c, &file), RQ_OK);
+        catalog_done(&c);
+
+        clock_us += HOUR_US;
+        (void) change_database(OP(CREATE), "dropped");
+        (void) change_database(OP(CREATE), "another");
+        const uint64_t shop = change_database(OP(CREATE), "shop");
+        assert_int_equal(restore_archive(&file, false), ERROR_NONE);
+        assert_int_equal(content()->roles[0]->n_grants, 2);
+        assert_int_equal(privileges_of("alice", shop, "t"), PRIVILEGE_DELETE);
+        assert_int_equal(privileges_of("alice", 0, "orders"), PRIVILEGE_SELECT | PRIVILEGE_INSERT);
+        assert_true(content()->n_tokens == 1 && content()->keys[0]->n_revoked == 1 && !content()->enabled);
+
+        /* Any content with a correct checksum is refused or applied, without a memory error. */
+        for (size_t at = 16; at < file.size; at++)
+                for (int pass = 0; pass < 2; pass++) {
+                        file.data[at] ^= 0x0b;
+                        rq_put_u32(file.data + 12, rq_crc32c(0, file.data + 16, file.size - 16));
+                        assert_true(restore_archive(&file, true) == ERROR_NONE || pass == 0);
+                }
+}
+
+static void test_an_archive_revives_nothing_unless_it_replaces(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf file = {0}, disabled = {0}, emptied = {0};
+        (void) state;
+        make_alice();
+        RIGHTS(before, "alice", "t1", 0);
+        assert_int_equal(catalog_encode(&c, &file), RQ_OK);
+        assert_int_equal(restore_archive(&file, false), ERROR_CONFLICT);
+        assert_int_equal(restore_archive(&file, true), ERROR_NONE);
+        assert_true(is_stale(&before));
+        expect(NONE, STEP(DISABLE, NULL));
+        assert_int_equal(catalog_encode(&c, &disabled), RQ_OK);
+
+        expect(NONE, STEP(DROP_USER, "alice"), STEP(DROP_KEY, "web"), STEP(DROP_ROLE, "app"));
+        assert_int_equal(catalog_encode(&c, &emptied), RQ_OK);
+        catalog_done(&c);
+        assert_int_equal(catalog_decode(rq_buf_bytes(&emptied), &c), RQ_OK);
+        expect(NONE, STEP(ENABLE, NULL));
+        assert_int_equal(restore_archive(&file, false), ERROR_CONFLICT);
+
+        catalog_done(&c);
+        expect(NONE, STEP(ENABLE, NULL));
+        assert_int_equal(restore_archive(&disabled, false), ERROR_CONFLICT);
+        assert_int_equal(restore_archive(&file, false), ERROR_NONE);
+}
+
 static bool query_has_hash(bool access, uint64_t known_index) {
         RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
         Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
@@ -377,7 +450,7 @@ static void test_golden_samples(void **state) {
         (void) state;
         assert_int_equal(apply_bytes(golden("access-change-v1.bin")), ERROR_NONE);
         assert_int_equal(catalog_encode(&c, &file), RQ_OK);
-        assert_true(rq_bytes_equal(rq_buf_bytes(&file), golden("catalog-access-v1.bin")));
+        assert_true(rq_bytes_equal(rq_buf_bytes(&file), golden("catalog-access-v2.bin")));
         assert_int_equal(catalog_decode(rq_buf_bytes(&file), &decoded), RQ_OK);
         assert_int_equal(access_catalog_hash(decoded.access), access_catalog_hash(c.access));
         assert_int_equal(privileges_of("alice", 1, "orders"), PRIVILEGE_SELECT);
@@ -400,6 +473,7 @@ static void test_golden_samples(void **state) {
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
         const struct CMUnitTest tests[] = {
+                TEST(test_an_archive_maps_grants_by_name), TEST(test_an_archive_revives_nothing_unless_it_replaces),
                 TEST(test_bad_operations_are_refused),
                 TEST(test_a_database_and_its_owner_come_together),
                 TEST(test_grants_follow_the_number_of_a_database),

@@ -15,6 +15,8 @@
 #include "base/whole_io.h"
 #include "restore/archive_file.h"
 
+#define USERS "the users"
+
 enum { COUNT = 3 };
 
 static const char *const contents[COUNT] = { "default pages", "shop pages", "" };
@@ -41,7 +43,10 @@ static rq_buf make_archive(void) {
                 assert_int_equal(rq_buf_append_text(&out, contents[i]), RQ_OK);
                 assert_int_equal(archive_end_member(&all[i], &out), RQ_OK);
         }
-        assert_int_equal(archive_end(&(archive) { .databases = all, .count = COUNT, .index = 42 }, &out), RQ_OK);
+        RQ_CLEANUP(rq_buf_done) rq_buf access = {0};
+        assert_int_equal(rq_buf_append_text(&access, USERS), RQ_OK);
+        const archive a = { .databases = all, .count = COUNT, .index = 42, .access = access, .access_enabled = true };
+        assert_int_equal(archive_end(&a, &out), RQ_OK);
         return out;
 }
 
@@ -50,6 +55,8 @@ static void check_archive(int fd, bool verifies, const archive_database *wanted)
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         assert_int_equal(archive_read(fd, verifies, &a, &problem), RQ_OK);
         assert_int_equal(a.count, COUNT);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&a.access), rq_bytes_text(wanted == of_0_5 ? USERS : "")));
+        assert_int_equal(a.access_enabled, wanted == of_0_5);
         for (size_t i = 0; i < COUNT; i++) {
                 const archive_database *d = &a.databases[i];
                 char content[32] = {0};
@@ -114,6 +121,8 @@ static void test_an_altered_member_is_refused_with_chunks_of_any_size(void **sta
                 assert_int_equal(scan_in_chunks(&made, at + 1), RQ_ECORRUPT);
                 made.data[at] ^= 0x31;
         }
+        *(uint8_t *) memmem(made.data, made.size, USERS, strlen(USERS)) ^= 1;
+        assert_int_equal(scan_in_chunks(&made, made.size), RQ_ECORRUPT);
 }
 
 int main(void) {

@@ -1,0 +1,17 @@
+/* rqctl load --all: the archive's users, roles and tokens. */
+#ifndef RQ_SHELL_CONTROL_LOAD_ACCESS_H
+#define RQ_SHELL_CONTROL_LOAD_ACCESS_H
+
+#include "archive/archive.h"
+#include "control/control.h"
+
+/* Whether --access replace was given. */
+bool load_access_replaces(const control *c);
+
+/* The sentence to append to the confirmation prompt, or "". */
+const char *load_access_question(const control *c, const archive *a);
+
+/* Restores them as --access says, or warns that it doesn't. has_databases: all loads have succeeded. */
+void load_access(control *c, const archive *a, bool has_databases);
+
+#endif
