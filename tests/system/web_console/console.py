@@ -16,7 +16,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from cases import HERE, arguments, main
-from web_console.console_access import access_management, restricted_users
+from web_console.console_access import access_management, activity_through_rq_proxy, database_owner, restricted_users, single_privileges
 from web_console.console_databases import named_databases
 from web_console.console_edits import exact_values, failed_commits, lost_answers, tables_made_for_a_load, the_right_cell
 from web_console.console_origins import origins_over_plain_http
@@ -451,4 +451,5 @@ if __name__ == "__main__":
     sys.exit(main([sql, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
                    named_databases, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read,
-                   access_management, restricted_users, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
+                   access_management, restricted_users, database_owner, single_privileges, activity_through_rq_proxy,
+                   turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))

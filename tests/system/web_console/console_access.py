@@ -1,11 +1,14 @@
 """The console's Access page, and what users with few grants see, in a real Chromium. console.py runs these cases."""
 
+import json
 from urllib.parse import quote
 
-from access.harness import ADMIN, ADMIN_PASSWORD, basic, bearer, grant, started
+import rqproxy
+from access.harness import ADMIN, ADMIN_PASSWORD, basic, bearer, grant, started, tool
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import Select
 from web_console.console_page import MARKUP, Console, console_of
+from web_console.console_past import type_time
 from web_console.console_rows import Rows
 
 QUOTED_MARKUP = '"%s"' % MARKUP.replace('"', '""')
@@ -183,3 +186,68 @@ def restricted_users(c):
     console.page("Cluster")
     b.one(".cluster tbody", "n1")
     c.check(not shown(b, "main button") and not b.complaints(), f"the buttons of the cluster: {shown(b, 'main button')}")
+
+
+def database_owner(c):
+    admin = started(c)
+    token = json.loads(tool(c, admin.node, "rqctl", "database", "create", "shop", "--owner", "shop", "--json").stdout)["owner"]["token"]
+    b, url = c.browser(), f"http://{login('shop', token)}{admin.node.address()}"
+    b.open(url + "/console/")
+    c.check(" ui" in b.text("body").replace('"', ""), f"the denial names the permission: {b.text('body')}")
+    b.complaints()
+    tool(c, admin.node, "rqctl", "grant", "shop", "ui").check_returncode()
+    console = Console(b, url)
+    b.one(".empty button", "New table")
+    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup"], f"pages: {shown(b, 'nav a')}")
+    console.page("SQL")
+    console.run("CREATE TABLE orders(id INTEGER PRIMARY KEY, item TEXT);")
+    shop = admin.within("shop")
+    first, mistake = (shop.sql(sql, params="raft_index")["raft_index"] for sql in ("INSERT INTO orders VALUES(1, 'pen')", "UPDATE orders SET item = 'wrong'"))
+    Rows(console).open("orders")
+    b.press(".tools button", "History")
+    type_time(b, "From", str(first), "1 changed")
+    b.press(f"[data-request='{mistake}'] button")
+    b.one("dialog", "Undo request")
+    b.press("dialog button", "Undo")
+    b.wait("the undo", lambda: shop.rows("SELECT item FROM orders") == [("pen",)])
+    b.one("body", "undone")
+    b.keys(Keys.ESCAPE)
+    console.page("Schema")
+    b.one(".detail", "Table size")
+    console.page("Load & backup")
+    b.press(".choice button", "Back up")
+    c.check(b"pen" in b.file(".sqlite"), "the backup")
+    complaints = [text for text in b.complaints() if "favicon" not in text]
+    c.check(not complaints, f"the console sent a request that was refused: {complaints}")
+
+
+def single_privileges(c):
+    """With any one privilege, no page that is offered sends a request that is refused."""
+    admin, b = started(c), c.browser()
+    admin.json("PUT", "/databases/shop")
+    user = admin.member("user", permissions=["ui", "status"])
+    for database in ("default", "shop"):
+        admin.within(database).sql("CREATE TABLE orders(id INTEGER PRIMARY KEY)", "INSERT INTO orders VALUES(1)")
+        for i, (privilege, table) in enumerate((("select", "orders"), ("insert", "orders"), *((name, None) for name in ("select", "delete", "schema", "past", "backup", "load", "branch")))):
+            admin.role(f"{database}{i}", grant(privilege, database, table))
+            admin.json("POST", "/access/users/user", {"roles": ["user", f"{database}{i}"]})
+            b.open("about:blank")
+            console = Console(b, f"http://{login('user', user.token)}{admin.node.address()}")
+            for page in shown(b, "nav a"):
+                console.page(page)
+                b.driver.execute_async_script("fetch(`${location.origin}/console/rights`).then(() => requestIdleCallback(arguments[0]))")
+                faults = shown(b, "main .error") + [text for text in b.complaints() if "favicon" not in text]
+                c.check(not faults, f"{page} with {privilege} on {table or 'all'} of {database}: {faults}")
+
+
+def activity_through_rq_proxy(c):
+    """The proxy refuses requests about one node, and the page must say so."""
+    admin = started(c)
+    b = console_of(c, rqproxy.started(c, [admin.node]), login(ADMIN, ADMIN_PASSWORD), "activity").browser
+    b.one(".activity", "Cannot list the running requests")
+    b.press(".statistics button", "Reset statistics")
+    b.press("dialog button", "Reset")
+    b.one(".statistics .error", "Cannot reset the statistics")
+    admin.json("PUT", "/databases/shop")
+    response = admin.on(rqproxy.started(c, [admin.node], "-database", "shop")).request("GET", "/console/")
+    c.check(response.status == 404 and b"use a node's address" in response.body, f"a proxy for one database: {response.status} {response.body[:200]}")

@@ -31,9 +31,10 @@ export class Statistics {
     this.slow = h("tbody");
     this.none = h("p.quiet", {}, "No slow statements.");
     this.since = h("p.quiet");
+    this.failure = h("p.message.error", { role: "alert", hidden: true });
     this.element = h("div.statistics", {}, h("h2", {}, "Slow statements"), this.none, table(["Ended", "Statement", "Duration", "Wait", "Rows"], this.slow),
       h("h2", {}, "Top statements by total time"), this.since, table(["Total", "Statement", "Calls", "Mean", "Max", "Rows", "Errors"], this.costly),
-      may("all") ? h("p", {}, h("button", { onclick: () => this.reset() }, "Reset statistics …")) : null);
+      may("all") ? h("p", {}, h("button", { onclick: () => this.reset() }, "Reset statistics …")) : null, this.failure);
   }
 
   async look() {
@@ -51,7 +52,8 @@ export class Statistics {
 
   async reset() {
     if (!await confirmed("Reset statistics?", "This clears the statement statistics of this node for all users.", "Reset")) return;
-    await request("/db/stats", { method: "DELETE" });
+    this.failure.textContent = await request("/db/stats", { method: "DELETE" }).then(() => "", (error) => `Cannot reset the statistics: ${error.message}`);
+    this.failure.hidden = this.failure.textContent === "";
     await this.look();
   }
 }
