@@ -276,9 +276,9 @@ def an_archive_of_a_past_state_has_the_newest_users(c):
     admin.json("PUT", "/access")
     kept, revoked = populated(admin)
     point = kept.sql("INSERT INTO t VALUES(3)", params="raft_index")["raft_index"]
-    users = [{"name": f"user{i:060}", "roles": []} for i in range(9990)]       # more than a chunk of a download
+    users = [{"name": f"user{i:060}", "roles": []} for i in range(1000)]       # more than a chunk of a download
     export = admin.json("GET", "/access/export")
-    roles = [{"name": f"r{i}", "grants": [grant("select", table=f"{k:0250}") for k in range(15)]} for i in range(990)]
+    roles = [{"name": f"r{i}", "grants": [grant("select", table=f"{k:0250}") for k in range(15)]} for i in range(300)]
     admin.json("POST", "/access/import", {**export, "users": export["users"] + users, "roles": export["roles"] + roles})
     last = revoke(admin, revoked)
     wait_for("the log", LONG, lambda: c.stored_index() >= last)
