@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "config/line.h"
 #include "config/values.h"
 
 /* --- what follows from the flags ---------------------------------------------- */

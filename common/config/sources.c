@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "config/line.h"
 #include "config/values.h"
 
 /* --- values --------------------------------------------------------------- */
@@ -172,90 +173,17 @@ rq_err config_read_environment(loader *l) {
         return RQ_OK;
 }
 
-/* Returns the size of the blank at p. 0: there is none. A blank that isn't ASCII counts, too, as it
- * comes with text from a web page. */
-static size_t blank_size(const char *p) {
-        static const char *const others[] = { "\xC2\xA0",     "\xE2\x80\x89", "\xE2\x80\x8B",
-                                              "\xE2\x80\xAF", "\xE3\x80\x80", "\xEF\xBB\xBF" };
-        if (isspace((unsigned char) *p))
-                return 1;
-        for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-                if (strncmp(p, others[i], strlen(others[i])) == 0)
-                        return strlen(others[i]);
-        return 0;
-}
-
-char *config_trim(char *text) {
-        char *end;
-        while (blank_size(text) > 0)
-                text += blank_size(text);
-        end = text;
-        for (char *p = text; *p != '\0';) {
-                size_t blank = blank_size(p);
-                p += blank > 0 ? blank : 1;
-                if (blank == 0)
-                        end = p;
-        }
-        *end = '\0';
-        return text;
-}
-
-/* Cuts off a comment. A '#' at the start or behind a blank begins one. */
-static void cut_comment(char *text) {
-        for (size_t blank = 1; *text != '\0'; text += blank > 0 ? blank : 1) {
-                if (*text == '#' && blank > 0) {
-                        *text = '\0';
-                        return;
-                }
-                blank = blank_size(text);
-        }
-}
-
-/* Returns what stands between the quotes of a value. Only a comment may follow them. NULL: it isn't
- * so. */
-static char *unquote(char *value) {
-        char *end = strchr(value + 1, *value);
-        if (end == NULL)
-                return NULL;
-        *end = '\0';
-        cut_comment(end + 1);
-        return *config_trim(end + 1) == '\0' ? value + 1 : NULL;
-}
-
-/* Another reading of a value without quotes: a comment of other programs behind it, or quotes that a
- * word processor has made. NULL: nothing else. */
-static const char *other_meaning(const char *value) {
-        static const char *const quotes[] = { "“", "”", "„", "«", "»", "‘", "’", "‚", "`" };
-        for (size_t i = 0; i < sizeof quotes / sizeof quotes[0]; i++)
-                if (strncmp(value, quotes[i], strlen(quotes[i])) == 0)
-                        return "quote a value with plain \" or ' characters";
-        for (const char *p = value; *value != '{' && *value != '[' && *p != '\0'; p++) /* JSON is more than a value */
-                if (blank_size(p) > 0 && (p[1] == ';' || strncmp(p + 1, "//", 2) == 0))
-                        return "a comment begins with #";
-        return NULL;
-}
-
 static rq_err read_file_line(loader *l, char *line, uint32_t number, uint32_t *seen) {
         char where[WHERE_BYTES];
-        line = config_trim(line);
-        if (*line == '\0' || *line == '#')
+        const config_line parts = config_line_split(line);
+        const char *name = parts.name, *value = parts.value;
+        if (parts.kind == CONFIG_LINE_BLANK)
                 return RQ_OK;
-
-        char *equals = strchr(line, '=');
-        if (equals == NULL)
-                return complain(&l->problem, "%s:%u: expected 'name = value', found \"%s\"", l->file, number, line);
-        *equals = '\0';
-        char *name = config_trim(line), *value = config_trim(equals + 1);
+        if (parts.kind == CONFIG_LINE_NO_VALUE)
+                return complain(&l->problem, "%s:%u: expected 'name = value', found \"%s\"", l->file, number, name);
         (void) snprintf(where, sizeof where, "%s:%u: %s", l->file, number, name);
-        const bool is_quoted = *value == '"' || *value == '\'';
-        if (is_quoted)
-                value = unquote(value);
-        else
-                cut_comment(value);
-        if (value == NULL)
+        if (parts.kind == CONFIG_LINE_OPEN_QUOTE)
                 return complain(&l->problem, "%s: the value has no closing quote at its end", where);
-        if (!is_quoted)
-                value = config_trim(value);
         size_t index = rq_flag_find(rq_bytes_text(name));
         if (index == rq_flag_count())
                 return unknown_flag(l, where, "", rq_bytes_text(name));
@@ -264,7 +192,7 @@ static rq_err read_file_line(loader *l, char *line, uint32_t number, uint32_t *s
         if (seen[index] != 0)
                 return complain(&l->problem, "%s: already set in line %u", where, seen[index]);
         seen[index] = number;
-        const char *other = is_quoted ? NULL : other_meaning(value);
+        const char *other = parts.doubt;
         const rq_flag *flag = rq_flag_at(index);
         if (other != NULL && (flag->type != RQ_FLAG_STRING || flag->choices != NULL))
                 return complain(&l->problem, "%s: %s", where, other);

@@ -59,7 +59,6 @@ rq_err config_read_file(loader *l);
 void config_environment_name(const char *name, char *out, size_t size); /* the variable of a flag: RQ_HTTP_ADDR */
 void config_where_text(const rq_config *config, const rq_flag *flag, origin from, uint32_t line, char *out,
                        size_t size);
-char *config_trim(char *text); /* removes the blanks around the text, in place */
 
 /* flag_read.c. Reads a value of the flag's type and checks its limits. For a string *ret_number is 0.
  * After RQ_ECONFIG complaint says what is wrong, without the flag's name: "\"abc\" is not a whole

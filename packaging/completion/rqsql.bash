@@ -10,7 +10,7 @@ _rqsql() {
     flag=${COMP_WORDS[COMP_CWORD - 2]}
   fi
   case $flag in
-  -c | --ca-cert | -d | --client-cert | -k | --client-key | -f | --file | --init | --password-file | --token-file | --socket)
+  -c | --ca-cert | -d | --client-cert | -k | --client-key | -f | --file | --init | --password-file | --profile | --token-file | --socket)
     compopt -o filenames 2>/dev/null
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -m | --mode) mapfile -t COMPREPLY < <(compgen -W 'box table markdown line list tabs csv json ndjson insert quote' -- "$cur") ;;
@@ -19,7 +19,7 @@ _rqsql() {
   -a | --alternatives | -p | --port | -P | --prefix | --database | -u | --user | -t | --http-timeout | -e | --execute | --cmd | --separator | --newline | --nullvalue) ;;
   *)
     mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --bail --batch --branch --ca-cert --client-cert --client-key --cmd --echo --execute --file --header --help --host
-      --database --http-timeout --init --insecure --mode --newline --noheader --nullvalue --password-file --port --prefix --scheme --separator --socket --token-file --user
+      --database --http-timeout --init --insecure --mode --newline --noheader --nullvalue --password-file --port --prefix --profile --scheme --separator --socket --token-file --user
       --version' -- "$cur") ;;
   esac
 }

@@ -13,6 +13,7 @@ complete -c rqsql -s k -l client-key -r -F -d 'private key of the client certifi
 complete -c rqsql -s i -l insecure -d 'do not verify the certificate of the node'
 complete -c rqsql -s u -l user -x -d 'user'
 complete -c rqsql -l password-file -r -F -d 'read the password from a file'
+complete -c rqsql -l profile -r -F -d 'nodes, CA and credentials'
 complete -c rqsql -l token-file -r -F -d 'read a token from a file'
 complete -c rqsql -s t -l http-timeout -x -d 'time limit for a statement'
 complete -c rqsql -s e -l execute -x -d 'run this and leave'

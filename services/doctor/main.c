@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "config/admin_files.h"
 #include "config/config.h"
 #include "io/checks.h"
 #include "io/print.h"
@@ -120,6 +121,24 @@ static void read_credentials(findings *f, const char *file_name, http_user *user
         }
 }
 
+/* The login that rqctl install has left for root, if this is the node that it installed. */
+static void read_administrator(const rq_config *config, http_user *user) {
+        char password[256];
+        if (strcmp(rq_config_string(config, "auth"), "/etc/rq/credentials/gateway/users.json") != 0 ||
+            user->own_file[0] == '\0')
+                return;
+        FILE *file = fopen(ADMIN_NODE_DIR "/" ADMIN_PASSWORD_FILE, "re");
+        if (file == NULL)
+                return;
+        if (fgets(password, sizeof password, file) != NULL)
+                (void) snprintf(user->name_password, sizeof user->name_password, "admin:%.*s",
+                                (int) strcspn(password, "\r\n"), password);
+        (void) fclose(file);
+        explicit_bzero(password, sizeof password);
+        if (user->ca_file[0] == '\0')
+                user->ca_file = ADMIN_NODE_DIR "/clients-ca.pem";
+}
+
 static void check_as_witness(findings *f, const rq_config *config, const http_user *user) {
         RQ_CLEANUP(json_decrefp) json_t *consensus = witness_status(config);
         const own_node own = { .running = consensus != NULL };
@@ -140,6 +159,8 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
                 .key_file = w->key,
         };
         read_credentials(f, w->credentials, &user);
+        if (w->credentials == NULL)
+                read_administrator(config, &user);
         check_config(f, config);
         check_start(f, config, argv);
         check_folders(f, config);

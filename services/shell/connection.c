@@ -8,9 +8,7 @@
 #include "base/duration.h"
 #include "suggestion.h"
 
-#define LOCAL_SOCKET "/run/rq/http.sock" /* of the package's node */
-
-enum { SOCKET = 1000, PASSWORD_FILE, TOKEN_FILE, DATABASE };
+enum { SOCKET = 1000, PASSWORD_FILE, TOKEN_FILE, DATABASE, PROFILE };
 
 static const struct option flags[] = {
         { "alternatives", required_argument, NULL, 'a' },
@@ -28,16 +26,22 @@ static const struct option flags[] = {
         { "socket", required_argument, NULL, SOCKET },
         { "password-file", required_argument, NULL, PASSWORD_FILE },
         { "token-file", required_argument, NULL, TOKEN_FILE },
+        { "profile", required_argument, NULL, PROFILE },
 };
 
-enum { FLAG_COUNT = sizeof flags / sizeof flags[0], OWN_MAX = 48 };
+enum { FLAG_COUNT = sizeof flags / sizeof flags[0], OWN_MAX = 64 };
 
-typedef struct wanted { const char *host, *port, *alternatives, *password_file, *token_file; bool scheme, tls; } wanted;
+typedef struct wanted {
+        const char *host, *port, *alternatives, *password_file, *token_file, *profile;
+        bool scheme, tls;
+} wanted;
 
 static const char *program(void) { return program_invocation_short_name; }
 
 void connection_print_help(void) {
-        (void) printf("  -H, --host HOST          name, address or URL of a node (default: 127.0.0.1,\n"
+        (void) printf("      --profile FILE       nodes, CA and credentials (default: $RQSQL_PROFILE,\n"
+                      "                           or " PROFILE_DEFAULT_DIR "/" PROFILE_NAME " if it exists)\n"
+                      "  -H, --host HOST          name, address or URL of a node (default: 127.0.0.1,\n"
                       "                           then the socket " LOCAL_SOCKET ")\n"
                       "  -p, --port PORT          its HTTP port (default: 4001)\n"
                       "  -a, --alternatives HOST:PORT,...\n"
@@ -145,6 +149,7 @@ static rq_err take(session *s, wanted *w, int flag) {
         case DATABASE: return choose_database(s, rq_bytes_text(optarg));
         case PASSWORD_FILE: w->password_file = optarg; return RQ_OK;
         case TOKEN_FILE: w->token_file = optarg; return RQ_OK;
+        case PROFILE: w->profile = optarg; return RQ_OK;
         case 's':
                 s->http.scheme = optarg;
                 w->scheme = true;
@@ -317,11 +322,11 @@ static rq_err check(const session *s, const wanted *w) {
                        : RQ_OK;
 }
 
-static rq_err use(session *s, wanted *w) {
+static rq_err choose_nodes(session *s, wanted *w, bool reads_environment) {
         const bool is_url = w->host != NULL && strstr(w->host, "//") != NULL;
         rq_bytes prefix = rq_bytes_text(s->http.prefix);
         if (take_base_url(s, &prefix, false) < 0 || set_prefix(s, prefix) < 0 ||
-            (is_url ? take_url(s, w, w->host, false) : take_environment(s, w)) < 0)
+            (is_url && take_url(s, w, w->host, false) < 0) || (reads_environment && take_environment(s, w) < 0))
                 return RQ_EINVAL;
         if (w->tls && !w->scheme && s->http.socket == NULL) /* a local socket has no HTTPS */
                 s->http.scheme = "https";
@@ -329,15 +334,84 @@ static rq_err use(session *s, wanted *w) {
             s->http.prefix[0] == '\0' && !s->as_rqlite)
                 s->http.local_socket = LOCAL_SOCKET;
         const char *port = w->port != NULL ? w->port : "4001";
-        if ((s->http.host_count == 0 && !is_url && add_hosts(s, w->host != NULL ? w->host : "127.0.0.1", port) < 0) ||
-            add_hosts(s, w->alternatives, port) < 0)
+        if (s->http.host_count == 0 && !is_url && add_hosts(s, w->host != NULL ? w->host : "127.0.0.1", port) < 0)
                 return RQ_EINVAL;
+        return add_hosts(s, w->alternatives, port);
+}
+
+static rq_err choose_login(session *s, const wanted *w) {
         if (s->http.user != NULL && s->http.password == NULL && w->password_file != NULL &&
             read_secret(s, "password", w->password_file, &s->http.password) < 0)
                 return RQ_EINVAL;
         if (s->http.password == NULL)
                 s->http.password = getenv("RQSQL_PASSWORD");
-        return choose_token(s, w) < 0 ? RQ_EINVAL : check(s, w);
+        return choose_token(s, w);
+}
+
+/* Whether the options name only the profile's nodes, and verify them as the profile does. */
+static bool stays_in_profile(const http_client *http, const wanted *w, const profile *p) {
+        if (http->insecure || (w->scheme && strcmp(http->scheme, p->scheme) != 0))
+                return false;
+        if (http->socket != NULL)
+                return p->socket != NULL && strcmp(http->socket, p->socket) == 0;
+        for (size_t i = 0; i < http->host_count; i++)
+                if (!profile_has_host(p, http->hosts[i]))
+                        return false;
+        return http->ca_file == NULL || profile_has_ca(p, http->ca_file);
+}
+
+static void take_profile_nodes(session *s, const profile *p) {
+        s->http.socket = p->socket;
+        s->http.local_socket = NULL;
+        s->hosts_are_implied = p->socket == NULL;
+        if (s->hosts_are_implied) {
+                free((char *) (uintptr_t) s->http.hosts[0]); /* the default, from host_port() */
+                memcpy((void *) s->http.hosts, (const void *) p->hosts, sizeof p->hosts);
+                s->http.host_count = p->host_count;
+        }
+}
+
+/* Any other credentials win. An empty $RQSQL_TOKEN counts, so that a script's missing token never means "admin". */
+static void take_profile_login(session *s, wanted *w, const profile *p) {
+        if (s->http.user != NULL || w->token_file != NULL || getenv("RQSQL_TOKEN") != NULL ||
+            (p->user == NULL && p->token_file == NULL))
+                return;
+        s->http.user = p->user;
+        s->login_is_implied = true;
+        w->password_file = w->password_file ?: p->password_file;
+        w->token_file = p->token_file;
+}
+
+/* After choose_nodes(). Unless an option has named the profile, its credentials go only to its own nodes. */
+static rq_err take_profile(session *s, wanted *w, profile *p) {
+        const bool names_node = s->http.local_socket == NULL || s->http.socket != NULL || w->scheme,
+                   is_optional = names_node && p->origin != PROFILE_OPTION,
+                   is_valid = profile_read(p);
+        if (is_optional && (!is_valid || !stays_in_profile(&s->http, w, p)))
+                return RQ_OK;
+        if (!is_valid) {
+                session_usage_error(s, "%s", p->problem);
+                return RQ_EINVAL;
+        }
+        if (s->http.socket == NULL && w->host == NULL && w->port == NULL && w->alternatives == NULL && !is_optional)
+                take_profile_nodes(s, p);
+        if (!w->scheme)
+                s->http.scheme = s->http.socket != NULL ? "http" : w->tls ? "https" : p->scheme;
+        s->http.ca_file = s->http.ca_file ?: p->ca_cert;
+        s->http.cert_file = s->http.cert_file ?: p->client_cert;
+        s->http.key_file = s->http.key_file ?: p->client_key;
+        take_profile_login(s, w, p);
+        return RQ_OK;
+}
+
+static rq_err use(session *s, wanted *w) {
+        profile *p = &s->profile;
+        if (!s->as_rqlite || w->profile != NULL)
+                profile_find(p, w->profile, s->cluster_dir);
+        if (choose_nodes(s, w, p->origin != PROFILE_OPTION) < 0 ||
+            (p->origin != PROFILE_NONE && take_profile(s, w, p) < 0) || choose_login(s, w) < 0)
+                return RQ_EINVAL;
+        return check(s, w);
 }
 
 /* sqlite3 has -csv for --csv. Other words with one dash are letters, as ever: -p4001. */
@@ -375,6 +449,17 @@ bool connection_has_option(int argc, char **argv, const char *own_letters, const
                 found = found || flag == sought;
         optind = 0; /* resets getopt */
         return found;
+}
+
+const char *connection_first_word(int argc, char **argv, const char *own_letters, const struct option *own) {
+        grammar g;
+        int flag = 0;
+        make_grammar(&g, own_letters, own, true);
+        while (flag >= 0 && flag != CONNECTION_WORD)
+                flag = getopt_long(argc, argv, g.letters, g.options, NULL);
+        const char *word = flag == CONNECTION_WORD ? optarg : optind < argc ? argv[optind] : NULL;
+        optind = 0; /* resets getopt */
+        return word;
 }
 
 /* After getopt_long() has returned '?' or ':'. word: the last one that it has consumed. The value of an option is

@@ -7,6 +7,8 @@
 
 #include "session.h"
 
+#define LOCAL_SOCKET "/run/rq/http.sock" /* of the package's node */
+
 /* The flag of a word that is none, if own_letters begin with a dash. The first that is a node's URL or HOST:PORT names
  * the node. */
 enum { CONNECTION_WORD = 1 };
@@ -20,6 +22,9 @@ rq_err connection_options(int argc, char **argv, session *s, const char *own_let
 /* Whether the command line has the option with the value sought, even after a wrong one. Prints nothing. Call it before
  * connection_options(). */
 bool connection_has_option(int argc, char **argv, const char *own_letters, const struct option *own, int sought);
+
+/* The first word that is neither an option nor its value, or NULL. Call it before connection_options(). */
+const char *connection_first_word(int argc, char **argv, const char *own_letters, const struct option *own);
 
 /* The lines of --help about them. */
 void connection_print_help(void);

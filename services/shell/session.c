@@ -131,6 +131,9 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
         } else if (answer->status == 0) {
                 session_error(s, "%s%s", answer->problem,
                               answer->sent && may_write ? "; it is unknown whether a write was applied" : "");
+        } else if (answer->status == 401 && size == 0 && s->login_is_implied) {
+                session_error_with_code(s, code, "the credentials in the profile %s are wrong, or lack the permission "
+                                        "(401)", s->profile.path);
         } else if (answer->status == 401 && size == 0) {
                 session_error_with_code(
                         s, code,

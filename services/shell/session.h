@@ -7,6 +7,7 @@
 #include "core/statements.h"
 #include "io/http.h"
 #include "parameters.h"
+#include "profile.h"
 #include "show/rows.h"
 
 enum { WIDTHS_MAX = 64 };
@@ -41,6 +42,10 @@ typedef struct open_transaction {
 typedef struct session {
         http_client http;
         bool database_is_implied;       /* http.database is from $RQLITE_HOST, not from an option */
+        const char *cluster_dir;        /* rqctl's --dir, or NULL */
+        profile profile;
+        bool login_is_implied;          /* the credentials are the profile's */
+        bool hosts_are_implied;         /* http.hosts are the profile's: the user has not chosen a node */
         row_style style;
         char null_text[64], table[256], separator[16], row_end[16]; /* the texts that style points to */
         FILE *out;                      /* stdout, or the file of .output */

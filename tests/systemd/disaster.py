@@ -4,6 +4,7 @@ lost, and every database returns as it was just before a wrong DELETE.
 Only the package's path, the time and the cluster ID are replaced, the last two by what earlier commands printed.
 """
 
+import contextlib
 import json
 import os
 import re
@@ -12,12 +13,14 @@ import shlex
 from handbook import block, put
 from machines import HERE, Failure, Machine, run
 
-PACKAGES = ("curl", "openssh-client", "openssh-server", "tzdata")
+PACKAGES = ("curl", "openssh-client", "openssh-server", "tzdata", "sudo", "strace")
 THREE_NODES = ("docs/guide/three-nodes.md", "On three machines")
+MOVE = (THREE_NODES[0], "Move a single node's data")
 BACKUPS = "docs/guide/backup-and-restore.md"
 RECOVERY = (BACKUPS, "After losing all machines")
 DATABASES = ("default", "shop", "blog")
 LOCAL = "curl -fsS --unix-socket /run/rq/http.sock http://rq"
+AS_ADMIN = 'password=$(cat /etc/rq/credentials/admin/admin.password 2>/dev/null); ' + LOCAL.replace("curl", "curl -u admin:$password")
 MACHINES = 4
 
 
@@ -48,7 +51,7 @@ def install(machine, package):
 
 
 def wait_for_cluster(operator):
-    wait(operator, block(*THREE_NODES, "foreign-keys on").splitlines()[0])
+    wait(operator, block(*THREE_NODES, "rqctl status"))
 
 
 def set_up_backups(nodes):
@@ -63,21 +66,19 @@ def write_everywhere(node, item):
 
 
 def state(node):
-    listed = json.loads(node.sh(LOCAL + "/databases"))["databases"]
+    listed = json.loads(node.sh(AS_ADMIN + "/databases"))["databases"]
     return {d["name"]: (node.sh(f"rqctl --database {d['name']} dump - orders"), d.get("size_limit"),
-                        json.loads(node.sh(f"{LOCAL}/databases/{d['name']}/db/foreign-keys"))["enforced"]) for d in listed}
+                        json.loads(node.sh(f"{AS_ADMIN}/databases/{d['name']}/db/foreign-keys"))["enforced"]) for d in listed}
 
 
 def move_to_three_nodes(operator, nodes, tally):
     nodes[0].sh("rqctl foreign-keys on && rqctl database create shop --size-limit 2GiB && rqctl database create blog --no-foreign-keys")
     write_everywhere(nodes[0], "before the move")
     wanted = state(nodes[0])
-    types(operator, block(*THREE_NODES, "rqctl backup"))
-    types(operator, block(*THREE_NODES, "rqctl init"))
-    wait_for_cluster(operator)
-    types(operator, block(*THREE_NODES, "foreign-keys on"))
-    types(operator, block(*THREE_NODES, " load "))
-    types(operator, block(*THREE_NODES, "rqctl init").split("\n", 1)[1])  # as under "Common problems"
+    types(operator, block(*MOVE, "rqctl backup"))
+    types(operator, block(*THREE_NODES, "rqctl init").splitlines()[0])
+    types(operator, block(*MOVE, "--replace"))
+    types(operator, block(*MOVE, "--replace").splitlines()[0])  # it is safe to repeat
     wait_for_cluster(operator)
     for node in nodes:
         tally.check(tuple(wanted) == DATABASES and state(node) == wanted, f"after the move, {node.name} has {state(node)}, not {wanted}")
@@ -94,7 +95,7 @@ def delete_by_mistake(node):
 
 
 def recover(operator, nodes, when, tally):
-    types(operator, block(*THREE_NODES, "rqctl init").split("\n", 1)[1])
+    types(operator, block(*THREE_NODES, "rqctl init").splitlines()[1])
     wait_for_cluster(operator)
     set_up_backups(nodes)
     wait(nodes[0], block(*RECOVERY, "--list").splitlines()[0] + " | grep -q empty")
@@ -127,7 +128,9 @@ def follow_the_guide(operator, nodes, package, tally):
         tally.check(state(node) == wanted, f"after the disaster, {node.name} has {state(node)}, not {wanted}")
 
 
-def test(tree, work, package, tally):
+@contextlib.contextmanager
+def network(tree, work, package):
+    """Yields the operator's machine and those of three nodes, not yet booted."""
     prefix, image, storage = f"rqg{os.getpid()}", os.path.join(work, "image"), os.path.join(work, "storage")
     make_image(tree, image)
     os.mkdir(storage)
@@ -135,8 +138,13 @@ def test(tree, work, package, tally):
     machines = [Machine(f"n{i}", image, work, f"/run/netns/{prefix}-n{i}", f"10.0.0.{i}", binds) for i in range(1, MACHINES + 1)]
     run(os.path.join(HERE, "network.sh"), "up", prefix, str(MACHINES), "10.0.0")
     try:
-        follow_the_guide(machines[-1], machines[:-1], package, tally)
+        yield machines[-1], machines[:-1]
     finally:
         for machine in machines:
             machine.kill()
         run(os.path.join(HERE, "network.sh"), "down", prefix, str(MACHINES), check=False)
+
+
+def test(tree, work, package, tally):
+    with network(tree, work, package) as (operator, nodes):
+        follow_the_guide(operator, nodes, package, tally)

@@ -165,9 +165,10 @@ def run_all(args, tally, work):
             shutil.copy(os.path.join(folder, name), both)
     probe = os.path.join(work, "probe")
     run("gcc", "-O1", "-D_GNU_SOURCE", "-Wall", "-Werror", "-o", probe, os.path.join(HERE, "probe.c"))
-    import disaster, late_disk, one_node, package_cycles, proxy_unit, systems, three_nodes
-    if "disaster" in wanted:
-        disaster.test(prepare_tree(args, new, more=disaster.PACKAGES), tempfile.mkdtemp(prefix="", dir=work), one(new, ".deb"), tally)
+    import disaster, late_disk, one_node, package_cycles, proxy_unit, secure_install, systems, three_nodes
+    for name, part in (("disaster", disaster), ("secure", secure_install)):
+        if name in wanted:
+            part.test(prepare_tree(args, new, more=disaster.PACKAGES), tempfile.mkdtemp(prefix="", dir=work), one(new, ".deb"), tally)
     if "systems" in wanted:
         for name, suite in OTHER_SYSTEMS.items():
             systems.test(name, bake(prepare_tree(args, new, suite), one(new, ".deb"), os.path.join(work, suite), tally), work, tally)
@@ -195,7 +196,7 @@ def main():
     parser.add_argument("--build", default=os.path.join(ROOT, "build-package"), help="build folder of the packages")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     parser.add_argument("--old", help="commit to build as the version before")
-    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,reproduced,disaster")
+    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,reproduced,disaster,secure")
     parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems, and check that a second build gives the same bytes")
     parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages and cluster on this system instead of the host's")
     parser.add_argument("--built", action="store_true", help="test the packages that --build-only has made")

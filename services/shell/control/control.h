@@ -44,10 +44,13 @@ typedef struct control {
         bool all;               /* --all */
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
+        bool secure;            /* of init */
+        const char *ssh;        /* of install, or NULL */
+        uint64_t wait_us;       /* of install; 0: the default */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
         bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
-        bool once, replace;     /* of mirror; replace also of restore */
+        bool once, replace;     /* of mirror; replace also of restore and install */
         restore_choice restore;
         database_options databases;
         access_options access;
@@ -155,6 +158,8 @@ void control_mirror_status(control *c, int count, char **words);
 /* From the terminal, twice; or the first line of stdin. The caller wipes and frees it. NULL after a message. */
 char *control_read_password(control *c);
 void control_hash_password(control *c, int count, char **words);
+/* install.c */
+void control_install(control *c, int count, char **words);
 /* new_cluster.c */
 void control_init(control *c, int count, char **words);
 void control_add(control *c, int count, char **words);

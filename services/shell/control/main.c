@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/duration.h"
 #include "commands.h"
 #include "connection.h"
 #include "control/control.h"
@@ -18,7 +19,7 @@ enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, 
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
        LIST, CLUSTER,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
-       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, NO_PASSWORD, ACCESS };
+       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -45,6 +46,8 @@ static const control_task all[] = {
 
         { "init", "NODE=ADDRESS...", "create the configuration and certificates for a new cluster",
           .run = control_init, .least = 1, .most = -1, .group = "Cluster" },
+        { "install", "[NODE...]", "install those nodes through ssh, and wait for them; safe to repeat",
+          .run = control_install, .most = -1, .no_json = "its only result is the exit status" },
         { "node add", "NODE=ADDRESS", "create the configuration and certificates for a new node", .run = control_add,
           .least = 1, .most = 1 },
         { "node remove", "NODE", "remove a node from the cluster", .run = control_remove, .least = 1, .most = 1,
@@ -175,7 +178,11 @@ static const struct {
         const char *name, *help;
 } options[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
-        { { "init", "node add" }, "--dir DIR", "directory of the cluster's files (default: cluster)" },
+        { { "init" }, "--secure", "also create an administrator, a client profile, and users for nodes and proxies" },
+        { { "init", "install", "node add" }, "--dir DIR", "directory of the cluster's files (default: cluster)" },
+        { { "install" }, "--ssh COMMAND", "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
+        { { "install" }, "--wait TIME", "how long to wait for the nodes (default: 2m)" },
+        { { "install" }, "--replace", "move aside the data of any other node on those machines" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
         { { "database create" }, "--no-foreign-keys", "do not enforce foreign keys" },
@@ -327,6 +334,8 @@ static const struct option flags[] = {
         { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
         { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
         { "access", required_argument, NULL, ACCESS },
+        { "secure", no_argument, NULL, SECURE },         { "ssh", required_argument, NULL, SSH },
+        { "wait", required_argument, NULL, WAIT },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
         { "rate", required_argument, NULL, RATE },
@@ -392,6 +401,16 @@ static rq_err take_for_databases(const session *s, database_options *d, int flag
         return RQ_EINVAL;
 }
 
+static rq_err take_wait(control *c) {
+        int64_t ns = 0;
+        if (rq_duration_parse(rq_bytes_text(optarg), &ns) < 0 || ns < 1000) {
+                session_usage_error(&c->s, "--wait takes a duration such as 30s or 5m, not %s", optarg);
+                return RQ_EINVAL;
+        }
+        c->wait_us = (uint64_t) ns / 1000;
+        return RQ_OK;
+}
+
 static rq_err take_list(control *c, const char **list) {
         c->access.repeats_list |= *list != NULL;
         *list = optarg;
@@ -430,7 +449,10 @@ static rq_err take(void *arg, int flag) {
         case NO_FOREIGN_KEYS: c->databases.no_foreign_keys = true; return RQ_OK;
         case SIZE_LIMIT:
         case ID: return take_for_databases(&c->s, &c->databases, flag);
-        case DIR_FLAG: c->folder = optarg; return RQ_OK;
+        case DIR_FLAG: c->folder = c->s.cluster_dir = optarg; return RQ_OK;
+        case SECURE: c->secure = true; return RQ_OK;
+        case SSH: c->ssh = optarg; return RQ_OK;
+        case WAIT: return take_wait(c);
         case 'v': (void) puts("rqctl " RQ_VERSION); exit(EXIT_SUCCESS);
         case 'h': c->help = true; return RQ_OK;
         case CONNECTIONS:
@@ -564,6 +586,13 @@ static const char *misplaced_option(const control *c, const control_task *task) 
         if (is_chosen(&c->restore) && task->run != control_restore)
                 return "--list, --cluster, --to-time, --to-index, --object, --latest and --extensions-path apply "
                        "only to restore";
+        if (c->secure && task->run != control_init)
+                return "--secure applies only to init";
+        if ((c->ssh != NULL || c->wait_us > 0) && task->run != control_install)
+                return "--ssh and --wait apply only to install";
+        if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
+            task->run != control_init && task->run != control_add && task->run != control_install)
+                return "--dir names a directory that does not exist";
         if (c->strict && task->run != control_undo)
                 return "--strict applies only to undo";
         if (c->databases.has_size_limit && !creates && !forks)
@@ -586,7 +615,9 @@ int main(int argc, char **argv) {
         (void) setlocale(LC_CTYPE, "");
         c.s = (session) { .http = { .scheme = "http", .prefix = "" }, .null_text = "", .table = "t" };
         c.s.style = (row_style) { .form = ROWS_TABLE, .null_text = c.s.null_text, .table = c.s.table };
-        c.folder = "cluster";
+        c.folder = PROFILE_DEFAULT_DIR;
+        if (is_same(connection_first_word(argc, argv, "jvh", flags), "install"))
+                c.s.cluster_dir = c.folder; /* no other cluster's profile applies */
         c.bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
         c.s.has_no_script = true;
         c.s.is_damaged = control_copy_is_damaged;

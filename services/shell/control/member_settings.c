@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "config/line.h"
 #include "core/answer_tree.h"
 
 enum { FILE_BYTES_MAX = 4 * 1024 * 1024 };
@@ -28,35 +29,12 @@ static void file_closep(FILE **file) {
                 (void) fclose(*file);
 }
 
-/* The value without what is around it: "a b" # why */
-static char *bare(char *value) {
-        char *end = value;
-        if (value[0] == '"' || value[0] == '\'') {
-                end = strchr(value + 1, value[0]);
-                value++;
-        } else {
-                while (*end != '\0' && !(*end == '#' && end > value && strchr(" \t", end[-1]) != NULL))
-                        end++;
-                while (end > value && strchr(" \t\r\n", end[-1]) != NULL)
-                        end--;
-        }
-        if (end != NULL)
-                *end = '\0';
-        return value;
-}
-
-/* Takes "key = value" apart, as rq.conf has it. False: a comment, or an empty line. */
-static bool split(char *line, char **ret_key, char **ret_value) {
-        line += strspn(line, " \t");
-        char *equals = strchr(line, '=');
-        if (line[0] == '#' || equals == NULL)
-                return false;
-        *ret_key = line;
-        *ret_value = bare(equals + 1 + strspn(equals + 1, " \t"));
-        while (equals > line && strchr(" \t", equals[-1]) != NULL)
-                equals--;
-        *equals = '\0';
-        return true;
+/* False: the line is no setting. */
+static bool split(char *line, const char **ret_key, const char **ret_value) {
+        const config_line parts = config_line_split(line);
+        *ret_key = parts.name;
+        *ret_value = parts.value;
+        return parts.kind == CONFIG_LINE_SETTING;
 }
 
 static FILE *open_configuration(const char *folder) {
@@ -66,7 +44,8 @@ static FILE *open_configuration(const char *folder) {
 
 const char *member_setting(const char *folder, const char *key, char value[static SETTING_BYTES]) {
         RQ_CLEANUP(file_closep) FILE *file = open_configuration(folder);
-        char line[SETTING_BYTES], *name, *text;
+        char line[SETTING_BYTES];
+        const char *name, *text;
         value[0] = '\0';
         while (file != NULL && fgets(line, sizeof line, file) != NULL)
                 if (split(line, &name, &text) && strcmp(name, key) == 0)
@@ -170,7 +149,8 @@ static rq_err take_drop_ins(int to_fd, member_settings *m) {
 
 rq_err member_settings_read(const char *folder, int to_fd, bool here, member_settings *ret) {
         RQ_CLEANUP(file_closep) FILE *file = open_configuration(folder);
-        char line[SETTING_BYTES], whole[SETTING_BYTES], join_as[SETTING_BYTES], *key, *value;
+        char line[SETTING_BYTES], whole[SETTING_BYTES], join_as[SETTING_BYTES];
+        const char *key, *value;
         if (file == NULL)
                 return RQ_ENOENT;
         const bool has_join_as = member_setting(folder, "join-as", join_as)[0] != '\0';

@@ -4,7 +4,6 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -13,30 +12,19 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
-#include "control/authority.h"
 #include "control/control.h"
-#include "control/member_settings.h"
+#include "control/new_cluster.h"
+#include "control/ssh.h"
 
-enum { NODES_MAX = 15, NAME_BYTES = 64, HOST_BYTES = 256, HTTP_PORT = 4001 };
-
-typedef struct new_node {
-        char id[NAME_BYTES], host[HOST_BYTES];
-        unsigned port;     /* for clients; the next one is for the other nodes */
-        bool is_address;   /* host is one, and no name */
-} new_node;
-
-typedef struct new_cluster {
-        session *s;
-        new_node nodes[NODES_MAX];
-        int count;
-        bool here;         /* all of them are on this machine */
-        char *folder;      /* as an absolute path */
-        int folder_fd;
-        authority *nodes_ca, *clients_ca;
-        char *join;        /* where a node joins that is added; NULL: the cluster is new */
-        char like[PATH_MAX];      /* the folder with a member's rq.conf, */
-        member_settings settings; /* and what that node takes over from it */
-} new_cluster;
+static void new_cluster_done(new_cluster *k) {
+        k->nodes_ca = authority_free(k->nodes_ca);
+        k->clients_ca = authority_free(k->clients_ca);
+        member_settings_done(&k->settings);
+        rq_buf_done(&k->urls);
+        rq_closep(&k->folder_fd);
+        free(k->folder);
+        free(k->join);
+}
 
 static bool is_plain(const char *name) {
         for (const char *c = name; *c != '\0'; c++)
@@ -70,54 +58,29 @@ static bool read_node(const char *word, new_node *ret_node) {
         return is_plain(n.id) && (n.is_address || is_plain(n.host));
 }
 
-static bool is_here(const new_node *n) {
-        return strcmp(n->host, "localhost") == 0 || strncmp(n->host, "127.", 4) == 0 || strcmp(n->host, "::1") == 0;
-}
-
-static const char *place(const new_node *n, unsigned port, char text[static HOST_BYTES + 16]) {
-        const bool v6 = strchr(n->host, ':') != NULL;
-        (void) snprintf(text, HOST_BYTES + 16, "%s%s%s:%u", v6 ? "[" : "", n->host, v6 ? "]" : "", port);
-        return text;
-}
-
 /* --- files --------------------------------------------------------------------------- */
-
-static FILE *create(const new_cluster *k, int fd, const char *name, mode_t mode) {
-        const int file = openat(fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-        FILE *out = file >= 0 ? fdopen(file, "w") : NULL;
-        if (out == NULL)
-                session_error(k->s, "%s: %s", name, strerror(errno));
-        return out;
-}
-
-static bool finish(const new_cluster *k, const char *name, FILE *file) {
-        const bool failed = ferror(file) != 0;
-        if (fclose(file) == 0 && !failed)
-                return true;
-        session_error(k->s, "%s: %s", name, strerror(errno));
-        return false;
-}
 
 static bool write_configuration(const new_cluster *k, const new_node *n, int fd) {
         char text[HOST_BYTES + 16], own[HOST_BYTES + 16];
-        FILE *f = create(k, fd, "rq.conf", 0644);
+        FILE *f = cluster_file_create(k->s, fd, "rq.conf", 0644);
         if (f == NULL)
                 return false;
         (void) fprintf(f, "# Node %s of a new cluster. rqd(8) describes each line.\nnode-id = %s\n", n->id,
                        n->id);
         if (n->is_address || k->here)
-                (void) fprintf(f, "http-addr = %s\nraft-addr = %s\n", place(n, n->port, text),
-                               place(n, n->port + 1, own));
+                (void) fprintf(f, "http-addr = %s\nraft-addr = %s\n", node_address(n, n->port, text),
+                               node_address(n, n->port + 1, own));
         else /* a name may stand for an address that this machine sees as another one */
                 (void) fprintf(
                         f, "http-addr = 0.0.0.0:%u\nhttp-adv-addr = %s\nraft-addr = 0.0.0.0:%u\nraft-adv-addr = %s\n",
-                        n->port, place(n, n->port, text), n->port + 1, place(n, n->port + 1, own));
+                        n->port, node_address(n, n->port, text), n->port + 1, node_address(n, n->port + 1, own));
         if (k->join != NULL) {
                 (void) fprintf(f, "join = %s\n", k->join);
         } else if (k->count > 1) {
                 (void) fprintf(f, "bootstrap-expect = %d\njoin = ", k->count);
                 for (int i = 0; i < k->count; i++)
-                        (void) fprintf(f, "%s%s", i > 0 ? "," : "", place(&k->nodes[i], k->nodes[i].port + 1, text));
+                        (void) fprintf(f, "%s%s", i > 0 ? "," : "",
+                                       node_address(&k->nodes[i], k->nodes[i].port + 1, text));
                 (void) fputc('\n', f);
         }
         RQ_CLEANUP(rq_freep) char *folder = NULL;
@@ -130,68 +93,10 @@ static bool write_configuration(const new_cluster *k, const new_node *n, int fd)
                        "node-verify-client = true\nnode-verify-common-name = rq-node\n"
                        "http-cert = %s/http-cert.pem\nhttp-key = %s/http-key.pem\n",
                        consensus, consensus, consensus, gateway, gateway);
+        if (k->secure && k->join == NULL)
+                (void) fprintf(f, "auth = %s/users.json\njoin-as = " JOIN_USER "\n", k->here ? k->folder : gateway);
         (void) fprintf(f, "%.*s", (int) k->settings.lines.size, (const char *) k->settings.lines.data);
-        return finish(k, "rq.conf", f);
-}
-
-/* Tells a member from the single node that the package starts. It reads only files, so a stopped member counts too. */
-static const char member_guard[] =
-        "if [ \"$*\" = --replace ]; then\n"
-        "  :\n"
-        "elif [ $# -gt 0 ]; then\n"
-        "  echo 'Usage: install.sh [--replace]' >&2\n"
-        "  exit 2\n"
-        "elif [ -n \"$(ls -A /var/lib/rq/consensus 2>/dev/null)\" ]; then\n"
-        "  if cmp -s node.pem /etc/rq/credentials/consensus/node.pem; then\n"
-        "    echo 'This node is already installed. Its data and /etc/rq/rq.conf are unchanged.'\n"
-        "    exec systemctl start rq.target\n"
-        "  elif grep -Eq '^[[:space:]]*(join|disco-mode|node-cert)[[:space:]]*=' /etc/rq/rq.conf; then\n"
-        "    echo 'install.sh: /etc/rq/rq.conf belongs to a cluster member, so nothing was changed.' \\\n"
-        "      'To move its data aside and install an empty node, pass --replace.' >&2\n"
-        "    exit 1\n"
-        "  fi\n"
-        "fi\n";
-
-/* For a machine with the package. The node that the package has started there has data of its own, which are kept. */
-static bool write_script(const new_cluster *k, const new_node *n, int fd) {
-        char port[16];
-        char text[HOST_BYTES + 16];
-        (void) snprintf(port, sizeof port, "%u", n->port);
-        FILE *f = create(k, fd, "install.sh", 0755);
-        if (f == NULL)
-                return false;
-        (void) fprintf(
-                f,
-                "#!/bin/sh\n"
-                "# Makes this machine node %s of a cluster. For root, where the package rq-server is installed.\n"
-                "set -eu\n"
-                "cd \"$(dirname \"$0\")\"\n"
-                "%s"
-                "systemctl stop rq.target rq-gateway rq-consensus rq-store\n"
-                "# The data that the node has had so far, and its configuration, are kept beside the new ones.\n"
-                "now=$(date +%%Y%%m%%d-%%H%%M%%S)\n"
-                "while [ -e \"/etc/rq/rq.conf.before-$now\" ]; do now=$now-$$; done\n"
-                "for part in store consensus; do\n"
-                "  if [ -d /var/lib/rq/$part ]; then\n"
-                "    mkdir -p -m 0700 \"/var/lib/rq/before-$now\"\n"
-                "    mv /var/lib/rq/$part \"/var/lib/rq/before-$now/\"\n"
-                "    echo \"Moved /var/lib/rq/$part to /var/lib/rq/before-$now\"\n"
-                "  fi\n"
-                "done\n"
-                "cp -p /etc/rq/rq.conf \"/etc/rq/rq.conf.before-$now\"\n"
-                "install -m 0644 rq.conf /etc/rq/rq.conf\n"
-                "install -m 0600 node.pem node-key.pem nodes-ca.pem /etc/rq/credentials/consensus/\n"
-                "install -m 0600 http-cert.pem http-key.pem /etc/rq/credentials/gateway/\n"
-                "%.*s"
-                "mkdir -p /etc/systemd/system/rq-gateway.socket.d\n"
-                "printf '[Socket]\\nListenStream=\\nListenStream=%s\\nListenStream=/run/rq/http.sock\\n' \\\n"
-                "  >/etc/systemd/system/rq-gateway.socket.d/address.conf\n"
-                "systemctl daemon-reload\n"
-                "systemctl restart rq-gateway.socket\n"
-                "systemctl start rq.target\n",
-                n->id, member_guard, (int) k->settings.install.size, (const char *) k->settings.install.data,
-                n->is_address ? place(n, n->port, text) : port);
-        return finish(k, "install.sh", f);
+        return cluster_file_close(k->s, "rq.conf", f);
 }
 
 static bool certify(const new_cluster *k, const new_node *n, int fd) {
@@ -206,17 +111,6 @@ static bool certify(const new_cluster *k, const new_node *n, int fd) {
         return r == RQ_OK;
 }
 
-static bool copy_authority(const new_cluster *k, int fd) {
-        RQ_CLEANUP(rq_closep) int from = openat(k->folder_fd, "nodes-ca.pem", O_RDONLY | O_CLOEXEC);
-        RQ_CLEANUP(rq_closep) int to = openat(fd, "nodes-ca.pem", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-        char text[8192];
-        const ssize_t size = from >= 0 && to >= 0 ? read(from, text, sizeof text) : -1;
-        if (size > 0 && write(to, text, (size_t) size) == size)
-                return true;
-        session_error(k->s, "nodes-ca.pem: %s", strerror(errno));
-        return false;
-}
-
 static bool write_node(new_cluster *k, const new_node *n) {
         if (mkdirat(k->folder_fd, n->id, 0700) < 0) {
                 session_error(k->s, "%s/%s: %s", k->folder, n->id, strerror(errno));
@@ -227,8 +121,9 @@ static bool write_node(new_cluster *k, const new_node *n) {
                 session_error(k->s, "cannot read %s/rq.conf", k->like);
                 return false;
         }
-        return write_configuration(k, n, fd) && certify(k, n, fd) && copy_authority(k, fd) &&
-               (k->here || write_script(k, n, fd));
+        return write_configuration(k, n, fd) && certify(k, n, fd) &&
+               cluster_file_copy(k->s, k->folder_fd, "nodes-ca.pem", fd, 0644) &&
+               (!k->secure || secure_cluster_write_node(k, fd)) && (k->here || install_script_write(k, n, fd));
 }
 
 /* A command of what comes next: a line, or for programs an element of an array. */
@@ -248,10 +143,44 @@ __attribute__((format(printf, 2, 3))) static void say_command(const new_cluster 
                 (void) fprintf(k->s->out, "%s\n", line);
 }
 
-static void say_next(const new_cluster *k, const char *folder, bool is_new) {
+/* The commands that start or install the nodes one by one. */
+static void say_nodes(const new_cluster *k, const char *folder) {
+        for (int i = 0; i < k->count; i++) {
+                const new_node *n = &k->nodes[i];
+                if (k->here)
+                        say_command(k, "rqd -config %s/%s/rq.conf %s/%s/data &", folder, n->id, folder, n->id);
+                else
+                        say_command(k, "scp -r %s/%s root@%s: && ssh root@%s sh %s/install.sh", folder, n->id, n->host,
+                                    n->host, n->id);
+                (void) fputs(k->s->style.form == ROWS_JSON ? "," : "", k->s->out);
+        }
+}
+
+static void say_secure_steps(const new_cluster *k, const char *folder, bool is_new) {
+        const bool json = k->s->style.form == ROWS_JSON,
+                   is_found = strcmp(folder, PROFILE_DEFAULT_DIR) == 0 && getenv("RQSQL_PROFILE") == NULL &&
+                              getenv("RQLITE_HOST") == NULL;
+        const char *option = is_found ? "" : " --dir ", *value = is_found ? "" : folder;
+        if (!is_new) {
+                say_command(k, "rqctl%s%s install %s", option, value, k->nodes[0].id);
+                return;
+        }
+        say_command(k, "rqctl%s%s install", option, value);
+        (void) fputs(json ? "," : "", k->s->out);
+        say_command(k, "rqctl%s%s database create NAME --owner NAME", option, value);
+        if (json)
+                return;
+        (void) fprintf(k->s->out, "\nThe password of the user admin is in %s/" ADMIN_PASSWORD_FILE ".\n%s"
+                       "To connect as admin from any directory: export RQSQL_PROFILE=%s/" PROFILE_NAME "\n",
+                       folder, is_found ? "In this directory, rqctl and rqsql now connect to the new cluster.\n" : "",
+                       shell_word(k->folder, (char[SHELL_WORD_BYTES]) {0}));
+}
+
+static void say_next(const new_cluster *k, const char *typed_folder, bool is_new) {
         const bool json = k->s->style.form == ROWS_JSON;
-        char text[HOST_BYTES + 16];
+        char text[HOST_BYTES + 16], folder[SHELL_WORD_BYTES];
         FILE *out = k->s->out;
+        (void) shell_word(typed_folder, folder);
         if (json) {
                 (void) fputs("{\"folder\":", out);
                 say_command(k, "%s", k->folder);
@@ -261,22 +190,18 @@ static void say_next(const new_cluster *k, const char *folder, bool is_new) {
                                "Wrote %s. Keep nodes-ca-key.pem and clients-ca-key.pem in it away from the nodes.\n\n",
                                k->folder);
         }
-        for (int i = 0; i < k->count; i++) {
-                const new_node *n = &k->nodes[i];
-                if (k->here)
-                        say_command(k, "rqd -config %s/%s/rq.conf %s/%s/data &", folder, n->id, folder, n->id);
-                else
-                        say_command(k, "scp -r %s/%s root@%s: && ssh root@%s sh %s/install.sh", folder, n->id, n->host,
-                                    n->host, n->id);
-                (void) fputs(json ? "," : "", out);
-        }
-        say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder,
-                    place(&k->nodes[0], k->nodes[0].port, text));
+        if (k->here || !k->secure)
+                say_nodes(k, folder);
+        if (k->secure)
+                say_secure_steps(k, folder, is_new);
+        else
+                say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder,
+                            node_address(&k->nodes[0], k->nodes[0].port, text));
         if (json)
                 (void) fputs("]}\n", out);
-        else if (is_new)
+        else if (is_new && !k->secure)
                 (void) fprintf(out, "\nThe cluster has no authentication: anyone who can reach it has full access. "
-                                    "To add users, see -auth in rqd(8).\n"
+                                    "Use rqctl init --secure, or see -auth in rqd(8).\n"
                                     "Foreign keys are not enforced by default. To enforce them, run: rqctl -s https "
                                     "-c %s/clients-ca.pem -H %s foreign-keys on\n", folder, text);
 }
@@ -303,8 +228,19 @@ static bool understand(new_cluster *k, int count, char **words) {
                                               words[other + 1], words[i]);
                                 return false;
                         }
-                k->here = k->here && is_here(n);
+                k->here = k->here && host_is_here(n->host);
         }
+        return true;
+}
+
+static bool list_urls(new_cluster *k) {
+        char text[HOST_BYTES + 16];
+        for (int i = 0; i < k->count; i++)
+                if (rq_buf_printf(&k->urls, "%shttps://%s", i > 0 ? "," : "",
+                                  node_address(&k->nodes[i], k->nodes[i].port, text)) < 0) {
+                        session_error(k->s, "out of memory");
+                        return false;
+                }
         return true;
 }
 
@@ -317,6 +253,8 @@ static void write_all(new_cluster *k, const char *folder) {
                 session_error(k->s, "cannot write the CA to %s: %s", folder, rq_err_text(r));
                 return;
         }
+        if (k->secure && !secure_cluster_write(k))
+                return;
         for (int i = 0; i < k->count; i++)
                 if (!write_node(k, &k->nodes[i]))
                         return;
@@ -328,29 +266,26 @@ static void write_all(new_cluster *k, const char *folder) {
 /* The members are those whose folders are here. */
 static bool find_members(new_cluster *k, const new_node *n) {
         RQ_CLEANUP(rq_buf_done) rq_buf join = {0};
-        char pattern[PATH_MAX], address[SETTING_BYTES], own_id[SETTING_BYTES], id[SETTING_BYTES];
-        glob_t found = {0};
-        (void) snprintf(pattern, sizeof pattern, "%s/*/rq.conf", k->folder);
+        RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
+        char own_id[SETTING_BYTES];
+        if (!cluster_members_read(k->s, k->folder, &members))
+                return false;
         (void) member_setting("/etc/rq", "node-id", own_id);
-        (void) glob(pattern, 0, NULL, &found);
-        for (size_t i = 0; i < found.gl_pathc; i++) {
-                char *folder = found.gl_pathv[i];
-                *strrchr(folder, '/') = '\0';
-                if (strcmp(member_setting(folder, "node-id", id), n->id) == 0)
+        for (const cluster_member *m = members.all; m < members.all + members.count; m++) {
+                if (strcmp(m->id, n->id) == 0)
                         continue;
-                if (member_setting(folder, "raft-adv-addr", address)[0] == '\0')
-                        (void) member_setting(folder, "raft-addr", address);
-                (void) rq_buf_printf(&join, "%s%s", join.size > 0 ? "," : "", address);
+                (void) rq_buf_printf(&join, "%s%s", join.size > 0 ? "," : "", m->raft_address);
+                if (!m->is_witness)
+                        (void) rq_buf_printf(&k->urls, "https://%s,", m->http_address);
                 /* On a member its own files are those of today. */
-                const bool is_this = !k->here && own_id[0] != '\0' && strcmp(own_id, id) == 0;
+                const bool is_this = !k->here && own_id[0] != '\0' && strcmp(own_id, m->id) == 0;
                 if (k->like[0] == '\0' || is_this)
-                        (void) snprintf(k->like, sizeof k->like, "%s", is_this ? "/etc/rq" : folder);
+                        (void) snprintf(k->like, sizeof k->like, "%s", is_this ? "/etc/rq" : m->directory);
         }
-        globfree(&found);
         k->join = join.size > 0 ? strndup((const char *) join.data, join.size) : NULL;
         if (k->join == NULL)
                 session_error(k->s, "%s has no members", k->folder);
-        return k->join != NULL;
+        return k->join != NULL && list_urls(k);
 }
 
 void control_add(control *c, int count, char **words) {
@@ -371,23 +306,20 @@ void control_add(control *c, int count, char **words) {
                         "%s contains no CA: run this where rqctl init ran, or pass that directory with --dir",
                         c->folder);
         else {
-                k.here = is_here(&k.nodes[0]);
-                if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0])) {
+                k.here = host_is_here(k.nodes[0].host);
+                k.secure = faccessat(k.folder_fd, PROFILE_NAME, F_OK, 0) == 0;
+                if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0]) &&
+                    (!k.secure || secure_cluster_update_clients(&k))) {
                         say_next(&k, c->folder, false);
                         (void) fprintf(stderr, "%.*s", (int) k.settings.missing.size,
                                        (const char *) k.settings.missing.data);
                 }
         }
-        k.nodes_ca = authority_free(k.nodes_ca);
-        k.clients_ca = authority_free(k.clients_ca);
-        member_settings_done(&k.settings);
-        rq_closep(&k.folder_fd);
-        free(k.folder);
-        free(k.join);
+        new_cluster_done(&k);
 }
 
 void control_init(control *c, int count, char **words) {
-        new_cluster k = { .s = &c->s, .folder_fd = -1 };
+        new_cluster k = { .s = &c->s, .folder_fd = -1, .secure = c->secure };
         if (!understand(&k, count, words))
                 return;
         if (mkdir(c->folder, 0700) < 0) {
@@ -398,10 +330,7 @@ void control_init(control *c, int count, char **words) {
         k.folder_fd = open(c->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (k.folder == NULL || k.folder_fd < 0)
                 session_error(&c->s, "%s: %s", c->folder, strerror(errno));
-        else
+        else if (list_urls(&k))
                 write_all(&k, c->folder);
-        k.nodes_ca = authority_free(k.nodes_ca);
-        k.clients_ca = authority_free(k.clients_ca);
-        rq_closep(&k.folder_fd);
-        free(k.folder);
+        new_cluster_done(&k);
 }

@@ -188,6 +188,10 @@ static bool reach_node(control *c, const char *name, http_client *ret_http, char
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         *ret_http = c->s.http;
+        if (name == NULL && c->s.hosts_are_implied && c->s.http.host_count > 1) {
+                session_error(&c->s, "name the node: the profile %s lists several", c->s.profile.path);
+                return false;
+        }
         if (name == NULL)
                 return true;
         const json_value *n = find_node(c, name, &answer, &tree), *place = json_member(n, "api_addr");

@@ -4,6 +4,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
@@ -22,8 +23,12 @@ class Machine(cases.Case):
         for service in ("consensus", "gateway"):
             (self.root / "etc/rq/credentials" / service).mkdir(parents=True)
         self.fill("single")
-        rqctl = pathlib.Path(args.rqd).resolve().with_name("rqctl")
-        subprocess.run([rqctl, "init", "n1=192.0.2.1", "n2=192.0.2.2"], cwd=self.root, capture_output=True, check=True)
+        (self.root / "bin/rqctl").symlink_to(pathlib.Path(args.rqd).resolve().with_name("rqctl"))
+        self.init("n1=192.0.2.1", "n2=192.0.2.2")
+
+    def init(self, *words):
+        shutil.rmtree(self.root / "cluster", ignore_errors=True)
+        subprocess.run([self.root / "bin/rqctl", "init", *words], cwd=self.root, capture_output=True, check=True)
 
     def put(self, name, text):
         path = self.root / name
@@ -61,7 +66,8 @@ def a_member_keeps_its_data(m):
     code, said, calls = m.install("n2")
     m.check(code == 1 and m.files() == before and not calls and "--replace" in said, "another node's script: " + said + calls)
     m.put("etc/rq/credentials/consensus/node.pem", "renewed")
-    m.check(m.install("n1")[0] == 1 and m.install("n1", "--help")[0] == 2 and m.moved() == ["single"], "after a certificate was renewed")
+    before = m.files()
+    m.check(m.install("n1")[0] == 0 and m.install("n1", "--help")[0] == 2 and m.files() == before, "after a certificate was renewed")
     code, said, _ = m.install("n2", "--replace")
     m.check(code == 0 and m.moved() == ["member", "single"], "--replace: " + said)
 
@@ -75,5 +81,15 @@ def a_failed_run_can_be_repeated(m):
     m.check(code == 0 and m.moved() == ["single"] and "restart rq-gateway.socket" in calls, said + calls)
 
 
+def only_public_addresses_open_the_sandbox(m):
+    drop_in = m.root / "etc/systemd/system/rq-consensus.service.d/public.conf"
+    for hosts, is_public in (("172.31.0.1 192.168.0.1 100.127.0.1 [fd00::3]:5001 localhost", False), ("172.32.0.1", True), ("2001:db8::1", True)):
+        m.init("--secure", "own=10.0.0.1", *(f"n{i}={host}" for i, host in enumerate(hosts.split())))
+        code, said, _ = m.install("own")
+        m.check(code == 0 and drop_in.exists() == is_public == ("public addresses" in said), f"{hosts}: {said}")
+        drop_in.unlink(missing_ok=True)
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main([a_member_keeps_its_data, a_failed_run_can_be_repeated], Machine, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([a_member_keeps_its_data, a_failed_run_can_be_repeated, only_public_addresses_open_the_sandbox], Machine,
+                        cases.arguments(__doc__).parse_args()))

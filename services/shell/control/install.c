@@ -1,0 +1,267 @@
+/* rqctl install: sets up the nodes of a cluster directory through ssh, waits for them, and enables access control.
+ * Every step can be repeated (decision 0263). */
+#include <fcntl.h>
+#include <time.h>
+
+#include "base/address.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "control/new_cluster.h"
+#include "control/reply.h"
+#include "control/ssh.h"
+
+enum { POLL_MS = 200, REQUEST_MS = 10000, NOTICE_MS = 10000, WAIT_DEFAULT_MS = 120000 };
+
+typedef struct target {
+        const cluster_member *node;
+        char host[RQ_HOST_BYTES_MAX];
+        bool is_remote; /* otherwise the user starts it on this machine */
+        machine_state state;
+} target;
+
+typedef struct installation {
+        control *c;
+        cluster_members members;
+        target *targets;
+        size_t count;
+} installation;
+
+/* --- which nodes ----------------------------------------------------------------------- */
+
+static bool read_target(control *c, const cluster_member *node, target *t) {
+        RQ_CLEANUP(rq_buf_done) rq_buf script = {0};
+        char port[RQ_PORT_BYTES_MAX], path[PATH_MAX + 16];
+        (void) snprintf(path, sizeof path, "%s/install.sh", node->directory);
+        *t = (target) { .node = node };
+        if (rq_address_split(node->raft_address, t->host, port) < 0) {
+                session_error(&c->s, "%s/rq.conf: the Raft address must be HOST:PORT", node->directory);
+                return false;
+        }
+        t->is_remote = !host_is_here(t->host) || access(path, F_OK) == 0;
+        if (!t->is_remote || !cluster_file_read(&c->s, AT_FDCWD, path, &script))
+                return !t->is_remote;
+        /* Such a script ignores its arguments, and would replace a running member. */
+        if (strstr((const char *) script.data, "--check") == NULL)
+                session_error(&c->s, "%s is from rq 0.4 or earlier, and is not safe to repeat. Name only the nodes "
+                                     "that you added since: rqctl install NODE", path);
+        return !c->s.failed;
+}
+
+static bool add_target(installation *job, const cluster_member *node) {
+        target t;
+        if (!read_target(job->c, node, &t))
+                return false;
+        for (size_t i = 0; i < job->count; i++)
+                if (t.is_remote && strcmp(job->targets[i].host, t.host) == 0) {
+                        session_error(&job->c->s, "%s and %s are both for %s, but a machine takes only one node",
+                                      job->targets[i].node->directory, node->directory, t.host);
+                        return false;
+                }
+        job->targets[job->count++] = t;
+        return true;
+}
+
+/* names: none for all nodes. */
+static bool choose_targets(installation *job, int count, char **names) {
+        const cluster_member *first = job->members.all, *end = first + job->members.count;
+        for (size_t at = 0; at < job->members.count; at++) {
+                const cluster_member *node = first + at;
+                bool is_chosen = count == 0;
+                for (int i = 0; i < count; i++)
+                        is_chosen |= strcmp(names[i], node->id) == 0;
+                if (is_chosen && !add_target(job, node))
+                        return false;
+        }
+        for (int i = 0; i < count; i++) {
+                const cluster_member *node = first;
+                while (node < end && strcmp(names[i], node->id) != 0)
+                        node++;
+                if (node == end)
+                        session_error(&job->c->s, "%s has no node %s. To create one, run rqctl node add NODE=ADDRESS",
+                                      job->c->folder, names[i]);
+        }
+        return !job->c->s.failed;
+}
+
+/* --- the machines ---------------------------------------------------------------------- */
+
+static bool is_script(const char *name) { return strcmp(name, "install.sh") == 0; }
+static bool is_for_witness(const char *name) { return strcmp(name, ADMIN_PASSWORD_FILE) != 0; }
+static bool is_any(const char *name) { return name != NULL; }
+
+static int run_script(control *c, const target *t, bool (*sends)(const char *name), const char *command) {
+        return ssh_run(&c->s, &(ssh_job) { .ssh = c->ssh ?: "ssh", .host = t->host, .directory = t->node->directory,
+                                           .sends = sends, .command = command });
+}
+
+/* Returns why the result of "install.sh --check" prevents the installation, or NULL. */
+static const char *objection(int code, bool replaces) {
+        switch (code) {
+        case MACHINE_EMPTY:
+        case MACHINE_INSTALLED: return NULL;
+        case MACHINE_HAS_DATA:
+                return replaces ? NULL : "its node has data, which the cluster would not contain. Save it with rqctl "
+                                         "backup --all on that machine, then pass --replace";
+        case MACHINE_MAY_HAVE_DATA:
+                return replaces ? NULL : "its node is stopped or requires a login, and may have data. Save any data "
+                                         "with rqctl backup --all on that machine, then pass --replace";
+        case MACHINE_OTHER_MEMBER:
+                return replaces ? NULL : "it runs a cluster member that was installed from other files. To move that "
+                                         "member's data aside and install an empty node, pass --replace";
+        case SSH_FAILED: return "ssh failed. To choose a user, port or key, use ~/.ssh/config or --ssh 'ssh -l USER'";
+        default: return "the check failed. It needs ssh here, and there the package rq-server, and root or sudo "
+                        "without a password";
+        }
+}
+
+static bool check_machines(installation *job) {
+        control *c = job->c;
+        for (size_t i = 0; i < job->count && !http_cancelled; i++) {
+                target *t = &job->targets[i];
+                const int code = t->is_remote ? run_script(c, t, is_script, "sh install.sh --check") : MACHINE_EMPTY;
+                const char *problem = objection(code, c->replace);
+                if (problem == NULL)
+                        t->state = (machine_state) code;
+                else if (code >= 0 && !http_cancelled)
+                        session_error(&c->s, "%s (%s): %s", t->node->id, t->host, problem);
+        }
+        if (c->s.failed || http_cancelled)
+                (void) fputs("No machine was changed.\n", stderr);
+        return !c->s.failed && !http_cancelled;
+}
+
+/* --replace never reaches an installed node, so repeating the whole command line keeps the cluster's data. */
+static bool install_machine(control *c, const target *t) {
+        const bool is_installed = t->state == MACHINE_INSTALLED;
+        control_done(c, "%s %s on %s.", is_installed ? "Starting" : "Installing", t->node->id, t->host);
+        if (run_script(c, t, is_installed ? is_script : t->node->is_witness ? is_for_witness : is_any,
+                       t->state == MACHINE_OTHER_MEMBER ? "sh install.sh --replace" : "sh install.sh") == 0)
+                return !http_cancelled;
+        session_error(&c->s, "%s (%s): the installation failed. Correct the cause, and run this command again",
+                      t->node->id, t->host);
+        return false;
+}
+
+/* --- the cluster ----------------------------------------------------------------------- */
+
+static http_client client_of(const control *c, const cluster_member *node) {
+        http_client http = http_to_node(&c->s.http, node->http_address);
+        http.scheme = "https";
+        http.timeout_ms = REQUEST_MS;
+        return http;
+}
+
+/* A witness serves no HTTP, so another member reports on it. */
+static bool witness_has_joined(const installation *job, const cluster_member *witness) {
+        for (size_t i = 0; i < job->members.count; i++) {
+                RQ_CLEANUP(reply_done) reply r = {0};
+                http_client http = client_of(job->c, &job->members.all[i]);
+                if (job->members.all[i].is_witness ||
+                    !document_ask(&http, "GET", "nodes?ver=2&timeout=2s", &r.answer, &r.tree, &r.root))
+                        continue;
+                for (const json_value *n = document_first(r.root, "nodes"); n != NULL; n = n->next)
+                        if (document_is(json_member(n, "id"), witness->id))
+                                return document_is_true(json_member(n, "reachable"));
+        }
+        return false;
+}
+
+static bool is_ready(const installation *job, const cluster_member *node, char why[static HTTP_PROBLEM_BYTES]) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        http_client http = client_of(job->c, node);
+        (void) snprintf(why, HTTP_PROBLEM_BYTES, "the other members do not reach it");
+        if (node->is_witness)
+                return witness_has_joined(job, node);
+        http_send(&http, &(http_request) { .method = "GET", .path = rq_bytes_text("readyz") }, &answer);
+        if (answer.status == 401 || answer.status == 403)
+                session_refused(&job->c->s, &answer, false);
+        const char *failed_check = rq_buf_append(&answer.body, "", 1) >= 0
+                                           ? strrchr((const char *) answer.body.data, ']') : NULL;
+        (void) snprintf(why, HTTP_PROBLEM_BYTES, "%s", answer.status == 0     ? answer.problem
+                                                       : failed_check != NULL ? failed_check + 1
+                                                                              : http_reason(answer.status));
+        why[strcspn(why, "\n")] = '\0';
+        return answer.status == 200;
+}
+
+static void report_timeout(control *c, const target *t, const char *why) {
+        const cluster_member *n = t->node;
+        if (t->is_remote)
+                session_error(&c->s, "%s is installed, but not ready: %s. All nodes must be running and reach %s, and "
+                              "this machine must reach %s. See rqctl doctor and rqctl logs on %s. Then run this "
+                              "command again", n->id, why, n->raft_address, n->http_address, t->host);
+        else
+                session_error(&c->s, "%s is not ready: %s. Start every node on this machine yourself, as in: rqd "
+                              "-config %s/rq.conf %s/data", n->id, why, n->directory, n->directory);
+}
+
+static bool wait_for_nodes(const installation *job) {
+        control *c = job->c;
+        const uint64_t deadline_us = rq_clock_mono_us() + (c->wait_us ?: WAIT_DEFAULT_MS * UINT64_C(1000));
+        uint64_t notice_us = rq_clock_mono_us() + NOTICE_MS * UINT64_C(1000);
+        char why[HTTP_PROBLEM_BYTES];
+        for (size_t ready = 0; ready < job->count && !c->s.failed && !http_cancelled;) {
+                const target *t = &job->targets[ready];
+                if (is_ready(job, t->node, why)) {
+                        control_done(c, "%s is ready.", t->node->id);
+                        ready++;
+                } else if (rq_clock_mono_us() >= deadline_us) {
+                        report_timeout(c, t, why);
+                } else if (rq_clock_mono_us() >= notice_us) {
+                        control_done(c, "Waiting for %s: %s", t->node->id, why);
+                        notice_us = rq_clock_mono_us() + NOTICE_MS * UINT64_C(1000);
+                } else {
+                        (void) nanosleep(&(struct timespec) { .tv_nsec = POLL_MS * 1000000L }, NULL);
+                }
+                (void) fflush(c->s.out);
+        }
+        return !c->s.failed && !http_cancelled;
+}
+
+/* If there are credentials, somebody may have disabled access control to lock them out. */
+static void enable_access_control(control *c) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        if (!reply_fetch(c, "GET", "access", "", &r))
+                return;
+        if (document_is_true(json_member(r.root, "enabled")))
+                control_access_status(c, 0, NULL);
+        else if (document_number(json_member(r.root, "users")) + document_number(json_member(r.root, "jwt_keys")) == 0)
+                control_access_enable(c, 0, NULL);
+        else
+                session_warning(&c->s, "access control is disabled, and stays so because the cluster has users or JWT "
+                                       "keys. To admit them, run rqctl access enable");
+}
+
+static void install(installation *job) {
+        control *c = job->c;
+        char ca[PATH_MAX];
+        const http_client given = c->s.http;
+        const cluster_member *asked = NULL;
+        for (size_t i = 0; i < job->count; i++) {
+                const target *t = &job->targets[i];
+                if (t->is_remote && !install_machine(c, t))
+                        return;
+                asked = t->node->is_witness ? asked : t->node;
+        }
+        (void) snprintf(ca, sizeof ca, "%s/clients-ca.pem", c->folder);
+        c->s.http.ca_file = given.ca_file ?: ca;
+        if (wait_for_nodes(job) && c->s.profile.origin != PROFILE_NONE && asked != NULL) {
+                c->s.http = client_of(c, asked);
+                c->s.http.timeout_ms = given.timeout_ms;
+                enable_access_control(c);
+        }
+        c->s.http = given;
+}
+
+void control_install(control *c, int count, char **words) {
+        installation job = { .c = c };
+        if (cluster_members_read(&c->s, c->folder, &job.members)) {
+                job.targets = reallocarray(NULL, job.members.count, sizeof *job.targets);
+                if (job.targets == NULL)
+                        session_error(&c->s, "out of memory");
+                else if (choose_targets(&job, count - 1, words + 1) && check_machines(&job))
+                        install(&job);
+        }
+        free(job.targets);
+        cluster_members_done(&job.members);
+}
