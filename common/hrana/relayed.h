@@ -25,6 +25,11 @@ rq_err socket_relay_append(rq_buf *members, const socket_relay *relay);
 /* body: may be NULL. false: it has no such member. */
 bool socket_relay_read(const json_node *body, socket_relay *ret_relay);
 
+/* In the response to a pipeline without requests, for a user of the access catalog: the microseconds until its
+ * credentials expire, or "unlimited". */
+#define CREDENTIALS_TTL_HEADER "X-Rq-Credentials-TTL"
+#define CREDENTIALS_TTL_FIELD "x-rq-credentials-ttl"
+
 #define SOCKET_REPORT_HEADER "X-Rq-Socket"
 #define SOCKET_REPORT_FIELD "x-rq-socket"
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "cluster/database_names.h"
 #include "hrana/before_hrana.h"
 #include "hrana/fingerprint.h"
@@ -33,6 +34,7 @@ typedef struct pipeline {
         bool is_open;            /* the baton's stream was found */
         bool expired;            /* sent again, with a baton whose transaction wasn't committed */
         bool is_of_socket;       /* rq-proxy relays it from a WebSocket */
+        bool is_empty;           /* it has no requests: rq-proxy checks credentials with it */
         socket_relay relay;
         socket_report report;
         body_form form;
@@ -127,17 +129,30 @@ static rq_err keep_stream(exchange *ex, pipeline *p, stream_name *ret_name) {
         return p->closed ? RQ_OK : hrana_streams_keep(ex, &p->stream, ret_name->room);
 }
 
+enum { TTL_LINE_BYTES = sizeof CREDENTIALS_TTL_HEADER + 24 };
+
+static const char *ttl_line(const identity *who, char line[static TTL_LINE_BYTES]) {
+        const uint64_t now_us = rq_clock_wall_us();
+        if (who->expires_us == 0)
+                return CREDENTIALS_TTL_HEADER ": unlimited\r\n";
+        (void) snprintf(line, TTL_LINE_BYTES, CREDENTIALS_TTL_HEADER ": %llu\r\n",
+                        (unsigned long long) (who->expires_us > now_us ? who->expires_us - now_us : 0));
+        return line;
+}
+
 /* first, second: the answer, which is then taken from them. */
 static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_second) {
         const pipeline *p = pipeline_of(ex);
-        char token[OPERATION_TOKEN_BYTES], report[SOCKET_REPORT_LINE_BYTES], both[sizeof token + sizeof report];
+        char token[OPERATION_TOKEN_BYTES], report[SOCKET_REPORT_LINE_BYTES], ttl[TTL_LINE_BYTES],
+             both[sizeof token + sizeof report + sizeof ttl];
         http_head head = { .status = 200,
                            .content_type = hrana_content_type(p->body.encoding),
                            .served_by = true,
                            .fields = operation_token(ex, ex->op->done_index, token) };
-        if (p->report.sequels != 0) {
+        if (p->report.sequels != 0 || (p->is_empty && ex->identity != NULL)) {
                 (void) snprintf(both, sizeof both, "%s%s", head.fields != NULL ? head.fields : "",
-                                socket_report_line(p->report, report));
+                                p->report.sequels != 0 ? socket_report_line(p->report, report)
+                                                       : ttl_line(ex->identity, ttl));
                 head.fields = both;
         }
         if (ex->op->failed_for == FAILED_NO_DATABASE && ex->op->done_index == 0) { /* no call has done anything */
@@ -687,6 +702,7 @@ static void complete(exchange *ex, body_form form, hrana_kind kind) {
                 answer_invalid(ex, problem);
         } else {
                 p->form = form;
+                p->is_empty = form == FORM_PIPELINE && own->encoding == HRANA_JSON && p->body.next == NULL;
                 p->request.kind = kind;
                 if (form == FORM_SINGLE || form == FORM_STATEMENTS)
                         p->body.baton = (rq_bytes) {0};

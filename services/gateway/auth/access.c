@@ -32,6 +32,7 @@ struct access_control {
         catalog_users catalog;
 
         file_stamp stamp;        /* of the file that was read, or refused */
+        uint64_t file_reads;
         rq_timer look;
 };
 
@@ -118,11 +119,12 @@ static access_answer check_password(access_control *a, const client_credentials 
 static bool check_cached(access_control *a, rq_hash128 shown, rq_permissions needed, uint64_t now_us,
                          access_stage stage, access_answer *ret_answer) {
         rq_permissions may;
-        if (a->users != NULL && access_cache_find(&a->right, shown, &may)) {
+        identity *who = access_copy_is_off(a->copy) ? NULL : identities_find(&a->catalog.identities, shown);
+        const bool is_token = who != NULL && who->kind != IDENTITY_PASSWORD; /* a new file empties that cache */
+        if (!is_token && a->users != NULL && access_cache_find(&a->right, shown, &may)) {
                 *ret_answer = answer_of(a, may | everybody(a), needed);
                 return true;
         }
-        identity *who = access_copy_is_off(a->copy) ? NULL : identities_find(&a->catalog.identities, shown);
         if (who != NULL && (!catalog_users_are_known(&a->catalog, now_us, stage, ret_answer) ||
                             catalog_users_check_cached(who, ret_answer)))
                 return true;
@@ -359,6 +361,11 @@ rq_err access_credentials_of(const access_control *a, const char *user, rq_buf *
 
 void access_catalog_changed(access_control *a) { logins_forget_wrong(a->logins); }
 
+uint64_t access_users_stamp(const access_control *a) {
+        const uint64_t state[] = { a->file_reads, access_copy_enforced_index(a->copy), a->copy->is_enabled };
+        return access_is_on(a) ? rq_keyed_hash(&a->key, rq_bytes_of(state, sizeof state)).low >> 11 | 1 : 0;
+}
+
 void access_watch(access_control *a, void (*on_changed)(void *arg)) { a->on_changed = on_changed; }
 
 /* --- the file --------------------------------------------------------------- */
@@ -399,6 +406,7 @@ static rq_err read_users(access_control *a, rq_buf *problem) {
                 return r;
         (void) rq_users_free(a->users);
         a->users = users;
+        a->file_reads++;
         renew_remembered(a);
         if (a->on_changed != NULL)
                 a->on_changed(a->hooks.arg);

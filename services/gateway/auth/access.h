@@ -67,6 +67,9 @@ bool access_may_join(rq_permissions may, bool read_replica);
  * if access_has_file(). Errors: those of rq_users_credentials(). */
 rq_err access_credentials_of(const access_control *a, const char *user, rq_buf *ret_credentials, rq_buf *problem);
 
+/* An opaque number that changes with the file and the catalog. 0: there are no users. */
+uint64_t access_users_stamp(const access_control *a);
+
 /* on_changed is called when other users were read. */
 void access_watch(access_control *a, void (*on_changed)(void *arg));
 

@@ -247,11 +247,14 @@ static void on_no_response(node *n, const upstream_failure *failure) {
 
 static bool read_identity_headers(node *n, rq_bytes lines) {
         identity *id = &n->vote.identity;
-        uint64_t clock_us = 0;
+        uint64_t clock_us = 0, users_stamp = 0;
         if (!lineage_read_id(header_value(lines, "x-rq-cluster"), &id->cluster) ||
             !lineage_read_epoch(header_value(lines, "x-rq-epoch"), &id->epoch))
                 return false;
         (void) query_decode(header_value(lines, "x-rq-node"), n->name, sizeof n->name);
+        (void) query_number(header_value(lines, "x-rq-users"), &users_stamp);
+        n->all->users_changes += users_stamp != n->users_stamp;
+        n->users_stamp = users_stamp;
         const bool has_clock = query_number(header_value(lines, "x-rq-clock"), &clock_us);
         n->clock_offset_us = clock_us - rq_clock_mono_us();
         for (rq_bytes rest = header_value(lines, "x-rq-features"); has_clock && rest.size > 0;)

@@ -25,6 +25,7 @@ typedef struct node {
         bool has_deadlines;           /* all members support deadlines and fences */
         bool has_all_codes;           /* it runs version 0.5 or later */
         uint64_t clock_offset_us;     /* cluster time minus monotonic time */
+        uint64_t users_stamp;         /* X-Rq-Users; 0: absent */
 
         resolved addresses;
         size_t address_index;
@@ -54,6 +55,7 @@ struct nodes {
         node *at[ROSTER_SLOTS];
         char leader_name[NODE_NAME_BYTES]; /* for older versions, whose probes don't say who leads */
         uint64_t changes;             /* of any node's state */
+        uint64_t users_changes;       /* of any node's users_stamp */
         uint64_t hurry_until_us;
         void (*on_probed)(void *arg); /* after each result */
         void *arg;

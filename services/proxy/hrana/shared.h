@@ -11,6 +11,10 @@ typedef struct hrana_proxy {
         rq_hash_key key;  /* seals batons; a restart invalidates them */
         kept_texts kept;
         rq_list sockets;
+        rq_timer watch_timer; /* socket_watch.h */
+        rq_list unchecked;    /* sockets that wait for a check of their credentials */
+        unsigned check_count; /* in progress */
+        bool is_watching;     /* the timer is set */
         rq_table idle_by_key; /* idle_transactions.h */
         rq_list idle_by_age;
         bool stopping;    /* idle sockets are closed */

@@ -8,6 +8,7 @@
 #include "hrana/node_response.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
+#include "hrana/socket_watch.h"
 #include "server/namespace.h"
 #include "server/websocket_conn.h"
 
@@ -65,6 +66,7 @@ static void on_hello_checked(void *arg, const call_response *response, const str
         s->is_greeted = failure == NULL && response->status == 200;
         if (s->is_greeted) {
                 bind_database(s, response);
+                socket_watch_start(s, response);
                 socket_send(s, hrana_message_hello_ok(&message, s->encoding), &message);
         } else {
                 refuse_hello(s, response, failure);
@@ -104,6 +106,7 @@ static bool fits_header(rq_bytes token) {
 
 static void take_hello(client_socket *s, rq_bytes token) {
         rq_err r = RQ_OK;
+        socket_watch_reset(s);
         header_remove(&s->scope.fields, "authorization");
         if (fits_header(token))
                 r = rq_buf_printf(&s->scope.fields, "Authorization: Bearer %.*s\r\n", (int) token.size,
@@ -188,6 +191,7 @@ static void take_frames(client_socket *s) {
 static void free_socket(client_socket *s) {
         socket_streams_end(s);
         stream_call_cancel(&s->check);
+        socket_watch_reset(s);
         (void) socket_charge(s, &s->frame_bytes, 0);
         (void) socket_charge(s, &s->text_bytes, 0);
         (void) socket_charge(s, &s->own_bytes, 0);
@@ -320,6 +324,7 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
                 .encoding = hrana_socket_encoding(protocol), .check = { .hrana = h, .scope = &s->scope, .arg = s },
         };
         rq_list_init(&s->streams);
+        rq_list_init(&s->watch.node);
         rq_list_append(&h->sockets, &s->node);
         rq_err r = scope_init(&s->scope, conn, t);
         if (r >= 0)

@@ -1,4 +1,4 @@
-/* A client's WebSocket, and the messages that it is sent. Private to socket.c and socket_streams.c.
+/* A client's WebSocket, and the messages that it is sent. Private to socket*.c.
  *
  * Any send may find the connection gone. The socket is then only marked as ended, and all further sends do nothing.
  * Every event handler therefore runs between socket_enter() and socket_leave(), which frees it. */
@@ -30,6 +30,14 @@ struct client_socket {
         size_t own_bytes, frame_bytes, text_bytes, stream_bytes, waiting_bytes; /* charged */
         bool is_upgraded, is_greeted;
         bool is_held;         /* nothing starts until the client has read */
+
+        struct {              /* socket_watch.h */
+                rq_list node; /* in hrana->unchecked */
+                call *call;
+                uint64_t users_version; /* when the last check began */
+                uint64_t expires_us;    /* of that check's result; monotonic */
+                bool is_of_catalog;
+        } watch;
 
         hrana_texts texts;
         rq_list streams;

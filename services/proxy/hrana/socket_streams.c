@@ -5,6 +5,7 @@
 #include "hrana/node_request.h"
 #include "hrana/node_response.h"
 #include "hrana/relayed.h"
+#include "hrana/socket_watch.h"
 
 enum { FETCH_BYTES = 4 * 1024 * 1024 }; /* a fetch ends after the entry that exceeds this */
 
@@ -220,7 +221,7 @@ static void break_stream(socket_stream *stream, const call_response *response, c
         client_socket *s = stream->socket;
         stream->is_broken = true;
         if (failure == NULL && response->status == 401) {
-                socket_end(s, WEBSOCKET_NORMAL, "the users have changed: say hello again");
+                socket_watch_close(s, response);
                 return;
         }
         if (failure == NULL && baton_has_transaction(stream->position.baton))

@@ -102,9 +102,12 @@ static void cut(stream *s) {
 /* After a drop, the name may belong to another database. After a revocation, another node would continue the stream
  * without the table. */
 static bool is_final(rq_bytes error) {
-        static const char dropped[] = "\"code\":\"NO_DATABASE\"", denied[] = "\"code\":\"SQLITE_AUTH\"";
-        return error.size > 0 && (memmem(error.data, error.size, dropped, strlen(dropped)) != NULL ||
-                                  memmem(error.data, error.size, denied, strlen(denied)) != NULL);
+        static const char *const signs[] = { "\"code\":\"NO_DATABASE\"", "\"code\":\"SQLITE_AUTH\"",
+                                             "\"error\":\"the token has expired\"" };
+        for (size_t i = 0; error.size > 0 && i < sizeof signs / sizeof *signs; i++)
+                if (memmem(error.data, error.size, signs[i], strlen(signs[i])) != NULL)
+                        return true;
+        return false;
 }
 
 /* Without a start of the client's, the response begins only once its position is known. Otherwise a failover just after

@@ -2,6 +2,7 @@
 """Passwords, tokens and JWTs of the access catalog: how they are sent, what they allow, and when they end."""
 
 import base64
+import contextlib
 import json
 import os
 import signal
@@ -64,21 +65,28 @@ def expiry(c):
     admin = started(c)
     admin.sql("CREATE TABLE t(x)")
     admin.json("PUT", "/db/changes")
-    admin.member("alice", grant("select"))
+    alice = admin.member("alice", grant("select"))
+    proxy = rqproxy.started(c, [admin.node])
     for lifetime in ("2s", "6s", "20s"):    # on a busy machine the first may expire before it is used
         brief = admin.using(bearer(admin.new_token("alice", lifetime)["token"]))
-        (socket, greeting), stream = streams.hello(brief), streams.Download(brief, "/db/changes")
-        if stream.status != 401:
+        renewed = streams.hello(brief.on(proxy))[0]
+        with contextlib.suppress(ConnectionError, ValueError):
+            renewed.hello(alice.token)
+        clients = [(who.node.node_id, *streams.hello(who), streams.Download(who, "/db/changes")) for who in (brief, brief.on(proxy))]
+        if clients[-1][-1].status != 401:
             break
-    c.need(greeting == {"type": "hello_ok"} and stream.status == 200, f"before the expiry: {greeting}, {stream.status}")
-    c.check(streams.close_of(socket) == (1000, "the token has expired"), "an idle WebSocket")
-    c.check(stream.rest() == [{"error": "the token has expired", "code": "UNAUTHORIZED"}], "an idle stream")
+    for where, socket, greeting, stream in clients:
+        c.need(greeting == {"type": "hello_ok"} and stream.status == 200, f"{where}, before the expiry: {greeting}, {stream.status}")
+        c.check(streams.close_of(socket) == (1000, "the token has expired"), f"{where}: an idle WebSocket")
+        c.check(stream.rest() == [{"error": "the token has expired", "code": "UNAUTHORIZED"}], f"{where}: an idle stream")
+    renewed.ask(streams.OPEN)
+    c.check("result" in streams.run(renewed, READ[0]), "a WebSocket that has sent another token in time")
     response = brief.request("POST", "/db/query", READ)
     c.check((response.status, response.body) == (401, b"the token has expired\n"), f"a request: {response.status} {response.body}")
     revoked = admin.member("bob")
     admin.json("DELETE", "/access/tokens/" + revoked.token_id)
     status(revoked)
-    admin.node.log_says("revoked, expired or unknown")
+    c.check(admin.node.log_says("revoked, expired or unknown"), "a record is missing in the log")
     log = admin.node.log()
     c.check('the token has expired: "token ' in log and f'revoked, expired or unknown: "token {revoked.token_id}"' in log and "Wrong user" not in log, "the log")
 
@@ -112,7 +120,7 @@ def without_a_file(c):
     c.at_once([(with_a_token,), (keep_trying, "/db/execute", "INSERT INTO t VALUES('anonymous')"), (keep_trying, "/db/query?level=linearizable", READ[0]),
                (signal_all, leader, signal.SIGCONT)])
     c.check(streams.close_of(socket)[0] == 1013, "an anonymous WebSocket")
-    node.log_says("is refused: its credentials")
+    c.check(node.log_says("is refused: its credentials"), "a record is missing in the log")
     c.check([status(who.on(node)) for who in (anonymous, admin, alice)] == [401, 401, 200], "only users of the catalog")
     allowed = anonymous.request("OPTIONS", "/db/query").get("Access-Control-Allow-Headers")
     c.check("Authorization" in allowed, f"CORS: {allowed}")

@@ -9,13 +9,14 @@ import subprocess
 import sys
 import threading
 import time
+from dataclasses import replace
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import cluster_net
 import rqproxy
 from access import streams
-from access.harness import ADMIN, ADMIN_PASSWORD, Caller, add_node, basic, grant, started
+from access.harness import ADMIN, ADMIN_PASSWORD, FILE_USERS, Caller, add_node, basic, grant, started, write_users
 from cluster_nodes import PATIENT, leader_of, wait_for
 
 STALENESS = 8
@@ -103,7 +104,7 @@ def work_in_progress(c):
         admin.json("POST", "/db/execute?queue", ["SELECT 1"])
     wait_for("the queued write", 60, lambda: admin.rows("SELECT x FROM t"))
     c.check(admin.rows("SELECT x FROM t") == [(bob.token_id,)], "a queued write of a revoked token")
-    admin.node.log_says("is refused: its credentials were revoked")
+    c.check(admin.node.log_says("is refused: its credentials were revoked"), "a record is missing in the log")
 
     client = carol.node.client(60)
     script = (insert("loaded") + ";\n").encode() * 40000
@@ -152,6 +153,39 @@ def a_denied_commit_has_its_code(c):
     c.check(admin.rows(READ[0]) == [(0,)], f"rows: {admin.rows(READ[0])}")
 
 
+def idle_sockets_close(c):
+    """With the same code and reason at a node and through the proxy."""
+    admin = started(c, users=[*FILE_USERS, {"username": "filed", "password": "p", "perms": ["query"]}], flags=["-transaction-idle-timeout", "1h"])
+    admin.json("PUT", "/databases/shop")
+    proxy = rqproxy.started(c, [admin.node])
+    users = {name: admin.member(name, grant("select", "shop")).within("shop") for name in ("revoked", "dropped", "ungranted", "kept")}
+    users["filed"] = admin.using(basic("filed", "p").replace("Basic", "Bearer"))
+
+    def sockets_of(who):
+        session = replace(who, base=who.on(proxy).json("POST", "/session")["path"].rstrip("/"))
+        return [streams.opened(client) for client in (who, session.on(proxy), *[who.on(proxy)] * 4)]
+
+    def check_closed(name, reason):
+        found = {streams.close_of(socket) for socket in sockets[name]}
+        c.check(found == {(1000, reason)}, f"{name}: {found}")
+
+    sockets = {name: sockets_of(who) for name, who in users.items()}
+    for socket in sockets["kept"]:
+        streams.run(socket, "BEGIN")
+    admin.json("DELETE", "/access/tokens/" + users["revoked"].token_id)
+    admin.json("DELETE", "/access/users/dropped")
+    admin.json("POST", "/access/roles/ungranted/revoke", grant("select", "shop"))
+    check_closed("revoked", "these credentials were revoked")
+    check_closed("dropped", "these credentials were revoked")
+    check_closed("ungranted", "the users have changed: say hello again")
+    write_users(admin.node, FILE_USERS)
+    check_closed("filed", "the users have changed: say hello again")
+    found = [streams.run(socket, "COMMIT") for socket in sockets["kept"]]
+    c.check(all(said and "result" in said for said in found), f"the transactions of another user: {found}")
+    admin.json("DELETE", "/access")
+    c.check({streams.close_of(socket)[0] for socket in sockets["kept"]} == {1000}, "after access control is disabled")
+
+
 def a_node_is_cut_off(c):
     network = cluster_net.Network(3)
     join = ",".join(f"{network.host(i)}:{network.ports()[1]}" for i in range(3))
@@ -195,9 +229,8 @@ def a_node_is_cut_off(c):
     late = [r for r in load.records if r[2] and r[3] is True]
     c.check(not late, f"requests that began after the revocation: {late[:3]}")
 
-    for name in ("leader", "follower"):
+    for name in ("leader", "follower", "proxy"):
         c.check(streams.close_of(sockets[name]) == (1000, "these credentials were revoked"), f"an idle WebSocket at the {name}")
-    c.check(streams.run(sockets["proxy"], READ[0]) is None, "a WebSocket through the proxy")
     c.check(streams.close_of(sockets["lonely"])[0] == 1013, "a WebSocket at the node that is cut off")
     response = read_locally(alice)
     c.check(response.status == 503 and b"-access-staleness" in response.body, f"level none, later: {response.status} {response.body}")
@@ -221,7 +254,7 @@ def a_node_is_cut_off(c):
     c.check(not lost, f"acknowledged writes that are missing: {lost[:3]}")
 
 
-TESTS = [another_privilege_is_revoked, work_in_progress, a_denied_commit_has_its_code, a_node_is_cut_off]
+TESTS = [another_privilege_is_revoked, work_in_progress, a_denied_commit_has_its_code, idle_sockets_close, a_node_is_cut_off]
 
 
 def main():
