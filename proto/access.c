@@ -134,12 +134,10 @@ rq_err access_collect_rights(const Rq__AccessCatalog *c, char *const *roles, siz
         return RQ_OK;
 }
 
-bool access_rights_are_stale(const Rq__AccessCatalog *c, rq_bytes encoded) {
-        if (encoded.size == 0)
-                return false;
+__attribute__((noinline)) static bool has_lost_a_right(const Rq__AccessCatalog *c, rq_bytes encoded) {
         const rights r = rights_decode(encoded);
         const rq_bytes name = access_subject_name(r.user);
-        if (c == NULL || !c->enabled || r.catalog_index > c->index || r.user.size < name.size + 2 + ID_DIGITS)
+        if (r.user.size < name.size + 2 + ID_DIGITS)
                 return true;
         const uint8_t kind = r.user.data[name.size + 1], *id = r.user.data + name.size + 2;
         if (kind == 'k') {
@@ -153,4 +151,15 @@ bool access_rights_are_stale(const Rq__AccessCatalog *c, rq_bytes encoded) {
                 return false;
         const Rq__AccessToken *token = access_find_token(c, r.token);
         return token == NULL || token->index > r.catalog_index;
+}
+
+/* Runs for every request. Flattened, it decodes only the index. */
+__attribute__((flatten)) bool access_rights_are_stale(const Rq__AccessCatalog *c, rq_bytes encoded) {
+        if (encoded.size == 0)
+                return false;
+        const uint64_t index = rights_decode(encoded).catalog_index;
+        if (c == NULL || !c->enabled || index > c->index)
+                return true;
+        /* Most rights were computed from this very catalog, and need no lookup. */
+        return index < c->index && has_lost_a_right(c, encoded);
 }

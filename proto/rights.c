@@ -118,7 +118,7 @@ rights rights_decode(rq_bytes bytes) {
         };
 }
 
-table_grant rights_table_at(const rights *r, size_t position) {
+static inline table_grant grant_at(const rights *r, size_t position) {
         const size_t slots = HEADER_BYTES + r->user.size + r->token.size;
         const uint8_t *slot = r->encoded.data + slots + position * SLOT_BYTES;
         const size_t start = position > 0 ? rq_get_u16(slot - 2) : slots + r->table_count * SLOT_BYTES;
@@ -128,12 +128,25 @@ table_grant rights_table_at(const rights *r, size_t position) {
         return (table_grant) { rq_bytes_of(r->encoded.data + start, end - start), slot[0] & PRIVILEGES_OF_TABLE };
 }
 
+table_grant rights_table_at(const rights *r, size_t position) { return grant_at(r, position); }
+
+/* As table_name_compare(), for a second name that is in lower case. */
+static inline int compare_with_folded(rq_bytes name, rq_bytes folded) {
+        for (size_t i = 0; i < name.size; i++) {
+                if (i == folded.size)
+                        return 1;
+                if (name.data[i] != folded.data[i] && fold(name.data[i]) != folded.data[i])
+                        return fold(name.data[i]) - folded.data[i];
+        }
+        return name.size < folded.size ? -1 : 0;
+}
+
 unsigned rights_on_table(const rights *r, rq_bytes table) {
         const unsigned inherited = rights_on_database(r) & PRIVILEGES_OF_TABLE;
         for (size_t low = 0, high = r->table_count; low < high;) {
                 const size_t middle = low + (high - low) / 2;
-                const table_grant grant = rights_table_at(r, middle);
-                const int order = table_name_compare(table, grant.table);
+                const table_grant grant = grant_at(r, middle);
+                const int order = compare_with_folded(table, grant.table);
                 if (order == 0)
                         return inherited | grant.privileges;
                 if (order < 0)

@@ -3,11 +3,11 @@
 
 One node serves an anonymous client, a user of the -auth file, and tokens of the catalog with grants on the database, on one table and
 on 20. The checks are the difference between a token and the user of the file, who both send an Authorization header. They may cost 3 %.
+The cheapest round counts, because timers add instructions to slower rounds.
 """
 
 import argparse
 import pathlib
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -65,10 +65,10 @@ def main() -> int:
                 wait_for("a closed node", 60.0, lambda: admin.using(None).request("POST", "/db/query", ["SELECT 1"]).status == 401, 0.5)
                 # The clients take turns after a warm-up, because an INSERT costs more as the table grows.
                 _, *rounds = ([measure(node, folder, request, who) for who in (admin, *tokens)] for _ in range(ROUNDS + 1))
-                of_file, *of_tokens = map(statistics.median, zip(*rounds, strict=True))
+                of_file, *of_tokens = map(min, zip(*rounds, strict=True))
                 write_users(node, [{"username": "*", "perms": ["all"]}])
                 wait_for("an open node", 60.0, lambda: admin.using(None).request("POST", "/db/query", ["SELECT 1"]).status == 200, 0.5)
-                anonymous = statistics.median(measure(node, folder, request, admin.using(None)) for _ in range(ROUNDS))
+                anonymous = min(measure(node, folder, request, admin.using(None)) for _ in range(ROUNDS))
                 print(f"{request}: anonymous {anonymous:.0f}, user of the file {of_file:.0f}")
                 for scope, of_token in zip(scopes, of_tokens, strict=True):
                     percent = 100 * (of_token - of_file) / of_file

@@ -167,15 +167,18 @@ static roles find_roles(identity *who) {
         return found;
 }
 
+__attribute__((cold, noinline)) static void follow_catalog(identity *who) {
+        const roles found = find_roles(who);
+        const bool is_narrowed = who->kind == IDENTITY_JWT && who->claims.everywhere != JWT_WRITES;
+        const rq_permissions harmless = rq_permissions_cover(found.may, RQ_MAY_READY) ? RQ_MAY_READY : 0;
+        who->may = is_narrowed ? harmless : found.may;
+        who->is_audited = found.is_audited;
+        who->generation = who->all->copy->generation;
+}
+
 identity_status identity_check(identity *who) {
-        if (who->generation != who->all->copy->generation) {
-                const roles found = find_roles(who);
-                const bool is_narrowed = who->kind == IDENTITY_JWT && who->claims.everywhere != JWT_WRITES;
-                const rq_permissions harmless = rq_permissions_cover(found.may, RQ_MAY_READY) ? RQ_MAY_READY : 0;
-                who->may = is_narrowed ? harmless : found.may;
-                who->is_audited = found.is_audited;
-                who->generation = who->all->copy->generation;
-        }
+        if (who->generation != who->all->copy->generation)
+                follow_catalog(who);
         if (who->is_revoked)
                 return IDENTITY_REVOKED;
         return who->expires_us != 0 && rq_clock_wall_us() >= who->expires_us ? IDENTITY_EXPIRED : IDENTITY_VALID;

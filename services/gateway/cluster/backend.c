@@ -261,13 +261,16 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .interactive = ex->op->interactive,
                 .reads_only = reads_only(ex),
                 .as_query = ex->op->as_query,
-                .hides_answers = !ex->may_read_answers, .user = rq_buf_bytes(&ex->user),
                 .rights = ex->op->has_own_sql ? (rq_bytes) {0} : permit_rights(ex),
                 .as_of_index = p->as_of_index, .as_of_us = p->as_of_us,
                 .branch = p->branch, .branch_step = p->branch_step,
                 .branch_step_budget = ex->gw->config->write_step_budget,
                 .session = rq_bytes_text(ex->op->session),
         };
+        if (query.rights.size == 0) { /* rights name their user, and never cover the idempotency records */
+                query.hides_answers = !ex->may_read_answers;
+                query.user = rq_buf_bytes(&ex->user);
+        }
         query.interactive.clock_start_us = ex->gw->node.clock_start_us;
         query.interactive.feature_level = ex->gw->node.feature_level;
         if (ex->op->way == WAY_QUERY || ex->op->trip.past_consensus)
@@ -747,6 +750,8 @@ void backend_on_failed(exchange *ex, const failure *f) {
         if (ex->gw->node.left_behind[0] != '\0')
                 whole.no_leader = ex->gw->node.left_behind;
         failure_answer_of(&whole, &answer);
+        if (ex->identity != NULL && answer.error == ERROR_SQLITE_AUTH)
+                audit_denial(ex, rq_bytes_text(answer.text));
         finish_failed(ex, &answer);
 }
 

@@ -639,8 +639,9 @@ static bool may_grow(rq_bytes statements) {
 void queue_accept(exchange *ex) {
         gateway *gw = ex->gw;
         if (ex->identity != NULL && !ex->may_write) {
-                const failure_answer refusal = permit_deny(ex->identity, "a privilege to write in the database %s",
-                                                           ex->rights->name.text);
+                const failure_answer refusal = permit_deny(
+                        ex->identity, "a privilege to write (insert, update or delete) in the database %s",
+                        ex->rights->name.text);
                 audit_denial(ex, rq_bytes_text(refusal.text));
                 api_refuse_failed(ex, &refusal);
                 return;

@@ -160,7 +160,13 @@ void audit_denial_of(gateway *gw, const identity *who, const http_conn *conn, rq
         rq_log_always(LOG_WARNING, o.fields + 1, "Denied to %s: %.*s", o.text, (int) size, shown);
 }
 
-void audit_denial(const exchange *ex, rq_bytes text) { audit_denial_of(ex->gw, ex->identity, ex->conn, text); }
+/* The statements of sessions run in exchanges without a connection. NULL: the client has left. */
+static const http_conn *client_of(const exchange *ex) {
+        const exchange *admitted = exchange_find(&ex->gw->exchanges, ex->admitted_id);
+        return admitted != NULL ? admitted->conn : NULL;
+}
+
+void audit_denial(const exchange *ex, rq_bytes text) { audit_denial_of(ex->gw, ex->identity, client_of(ex), text); }
 
 /* How the messages begin that refuse a pragma to every user. A session provokes one to learn the database's setting. */
 static const char not_a_denial[] = "PRAGMA ";
@@ -198,7 +204,7 @@ void audit_statements(const exchange *ex, rq_bytes run) {
         char shape[SQL_SHAPE_BYTES_MAX], field[sizeof RQ_FIELD_STATEMENT + SQL_SHAPE_BYTES_MAX];
         rq_bytes sql;
         origin o;
-        describe_origin(ex->identity, ex->conn, &o);
+        describe_origin(ex->identity, client_of(ex), &o);
         o.fields[0] = RQ_MSG_STATEMENT_AUDITED;
         for (size_t at = 0; statements_next(run, &at, &sql);) {
                 sql_shape(sql, shape);

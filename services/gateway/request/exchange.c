@@ -257,6 +257,7 @@ void exchange_set_identity(exchange *ex, identity *who, database_rights *rights_
 void exchange_permit_as(exchange *ex, const exchange *client) {
         if (ex->identity != NULL || client->identity != NULL)
                 exchange_set_identity(ex, client->identity, client->rights);
+        ex->admitted_id = client->admitted_id;
         ex->rule = client->rule;
         ex->is_unchecked = client->is_unchecked;
         ex->may = client->may;

@@ -54,6 +54,7 @@ struct exchange {
         /* For a user of the catalog (request/permit.h); else NULL. Both are held until the exchange ends. */
         identity *identity;
         database_rights *rights;   /* from the time that its database is known */
+        uint64_t admitted_id;      /* with an identity: the exchange whose connection brought the credentials */
         route_rule rule;
         bool is_unchecked;         /* it was admitted because this node had no users */
         bool may_write;            /* its client has the permission execute, or a privilege to write some table */

@@ -6,7 +6,8 @@
 #include "base/clock.h"
 #include "users/users.h"
 
-static bool refuse(unsigned status, error_code error, const char *text, failure_answer *ret_refusal) {
+__attribute__((cold, noinline)) static bool refuse(unsigned status, error_code error, const char *text,
+                                                   failure_answer *ret_refusal) {
         *ret_refusal = (failure_answer) { .status = status, .error = error, .retry_after_s = status == 503 };
         (void) snprintf(ret_refusal->text, sizeof ret_refusal->text, "%s", text);
         return false;
@@ -23,16 +24,21 @@ failure_answer permit_deny(const identity *who, const char *format, ...) {
         return answer;
 }
 
-bool permit_check_cluster(const identity *who, route_rule rule, failure_answer *ret_refusal) {
+__attribute__((cold, noinline)) static bool deny_cluster(const identity *who, route_rule rule,
+                                                         failure_answer *ret_refusal) {
         char names[RQ_PERMISSION_NAMES_BYTES];
         if (rule.kind == RULE_NOBODY)
                 *ret_refusal = permit_deny(who, "an entry in the -auth file, which this path needs");
-        else if (rule.permissions != 0 && !rq_permissions_cover(who->may, rule.permissions))
+        else
                 *ret_refusal = permit_deny(who, "the permission %s",
                                            rq_permission_names(rule.permissions & ~who->may, names));
-        else
-                return true;
         return false;
+}
+
+bool permit_check_cluster(const identity *who, route_rule rule, failure_answer *ret_refusal) {
+        if (rule.kind != RULE_NOBODY && (rule.permissions == 0 || rq_permissions_cover(who->may, rule.permissions)))
+                return true;
+        return deny_cluster(who, rule, ret_refusal);
 }
 
 void permit_admit(exchange *ex, const access_answer *answer, rq_bytes user, route_rule rule) {
@@ -41,6 +47,7 @@ void permit_admit(exchange *ex, const access_answer *answer, rq_bytes user, rout
         if (who != NULL || ex->identity != NULL)
                 exchange_set_identity(ex, who, NULL);
         ex->is_unchecked = answer->is_unchecked;
+        ex->admitted_id = ex->id;
         ex->rule = rule;
 }
 
@@ -51,18 +58,22 @@ static const char *prerequisite_of(unsigned missing, unsigned has) {
         return (missing & PRIVILEGES_OF_TABLE) == 0 && (has & PRIVILEGE_SELECT) == 0 ? "s select and" : "";
 }
 
-static bool check_database(const exchange *ex, failure_answer *ret_refusal) {
+__attribute__((cold, noinline)) static bool deny_database(const exchange *ex, failure_answer *ret_refusal) {
         const database_rights *r = ex->rights;
         const unsigned missing = ex->rule.privileges & ~rights_on_database(&r->now), first = missing & -missing;
         if (missing != 0)
                 *ret_refusal = permit_deny(ex->identity, "the privilege%s %s on the database %s",
                                            prerequisite_of(first, r->now.database), privilege_name(first),
                                            r->name.text);
-        else if (!rights_have_any(&r->now))
-                *ret_refusal = permit_deny(ex->identity, "any privilege in the database %s", r->name.text);
         else
-                return true;
+                *ret_refusal = permit_deny(ex->identity, "any privilege in the database %s", r->name.text);
         return false;
+}
+
+static bool check_database(const exchange *ex, failure_answer *ret_refusal) {
+        const rights *r = &ex->rights->now;
+        return ((ex->rule.privileges & ~rights_on_database(r)) == 0 && rights_have_any(r)) ||
+               deny_database(ex, ret_refusal);
 }
 
 static bool look_up_rights(exchange *ex, const char *name) {

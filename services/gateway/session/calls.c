@@ -7,6 +7,7 @@
 #include "cluster/late_lock.h"
 #include "cluster/turn.h"
 #include "core/sql_hint.h"
+#include "request/audit.h"
 #include "request/permit.h"
 #include "session/response_budget.h"
 
@@ -174,7 +175,9 @@ static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
         } else if (op->done_status.transaction != TX_PREPARED) {
                 on_done(ex, 200, rq_bytes_text("{\"results\":[{}]"));
         } else if (!ex->may_write && ex->identity != NULL) {
-                const failure_answer denial = permit_deny(ex->identity, "a privilege to write: nothing was committed");
+                const failure_answer denial = permit_deny(
+                        ex->identity, "a privilege to write (insert, update or delete): nothing was committed");
+                audit_denial(ex, rq_bytes_text(denial.text));
                 fail(ex, denial.status, denial.error, denial.text);
         } else if (!ex->may_write) {
                 fail(ex, 500, ERROR_FORBIDDEN, "its user may only read: nothing of it was kept");

@@ -54,8 +54,8 @@ const database_catalog *router_durable_catalog(const router *r) { return durable
 /* After a restart, the gateway may know a later catalog than the store. */
 bool router_rights_are_stale(const router *r, rq_bytes encoded) {
         const access_catalog *access = r->catalog.access;
-        return access != NULL && rights_decode(encoded).catalog_index <= access_catalog_index(access) &&
-               access_rights_are_stale(access_catalog_content(access), encoded);
+        return access != NULL && access_rights_are_stale(access_catalog_content(access), encoded) &&
+               rights_decode(encoded).catalog_index <= access_catalog_index(access);
 }
 
 /* --- positions -------------------------------------------------------------------------------- */

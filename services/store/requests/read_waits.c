@@ -161,9 +161,9 @@ bool read_advance(reads *r, read_request *q, uint64_t deadline_us) {
                         return wait_for(r, q, WAIT_ROUTER, index, deadline_us);
                 if (query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE && router_applied_index(r->router) < index)
                         return wait_for(r, q, WAIT_EVERYWHERE, index, deadline_us);
-                if (read_lacks_change(r, q))
+                if (query->exported != NULL && read_lacks_change(r, q))
                         return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);
-                if (read_confirm_mirror(r, q))
+                if (query->exported != NULL && read_confirm_mirror(r, q))
                         return false;
                 if (q->archive == NULL && read_exports_archive(query))
                         return read_begin_archive(r, q, deadline_us);

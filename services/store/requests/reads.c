@@ -60,6 +60,13 @@ static read_request *request_new(reads *r) {
         return q;
 }
 
+static rq_bytes user_of(const Rq__Request *query) {
+        const rq_bytes user = request_rights(query).size > 0
+                                      ? access_subject_name(rights_decode(request_rights(query)).user)
+                                      : request_user(query);
+        return user.size > 0 ? user : rq_bytes_text("none");
+}
+
 /* Refuses a query that has ended this process. It would take the service from all others each time
  * it runs. The gateway has sent it again by itself, or a client has. */
 static void refuse_deadly(reads *r, gateway *gw, uint64_t id, const Rq__Request *query) {
@@ -68,7 +75,7 @@ static void refuse_deadly(reads *r, gateway *gw, uint64_t id, const Rq__Request 
         uint32_t more;
         const Rq__Statement *first = query->statements[0];
         sql_shape(rq_bytes_of(first->sql.data, first->sql.len), shape);
-        const rq_bytes user = request_user(query).size > 0 ? request_user(query) : rq_bytes_text("none");
+        const rq_bytes user = user_of(query);
         if (rq_log_allowed(&r->limit_deadly, &more))
                 rq_log_warning("A read has ended this service, and is refused until it is restarted (%u more): %s "
                                "(user: %.*s)", more, shape, (int) user.size, (const char *) user.data);

@@ -2,8 +2,10 @@
 """Every route admits a user of the catalog with the privileges that it needs, and names the missing one otherwise."""
 
 import contextlib
+import itertools
 import json
 import os
+import pathlib
 import re
 import signal
 import sys
@@ -60,7 +62,11 @@ DOORS = [
     ("requests", "GET", "/requests", None, "all"), ("licenses", "GET", "/licenses", None, "status"), ("vars", "GET", "/debug/vars", None, "status"),
     ("metrics", "GET", "/metrics", None, "status"), ("console", "GET", "/console/", None, "ui"), ("console_rights", "GET", "/console/rights", None, "ui"),
     ("embedded_info", "GET", "/info", None, ANYBODY), ("embedded_export", "GET", "/export/1", None, ANYBODY),
-    ("access_me", "GET", "/access/me", None, ANYBODY), ("access", "GET", "/access/users", None, "access"),
+    ("access_me", "GET", "/access/me", None, ANYBODY), ("access_check", "GET", "/access/check", None, "access"),
+    *[("access_read", "GET", "/access" + path, None, "access") for path in ("", "/users", "/export")],
+    *[("access_change", method, "/access" + path, b"{", "access") for method, path in (("PUT", ""), ("POST", "/import"), ("POST", "/tokens"))],
+    ("requests", "DELETE", "/requests/1", None, "all"), ("database_change", "DELETE", "/databases/absent", None, "all"),
+    ("load", "POST", "/db/load?fmt=csv&table=t", b"x\n1\n", "load"), ("load", "POST", "/db/load?fmt=json&table=t", b'[{"x":1}]', "load"),
 ]
 OPEN_ROWS = {"hrana_socket", "hrana_version", "console_bare", "server_version", "health", "root"}
 ONLY_ADMIN = [{"username": "admin", "password": "the admin's password", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}]
@@ -74,7 +80,7 @@ def refusal(response):
 def every_route(c):
     with open(os.path.join(cases.ROOT, "services/gateway/api/endpoints.c")) as f:
         rows = set(re.findall(r"^ +ROW\((\w+), +\"", f.read(), re.M))
-    untested = {row for row in rows - OPEN_ROWS - {door[0] for door in DOORS} if not row.startswith("access")}
+    untested = rows - OPEN_ROWS - {door[0] for door in DOORS}
     c.check(not untested, f"endpoints without a case in DOORS: {untested}")
 
     admin = started(c, users=ONLY_ADMIN)
@@ -132,7 +138,7 @@ def statements(c, through_proxy=False):
     admin.json("PUT", "/databases/shop")
     shop = admin.within("shop")
     shop.sql("CREATE TABLE t(x)", "CREATE TABLE secret(x)", "INSERT INTO secret VALUES('hidden')")
-    alice = admin.member("alice", grant("select,insert", "shop", "t")).within("shop").on(node)
+    alice = admin.member("alice", grant("select,insert", "shop", "t"), audit=True).within("shop").on(node)
     reader = admin.member("reader", grant("select", "shop", "t")).within("shop").on(node)
 
     def through_tx(who, sql):
@@ -164,11 +170,17 @@ def statements(c, through_proxy=False):
         said = send(alice, "INSERT INTO t SELECT * FROM secret")
         c.check(b"SQLITE_AUTH" in said and b"privilege select" in said, f"{name}, a hidden table: {said}")
         said = send(reader, "INSERT INTO t VALUES(2)")
-        c.check(b"privilege to write" in said if name == "queue" else b"SQLITE_AUTH" in said and b"privilege insert" in said, f"{name}, read-only: {said}")
+        c.check(b"privilege to write (insert, update or delete)" in said if name == "queue" else b"SQLITE_AUTH" in said and b"privilege insert" in said, f"{name}, read-only: {said}")
         c.check(shop.rows("SELECT x FROM t") == [(1,)] * count, f"{name}: {shop.rows('SELECT x FROM t')}")
     for params in ("level=none", "level=weak", "level=strong", "fmt=csv", "fmt=ndjson"):
         said = reader.request("POST", "/db/query?" + params, ["SELECT * FROM secret"]).body
         c.check(b"hidden" not in said and b"privilege select" in said, f"a query with {params}: {said}")
+    for name, count in (("alice", len(routes)), ("reader", len(routes) + 5)):
+        wait_for(f"a record of each denial to {name}", 30, lambda name=name, count=count: admin.node.log().count("Denied to " + name) >= count)
+    found = len(re.findall("Statement of alice.* from 127.*FROM secret", admin.node.log()))
+    c.check(found >= len(routes), f"{found} of {len(routes)} audited statements are logged with the client's address")
+    found = len(re.findall("Denied to reader.* from 127", admin.node.log()))
+    c.check(found == len(routes) + 5, f"{found} denials are logged with the client's address")
 
     # The gateway still has the number of the first database with this name.
     admin.json("DELETE", "/databases/shop")
@@ -294,8 +306,9 @@ def changes_of_the_schema_and_of_virtual_tables(c):
     c.check(tables == {"words"}, f"a virtual table in `tables`: {tables}")
 
 
-def ownership(c):
+def ownership(c, through_proxy=False):
     admin = started(c, flags=["-transaction-idle-timeout", "1h"])
+    admin = admin.on(rqproxy.started(c, [admin.node])) if through_proxy else admin
     admin.sql("CREATE TABLE t(x)")
     alice, bob = (admin.member(name, grant("schema,branch,load")) for name in ("alice", "bob"))
     again = alice.using("Bearer " + admin.new_token("alice")["token"])
@@ -319,7 +332,7 @@ def ownership(c):
     c.check(b'"rows"' not in pipeline(bob, baton, "SELECT * FROM t").body, "a baton of another user")
     for sql in ("ROLLBACK", "COMMIT"):
         pipeline(bob, baton, sql)
-    pipeline(again, baton, "COMMIT")
+    pipeline(alice if through_proxy else again, baton, "COMMIT")    # the proxy binds a baton to its token
     kept = admin.rows("SELECT x FROM t WHERE x IN ('tx', 'baton') ORDER BY x")
     c.check(kept == [("baton",), ("tx",)], f"what their own user has committed: {kept}")
 
@@ -342,6 +355,46 @@ def ownership(c):
     c.check(admin.rows("SELECT count(*) FROM t WHERE x = 'draft'") == [(1,)], "its own user applies it")
 
 
+def owners_through_the_proxy(c):
+    ownership(c, through_proxy=True)
+
+
+def shared_connections(c):
+    """Users take turns on one connection, and select the database in each way. The proxy's own user may do everything."""
+    admin = started(c, flags=["-http-database-domain", "db.test"])
+    password = pathlib.Path(admin.node.work_dir, "password")
+    password.touch(0o600)
+    password.write_text(ADMIN_PASSWORD)
+    proxy = rqproxy.started(c, [admin.node], "-database-domain", "db.test", "-user", ADMIN, "-password-file", str(password))
+    admin.json("PUT", "/databases/shop")
+    admin.within("shop").sql("CREATE TABLE t AS SELECT 'private' AS x")
+    users = [admin.member("alice", grant("schema,backup", "shop")), admin.member("bob", grant("schema,backup")), admin.using(None)]
+    selections = [("/databases/shop", {}), ("", {"X-Namespace": "shop"}), ("", {"X-Namespace-Bin": "c2hvcA"}), ("", {"X-Forwarded-Host": "shop.db.test"})]
+    requests = [("POST", "/db/request", '["UPDATE t SET x = x RETURNING x"]'), ("POST", "/v2/pipeline", json.dumps(PIPELINE).replace("1", "x FROM t")), ("GET", "/dump", None)]
+    for node in (admin.node, proxy):
+        client = node.client()
+        for (base, selection), (method, path, body) in itertools.product(selections, requests):
+            headers = {**selection, **({"Idempotency-Key": path} if body else {})}
+            responses = [client.request(method, base + path, body, {**headers, **({"Authorization": who.authorization} if who.authorization else {})}) for who in users]
+            found = [(response.status, b"private" in response.body) for response in responses]
+            c.check(found == [(200, True), (403, False), (401, False)], f"{node.node_id}, {base}{path} with {selection}: {found}")
+
+
+def monitoring_shows_no_rows(c):
+    admin = started(c, users=ONLY_ADMIN, flags=["-transaction-idle-timeout", "1h"])
+    admin.json("PUT", "/databases/shop")
+    for owner in (admin, admin.within("shop")):
+        owner.sql("CREATE TABLE classified(x UNIQUE)", "INSERT INTO classified VALUES('classified')")
+        owner.request("POST", "/db/execute?queue&wait", ["SELECT json_extract('{}', x) FROM classified", "INSERT INTO classified SELECT * FROM classified"])
+        owner.request("POST", "/db/load?fmt=csv&table=classified", b"x\nclassified\n")
+        owner.json("POST", "/db/tx", ["SELECT * FROM classified"])
+    monitor = admin.member("monitor", permissions=["status", "ui"])
+    for target in ("/status", "/databases/shop/status", "/metrics", "/debug/vars", "/consistency", "/nodes", "/databases", "/console/figures/0"):
+        response = monitor.request("GET", target)
+        found = re.findall(rb".{0,150}classified", response.body)
+        c.check(response.status == 200 and not found, f"{target}: {response.status} {found}")
+
+
 def downloads(c):
     admin = started(c)
     admin.sql("CREATE TABLE t(x)", "CREATE TABLE other(x)", "INSERT INTO t SELECT zeroblob(1000000) FROM json_each('[" + ",".join("1" * 12) + "]')")
@@ -359,6 +412,17 @@ def downloads(c):
         c.check(cut.status == 200 and cut.is_cut(), f"{target} continues without {revoked}")
 
 
+def a_proxied_download_is_cut(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)", "INSERT INTO t SELECT zeroblob(1000000) FROM json_each('%s')" % ([0] * 60))    # more than both connections buffer
+    proxy = rqproxy.started(c, [admin.node])
+    for i, target in enumerate(("/db/backup", "/dump", "/db/query?fmt=csv&q=SELECT+x,x+FROM+t")):
+        who = admin.member(f"u{i}", grant("select,backup"))
+        download = streams.Download(who.on(proxy), target, "1.1")
+        admin.json("DELETE", "/access/tokens/" + who.token_id)
+        c.check(download.status == 200 and download.is_cut(), f"{target} continues with a revoked token")
+
+
 def audit(c):
     admin = started(c)
     node = admin.node
@@ -372,7 +436,7 @@ def audit(c):
     plain.request("GET", "/db/backup")
     admin.user("carol", password="a password")
     admin.member("boss", permissions=["snapshot"]).request("POST", "/snapshot")
-    node.log_says("boss requested POST /snapshot")
+    c.check(node.log_says("boss requested POST /snapshot"), "a record is missing in the log")
     log = node.log()
     for shape in ("INSERT INTO t VALUES(?)", "INSERT INTO t(x) VALUES(?)", "SELECT x AS socket FROM t WHERE x = ?"):
         c.check(re.search(rf"Statement of watched \(token {watched.token_id}\).* in the database default: {re.escape(shape)}", log), f"no record of {shape}")
@@ -390,7 +454,7 @@ def a_flood_of_denials_hides_no_other(c):
     for name, who in callers.items():
         for _ in range(sent[name]):
             who.request("POST", "/db/query", READ)
-    node.log_says("further denials of loud")
+    c.check(node.log_says("further denials of loud"), "a record is missing in the log")
     node.stop()     # a slow run has begun a second window
     for name, count in sent.items():
         logged = len(re.findall(f"user {name} lacks", node.log()))
@@ -428,6 +492,7 @@ def every_change_is_logged(c):
 
 TESTS = [every_route, statements, statements_through_the_proxy, statistics_are_not_public, the_status_of_a_database_needs_select, changes,
          a_revocation_while_the_proxy_resumes_a_stream, changes_of_the_schema_and_of_virtual_tables, ownership, downloads, audit,
+         owners_through_the_proxy, shared_connections, monitoring_shows_no_rows, a_proxied_download_is_cut,
          a_flood_of_denials_hides_no_other, every_change_is_logged]
 
 if __name__ == "__main__":

@@ -115,6 +115,7 @@ def other_paths(c):
         response = alice.request("POST", f"/db/tx/{name}/commit")
         is_denial = response.get("X-Rq-Error") == "SQLITE_AUTH" or b"SQLITE_AUTH" in response.body
         c.check(is_denial and expected in response.body, f"a commit without {privilege}: {response.status} {response.body}")
+        c.check(admin.node.log_says(expected.decode()), f"no record of the commit without {privilege}")
     c.check(admin.rows("SELECT x FROM t") == [("mine",)], f"the table: {admin.rows('SELECT x FROM t')}")
 
     bob, carol = (admin.member(user, grant("schema,branch,load")) for user in ("bob", "carol"))
