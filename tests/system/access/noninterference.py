@@ -21,7 +21,7 @@ import urllib.request
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
-from access import harness, streams
+from access import doors, harness, streams
 from access.harness import grant
 from cluster_nodes import document
 
@@ -36,9 +36,11 @@ SCHEMA = ["CREATE TABLE mine(id INTEGER PRIMARY KEY, v)",
           "CREATE VIRTUAL TABLE boxes USING rtree(id, v, w)",
           "CREATE VIRTUAL TABLE my_words USING fts5(v)",
           "CREATE TABLE mine_data(v)",                        # named like a shadow table of `mine`
+          "CREATE TABLE points(v F32_BLOB(2))", "CREATE INDEX near ON points(libsql_vector_idx(v))",
           "ANALYZE"]
 HIDDEN = ["secret", "main.secret", '"SECRET"', "twin", "secret_view", "words", "words_content", "words_data", "vocabulary", "boxes", "boxes_node",
           "sqlite_sequence", "sqlite_stat1", "dbstat", "dbstat('main', 1)", "sqlite_dbpage", "sqlite_stmt", "sqlite_rq_answers",
+          "points", "near_shadow", "vector_top_k('near', '[1,2]', 50)",
           "pragma_page_count", "pragma_freelist_count", "pragma_integrity_check", "pragma_foreign_key_check", "pragma_data_version"]
 VISIBLE = ["mine", "my_view", "sqlite_master", "pragma_table_list", "json_each('[1]')"]
 READS = ["SELECT * FROM {t}", "SELECT count(*) FROM {t}", "SELECT 1 FROM {t}", "SELECT max(rowid) FROM {t}", "SELECT EXISTS(SELECT 1 FROM {t} LIMIT 1 OFFSET {n})",
@@ -46,6 +48,7 @@ READS = ["SELECT * FROM {t}", "SELECT count(*) FROM {t}", "SELECT 1 FROM {t}", "
          "SELECT ({n}, {n}) IN {t}", "WITH my_view AS (SELECT * FROM {t}) SELECT * FROM my_view", "WITH mine AS MATERIALIZED (SELECT * FROM {t}) SELECT * FROM mine",
          "SELECT 0 UNION ALL SELECT count(*) FROM {t}", "SELECT v FROM mine LIMIT (SELECT count(*) FROM {t})", "SELECT * FROM words('w{n}')",
          "SELECT last_insert_rowid(), changes(), total_changes()", "SELECT rtreecheck('boxes')", "EXPLAIN QUERY PLAN SELECT * FROM {t} WHERE v = 1",
+         "SELECT count(*) FROM {t} WHERE v REGEXP '{n}'", "SELECT uuid_str(v) FROM {t}",
          "PRAGMA page_count", "PRAGMA freelist_count", "PRAGMA quick_check", "PRAGMA foreign_key_check", "PRAGMA table_info(secret)", "PRAGMA optimize(-1)"]
 WRITES = ["INSERT INTO mine(v) VALUES({n})", "DELETE FROM mine WHERE id % 5 = {n}", "INSERT INTO mine SELECT * FROM {t}", "REPLACE INTO mine SELECT * FROM {t}",
           "INSERT INTO mine(v) SELECT count(*) FROM {t}", "UPDATE mine SET v = (SELECT count(*) FROM {t})", "UPDATE mine SET v = 0 FROM {t} AS t WHERE t.v = {n}",
@@ -89,15 +92,19 @@ class World:
             statements = ["DELETE FROM secret WHERE v = %d" % self.hidden.randrange(5), "INSERT INTO words SELECT 'w' || v FROM (%s)" % rows,
                           "INSERT INTO boxes(v, w) SELECT v, 9 FROM (%s)" % rows, "INSERT INTO twin(v) SELECT v FROM (%s)" % rows,
                           "INSERT INTO mine_data SELECT v FROM (%s)" % rows, "INSERT INTO my_words VALUES('the same')",
+                          "INSERT INTO points SELECT vector32(json_array(v, 1)) FROM (%s) LIMIT 2" % rows,
                           "INSERT INTO secret(v) VALUES(zeroblob(%d))" % self.hidden.randrange(30000), "ANALYZE secret",
                           "INSERT INTO secret(v) SELECT v FROM (%s) RETURNING id" % rows]
             admin.json("POST", "/db/execute", statements, {"Idempotency-Key": "k%d" % self.hidden.getrandbits(60)})
         self.admins[1].sql("INSERT INTO mine(v) VALUES(%d)" % self.hidden.getrandbits(30))
 
     def changes(self):
-        """The events that the user's change stream has, up to a row that is written now."""
+        """The events that the user's change stream has, at the node and then through the proxy, up to a row that is written now."""
         self.admins[0].sql("ALTER TABLE twin ADD COLUMN w DEFAULT %d" % self.hidden.getrandbits(30), "INSERT INTO mine(v) VALUES('the end')")
-        url = "http://%s%s/db/changes?from=%d" % (self.user.node.address(), self.user.base, self.first)
+        return self.changes_at(self.user.node) + self.changes_at(self.proxy)
+
+    def changes_at(self, node):
+        url = "http://%s%s/db/changes?from=%d" % (node.address(), self.user.base, self.first)
         events = []
         with urllib.request.urlopen(urllib.request.Request(url, headers={"Authorization": self.user.authorization}), timeout=60) as stream:
             while "the end" not in str(events[-1:]):
@@ -116,6 +123,11 @@ def in_a_session(user, statements, _):
         if responses[-1].status == 200:
             parameter = "session=" + urllib.parse.quote(json.loads(responses[-1].body)["session"])
     return responses
+
+
+def at_a_session_url(user, statements, _):
+    path = "/session/" + user.json("POST", "/session")["session"]
+    return [user.request("POST", path + "/db/request", [sql]) for sql in statements] + [user.request("DELETE", path)]
 
 
 def in_a_transaction(user, statements, _):
@@ -142,12 +154,31 @@ def pipeline(kind, before=(), after=()):
     return post("/v3/pipeline", lambda statements: {"requests": [*(hrana(kind, sql) for sql in (*before, *statements, *after)), {"type": "close"}]})
 
 
+def nested(numbers, content):
+    """Protobuf: the content within fields of these numbers, the outermost first. Lengths take two bytes."""
+    for number in reversed(numbers):
+        content = bytes([number << 3 | 2, len(content) & 127 | 128, len(content) >> 7]) + content
+    return content
+
+
+def protobuf_cursor(user, statements, _):
+    response = user.request("POST", "/v3-protobuf/cursor", nested([2], b"".join(nested([1, 2, 1], sql.encode()) for sql in statements)))
+    size, second = response.body[:2]    # of the first message, which has the baton
+    start = 0 if response.status != 200 else 1 + size if size < 128 else 2 + (size & 127 | second << 7)
+    return [types.SimpleNamespace(status=response.status, get=response.get, body=response.body[start:])]
+
+
 SQL_ROUTES = {
+    "protobuf": post("/v3-protobuf/pipeline", lambda statements: b"".join(nested([2, 2, 1, 1], sql.encode()) for sql in statements) + nested([2, 1], b"")),
+    "protobuf_cursor": protobuf_cursor,
     "query": post("/db/query"), "strong query": post("/db/query?level=strong"), "execute": post("/db/execute"), "request": post("/db/request?transaction"),
     "csv": get("/db/query?fmt=csv&q={q}"), "as_of": post("/db/query?as_of={first}"), "session": in_a_session, "transaction": in_a_transaction,
     "hrana": pipeline("execute"), "hrana transaction": pipeline("execute", ["BEGIN"], ["COMMIT"]), "describe": pipeline("describe"), "sequence": pipeline("sequence"),
     "cursor": post("/v3/cursor", lambda statements: {"batch": {"steps": [{"stmt": {"sql": sql}} for sql in statements]}}),
     "socket": on_a_socket, "queue": post("/db/execute?queue&wait"),
+    "ndjson": get("/db/query?fmt=ndjson&q={q}"), "session URL": at_a_session_url, "analysis": post("/db/sql"),
+    "v1 execute": post("/v1/execute", lambda statements: {"stmt": {"sql": statements[0]}}),
+    "v1 batch": post("/v1/batch", lambda statements: {"batch": {"steps": [{"stmt": {"sql": sql}} for sql in statements]}}),
     "legacy": post("/", lambda statements: {"statements": statements}),
 }
 OTHER_ROUTES = {path: get(path) for path in (
@@ -156,6 +187,9 @@ OTHER_ROUTES = {path: get(path) for path in (
 OTHER_ROUTES |= {path: post(path, lambda _: b"") for path in ("/db/branches", "/db/pages", "/db/undo?index={first}")}
 OTHER_ROUTES |= {path: lambda user, _, __, path=path: [harness.Caller(user.node, user.authorization).request("GET", path)]
                  for path in ("/databases", "/databases/shop", "/databases/other", "/databases/other/db/query?q=SELECT+*+FROM+mine", "/metrics", "/debug/vars")}
+# doors.py fails unless it lists every endpoint.
+OTHER_ROUTES |= {method + " " + target: lambda user, _, __, request=(method, target, body): [user.request(*request)]
+                 for row, method, target, body, _ in doors.DOORS if row != "tx" and not row.startswith(("session", "hrana"))}
 
 
 def draw(chance):
@@ -163,29 +197,28 @@ def draw(chance):
     table = chance.choice(HIDDEN if chance.random() < 0.75 else VISIBLE)
     routes = SQL_ROUTES if chance.random() < 0.85 else OTHER_ROUTES
     name = chance.choice(sorted(routes))
-    return name, routes[name], [sql.format(t=table, n=chance.randrange(5)) for sql in statements]
+    return name, routes[name], [sql.format(t=table, n=chance.randrange(5)) for sql in statements], chance.random() < 0.3
 
 
 def differences(c, database, grants, steps, first_table="mine"):
     """Yields each request whose responses differ. Afterwards checks that the user had some access on every SQL route."""
     chance, served = random.Random(c.args.seed), collections.Counter()
     worlds = [World(c, "%s-%d" % (database, n), random.Random(c.args.seed * 2 + n), database, grants) for n in range(2)]
-    fixed = [(name, route, ["SELECT * FROM " + first_table]) for name, route in (SQL_ROUTES | OTHER_ROUTES).items()]
-    for name, route, statements in fixed + [draw(chance) for _ in range(steps)]:
-        if chance.random() < 0.05:
+    fixed = [(name, route, ["SELECT * FROM " + first_table], proxied) for name, route in (SQL_ROUTES | OTHER_ROUTES).items() for proxied in (False, True)]
+    for name, route, statements, proxied in fixed + [draw(chance) for _ in range(steps)]:
+        if name in SQL_ROUTES and chance.random() < 0.06:
             for world in worlds:
                 world.change_hidden_rows()
-        proxied = chance.random() < 0.2
         first, second = ([(r.status, r.get("X-Rq-Error"), VOLATILE.sub(b"", r.body))
                           for r in route(world.user.on(world.proxy) if proxied else world.user, statements, world)] for world in worlds)
-        served[name] += all(status == 200 and b"SQLITE_AUTH" not in body for status, _, body in first)
+        served[name, proxied] += all(status == 200 and b"SQLITE_AUTH" not in body for status, _, body in first)
         if first != second:
             yield "%s%s %s:\n%.600s\n%.600s" % (name, " through the proxy" * proxied, statements, first, second)
     first, second = (world.changes() for world in worlds)
     c.check(len(first) > 3, "the user's changes: %s" % first)
     if first != second:
         yield "/db/changes:\n%.600s" % (next(pair for pair in itertools.zip_longest(first, second) if pair[0] != pair[1]),)
-    unserved = [name for name in [*SQL_ROUTES, "/databases"] if name != "as_of" and not served[name]]
+    unserved = [name for name in [*SQL_ROUTES, "/databases"] if name != "as_of" and not (served[name, False] and served[name, True])]
     c.check(not unserved, "routes that never served the user: %s" % unserved)
 
 
@@ -207,7 +240,8 @@ def a_reader_of_the_table_sees_differences(c):
     """Shows that the comparison can fail."""
     found = list(differences(c, "shop", [grant("select,insert,update,delete", "shop", "mine"), grant("select", "shop", "secret")], 0, "secret"))
     routes = {text.split(" ")[0].split(":")[0] for text in found}
-    c.check({"query", "csv", "session", "transaction", "hrana", "cursor", "socket", "legacy", "/db/changes"} <= routes, "only these differ: %s" % routes)
+    c.check({"query", "csv", "session", "transaction", "hrana", "cursor", "socket", "legacy", "/db/changes", "ndjson", "v1", "protobuf", "protobuf_cursor"} <= routes,
+            "only these differ: %s" % routes)
 
 
 if __name__ == "__main__":
