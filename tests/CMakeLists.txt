@@ -13,6 +13,8 @@ function(rq_unit_tests folder golden)
     target_link_libraries(${target} PRIVATE ${ARGN} ${CMOCKA_LIBRARY} Threads::Threads)
     target_include_directories(${target} PRIVATE unit)
     target_compile_options(${target} PRIVATE -fno-sanitize=undefined) # of tests: it takes as long as all else, and looks at no source of ours
+    # The same checks as calls, which compile faster than inline code.
+    target_compile_options(${target} PRIVATE $<$<C_COMPILER_ID:GNU>:--param=asan-instrumentation-with-call-threshold=0>)
     target_compile_definitions(${target} PRIVATE RQ_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden/${golden}"
                                RQ_SOURCE_DIR="${CMAKE_SOURCE_DIR}" RQ_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
     set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
