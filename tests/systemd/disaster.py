@@ -84,12 +84,12 @@ def move_to_three_nodes(operator, nodes, tally):
         tally.check(tuple(wanted) == DATABASES and state(node) == wanted, f"after the move, {node.name} has {state(node)}, not {wanted}")
 
 
-def delete_by_mistake(node):
+def delete_by_mistake(node, token):
     """Returns the local time that rqctl history shows for it, once it and some later writes are archived."""
     node.sh("sleep 1; rqsql --database shop 'DELETE FROM orders'")  # that time has whole seconds
     when = max(re.findall(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", node.sh("rqctl --database shop history")))
     write_everywhere(node, "after the mistake")
-    node.sh("rqctl database create later")
+    node.sh(f"rqctl token revoke {token} && rqctl database create later")
     wait(node, block(*RECOVERY, "--list").splitlines()[0] + " | grep -q later")
     return when
 
@@ -113,12 +113,14 @@ def follow_the_guide(operator, nodes, package, tally):
         install(machine, package)
     tally.check(nodes[0].sh("date +%z") == "+0530", "the machines are not in UTC")
     move_to_three_nodes(operator, nodes, tally)
+    operator.sh("""cd; set -e; umask 077; rqctl role create reader; rqctl grant reader select --database blog
+        rqctl user create reader --role reader --no-password; for t in kept revoked; do rqctl token create reader --expires 1d >$t; done""")
     set_up_backups(nodes)
     wait(nodes[1], block(*RECOVERY, "--list").splitlines()[0] + " | grep -q Continuous")
     types(nodes[1], block(BACKUPS, "Check the backups", "backup-now"))
     write_everywhere(nodes[1], "after the full backup")
     wanted = state(nodes[2])
-    when = delete_by_mistake(nodes[2])
+    when = delete_by_mistake(nodes[2], operator.sh("cd; cat revoked"))
     for node in nodes:
         node.kill()
     for node in nodes:
@@ -126,6 +128,9 @@ def follow_the_guide(operator, nodes, package, tally):
     recover(operator, nodes, when, tally)
     for node in nodes:
         tally.check(state(node) == wanted, f"after the disaster, {node.name} has {state(node)}, not {wanted}")
+    for token, database, text in (("kept", "blog", "before the move"), ("kept", "shop", "lacks"), ("revoked", "blog", "401")):
+        said = operator.sh(f"cd; rqsql --token-file {token} --database {database} 'SELECT * FROM orders'", check=False)
+        tally.check(text in said, f"after the disaster, the {token} token in {database} gets: {said}")
 
 
 @contextlib.contextmanager
