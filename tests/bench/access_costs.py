@@ -24,9 +24,13 @@ TIMES, ROUNDS, PERCENT_MAX = 500, 5, 3.0
 
 def measure(node: Node, folder: str, request: str, caller: Caller) -> float:
     def total() -> int:
+        """Since the last call."""
         for process in node.members():
             subprocess.run(["vgdb", f"--pid={process.pid}", "dump"], capture_output=True, check=True, timeout=120)
-        return instructions(folder)
+        count = instructions(folder)
+        for dump in pathlib.Path(folder).glob("callgrind.*.*"):     # reading them again would make each round longer
+            dump.unlink()
+        return count - instructions(folder)     # what is left is of processes that have exited
 
     client = node.client(60.0)
     headers = {"Authorization": caller.authorization} if caller.authorization else {}
@@ -37,10 +41,14 @@ def measure(node: Node, folder: str, request: str, caller: Caller) -> float:
             if response.status != 200 or b"error" in response.body:
                 raise SystemExit(f"{request}: {response.status} {response.body!r}")
 
+    if request == "INSERT":     # each round starts with the same table, and with no checkpoint due
+        admin = caller.using(basic(ADMIN, ADMIN_PASSWORD))
+        admin.sql("DELETE FROM t WHERE id > 1")
+        admin.request("POST", "/snapshot")
     send(20)
-    before = total()
+    total()
     send(TIMES)
-    return (total() - before) / TIMES
+    return total() / TIMES
 
 
 def main() -> int:
@@ -63,7 +71,7 @@ def main() -> int:
             for request in sorted(REQUESTS, reverse=True):
                 write_users(node, FILE_USERS)
                 wait_for("a closed node", 60.0, lambda: admin.using(None).request("POST", "/db/query", ["SELECT 1"]).status == 401, 0.5)
-                # The clients take turns after a warm-up, because an INSERT costs more as the table grows.
+                # The clients take turns after a warm-up.
                 _, *rounds = ([measure(node, folder, request, who) for who in (admin, *tokens)] for _ in range(ROUNDS + 1))
                 of_file, *of_tokens = map(min, zip(*rounds, strict=True))
                 write_users(node, [{"username": "*", "perms": ["all"]}])
