@@ -256,6 +256,10 @@ static rq_err read_secret(session *s, const char *what, const char *name, const 
         struct stat st;
         size_t capacity = 0;
         FILE *file = fopen(name, "re");
+        if (file == NULL && errno == ENOENT && strchr("/.", name[0]) == NULL) { /* as in --token SECRET */
+                session_usage_error(s, "--%s-file: no such file. Pass a file's name, not the %s itself", what, what);
+                return RQ_EINVAL;
+        }
         if (file == NULL || getline(&line, &capacity, file) < 0) {
                 session_usage_error(s, "--%s-file %s: %s", what, name, file == NULL ? strerror(errno) : "it is empty");
                 if (file != NULL)
@@ -363,8 +367,8 @@ static bool stays_in_profile(const http_client *http, const wanted *w, const pro
 static void take_profile_nodes(session *s, const profile *p) {
         s->http.socket = p->socket;
         s->http.local_socket = NULL;
-        s->hosts_are_implied = p->socket == NULL;
-        if (s->hosts_are_implied) {
+        s->http.hosts_are_implied = p->socket == NULL;
+        if (s->http.hosts_are_implied) {
                 free((char *) (uintptr_t) s->http.hosts[0]); /* the default, from host_port() */
                 memcpy((void *) s->http.hosts, (const void *) p->hosts, sizeof p->hosts);
                 s->http.host_count = p->host_count;
@@ -382,11 +386,14 @@ static void take_profile_login(session *s, wanted *w, const profile *p) {
         w->token_file = p->token_file;
 }
 
-/* After choose_nodes(). Unless an option has named the profile, its credentials go only to its own nodes. */
+/* After choose_nodes(). */
+static bool names_node(const session *s, const wanted *w) {
+        return s->http.local_socket == NULL || s->http.socket != NULL || w->scheme;
+}
+
+/* Unless an option has named the profile, its credentials go only to its own nodes. */
 static rq_err take_profile(session *s, wanted *w, profile *p) {
-        const bool names_node = s->http.local_socket == NULL || s->http.socket != NULL || w->scheme,
-                   is_optional = names_node && p->origin != PROFILE_OPTION,
-                   is_valid = profile_read(p);
+        const bool is_optional = names_node(s, w) && p->origin != PROFILE_OPTION, is_valid = profile_read(p);
         if (is_optional && (!is_valid || !stays_in_profile(&s->http, w, p)))
                 return RQ_OK;
         if (!is_valid) {
@@ -411,6 +418,8 @@ static rq_err use(session *s, wanted *w) {
         if (choose_nodes(s, w, p->origin != PROFILE_OPTION) < 0 ||
             (p->origin != PROFILE_NONE && take_profile(s, w, p) < 0) || choose_login(s, w) < 0)
                 return RQ_EINVAL;
+        if (p->is_elsewhere && !names_node(s, w))
+                s->http.refusal = p->problem;
         return check(s, w);
 }
 

@@ -18,6 +18,38 @@ static bool is_in(profile *p, const char *directory) {
         return access(p->path, F_OK) == 0;
 }
 
+static bool find_reminder(char path[static PATH_MAX]) {
+        const char *config = getenv("XDG_CONFIG_HOME");
+        const bool has_config = config != NULL && config[0] == '/';
+        const char *base = has_config ? config : getenv("HOME");
+        return base != NULL && snprintf(path, PATH_MAX, "%s%s/rq/installed", base, has_config ? "" : "/.config") > 0;
+}
+
+bool profile_remember(const profile *p) {
+        char link[PATH_MAX], real[PATH_MAX];
+        errno = ENOENT;
+        if (!find_reminder(link) || realpath(p->path, real) == NULL)
+                return false;
+        for (char *slash = strchr(link + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+                *slash = '\0';
+                (void) mkdir(link, 0700);
+                *slash = '/';
+        }
+        (void) unlink(link);
+        return symlink(real, link) == 0;
+}
+
+/* The package starts a node on the operator's machine too. In the wrong directory, a backup must not come from it. */
+static void remind(profile *p) {
+        char link[PATH_MAX], real[PATH_MAX];
+        p->is_elsewhere = find_reminder(link) && realpath(link, real) != NULL;
+        if (p->is_elsewhere)
+                (void) snprintf(p->problem, sizeof p->problem,
+                                "this directory has no profile. For the cluster that you installed, export "
+                                "RQSQL_PROFILE='%.2000s'. For this machine's node, pass -H localhost, or delete "
+                                "%.2000s", real, link);
+}
+
 void profile_find(profile *p, const char *file, const char *directory) {
         const char *named = file ?: getenv("RQSQL_PROFILE");
         if (file == NULL && directory != NULL) {
@@ -27,6 +59,8 @@ void profile_find(profile *p, const char *file, const char *directory) {
                 p->origin = file != NULL ? PROFILE_OPTION : named[0] != '\0' ? PROFILE_ENVIRONMENT : PROFILE_NONE;
         } else if (is_in(p, PROFILE_DEFAULT_DIR) || is_in(p, ADMIN_NODE_DIR)) {
                 p->origin = PROFILE_SEARCH;
+        } else {
+                remind(p);
         }
 }
 

@@ -16,11 +16,15 @@ typedef struct profile {
         const char *nodes, *socket, *ca_cert, *client_cert, *client_key, *user, *password_file, *token_file;
         const char *scheme, *hosts[HTTP_HOSTS_MAX]; /* of nodes; "name:port" */
         size_t host_count;
+        bool is_elsewhere; /* none was found, but the user has installed a cluster; problem has the advice */
         char problem[PATH_MAX + 256];
 } profile;
 
 /* Sets the origin and path of a zeroed profile. file and directory: --profile and --dir, or NULL. */
 void profile_find(profile *p, const char *file, const char *directory);
+
+/* Records in the user's configuration directory that this profile's cluster was installed. False: errno says why. */
+bool profile_remember(const profile *p);
 
 /* Prints nothing. False: p->problem has the message. */
 bool profile_read(profile *p);

@@ -139,7 +139,8 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
                         s, code,
                         s->http.token != NULL  ? "the token is wrong, expired or revoked (401)"
                         : s->http.user != NULL ? "wrong user name or password, or the user lacks the permission (401)"
-                                               : "the node requires authentication: pass --user NAME (401)");
+                                               : "the node requires authentication: pass --user NAME (401). For a "
+                                                 "token, pass --token-file FILE");
         } else if (answer->status >= 300 && answer->status < 400) {
                 session_error(s,
                               "the node redirects to another address (%ld): pass that address with --host, or use "

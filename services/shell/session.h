@@ -45,7 +45,6 @@ typedef struct session {
         const char *cluster_dir;        /* rqctl's --dir, or NULL */
         profile profile;
         bool login_is_implied;          /* the credentials are the profile's */
-        bool hosts_are_implied;         /* http.hosts are the profile's: the user has not chosen a node */
         row_style style;
         char null_text[64], table[256], separator[16], row_end[16]; /* the texts that style points to */
         FILE *out;                      /* stdout, or the file of .output */

@@ -78,8 +78,34 @@ def has_the_row(node):
 def it_can_be_repeated(operator, nodes, tally):
     before = fingerprint(nodes)
     operator.sh("cd; rqctl install --replace; " + COMMANDS.splitlines()[0] + " --dir other")
-    refuses(operator, tally, "rqctl install --dir other", "cluster member", "No machine was changed")
+    refuses(operator, tally, "rqctl install --dir other", "original rqctl init", "No machine was changed")
+    refuses(operator, tally, "rqctl install --dir other --replace", "needs confirmation", "No machine was changed")
     tally.check(fingerprint(nodes) == before and all(map(has_the_row, nodes)), "a repetition has changed a node")
+
+
+def a_replaced_cluster_comes_back(operator, nodes, tally):
+    operator.sh("cd; rqctl install --dir other --replace --yes", timeout=300)
+    for node in nodes:
+        types(node, block("docs/internals/operational-details.md", "Data from before install.sh", "mktemp"))
+        node.sh("rm -r /etc/rq/credentials.before-*")
+    said = operator.sh("cd; rqctl install", timeout=300)
+    tally.check("Installing" not in said and all(map(has_the_row, nodes)), f"after the swap: {said}")
+
+
+def the_wrong_directory_reaches_no_node(operator, tally):
+    for command in ("rqctl backup --all x.tar", "rqctl status", "rqsql 'CREATE TABLE t(x)'"):
+        refuses(operator, tally, "cd cluster; " + command, "RQSQL_PROFILE=", "/cluster/admin.profile")
+    tally.check(operator.sh("cd /; rqsql -H localhost .tables; RQSQL_PROFILE= rqsql .tables") == "", "the operator's own node has changed")
+
+
+def the_first_node_is_removed(operator, nodes, tally):
+    said = operator.sh("cd; cp -p cluster/admin.profile cluster/old.profile; rqctl node remove n1 --yes; rqctl install", timeout=300)
+    tally.check("systemctl disable" in said and "Starting n1" not in said and
+                "10.0.0.1" not in operator.sh("cd; cat cluster/admin.profile cluster/rq-proxy/app.conf"), f"n1 is still listed: {said}")
+    wait(nodes[0], "rqsql 'SELECT 1' 2>&1 | grep -q 'leader not found'")
+    said = operator.sh("cd; export RQSQL_PROFILE=cluster/old.profile; rqsql --database shop 'SELECT x FROM t' && rqctl token list && rqctl backup --all x.tar")
+    tally.check("42" in said, f"with an outdated profile: {said}")
+    operator.sh("systemctl stop rq.target")
 
 
 def a_lost_machine_returns_through_sudo(operator, nodes, package, tally):
@@ -119,7 +145,6 @@ def the_password_changes_and_a_node_moves(operator, nodes, tally):
     types(operator, block("docs/guide/upgrade-and-replace.md", "Replace a failed machine", "node add"))
     said = operator.sh("cd; rqsql -H 10.0.0.4 --database shop --token-file /tmp/token 'SELECT x FROM t'")
     tally.check("42" in said and has_the_row(operator), f"the new n3 says: {said}")
-    operator.sh("systemctl stop rq.target")
 
 
 def users_are_added_to_a_plain_cluster(operator, tally):
@@ -135,7 +160,7 @@ def host_names_and_a_witness(operator, nodes, tally):
     for machine in (operator, *nodes):
         machine.sh("for i in 1 2 3; do echo 10.0.0.$i db$i; done >>/etc/hosts; sed -i 's/^/db*,/' ~root/.ssh/known_hosts")
     operator.sh("cd; rm -r cluster; rqctl init --secure a=db1 b=db2:5001 w=db3; echo 'witness = true' >>cluster/w/rq.conf")
-    refuses(operator, tally, "rqctl install a --replace --wait 1s", "a is installed, but not ready")
+    refuses(operator, tally, "rqctl install a --replace --yes --wait 1s", "a is installed, but not ready")
     said = types(operator, "rqctl install --replace; rqctl database create shop --owner shop; rqctl nodes")
     tally.check("Starting a" in said and re.search(r"\bw\W+witness", said), f"with a witness: {said}")
     tally.check(nodes[2].sh("grep -rl admin /etc/rq/credentials", check=False) == "", "the witness has the administrator")
@@ -149,9 +174,12 @@ def test(tree, work, package, tally):
         token, said = three_commands(operator, nodes, tally)
         an_application_connects(operator, nodes, tally)
         it_can_be_repeated(operator, nodes, tally)
+        a_replaced_cluster_comes_back(operator, nodes, tally)
+        the_wrong_directory_reaches_no_node(operator, tally)
         a_lost_machine_returns_through_sudo(operator, nodes, package, tally)
         no_secret_is_exposed(operator, nodes, token, said, tally)
         the_password_changes_and_a_node_moves(operator, nodes, tally)
+        the_first_node_is_removed(operator, nodes, tally)
         install(nodes[2], package)
         users_are_added_to_a_plain_cluster(operator, tally)
         host_names_and_a_witness(operator, nodes, tally)

@@ -93,7 +93,9 @@ void control_whoami(control *c, int count, char **words) {
         (void) count, (void) words;
         if (!reply_ask(c, "GET", "access/me", "", &r))
                 return;
-        const rq_bytes user = document_text(r.root, "user"), source = document_text(r.root, "source");
+        const bool is_anonymous = document_is(json_member(r.root, "source"), "anonymous");
+        const rq_bytes user = is_anonymous ? rq_bytes_text("") : document_text(r.root, "user"),
+                       source = document_text(r.root, "source");
         control_done(c, "%.*s%s(%.*s)", TEXT_OF(user), user.size > 0 ? " " : "", TEXT_OF(source));
         control_show_rights(c, r.root, false);
 }

@@ -1,5 +1,6 @@
 /* rqctl install: sets up the nodes of a cluster directory through ssh, waits for them, and enables access control.
  * Every step can be repeated (decision 0263). */
+#include <errno.h>
 #include <fcntl.h>
 #include <time.h>
 
@@ -51,12 +52,16 @@ static bool add_target(installation *job, const cluster_member *node) {
         target t;
         if (!read_target(job->c, node, &t))
                 return false;
-        for (size_t i = 0; i < job->count; i++)
-                if (t.is_remote && strcmp(job->targets[i].host, t.host) == 0) {
-                        session_error(&job->c->s, "%s and %s are both for %s, but a machine takes only one node",
-                                      job->targets[i].node->directory, node->directory, t.host);
+        for (size_t i = 0; i < job->members.count && t.is_remote; i++) {
+                const cluster_member *other = &job->members.all[i];
+                char host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX];
+                if (other != node && rq_address_split(other->raft_address, host, port) >= 0 &&
+                    strcmp(host, t.host) == 0) {
+                        session_error(&job->c->s, "%s and %s are both for %s, but a machine takes only one node. "
+                                      "Delete the wrong directory", other->directory, node->directory, t.host);
                         return false;
                 }
+        }
         job->targets[job->count++] = t;
         return true;
 }
@@ -106,12 +111,23 @@ static const char *objection(int code, bool replaces) {
                 return replaces ? NULL : "its node is stopped or requires a login, and may have data. Save any data "
                                          "with rqctl backup --all on that machine, then pass --replace";
         case MACHINE_OTHER_MEMBER:
-                return replaces ? NULL : "it runs a cluster member that was installed from other files. To move that "
-                                         "member's data aside and install an empty node, pass --replace";
+                return replaces ? NULL : "it is a member of a cluster that was installed from other files. To keep it, "
+                                         "use the directory of the original rqctl init. --replace would take its data "
+                                         "out of service, so run rqctl backup --all first";
         case SSH_FAILED: return "ssh failed. To choose a user, port or key, use ~/.ssh/config or --ssh 'ssh -l USER'";
-        default: return "the check failed. It needs ssh here, and there the package rq-server, and root or sudo "
-                        "without a password";
+        default: return "the check failed. The machine needs the package rq-server, and an ssh login with root or "
+                        "passwordless sudo";
         }
+}
+
+static bool confirms_replacing_members(const installation *job) {
+        char question[256];
+        size_t count = 0;
+        for (size_t i = 0; i < job->count; i++)
+                count += job->targets[i].state == MACHINE_OTHER_MEMBER;
+        (void) snprintf(question, sizeof question, "Replace %zu existing cluster member%s? The data is moved aside, "
+                        "and applications can no longer use it there.", count, count == 1 ? "" : "s");
+        return count == 0 || control_agreed(job->c, "replacing a cluster member", question);
 }
 
 static bool check_machines(installation *job) {
@@ -125,9 +141,10 @@ static bool check_machines(installation *job) {
                 else if (code >= 0 && !http_cancelled)
                         session_error(&c->s, "%s (%s): %s", t->node->id, t->host, problem);
         }
-        if (c->s.failed || http_cancelled)
+        c->s.failed = c->s.failed || http_cancelled || !confirms_replacing_members(job);
+        if (c->s.failed)
                 (void) fputs("No machine was changed.\n", stderr);
-        return !c->s.failed && !http_cancelled;
+        return !c->s.failed;
 }
 
 /* --replace never reaches an installed node, so repeating the whole command line keeps the cluster's data. */
@@ -137,8 +154,8 @@ static bool install_machine(control *c, const target *t) {
         if (run_script(c, t, is_installed ? is_script : t->node->is_witness ? is_for_witness : is_any,
                        t->state == MACHINE_OTHER_MEMBER ? "sh install.sh --replace" : "sh install.sh") == 0)
                 return !http_cancelled;
-        session_error(&c->s, "%s (%s): the installation failed. Correct the cause, and run this command again",
-                      t->node->id, t->host);
+        session_error(&c->s, "%s (%s): the installation %s. Run this command again to continue", t->node->id, t->host,
+                      http_cancelled ? "was interrupted" : "failed");
         return false;
 }
 
@@ -237,12 +254,17 @@ static void install(installation *job) {
         char ca[PATH_MAX];
         const http_client given = c->s.http;
         const cluster_member *asked = NULL;
+        bool has_remote = false;
         for (size_t i = 0; i < job->count; i++) {
                 const target *t = &job->targets[i];
                 if (t->is_remote && !install_machine(c, t))
                         return;
                 asked = t->node->is_witness ? asked : t->node;
+                has_remote |= t->is_remote;
         }
+        if (has_remote && c->s.profile.origin != PROFILE_NONE && !profile_remember(&c->s.profile))
+                session_warning(&c->s, "cannot write ~/.config/rq/installed: %s. In other directories, rqctl and rqsql "
+                                       "will use this machine's node unless you set RQSQL_PROFILE", strerror(errno));
         (void) snprintf(ca, sizeof ca, "%s/clients-ca.pem", c->folder);
         c->s.http.ca_file = given.ca_file ?: ca;
         if (wait_for_nodes(job) && c->s.profile.origin != PROFILE_NONE && asked != NULL) {

@@ -6,7 +6,7 @@
 /* A member is recognized by its files, so a stopped one counts too. */
 static const char inspect[] =
         "has_state() { [ -n \"$(ls -A /var/lib/rq/consensus 2>/dev/null)\" ]; }\n"
-        "is_installed() { has_state && [ \"$(cat /etc/rq/install-id 2>/dev/null)\" = \"$install_id\" ]; }\n"
+        "is_installed() { has_state && grep -qsx \"$install_id\" /etc/rq/credentials/install-id; }\n"
         "is_member() {\n"
         "  has_state && grep -Eq '^[[:space:]]*(join|disco-mode|node-cert)[[:space:]]*=' /etc/rq/rq.conf\n"
         "}\n"
@@ -30,6 +30,8 @@ static const char require_access_control[] =
         "fi\n";
 
 static const char guard[] =
+        "exec 9</etc/rq\n"
+        "flock 9\n"
         "if [ \"$*\" = --check ]; then\n"
         "  if is_installed; then exit $installed; elif is_member; then exit $other_member; else check_data; fi\n"
         "elif [ \"$*\" = --replace ]; then\n"
@@ -47,8 +49,10 @@ static const char guard[] =
         "fi\n";
 
 static const char replace_node[] =
+        "# Finish even if the connection is lost.\n"
+        "trap '' HUP INT PIPE\n"
+        "say() { echo \"$1\" || true; }\n"
         "systemctl stop rq.target rq-gateway.socket rq-gateway rq-consensus rq-store\n"
-        "rm -f /etc/rq/install-id\n"
         "# Keep the previous data, configuration and credentials.\n"
         "now=$(date +%Y%m%d-%H%M%S)\n"
         "while [ -e \"/etc/rq/rq.conf.before-$now\" ]; do now=$now-$$; done\n"
@@ -56,13 +60,13 @@ static const char replace_node[] =
         "  if [ -d /var/lib/rq/$part ]; then\n"
         "    mkdir -p -m 0700 \"/var/lib/rq/before-$now\"\n"
         "    mv /var/lib/rq/$part \"/var/lib/rq/before-$now/\"\n"
-        "    echo \"Moved /var/lib/rq/$part to /var/lib/rq/before-$now\"\n"
         "  fi\n"
         "done\n"
+        "if [ -d \"/var/lib/rq/before-$now\" ]; then say \"Moved the old data to /var/lib/rq/before-$now\"; fi\n"
         "cp -p /etc/rq/rq.conf \"/etc/rq/rq.conf.before-$now\"\n"
         "set -- /etc/rq/credentials/*/*\n"
         "if [ -e \"$1\" ]; then cp -a /etc/rq/credentials \"/etc/rq/credentials.before-$now\"; fi\n"
-        "rm -rf " ADMIN_NODE_DIR "\n"
+        "rm -rf /etc/rq/credentials/install-id " ADMIN_NODE_DIR "\n"
         "install -m 0644 rq.conf /etc/rq/rq.conf\n"
         "install -m 0600 node.pem node-key.pem nodes-ca.pem /etc/rq/credentials/consensus/\n"
         "install -m 0600 http-cert.pem http-key.pem /etc/rq/credentials/gateway/\n";
@@ -95,14 +99,14 @@ static const char allow_public_peers[] =
         "  done | grep -Eivq \"$private|$shared\"; then\n"
         "  mkdir -p /etc/systemd/system/rq-consensus.service.d\n"
         "  printf '[Service]\\nIPAddressAllow=any\\n' >/etc/systemd/system/rq-consensus.service.d/public.conf\n"
-        "  echo 'The cluster has public addresses, so the Raft port admits any address with a node certificate.'\n"
+        "  say 'The cluster has public addresses, so the Raft port admits any address with a node certificate.'\n"
         "fi\n";
 
 static const char start[] =
         "mkdir -p /etc/systemd/system/rq-gateway.socket.d\n"
         "printf \"$socket_unit\" >/etc/systemd/system/rq-gateway.socket.d/address.conf\n"
         "systemctl daemon-reload\n"
-        "echo \"$install_id\" >/etc/rq/install-id\n"
+        "echo \"$install_id\" >/etc/rq/credentials/install-id\n"
         "systemctl restart rq-gateway.socket\n"
         "systemctl start rq.target\n";
 

@@ -309,7 +309,7 @@ static void print_help_of(const control_task *task) {
                 print_option("--database NAME", "use this database");
         print_general_options(task->no_json == NULL,
                               task->question != NULL || task->run == control_undo || task->run == control_recover ||
-                                      task->run == control_foreign_keys_on);
+                                      task->run == control_foreign_keys_on || task->run == control_install);
         (void) puts("\nrqctl --help lists the connection options. See also man rqctl.");
 }
 

@@ -113,7 +113,8 @@ static bool certify(const new_cluster *k, const new_node *n, int fd) {
 
 static bool write_node(new_cluster *k, const new_node *n) {
         if (mkdirat(k->folder_fd, n->id, 0700) < 0) {
-                session_error(k->s, "%s/%s: %s", k->folder, n->id, strerror(errno));
+                session_error(k->s, "%s/%s: %s%s", k->folder, n->id, strerror(errno),
+                              errno == EEXIST ? ". Choose another name, or delete it to replace that node" : "");
                 return false;
         }
         RQ_CLEANUP(rq_closep) int fd = openat(k->folder_fd, n->id, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -187,8 +188,8 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
                 (void) fputs(",\"next\":[", out);
         } else {
                 (void) fprintf(out,
-                               "Wrote %s. Keep nodes-ca-key.pem and clients-ca-key.pem in it away from the nodes.\n\n",
-                               k->folder);
+                               "Wrote %s. Keep nodes-ca-key.pem and clients-ca-key.pem in it away from the nodes."
+                               "%s\n\n", k->folder, k->secure ? " Next, run:" : "");
         }
         if (k->here || !k->secure)
                 say_nodes(k, folder);
@@ -309,7 +310,7 @@ void control_add(control *c, int count, char **words) {
                 k.here = host_is_here(k.nodes[0].host);
                 k.secure = faccessat(k.folder_fd, PROFILE_NAME, F_OK, 0) == 0;
                 if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0]) &&
-                    (!k.secure || secure_cluster_update_clients(&k))) {
+                    (!k.secure || secure_cluster_update_clients(k.s, k.folder, (const char *) k.urls.data))) {
                         say_next(&k, c->folder, false);
                         (void) fprintf(stderr, "%.*s", (int) k.settings.missing.size,
                                        (const char *) k.settings.missing.data);
@@ -323,7 +324,9 @@ void control_init(control *c, int count, char **words) {
         if (!understand(&k, count, words))
                 return;
         if (mkdir(c->folder, 0700) < 0) {
-                session_error(&c->s, "%s: %s (choose another directory with --dir)", c->folder, strerror(errno));
+                session_error(&c->s, "%s: %s (%s another directory with --dir)", c->folder, strerror(errno),
+                              errno == EEXIST ? "to install it, run rqctl install; for a separate cluster, choose"
+                                              : "choose");
                 return;
         }
         k.folder = realpath(c->folder, NULL);

@@ -47,7 +47,9 @@ bool install_script_write(const new_cluster *k, const new_node *n, int fd);
 /* secure_cluster.c: the users, the profile and the proxy's files; then each node's share of them. */
 bool secure_cluster_write(const new_cluster *k);
 bool secure_cluster_write_node(const new_cluster *k, int fd);
-/* Puts k->urls into the profile and the proxy's configuration. */
-bool secure_cluster_update_clients(const new_cluster *k);
+/* Puts the nodes' URLs into the directory's profile and proxy configuration. */
+bool secure_cluster_update_clients(session *s, const char *directory, const char *urls);
+/* After the removal of a node: if the session's profile is in a directory that has installed it, retires its files. */
+void secure_cluster_forget_node(session *s, const char *id);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/json_text.h"
 #include "commands.h"
 #include "control/documents.h"
+#include "control/new_cluster.h"
 #include "control/pod.h"
 #include "show/text.h"
 
@@ -139,8 +140,10 @@ void control_remove(control *c, int count, char **words) {
         if (find_node(c, words[1], &answer, &tree) == NULL)
                 return;
         command_remove(&c->s, count, words);
-        if (!c->s.failed)
-                control_done(c, "The node has left the cluster.");
+        if (c->s.failed)
+                return;
+        control_done(c, "The node has left the cluster.");
+        secure_cluster_forget_node(&c->s, words[1]);
 }
 
 /* Whether the node that http names reports that it can't reach the member. If it does and knows a leader,
@@ -188,7 +191,7 @@ static bool reach_node(control *c, const char *name, http_client *ret_http, char
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         *ret_http = c->s.http;
-        if (name == NULL && c->s.hosts_are_implied && c->s.http.host_count > 1) {
+        if (name == NULL && c->s.http.hosts_are_implied && c->s.http.host_count > 1) {
                 session_error(&c->s, "name the node: the profile %s lists several", c->s.profile.path);
                 return false;
         }

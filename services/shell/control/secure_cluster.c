@@ -1,8 +1,10 @@
 /* rqctl init --secure: users with random passwords, client profiles, and the files of rq-proxy. */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdarg.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "base/cleanup.h"
 #include "base/hex.h"
@@ -103,33 +105,58 @@ bool secure_cluster_write_node(const new_cluster *k, int fd) {
 }
 
 /* Replaces the rest of the line that begins with `start`. Does nothing if the user has removed the line or the file. */
-static bool replace_urls(const new_cluster *k, const char *name, const char *start) {
+static bool replace_urls(session *s, const char *directory, const char *name, const char *start, const char *urls) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
         char path[PATH_MAX];
         new_file f;
-        (void) snprintf(path, sizeof path, "%s/%s", k->folder, name);
-        if (access(path, F_OK) == 0 && !cluster_file_read(k->s, AT_FDCWD, path, &content))
+        (void) snprintf(path, sizeof path, "%s/%s", directory, name);
+        if (access(path, F_OK) == 0 && !cluster_file_read(s, AT_FDCWD, path, &content))
                 return false;
         const char *text = content.size > 0 ? (const char *) content.data : "", *value = strstr(text, start);
         if (value == NULL) {
-                session_warning(k->s, "%s lacks its generated list of nodes, and was not updated", path);
+                session_warning(s, "%s lacks its generated list of nodes, and was not updated", path);
                 return true;
         }
         value += strlen(start);
         const mode_t mask = umask(077);
         bool is_written = new_file_open(&f, path);
         if (is_written) {
-                (void) fprintf(f.file, "%.*s%s%s", (int) (value - text), text, (const char *) k->urls.data,
-                               value + strcspn(value, "\r\n"));
+                (void) fprintf(f.file, "%.*s%s%s", (int) (value - text), text, urls, value + strcspn(value, "\r\n"));
                 is_written = new_file_close(&f, true);
         }
         (void) umask(mask);
         if (!is_written)
-                session_error(k->s, "%s: %s", path, strerror(errno));
+                session_error(s, "%s: %s", path, strerror(errno));
         return is_written;
 }
 
-bool secure_cluster_update_clients(const new_cluster *k) {
-        return replace_urls(k, PROFILE_NAME, "\nnodes = ") &&
-               replace_urls(k, PROXY_DIR "/app.conf", "\nRQ_PROXY_NODES=");
+bool secure_cluster_update_clients(session *s, const char *directory, const char *urls) {
+        return replace_urls(s, directory, PROFILE_NAME, "\nnodes = ", urls) &&
+               replace_urls(s, directory, PROXY_DIR "/app.conf", "\nRQ_PROXY_NODES=", urls);
+}
+
+void secure_cluster_forget_node(session *s, const char *id) {
+        RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf urls = {0};
+        char real[PATH_MAX], path[PATH_MAX], retired[PATH_MAX];
+        if (!s->http.hosts_are_implied || strchr(id, '/') != NULL || realpath(s->profile.path, real) == NULL)
+                return;
+        const char *directory = dirname(real);
+        (void) snprintf(path, sizeof path, "%s/%s/install.sh", directory, id);
+        if (access(path, F_OK) < 0)
+                return;
+        session_warning(s, "%s rejoins at its next start, and still has the data and the passwords. On its machine, "
+                           "run systemctl disable --now rq.target, and erase /var/lib/rq and /etc/rq", id);
+        (void) snprintf(retired, sizeof retired, "%s/.removed-%s-%lld", directory, id, (long long) time(NULL));
+        if (rename(dirname(path), retired) < 0) {
+                session_warning(s, "cannot rename %s: %s. Delete it before you run rqctl install", path,
+                                strerror(errno));
+                return;
+        }
+        bool ok = cluster_members_read(s, directory, &members);
+        for (size_t i = 0; ok && i < members.count; i++)
+                ok = members.all[i].is_witness ||
+                     rq_buf_printf(&urls, "%shttps://%s", urls.size > 0 ? "," : "", members.all[i].http_address) >= 0;
+        if (ok && urls.size > 0)
+                (void) secure_cluster_update_clients(s, directory, (const char *) urls.data);
 }

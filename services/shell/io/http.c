@@ -251,11 +251,11 @@ error_code http_answer_error(const http_answer *answer) {
 }
 
 /* Another node may do what this one refuses: it is stopping, drained, or has too much to do. A missing leader and a
- * pending upgrade concern the whole cluster. */
-static bool did_nothing(const http_answer *answer) {
+ * pending upgrade usually concern the whole cluster, but a profile may list a node that is cut off or was removed. */
+static bool did_nothing(const http_client *client, const http_answer *answer) {
         const error_code code = http_answer_error(answer);
-        return answer->status == 503 && error_code_effect(code) == EFFECT_RETRY && code != ERROR_NO_LEADER &&
-               code != ERROR_UPGRADE_PENDING;
+        return answer->status == 503 && error_code_effect(code) == EFFECT_RETRY && code != ERROR_UPGRADE_PENDING &&
+               (code != ERROR_NO_LEADER || client->hosts_are_implied);
 }
 
 /* A body that came from a pipe can't be sent again. */
@@ -289,11 +289,15 @@ static void send_locally(http_client *client, const http_request *request, http_
 void http_send(http_client *client, const http_request *request, http_answer *answer) {
         const size_t hosts = client->socket != NULL ? 1 : client->host_count;
         *answer = (http_answer) {0};
+        if (client->refusal != NULL) {
+                (void) snprintf(answer->problem, sizeof answer->problem, "%s", client->refusal);
+                return;
+        }
         for (size_t tried = 1;; tried++) {
                 transfer t = { .client = client, .request = request, .answer = answer };
                 const rq_http_result code = send_once(client, &t);
                 if (code == RQ_HTTP_OK &&
-                    (!did_nothing(answer) || http_cancelled || tried >= hosts || !may_go_elsewhere(request)))
+                    (!did_nothing(client, answer) || http_cancelled || tried >= hosts || !may_go_elsewhere(request)))
                         return;
                 if (code == RQ_HTTP_OK) {
                         rq_buf_done(&answer->body);

@@ -27,6 +27,8 @@ typedef struct http_client {
         const char *local_socket;          /* used if it exists and no host can be reached, or NULL */
         const char *ca_file, *cert_file, *key_file;
         bool insecure;
+        bool hosts_are_implied;            /* they are a profile's: the user has not chosen a node */
+        const char *refusal;               /* why no request may be sent, or NULL */
         const char *user, *password;       /* or NULL */
         const char *token;                 /* shown instead of them, or NULL */
         char view[80];                     /* a parameter for all requests about data, as as_of=12; "": none */

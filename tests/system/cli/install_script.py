@@ -81,6 +81,16 @@ def a_failed_run_can_be_repeated(m):
     m.check(code == 0 and m.moved() == ["single"] and "restart rq-gateway.socket" in calls, said + calls)
 
 
+def a_lost_connection_does_not_interrupt_it(m):
+    m.install("n1", "--help")
+    reader, writer = os.pipe()
+    os.close(reader)
+    done = subprocess.run(["sh", m.root / "cluster/n1/relocated.sh"], env={"PATH": "%s/bin:%s" % (m.root, os.environ["PATH"])},
+                          stdout=writer, stderr=writer, check=False)
+    os.close(writer)
+    m.check(done.returncode == 0 and len(list(m.root.glob("var/lib/rq/before-*/*/data"))) == 2, f"it stopped halfway: {done}")
+
+
 def only_public_addresses_open_the_sandbox(m):
     drop_in = m.root / "etc/systemd/system/rq-consensus.service.d/public.conf"
     for hosts, is_public in (("172.31.0.1 192.168.0.1 100.127.0.1 [fd00::3]:5001 localhost", False), ("172.32.0.1", True), ("2001:db8::1", True)):
@@ -91,5 +101,5 @@ def only_public_addresses_open_the_sandbox(m):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([a_member_keeps_its_data, a_failed_run_can_be_repeated, only_public_addresses_open_the_sandbox], Machine,
-                        cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([a_member_keeps_its_data, a_failed_run_can_be_repeated, a_lost_connection_does_not_interrupt_it,
+                         only_public_addresses_open_the_sandbox], Machine, cases.arguments(__doc__).parse_args()))

@@ -54,6 +54,8 @@ def which_profile_applies(c):
     for options, environment in ((other, {}), (f"{own} -a {other}", {}), (f"{own} -i", {}), ("", {"RQLITE_HOST": other}),
                                  (other, {"RQSQL_PROFILE": str(profile)}), (own, {"RQSQL_PROFILE": ""}), ("", {"RQSQL_TOKEN": ""})):
         c.expect(1, "requires authentication", f"rqsql -c cluster/clients-ca.pem {options} 'SELECT 1'", **environment)
+    c.check(token not in c.expect(2, "not the token itself", f"rqsql --token {token} 'SELECT 1'"), "a message shows the token")
+    c.check("null" not in c.expect(0, "(anonymous)", "rqctl whoami", RQSQL_TOKEN=""), "an anonymous client has a name")
     c.expect(2, "does not exist", "rqctl --dir clsuter whoami")
     profile.chmod(0o644)
     c.expect(2, "mode 0600", "rqctl whoami")
@@ -100,7 +102,7 @@ def the_cluster_directory(c):
     c.expect(1, "where rqctl init ran", "rqctl install")
     c.expect(2, "only to init", rqctl + "node add --secure n4=192.0.2.4")
     c.expect(0, "", rqctl + "node add n4=192.0.2.1:5001")
-    c.expect(1, "only one node", install)
+    c.expect(1, "only one node", install + " n4")
     (directory / "n1/install.sh").write_text("#!/bin/sh\n")
     c.expect(1, "0.4 or earlier", install)
 
