@@ -83,6 +83,14 @@ def it_can_be_repeated(operator, nodes, tally):
     tally.check(fingerprint(nodes) == before and all(map(has_the_row, nodes)), "a repetition has changed a node")
 
 
+def a_renewed_node_stays_installed(operator, nodes, tally):
+    types(operator, block("docs/security.md", "Certificate rotation", "node add") +
+          "scp cluster/n1/node.pem cluster/n1/node-key.pem 10.0.0.1:/etc/rq/credentials/consensus/")
+    before = fingerprint(nodes)
+    said = operator.sh("cd; rqctl install --replace --yes")
+    tally.check(fingerprint(nodes) == before, f"after a renewal: {said}")
+
+
 def a_replaced_cluster_comes_back(operator, nodes, tally):
     operator.sh("cd; rqctl install --dir other --replace --yes", timeout=300)
     for node in nodes:
@@ -178,6 +186,7 @@ def test(tree, work, package, tally):
         the_wrong_directory_reaches_no_node(operator, tally)
         a_lost_machine_returns_through_sudo(operator, nodes, package, tally)
         no_secret_is_exposed(operator, nodes, token, said, tally)
+        a_renewed_node_stays_installed(operator, nodes, tally)
         the_password_changes_and_a_node_moves(operator, nodes, tally)
         the_first_node_is_removed(operator, nodes, tally)
         install(nodes[2], package)

@@ -90,7 +90,7 @@ static bool choose_targets(installation *job, int count, char **names) {
 
 /* --- the machines ---------------------------------------------------------------------- */
 
-static bool is_script(const char *name) { return strcmp(name, "install.sh") == 0; }
+static bool is_for_check(const char *name) { return strcmp(name, "install.sh") == 0 || strcmp(name, "node.pem") == 0; }
 static bool is_for_witness(const char *name) { return strcmp(name, ADMIN_PASSWORD_FILE) != 0; }
 static bool is_any(const char *name) { return name != NULL; }
 
@@ -134,7 +134,8 @@ static bool check_machines(installation *job) {
         control *c = job->c;
         for (size_t i = 0; i < job->count && !http_cancelled; i++) {
                 target *t = &job->targets[i];
-                const int code = t->is_remote ? run_script(c, t, is_script, "sh install.sh --check") : MACHINE_EMPTY;
+                const int code = t->is_remote ? run_script(c, t, is_for_check, "sh install.sh --check")
+                                              : MACHINE_EMPTY;
                 const char *problem = objection(code, c->replace);
                 if (problem == NULL)
                         t->state = (machine_state) code;
@@ -151,7 +152,7 @@ static bool check_machines(installation *job) {
 static bool install_machine(control *c, const target *t) {
         const bool is_installed = t->state == MACHINE_INSTALLED;
         control_done(c, "%s %s on %s.", is_installed ? "Starting" : "Installing", t->node->id, t->host);
-        if (run_script(c, t, is_installed ? is_script : t->node->is_witness ? is_for_witness : is_any,
+        if (run_script(c, t, is_installed ? is_for_check : t->node->is_witness ? is_for_witness : is_any,
                        t->state == MACHINE_OTHER_MEMBER ? "sh install.sh --replace" : "sh install.sh") == 0)
                 return !http_cancelled;
         session_error(&c->s, "%s (%s): the installation %s. Run this command again to continue", t->node->id, t->host,

@@ -3,10 +3,15 @@
 #include "connection.h"
 #include "control/new_cluster.h"
 
-/* A member is recognized by its files, so a stopped one counts too. */
+/* A member is recognized by its files, so a stopped one counts too. A renewal keeps either the id or, if it has used
+ * rqctl node add, the matching certificate. */
 static const char inspect[] =
         "has_state() { [ -n \"$(ls -A /var/lib/rq/consensus 2>/dev/null)\" ]; }\n"
-        "is_installed() { has_state && grep -qsx \"$install_id\" /etc/rq/credentials/install-id; }\n"
+        "is_installed() {\n"
+        "  has_state && [ -e /etc/rq/credentials/install-id ] || return 1\n"
+        "  grep -qx \"$install_id\" /etc/rq/credentials/install-id ||\n"
+        "    cmp -s node.pem /etc/rq/credentials/consensus/node.pem\n"
+        "}\n"
         "is_member() {\n"
         "  has_state && grep -Eq '^[[:space:]]*(join|disco-mode|node-cert)[[:space:]]*=' /etc/rq/rq.conf\n"
         "}\n"
