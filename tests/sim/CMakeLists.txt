@@ -25,6 +25,8 @@ add_test(NAME sim/outdated_snapshot COMMAND rq-sim --seed 159502047 --mode duel 
 add_test(NAME sim/restarting_copy COMMAND rq-sim --seed 1729219392 --mode faults --steps 20000)
 # Only a demoted voter can apply an entry. Mutant 102 shows that the seed still gets there.
 add_test(NAME sim/needed_replica COMMAND rq-sim --seed 819753782 --mode faults --steps 20000)
+# A witness leads in a joint configuration, and only an outgoing voter can send the snapshot that the new one needs.
+add_test(NAME sim/outgoing_successor COMMAND rq-sim --seed 2035203806 --mode faults --steps 20000)
 add_test(NAME sim/log_catches_up_with_store COMMAND rq-sim --seed 820758182 --mode faults --steps 20000)
 add_test(NAME sim/removed_node_finishes_entry COMMAND rq-sim --seed 819755802 --mode faults --steps 20000)
 set_tests_properties(sim/all_modes sim/determinism PROPERTIES TIMEOUT 900 COST 10)

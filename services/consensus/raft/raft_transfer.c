@@ -7,7 +7,7 @@
 static bool may_succeed(const raft *r, const raft_peer *p) {
         const raft_configuration *c = raft_configuration_in_use(r);
         const raft_member *m = p->id == 0 ? NULL : raft_members_find(c, p->id);
-        return m != NULL && m->voter && !m->witness;
+        return m != NULL && !m->witness && (m->voter || (m->outgoing && r->o.witness));
 }
 
 raft_id raft_best_successor(const raft *r) {

@@ -63,7 +63,8 @@ static bool a_voter_needs_a_snapshot(raft *r, const raft_configuration *c) {
 }
 
 /* A full voter that has all that is committed. If there are several, not the one that was asked last.
- * A commit may need a voter that waits for a snapshot, which no witness sends. Then the whole log stands in for it. */
+ * A commit may need a voter that waits for a snapshot, which no witness sends. Then the whole log stands in for it,
+ * and an outgoing voter qualifies too: it may be the only node that can send the snapshot. */
 static raft_id successor(raft *r, const raft_configuration *c) {
         const bool settled = raft_commit_is_current(r) && !c->joint;
         if (!settled && !a_voter_needs_a_snapshot(r, c))
@@ -71,8 +72,9 @@ static raft_id successor(raft *r, const raft_configuration *c) {
         const raft_index needed = settled ? r->commit : r->trail.last;
         raft_id found = 0;
         for (uint32_t i = 0; i < c->count; i++) {
-                const raft_peer *p = raft_peer_of(r, c->members[i].id);
-                if (p != NULL && is_full_voter(&c->members[i]) && p->match >= needed &&
+                const raft_member *m = &c->members[i];
+                const raft_peer *p = raft_peer_of(r, m->id);
+                if (p != NULL && !m->witness && (m->voter || m->outgoing) && p->match >= needed &&
                     r->now_us - p->contact_us < r->o.election_us && (found == 0 || found == r->offered_to))
                         found = p->id;
         }
