@@ -30,9 +30,9 @@ void store_note_size(store *s, const database *d) {
         catalog_entry *e = catalog_find(router_catalog(s->router), d->options.number);
         if (e == NULL || e->size_limit == 0)
                 return;
-        const bool was_full = e->bytes > e->size_limit;
+        /* The previous e->bytes is no guide to what consensus knows: the slot may have noted this size already. */
         e->bytes = applier_used_bytes(d->applier);
-        if (was_full != (e->bytes > e->size_limit))
+        if (e->bytes > e->size_limit || s->told_full.size > 0)
                 store_tell_full_databases(s, false);
 }
 
