@@ -3,9 +3,13 @@
 #
 #   NAME_locations  tried in order: URLs of archives, and debian:SUITE for the package NAME_debian from this machine's mirror
 #   NAME_marker     a file that identifies the top of the tree inside an archive
+#   NAME_vendored   optional: the tree's directory in the archive of another project that includes it
+#
+# Each dependency needs URLs of two independent operators. A Debian suite doesn't count: it moves on to other releases.
 
 set(sqlite_version 3.53.4)
 set(sqlite_manifest_sha3 bf7c7f30031888f4e796e429ab3978879485813aaca6f641c7b33e4e09459bcc) # the manifest has the hash of each file
+set(sqlite_branch branch-3.53) # the first line of manifest.tags
 set(sqlite_marker src/sqliteInt.h)
 set(sqlite_debian source sqlite3)
 set(sqlite_locations
@@ -21,16 +25,19 @@ set(musl_marker src/math/exp.c)
 set(musl_debian source musl)
 set(musl_locations
   debian:bookworm
-  https://musl.libc.org/releases/musl-${musl_version}.tar.gz)
+  https://musl.libc.org/releases/musl-${musl_version}.tar.gz
+  https://sources.buildroot.net/musl/musl-${musl_version}.tar.gz)
 
 set(llhttp_version 9.4.3)
 set(llhttp_files include/llhttp.h src/api.c src/http.c src/llhttp.c)
 set(llhttp_sha256 822dafc1c45c2f4c03a46d8934f18344478f009ffc5b57de1e372196dc18358b)
 set(llhttp_marker src/llhttp.c)
+set(llhttp_vendored deps/llhttp)
 set(llhttp_debian binary libllhttp-source)
 set(llhttp_locations
   debian:forky
-  https://github.com/nodejs/llhttp/archive/refs/tags/release/v${llhttp_version}.tar.gz)
+  https://github.com/nodejs/llhttp/archive/refs/tags/release/v${llhttp_version}.tar.gz
+  https://nodejs.org/dist/v24.18.1/node-v24.18.1.tar.xz) # must include llhttp_version
 
 # Another release can change matches and step counts, so it needs a new feature level (docs/decisions/0240).
 set(pcre2_version 10.46)
@@ -40,4 +47,5 @@ set(pcre2_marker src/pcre2_match.c)
 set(pcre2_debian source pcre2)
 set(pcre2_locations
   debian:trixie
-  https://github.com/PCRE2Project/pcre2/releases/download/pcre2-${pcre2_version}/pcre2-${pcre2_version}.tar.gz)
+  https://github.com/PCRE2Project/pcre2/releases/download/pcre2-${pcre2_version}/pcre2-${pcre2_version}.tar.gz
+  https://sources.buildroot.net/pcre2/pcre2-${pcre2_version}.tar.bz2)
