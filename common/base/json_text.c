@@ -149,7 +149,8 @@ rq_err json_text_append(rq_buf *buf, rq_bytes text) {
                         memcpy(o, p, WORD);
                         have = WORD;
                 } else {
-                        uint8_t tail[WORD] = "aaaaaaaa";
+                        uint8_t tail[WORD];
+                        memset(tail, 'a', sizeof tail);
                         size_t i = 0;
                         if (left & 4) {
                                 memcpy(tail, p, 4);

@@ -285,7 +285,7 @@ static bool put_to_sink(int priority, const char *message, const char *const *fi
 
 /* Tells how many records were lost, before the first one that gets through again. */
 static log_journal_result tell_lost(bool journal, uint64_t lost, const char *why) {
-        char message[128], field[32];
+        char message[128], field[48];
         const char *fields[FIELDS_MAX + 1];
         (void) snprintf(message, sizeof message, "%llu records are missing here: %s", (unsigned long long) lost, why);
         all_fields(NULL, rq_log_field_u64(field, sizeof field, RQ_FIELD_SUPPRESSED, lost), fields);

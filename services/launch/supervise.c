@@ -42,7 +42,7 @@ static const struct { const char *flags[EXTRA_FLAGS_MAX], *without; } extras[SER
 };
 
 /* Nobody may lose what still answers him: first the way in, last the database. */
-static const int stop_order[SERVICES_MAX] = { CDC, DISCOVERY, BACKUP, GATEWAY, CONSENSUS, STORE };
+static const service_kind stop_order[SERVICES_MAX] = { CDC, DISCOVERY, BACKUP, GATEWAY, CONSENSUS, STORE };
 
 typedef struct service {
         supervisor *owner;

@@ -52,7 +52,8 @@ static bool wait_for(double seconds) {
         return !http_cancelled && nanosleep(&pause, NULL) == 0;
 }
 
-enum { WATCH_S = 2, WATCH_S_MAX = 86400 };
+#define WATCH_S 2.0
+#define WATCH_S_MAX 86400.0
 
 void command_watch(session *s, int count, char **words) {
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};

@@ -24,7 +24,7 @@ void schedule_done(schedule *s, uint64_t now_us) {
 
 void schedule_failed(schedule *s, uint64_t now_us) {
         const uint32_t doublings = s->failures < 10 ? s->failures : 10;
-        const uint64_t pause_us = least(PAUSE_MIN_S << doublings, PAUSE_MAX_S) * 1000000;
+        const uint64_t pause_us = least((uint64_t) PAUSE_MIN_S << doublings, PAUSE_MAX_S) * 1000000;
         s->failures++;
         s->due_us = now_us + least(pause_us, s->interval_us);
 }

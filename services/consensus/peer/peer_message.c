@@ -81,7 +81,7 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
         case PEER_SNAPSHOT_CHUNK: body = PEER_SNAPSHOT_CHUNK_BYTES; payload = PEER_SNAPSHOT_DATA_MAX; break;
         case PEER_SNAPSHOT_REPLY: body = PEER_SNAPSHOT_REPLY_BYTES; break;
         case PEER_SNAPSHOT_WANTED: body = PEER_SNAPSHOT_WANTED_BYTES; break;
-        case PEER_RAFT_FIRST + RAFT_MSG_APPEND: payload = PEER_PAYLOAD_BYTES_MAX; break;
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_APPEND: payload = PEER_PAYLOAD_BYTES_MAX; break;
         default: break;
         }
         if (type >= PEER_RAFT_FIRST && type <= PEER_RAFT_LAST)

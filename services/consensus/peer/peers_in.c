@@ -405,13 +405,13 @@ static rq_err take_snapshot(inbound *in, const peer_header *header, rq_bytes bod
  * which a removed node could make others do something isn't among them. */
 static bool may_be_unlisted(uint16_t type) {
         switch (type) {
-        case PEER_RAFT_FIRST + RAFT_MSG_VOTE:
-        case PEER_RAFT_FIRST + RAFT_MSG_VOTE_REPLY:
-        case PEER_RAFT_FIRST + RAFT_MSG_APPEND:
-        case PEER_RAFT_FIRST + RAFT_MSG_APPEND_REPLY:
-        case PEER_RAFT_FIRST + RAFT_MSG_HEARTBEAT:
-        case PEER_RAFT_FIRST + RAFT_MSG_HEARTBEAT_REPLY:
-        case PEER_RAFT_FIRST + RAFT_MSG_READ_REPLY: /* this node has asked */
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_VOTE:
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_VOTE_REPLY:
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_APPEND:
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_APPEND_REPLY:
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_HEARTBEAT:
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_HEARTBEAT_REPLY:
+        case PEER_RAFT_FIRST + (int) RAFT_MSG_READ_REPLY: /* this node has asked */
         case PEER_FORWARD_REFUSED:                  /* likewise */
         case PEER_PROFILE:
         case PEER_OUTCOMES:

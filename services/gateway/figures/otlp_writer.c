@@ -56,7 +56,7 @@ static void on_histogram(figure_writer *writer, figure_labels labels, const rq_h
                 (void) json_array_append_new(counts, number(of_step));
                 if (i < RQ_HISTOGRAM_STEPS)
                         (void) json_array_append_new(bounds, json_real((double) (UINT64_C(1) << i) *
-                                                                       RQ_HISTOGRAM_FIRST_NS / 1e9));
+                                                                       (double) RQ_HISTOGRAM_FIRST_NS / 1e9));
         }
         (void) json_object_set_new(one, "count", number(count));
         (void) json_object_set_new(one, "sum", json_real((double) rq_histogram_read(&h->sum_ns) / 1e9));

@@ -146,7 +146,7 @@ static rq_bytes reason_of(const fetch *f) {
         return reason;
 }
 
-static void start_request(node *n, int step);
+static void start_request(node *n, enum probe_step step);
 
 /* Reports the result of a verified node's readiness check, or starts the probe's next step. The check is a read, which
  * waits behind heavy queries. The node then calls itself busy, but a hanging service looks the same. */
@@ -210,7 +210,7 @@ static void forget_identity(node *n) {
         elect(n);
 }
 
-static void start_request(node *n, int step) {
+static void start_request(node *n, enum probe_step step) {
         char target[64];
         (void) snprintf(target, sizeof target, "/status?key=store%s", step == PROBE_IDENTITY ? ".raft" : "");
         /* The node gives up first, so that a gateway that waits for a leader does not count as silent. */

@@ -36,7 +36,7 @@ typedef struct node {
 
         fetch probe;
         rq_timer timer;
-        enum { PROBE_IDLE, PROBE_READINESS, PROBE_IDENTITY, PROBE_SERVICES } step;
+        enum probe_step { PROBE_IDLE, PROBE_READINESS, PROBE_IDENTITY, PROBE_SERVICES } step;
         uint64_t probe_started_us;
         bool is_overdue;
         bool leads;                   /* by the last readiness check */

@@ -57,7 +57,7 @@ static uint64_t random_of(worker *w) { /* xorshift64* */
 /* Uniform, or a few keys are asked for much more often than the others (Zipf's law with exponent 1, nearly). */
 static unsigned key_of(worker *w) {
         const double x = (double) (random_of(w) >> 11) / (double) (UINT64_C(1) << 53);
-        return w->r->o->skewed ? (unsigned) pow(ROWS, x) : 1 + (unsigned) (x * ROWS);
+        return w->r->o->skewed ? (unsigned) pow(ROWS, x) : 1 + (unsigned) (x * (double) ROWS);
 }
 
 static rq_err put_request(worker *w, bool reads, rq_buf *body) {

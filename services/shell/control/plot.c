@@ -10,7 +10,7 @@ enum { SHARES = sizeof shares / sizeof shares[0] };
 /* Each further nine is as wide as the one before. */
 static double x_of(double share) {
         const double nines = -log10(1 - share) / -log10(1 - shares[SHARES - 1]);
-        return LEFT + nines * (WIDTH - LEFT - RIGHT);
+        return (double) LEFT + nines * (WIDTH - LEFT - RIGHT);
 }
 
 static double y_of(double us, double highest_us) {

@@ -91,7 +91,7 @@ bool secure_cluster_write(const new_cluster *k) {
 
 /* The shared files are links, so that a changed password or user has one place. scp and rqctl install follow them. */
 bool secure_cluster_write_node(const new_cluster *k, int fd) {
-        static const char *const shared[] = { "../users.json", "../" ADMIN_PASSWORD_FILE, "../clients-ca.pem" };
+        static const char *const shared[] = { "../users.json", ("../" ADMIN_PASSWORD_FILE), "../clients-ca.pem" };
         if (k->here)
                 return true;
         if (strcmp(k->like, "/etc/rq") != 0) /* only a member's own users file may be newer */

@@ -19,7 +19,7 @@ static bool is_plain(const uint8_t start[static MARK_BYTES]) {
 }
 
 static FILE *open_plain(const char *name, bool *ret_plain) {
-        uint8_t start[MARK_BYTES] = "    ";
+        uint8_t start[MARK_BYTES] = { ' ', ' ', ' ', ' ' };
         FILE *file = fopen(name, "re");
         if (file == NULL)
                 return NULL;

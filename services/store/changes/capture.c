@@ -14,8 +14,8 @@ enum {
         PIECE_BYTES_IDLE = 64 * 1024,   /* of memory, between transactions: each open database keeps it */
         TABLES_MAX      = 64,          /* that are remembered; others are named again */
         COLUMNS_MAX     = 32767,
-        NONE            = UINT32_MAX,
 };
+#define NONE UINT32_MAX /* in the enum, it would make the others unsigned */
 
 /* A table that the piece at hand has named. */
 typedef struct known_table {
