@@ -20,11 +20,8 @@ configure_file(${CMAKE_SOURCE_DIR}/packaging/doc/changelog.Debian.in ${CMAKE_BIN
 execute_process(COMMAND gzip -9nc ${CMAKE_BINARY_DIR}/packaging/changelog.Debian
                 OUTPUT_FILE ${CMAKE_BINARY_DIR}/packaging/changelog.Debian.gz COMMAND_ERROR_IS_FATAL ANY)
 install(FILES ${CMAKE_SOURCE_DIR}/packaging/doc/copyright ${CMAKE_BINARY_DIR}/packaging/changelog.Debian.gz
-        ${CMAKE_SOURCE_DIR}/docs/openapi.yaml
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/rq-server)
-file(GLOB manual CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
-install(FILES ${manual} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/rq-server)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/guide DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/rq-server)
+install(CODE "set(manual_destination [[${CMAKE_INSTALL_DATADIR}/doc/rq-server]])" SCRIPT ${CMAKE_SOURCE_DIR}/packaging/InstallManual.cmake)
 configure_file(${CMAKE_SOURCE_DIR}/CHANGELOG.md ${CMAKE_BINARY_DIR}/packaging/changelog COPYONLY)
 execute_process(COMMAND gzip -9nc ${CMAKE_BINARY_DIR}/packaging/changelog
                 OUTPUT_FILE ${CMAKE_BINARY_DIR}/packaging/changelog.gz COMMAND_ERROR_IS_FATAL ANY)
@@ -65,6 +62,7 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 # By hand: the build machine's libraries are newer than those that will do. check-systems says if one is missing here.
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "libc6 (>= 2.34), libgcc-s1, libssl3 (>= 3.0.0), libcurl4 (>= 7.76), zlib1g (>= 1:1.2.11), libcrypt1, libsystemd0, systemd | systemd-standalone-sysusers")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS openssh-client) # for rqctl install
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz) # build-packages asks for none, and compresses by itself
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

@@ -47,12 +47,23 @@ FULL_TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 FULL_TEST_PACKAGES+=(chromium chromium-driver)
 # Installing these would start them, so unpack_servers only extracts their programs.
 SERVER_PACKAGES=(etcd-server prometheus haproxy nginx)
-RELEASE_PACKAGES=(git python3 g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static)
+CROSS_PACKAGES=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap)
+RELEASE_PACKAGES=(git python3 g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent flit)
 # Only for ./check --long: SQLite's own tests, and the tests of a release.
-LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" dnf skopeo umoci runc)
+LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" "${CROSS_PACKAGES[@]}" skopeo umoci runc podman podman-compose netavark aardvark-dns iptables qemu-system-arm cpio)
 
 # For mmdebstrap --variant=extract, which keeps no package database: writes names and versions to .packages in the tree.
 LIST_PACKAGES_HOOK='for deb in "$1"/var/cache/apt/archives/*.deb; do dpkg-deb -W --showformat "\${Package} \${Version}\n" "$deb"; done >"$1/.packages"'
+
+# Prints the apt sources of this machine's Debian release, including its security updates, for mmdebstrap.
+debian_sources() {
+  local sources
+  update_package_lists >&2 || return 1
+  sources=$(apt-get indextargets --format 'deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(REPO_URI) $(RELEASE) main' \
+    'Origin: Debian' 'Component: main' 'Identifier: Packages' | sort -u)
+  [ -n "$sources" ] || { echo "$0: apt has no Debian mirror. Add one to /etc/apt/sources.list." >&2; return 1; }
+  echo "$sources"
+}
 
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi

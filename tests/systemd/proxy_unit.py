@@ -36,7 +36,7 @@ def start_node(machine, tally):
     machine.write_file("/etc/rq/rq.conf", "node-id = n1\nhttp-adv-addr = 127.0.0.1:4001\n" +
                        "".join("%s = /etc/rq/credentials/gateway/%s\n" % pair for pair in files.items()))
     machine.sh("dpkg -i /packages/rq-server_*.deb && systemctl start rq.target")
-    tally.check("proxy" not in machine.sh("dpkg -L rq-server | grep -v -e haproxy -e /doc/rq-server/proxy.md"), "rq-server contains files of the proxy")
+    tally.check("proxy" not in machine.sh("dpkg -L rq-server | grep -v -e haproxy -e '/doc/rq-server/.*[.]md$'"), "rq-server contains files of the proxy")
 
 
 def starts_on_demand(machine, tally):

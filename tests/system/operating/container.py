@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The container image: three nodes by runc, each in a network namespace of its own; and packaging/container/compose.yaml by podman.
 
-Root, umoci, runc; podman-compose, netavark, aardvark-dns and iptables for the second part. The image is what packaging/container/build
+Root, skopeo, umoci, runc; podman-compose, netavark, aardvark-dns and iptables for the second part. The image is what packaging/container/build
 has made: tests/system/operating/container.py --image rq.tar
 """
 
@@ -14,8 +14,10 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../packaging"))
 import cases
 import cluster_net
+import readme_example
 from cluster_nodes import wait_for
 from rqnode import Client, HttpFailure, Tally, exit_on_sigterm
 
@@ -102,17 +104,15 @@ class Container:
 
 
 def check(t, image, folder):
-    t.check(os.path.getsize(image) <= IMAGE_MIB_MAX * MIB, "the image has %d MiB" % (os.path.getsize(image) // MIB))
     layout = os.path.join(folder, "layout")
-    os.mkdir(layout)
-    subprocess.run(["tar", "-xf", image, "-C", layout], check=True)
-    with open(os.path.join(layout, "index.json"), encoding="utf-8") as f:
-        tag = json.load(f)["manifests"][0]["annotations"]["org.opencontainers.image.ref.name"]
+    subprocess.run(["skopeo", "copy", "--quiet", "oci-archive:" + image, "oci:%s:rq" % layout], check=True)    # this machine's architecture
+    size = sum(blob.stat().st_size for blob in os.scandir(layout + "/blobs/sha256"))
+    t.check(size <= IMAGE_MIB_MAX * MIB, "the image has %d MiB" % (size // MIB))
     network = cluster_net.Network(3)
     nodes = []
     try:
         for i in range(3):
-            nodes.append(Container("%s:%s" % (layout, tag), folder, network, i))
+            nodes.append(Container(layout + ":rq", folder, network, i))
         for node in nodes:
             node.start()
         for node in nodes:
@@ -204,6 +204,7 @@ def check_compose(t, image, folder):
             wait_for("the node at port %d is ready" % port, 60, lambda p=port: getattr(ask(p, "GET", "/readyz"), "status", 0) == 200)
         t.check(ask(4001, "POST", "/db/execute", b'["CREATE TABLE t(a)","INSERT INTO t VALUES(1)"]').status == 200, "a write")
         t.check(b"[[1]]" in ask(4021, "GET", "/db/query?level=strong&q=SELECT%20a%20FROM%20t").body, "a read at another node")
+        readme_example.check(t, "the image")
         mirror = podman("ps", "--quiet", "--filter", "name=mirror").stdout.strip()
         status = lambda: json.loads(podman("exec", mirror, "rqctl", "--json", "mirror", "status", "/data/app.db").stdout or "{}")
         wait_for("the mirror follows", 60, lambda: status().get("running") and status()["index"] > 0, 0.5)
@@ -218,7 +219,7 @@ def main():
     if "--image" not in sys.argv[1:-1]:
         print("usage: container.py --image FILE.tar", file=sys.stderr)
         return 2
-    why = cluster_net.missing() or next(("no " + p for p in ("umoci", "runc") if shutil.which(p) is None), None)
+    why = cluster_net.missing() or next(("no " + p for p in ("skopeo", "umoci", "runc") if shutil.which(p) is None), None)
     if why is not None:
         print("0 passed, 0 failed, 1 skipped (%s)" % why)
         return 0
