@@ -49,7 +49,7 @@ def arm64_cluster(r, work, tally):
         tally.check(status["runtime"]["GOARCH"] == "arm64", "the third node: %s" % status["runtime"])
         tally.check(len({member["profile"] for member in status["store"]["nodes"]}) == 1, "the profiles differ: %s" % status["store"]["nodes"])
         text = run(str(emulated / "rqctl"), "consistency", env={"RQLITE_HOST": "http://" + cluster[2].address()}, timeout=1800)
-        print(text)
+        tally.check("All nodes have the same content" in text, "rqctl consistency: " + text)
     except BaseException:
         cluster.dump_logs()
         raise
