@@ -11,7 +11,7 @@ from rqnode import free_port
 
 # $0 is the tree. Its mounts and processes end with the command.
 ENTER = ('mount --rbind /dev "$0/dev" && mount -t proc proc "$0/proc" && '
-         'exec chroot --userspec=tester:tester "$0" /usr/bin/env -i -C /home/tester HOME=/home/tester PATH=/usr/bin "$@"')
+         'exec chroot --userspec=tester:tester "$0" /usr/bin/env -i -C /tester HOME=/tester PATH=/usr/bin "$@"')
 
 
 class System:
@@ -22,9 +22,9 @@ class System:
         run(str(ROOT / "tests/systemd/tree.sh"), str(kept), "git,sudo,ca-certificates", suite, timeout=HOUR)
         run("cp", "-a", str(kept), str(self.tree))
         run("cp", "/etc/resolv.conf", "/etc/hosts", str(self.tree / "etc"))
-        run("chroot", str(self.tree), "/usr/sbin/useradd", "-m", "tester")
+        run("chroot", str(self.tree), "/usr/sbin/useradd", "-m", "-d", "/tester", "tester")
         (self.tree / "etc/sudoers.d/tester").write_text("Defaults !fqdn\ntester ALL=(ALL) NOPASSWD: ALL\n")
-        self.home = self.tree / "home/tester"
+        self.home = self.tree / "tester"
         self.enter = ["unshare", "--mount", "--pid", "--kill-child", "sh", "-c", ENTER, str(self.tree)]
 
     def sh(self, script, offline=False):
@@ -33,7 +33,7 @@ class System:
     def serves(self, r, command, tally):
         """command gets the data directory in $data, and the node's flags in $@."""
         script = 'data=${@: -1}; set -- "${@:1:$#-1}"; ' + command
-        with serving("/bin/bash", self.tree.parent, tally, HOUR, prefix=[*self.enter, "bash", "-ec", script], data_dir="/home/tester/data") as node:
+        with serving("/bin/bash", self.tree.parent, tally, HOUR, prefix=[*self.enter, "bash", "-ec", script], data_dir="/tester/data") as node:
             build = status_of(node)["build"]
             tally.check(build["commit"] == r.commit, "%s built %s" % (self.tree.name, build))
             output = pathlib.Path(node.log_path).read_text()

@@ -94,7 +94,7 @@ def upgrade(r, work, tally):
 
 def register_debian_libraries(machine):
     """rpm's database is empty on Debian. An empty package declares what is installed, so that dnf can resolve dependencies."""
-    provided = machine.sh("realpath /usr/lib/*-linux-gnu/lib*.so.* | /usr/lib/rpm/elfdeps --provides | sort -u").splitlines()
+    provided = machine.sh("realpath /usr/lib/*-linux-gnu/l*.so.* | /usr/lib/rpm/elfdeps --provides | sort -u").splitlines()
     machine.write_file("/debian.spec", "Name: debian\nVersion: 1\nRelease: 1\nSummary: -\nLicense: -\n%s%%description\n%%files\n"
                        % "".join("Provides: %s\n" % name for name in (*provided, "systemd", "/bin/sh", "/bin/bash", "rtld(GNU_HASH)")))
     machine.sh("rpmbuild -bb --define '_rpmdir /rpms' /debian.spec && rpm -i /rpms/*/*.rpm && mkdir -p /etc/yum.repos.d && "

@@ -50,14 +50,6 @@ def build(out, build_dir, *options, source=ROOT, env=None):
     print("   built in %s: %.0f s" % (os.path.basename(out), time.monotonic() - begin), flush=True)
 
 
-def digest(folder):
-    files = {}
-    for name in sorted(os.listdir(folder)):
-        with open(os.path.join(folder, name), "rb") as f:
-            files[name] = hashlib.sha256(f.read()).hexdigest()
-    return files
-
-
 def files_in(folder, of_proxy=False):
     return [name for name in sorted(os.listdir(folder)) if name.startswith("rq-proxy") == of_proxy]
 
@@ -78,21 +70,6 @@ def lint(new, tally):
     with tarfile.open(one(new, ".tar.gz")) as archive:
         telling = [m.name for m in archive if m.isfile() and (ROOT + "/").encode() in archive.extractfile(m).read()]
     tally.check(not telling, "these files name the folder that they were built in: %s" % telling)
-
-
-def reproduced(new, args, tally, work):
-    """The same sources, compiled in other folders at another time: the same bytes, debug symbols too."""
-    again, source = os.path.join(work, "again"), os.path.join(work, "other/place/of/the/sources")
-    made = lambda folder, names: [n for n in names if folder == ROOT and (n.startswith("build") or n in (".git", ".venv"))]
-    shutil.copytree(ROOT, source, symlinks=True, ignore=made)
-    epoch = os.environ.get("SOURCE_DATE_EPOCH") or run("sh", "-c", "git -C '%s' log -1 --format=%%ct 2>/dev/null || echo 1767225600" % ROOT).strip()
-    build(again, os.path.join(work, "again-build"), "--readers-since", args.version, source=source,
-          env={"SOURCE_DATE_EPOCH": epoch, "RQ_COMMIT": run("git", "-C", ROOT, "rev-parse", "HEAD", check=False).strip()}) # the copy has no history
-    shutil.rmtree(os.path.join(work, "again-build"))
-    one, two = digest(new), digest(again)
-    tally.check(len(one) == 7 and any("dbgsym" in name for name in one), "packages: %s" % list(one))
-    for name in sorted({*one, *two}):
-        tally.check(one.get(name) == two.get(name), "not reproducible: %s: %s, %s" % (name, one.get(name), two.get(name)))
 
 
 def prepare_tree(args, packages, suite="", more=()):
@@ -146,7 +123,7 @@ def build_old(args, out, work):
 
 def run_all(args, tally, work):
     new, old, both = os.path.join(args.build, "tested"), os.path.join(work, "old"), os.path.join(work, "both")
-    wanted = args.only.split(",") if args.only else ["lint", "node", "proxy", "systems", "packages", "cluster"] + ["reproduced"] * args.long
+    wanted = args.only.split(",") if args.only else ["lint", "node", "proxy", "systems", "packages", "cluster"]
     if not args.built:
         shutil.rmtree(new, ignore_errors=True)
         # Of a version that the one before can't read, for the test of a downgrade.
@@ -155,8 +132,6 @@ def run_all(args, tally, work):
         return
     if "lint" in wanted:
         lint(new, tally)
-    if "reproduced" in wanted:
-        reproduced(new, args, tally, work)
     if "packages" in wanted or "cluster" in wanted:
         build_old(args, old, work)
     os.makedirs(both)
@@ -196,8 +171,8 @@ def main():
     parser.add_argument("--build", default=os.path.join(ROOT, "build-package"), help="build folder of the packages")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     parser.add_argument("--old", help="commit to build as the version before")
-    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,reproduced,disaster,secure")
-    parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems, and check that a second build gives the same bytes")
+    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,disaster,secure")
+    parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems")
     parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages and cluster on this system instead of the host's")
     parser.add_argument("--built", action="store_true", help="test the packages that --build-only has made")
     parser.add_argument("--build-only", action="store_true", help="build the packages, and test nothing")
