@@ -62,7 +62,7 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 # By hand: the build machine's libraries are newer than those that will do. check-systems says if one is missing here.
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "libc6 (>= 2.34), libgcc-s1, libssl3 (>= 3.0.0), libcurl4 (>= 7.76), zlib1g (>= 1:1.2.11), libcrypt1, libsystemd0, systemd | systemd-standalone-sysusers")
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS openssh-client) # for rqctl install
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "openssh-client, rq-proxy") # ssh is for rqctl install
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz) # build-packages asks for none, and compresses by itself
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

@@ -23,7 +23,7 @@ Group.objects.create(name="keepers")
 
 def checksums(r, work, tally):
     v = r.version
-    expected = {r.source.name, r.image.name, r.wheel.name, "rq-%s.tgz" % v, "rq-%s.cdx.json" % v}
+    expected = {"README", r.source.name, r.image.name, r.wheel.name, "rq-%s.tgz" % v, "rq-%s.cdx.json" % v}
     for architecture in r.architectures:
         expected.add("rq-%s-linux-%s.tar.gz" % (v, architecture))
         for package in ("rq-server", "rq-proxy"):
@@ -34,7 +34,7 @@ def checksums(r, work, tally):
     for name, digest in sums.items():
         tally.check(hashlib.sha256((r.directory / name).read_bytes()).hexdigest() == digest, "the checksum of " + name)
     with keyring(work / "gpg") as env:
-        text = run("sh", "-c", commands_after("## Verify the release").replace("/srv/rq", str(r.directory)), env=env)
+        text = run("sh", "-c", commands_after("## Verify the release", r.directory / "README").replace("/srv/rq", str(r.directory)), env=env)
         tally.check("Good signature" in text and "Total number processed: 1" in text, "one key signed SHA256SUMS: " + text)
     private = [path.name for path in (r.directory, *r.directory.rglob("*")) if not path.stat().st_mode & 0o004]
     tally.check(not private, "a web server cannot read %s" % private)

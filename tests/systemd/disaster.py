@@ -75,7 +75,9 @@ def move_to_three_nodes(operator, nodes, tally):
     nodes[0].sh("rqctl foreign-keys on && rqctl database create shop --size-limit 2GiB && rqctl database create blog --no-foreign-keys")
     write_everywhere(nodes[0], "before the move")
     wanted = state(nodes[0])
-    types(operator, block(*MOVE, "rqctl backup"))
+    types(nodes[0], block(*THREE_NODES, "rqctl init").splitlines()[0])  # the new cluster's profile must not divert the backup
+    types(operator, block(*MOVE, "backup --all"))
+    nodes[0].sh("cd; rm -r cluster")
     types(operator, block(*THREE_NODES, "rqctl init").splitlines()[0])
     types(operator, block(*MOVE, "--replace"))
     types(operator, block(*MOVE, "--replace").splitlines()[0])  # it is safe to repeat

@@ -1,4 +1,4 @@
-# Nodes. With more, new ones join. With fewer, those that go leave the cluster first, also by kubectl scale.
+# The number of nodes. Added nodes join the cluster, and removed nodes leave it first. kubectl scale works too.
 replicas: 3
 
 # How many nodes form the new cluster: replicas, or fewer. It stays as it was at the installation, whatever replicas says later.
@@ -13,7 +13,7 @@ imagePullSecrets: []
 storage:
   size: 10Gi
   className: ""         # default: that of the cluster
-  # Volumes of nodes that are gone: Retain, or Delete. Who stops all nodes by scaling to 0 loses all data with Delete.
+  # Volumes of removed nodes: Retain or Delete. With Delete, scaling to 0 deletes all data.
   whenScaled: Retain
   whenDeleted: Retain   # when the release is removed
 
@@ -27,8 +27,8 @@ resources:
 auth:
   secret: ""            # with users.json; "*" needs the permission ready, for the probes
   joinAs: ""            # the user of that file as whom nodes join
-  removeAs: ""          # a user with the permissions leader-ops and remove: as this one nodes stop, and leave the cluster,
-  password: {secret: "", key: password} # whose password is here
+  removeAs: ""          # the user as whom nodes stop and leave the cluster; needs the permissions leader-ops and remove
+  password: {secret: "", key: password} # the password of removeAs
 tls:
   http: {secret: ""}    # of type kubernetes.io/tls: the port for clients speaks HTTPS
   nodes: {secret: ""}   # the same with ca.crt: TLS between nodes, with certificates on both sides

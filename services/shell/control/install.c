@@ -106,10 +106,11 @@ static const char *objection(int code, bool replaces) {
         case MACHINE_INSTALLED: return NULL;
         case MACHINE_HAS_DATA:
                 return replaces ? NULL : "its node has data, which the cluster would not contain. Save it with rqctl "
-                                         "backup --all on that machine, then pass --replace";
+                                         "-H localhost:4001 backup --all on that machine, then pass --replace";
         case MACHINE_MAY_HAVE_DATA:
                 return replaces ? NULL : "its node is stopped or requires a login, and may have data. Save any data "
-                                         "with rqctl backup --all on that machine, then pass --replace";
+                                         "with rqctl -H localhost:4001 backup --all on that machine, then pass "
+                                         "--replace";
         case MACHINE_OTHER_MEMBER:
                 return replaces ? NULL : "it is a member of a cluster that was installed from other files. To keep it, "
                                          "use the directory of the original rqctl init. --replace would take its data "
