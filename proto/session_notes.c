@@ -1,8 +1,5 @@
 #include "session_notes.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/hex.h"
 #include "database_mark.h"
 
@@ -48,13 +45,19 @@ bool session_notes_read(rq_bytes text, session_notes *ret_notes) {
 }
 
 void session_notes_write(const session_notes *n, char text[static SESSION_NOTES_BYTES]) {
-        const int size = snprintf(text, SESSION_NOTES_BYTES,
-                                  "-%" PRIx64 "-%" PRIx64 "-%" PRIx64 "-%" PRIx64 "-%" PRIx64 "-%" PRIx32 "-%" PRIx32
-                                  "-%" PRIx32,
-                                  n->epoch, n->index, (uint64_t) n->last_insert_id, (uint64_t) n->changes,
-                                  (uint64_t) n->total_changes, n->said, n->on, n->unknown);
-        if (n->temporary != 0 && size > 0)
-                (void) snprintf(text + size, SESSION_NOTES_BYTES - (size_t) size, "-%" PRIx64, n->temporary);
+        const uint64_t numbers[NUMBERS] = {
+                [EPOCH] = n->epoch, [INDEX] = n->index, [LAST_ID] = (uint64_t) n->last_insert_id,
+                [CHANGES] = (uint64_t) n->changes, [TOTAL] = (uint64_t) n->total_changes, [SAID] = n->said,
+                [ON] = n->on, [UNKNOWN] = n->unknown, [TEMPORARY] = n->temporary,
+        };
+        char all[NUMBERS * (1 + 16)], *end = all;
+        for (size_t i = 0; i < (n->temporary != 0 ? NUMBERS : TEMPORARY); i++) {
+                *end++ = '-';
+                end = rq_hex_put_number(end, numbers[i]);
+        }
+        const size_t size = end - all < SESSION_NOTES_BYTES ? (size_t) (end - all) : SESSION_NOTES_BYTES - 1;
+        memcpy(text, all, size);
+        text[size] = '\0';
         if (n->database != 0)
                 database_mark_append(n->database, text, SESSION_NOTES_BYTES);
 }

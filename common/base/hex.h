@@ -23,4 +23,11 @@ static inline void rq_hex_write(const uint8_t *bytes, size_t size, char *to) {
         to[2 * size] = '\0';
 }
 
+/* Writes 1 to 16 digits, as printf's %x does at several times the cost, and no NUL. Returns their end. */
+static inline char *rq_hex_put_number(char *to, uint64_t number) {
+        for (int shift = (63 - __builtin_clzll(number | 1)) / 4 * 4; shift >= 0; shift -= 4)
+                *to++ = "0123456789abcdef"[number >> shift & 15];
+        return to;
+}
+
 #endif

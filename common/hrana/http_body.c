@@ -114,15 +114,22 @@ static rq_err put_protobuf_result(rq_buf *out, hrana_kind kind, bool failed, rq_
         return r < 0 ? r : wire_end(out, result);
 }
 
+static rq_err put_response_head(rq_buf *out, hrana_kind kind, bool has_content) {
+        const char *const parts[] = { "{\"type\":\"ok\",\"response\":{\"type\":\"", hrana_kind_name(kind), "\"",
+                                      has_content ? hrana_json_key(kind) : "" };
+        rq_err r = RQ_OK;
+        for (size_t i = 0; r >= 0 && i < sizeof parts / sizeof parts[0]; i++)
+                r = rq_buf_append_text(out, parts[i]);
+        return r;
+}
+
 rq_err hrana_put_result(rq_buf *out, hrana_encoding encoding, hrana_kind kind, bool failed, rq_bytes answer) {
         if (encoding == HRANA_PROTOBUF)
                 return put_protobuf_result(out, kind, failed, answer);
         rq_err r = out->data[out->size - 1] == '[' ? RQ_OK : rq_buf_append_text(out, ",");
-        if (r >= 0 && failed)
-                r = rq_buf_append_text(out, "{\"type\":\"error\",\"error\":");
-        else if (r >= 0)
-                r = rq_buf_printf(out, "{\"type\":\"ok\",\"response\":{\"type\":\"%s\"%s", hrana_kind_name(kind),
-                                  answer.size > 0 ? hrana_json_key(kind) : "");
+        if (r >= 0)
+                r = failed ? rq_buf_append_text(out, "{\"type\":\"error\",\"error\":")
+                           : put_response_head(out, kind, answer.size > 0);
         if (r >= 0)
                 r = rq_buf_append_bytes(out, answer);
         return r < 0 ? r : rq_buf_append_text(out, failed ? "}" : "}}");

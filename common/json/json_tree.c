@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/cleanup.h"
 #include "base/utf8.h"
 #include "json/json_reader.h"
 
@@ -143,11 +142,14 @@ rq_err json_tree_read(rq_arena *arena, rq_bytes text, const json_node **ret_root
 
 rq_err json_tree_read_folded(rq_arena *arena, rq_bytes text, const char *const *lists, const json_node **ret_root,
                              char problem[static JSON_TREE_PROBLEM_BYTES]) {
-        RQ_CLEANUP(rq_freep) builder *b = calloc(1, sizeof *b);
+        builder own, *b = &own; /* not zeroed: for a small text, that would take longer than parsing */
         json_reader_state state = JSON_READER_MORE;
         problem[0] = '\0';
-        if (b == NULL)
-                return RQ_ENOMEM;
+        b->reader.string = (json_quoted) {0};
+        b->root = NULL;
+        b->name = (rq_bytes) {0};
+        b->depth = b->count = 0;
+        b->no_memory = false;
         b->arena = arena;
         b->problem = problem;
         b->source = text.data;

@@ -120,7 +120,7 @@ bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
                         continue;
                 session_restore_settings(s, s->settings, s->settings_on);
                 s->phase = phases[i];
-                s->transaction = rq_uuid_random();
+                s->transaction = session_transaction_id_new();
                 return true;
         }
         return false;
@@ -214,7 +214,9 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
         gateway *gw = client->gw;
         hrana_streams *streams = gw->hrana;
         const session *s = &take_stream->session;
-        const rq_uuid name = session_in_transaction(s) ? s->transaction : rq_uuid_random();
+        rq_uuid name = s->transaction; /* an idle stream needs none */
+        if (!session_in_transaction(s) && !hrana_stream_is_idle(take_stream))
+                name = rq_uuid_random();
         take_stream->batons++;
         const rq_uuid shown = session_in_transaction(s) ? session_id_for(client, name) : name;
         write_baton(take_stream, &shown, ++streams->count, ret_baton);

@@ -1,6 +1,9 @@
 #include "session/session.h"
 
+#include <endian.h>
+
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/hex.h"
 #include "request/exchange.h"
 #include "session/calls.h"
@@ -128,6 +131,13 @@ void session_lose_counters(session *s) {
 rq_uuid session_id_new(const gateway *gw) {
         rq_uuid id = rq_uuid_random();
         memcpy(id.bytes, gw->node.disk_uuid, SESSION_ID_NODE_BYTES);
+        return id;
+}
+
+rq_uuid session_transaction_id_new(void) {
+        const uint32_t tick = htobe32((uint32_t) (rq_clock_wall_us() >> 14));
+        rq_uuid id = rq_uuid_random();
+        memcpy(id.bytes, &tick, sizeof tick);
         return id;
 }
 

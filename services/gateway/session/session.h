@@ -58,6 +58,9 @@ enum { SESSION_ID_DIGITS = 2 * RQ_UUID_BYTES, SESSION_ID_NODE_BYTES = RQ_UUID_BY
 struct exchange;
 
 rq_uuid session_id_new(const gateway *gw);
+/* For a transaction of a session. Its first four bytes rise with time, so that consecutive commits add their
+ * idempotency records to the same page of the index. The rest is random. */
+rq_uuid session_transaction_id_new(void);
 bool session_id_parse(rq_bytes text, rq_uuid *ret_id);
 /* Turns a transaction's id into its name for this client, and back. A user of the catalog who sends another user's name
  * thus means another transaction: it can neither learn the outcome, nor prevent the commit, nor free the write lock. */

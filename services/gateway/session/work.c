@@ -316,7 +316,7 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
                         refuse_without_effect(w, "this beginning of a transaction");
                         return;
                 }
-                s->transaction = rq_uuid_random();
+                s->transaction = session_transaction_id_new();
         }
         if (action == DO_DEFER || action >= DO_SUCCEED) {
                 respond(w, action == DO_DEFER ? DO_SUCCEED : action, NULL);
