@@ -2,7 +2,12 @@
 
 #include <unistd.h>
 
-enum { PIECE_BYTES = 256 * 1024, PAUSE_US = 1000 };
+enum { PIECE_BYTES = 256 * 1024, PAUSE_US = 1000, READ_FRAMES = 128, READ_PAUSE_US = 20 };
+
+void pace_read(const write_pace *p, pace_state *s) {
+        if (p != NULL && ++s->frames % READ_FRAMES == 0 && !atomic_load(p->hurry))
+                (void) usleep(READ_PAUSE_US);
+}
 
 void pace_wrote(const write_pace *p, pace_state *s, const files_io *io, int fd, uint64_t offset, size_t size) {
         if (p == NULL)

@@ -41,7 +41,8 @@ static uint32_t get_be32(const uint8_t *p) {
 
 /* Lists the pages and frames. *ret_pages: the size of the database after the last frame. */
 static rq_err list_frames(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from, page_frame *list,
-                          uint32_t *ret_pages) {
+                          const write_pace *pace, uint32_t *ret_pages) {
+        pace_state paced = {0};
         uint8_t head[WAL_FRAME_HEADER_BYTES];
         for (uint32_t frame = from + 1; frame <= extent->frames; frame++) {
                 size_t size;
@@ -51,6 +52,7 @@ static rq_err list_frames(const files_io *io, int wal_fd, const wal_extent *exte
                 if (size < sizeof head || memcmp(head + 8, extent->salts, WAL_SALTS_BYTES) != 0)
                         return RQ_ECORRUPT;
                 list[frame - from - 1] = (page_frame) get_be32(head) << 32 | frame;
+                pace_read(pace, &paced);
         }
         if (get_be32(head + 4) == 0)
                 return RQ_ECORRUPT;
@@ -64,7 +66,7 @@ void wal_newest_done(wal_newest *n) {
 }
 
 rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from,
-                       wal_newest *ret_newest) {
+                       const write_pace *pace, wal_newest *ret_newest) {
         RQ_CLEANUP(rq_freep) page_frame *list = NULL;
         const uint32_t all = extent->frames - from;
         uint32_t pages = 0, count = 0;
@@ -73,7 +75,7 @@ rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent,
         list = malloc(all * sizeof *list);
         if (list == NULL)
                 return RQ_ENOMEM;
-        rq_err r = list_frames(io, wal_fd, extent, from, list, &pages);
+        rq_err r = list_frames(io, wal_fd, extent, from, list, pace, &pages);
         if (r < 0)
                 return r;
         qsort(list, all, sizeof *list, compare);
@@ -115,7 +117,7 @@ rq_err wal_copy_fit(const files_io *io, int database_fd, uint64_t bytes) {
 
 rq_err wal_copy(const files_io *io, int wal_fd, int database_fd, const wal_extent *extent, uint32_t from) {
         RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
-        rq_err r = wal_newest_find(io, wal_fd, extent, from, &newest);
+        rq_err r = wal_newest_find(io, wal_fd, extent, from, NULL, &newest);
         return r < 0 ? r : wal_copy_beside(io, wal_fd, database_fd, extent, &newest, NULL, NULL);
 }
 

@@ -18,7 +18,9 @@ typedef struct wal_newest {
 
 /* Looks at the frames of the extent behind `from`. The extent's last frame must be a commit.
  * Errors: RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (these frames aren't there). */
-rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from, wal_newest *ret_newest);
+struct write_pace;
+rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from,
+                       const struct write_pace *pace, wal_newest *ret_newest);
 void wal_newest_done(wal_newest *n);
 
 /* The page's number, its frame, and its content as the database file is to have it. i < count. Errors: as above. */
@@ -36,7 +38,6 @@ rq_err wal_copy(const files_io *io, int wal_fd, int database_fd, const wal_exten
 /* The same with frames that were found before, and beside images, which are told of each page before it is
  * overwritten, and of the file's new size before it is cut. */
 struct image_set;
-struct write_pace;
 rq_err wal_copy_beside(const files_io *io, int wal_fd, int database_fd, const wal_extent *extent,
                        const wal_newest *newest, struct image_set *images, const struct write_pace *pace);
 

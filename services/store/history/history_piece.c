@@ -239,6 +239,7 @@ static rq_err put_steps(writer *w, const fate *f, uint32_t *ret_bytes) {
                 if (r < 0)
                         return r;
                 newer = older;
+                pace_read(w->from->pace, &w->written);
         }
         rq_put_u32(w->out + w->size, crc);
         *ret_bytes = (uint32_t) bytes;

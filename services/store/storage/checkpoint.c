@@ -143,7 +143,7 @@ static rq_err move_frames(checkpoint *c) {
         const wal_extent *extent = &c->task.intent.extent;
         const write_pace pace = { .hurry = &c->hurry };
         RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
-        rq_err r = wal_newest_find(s->io, s->wal_fd, extent, c->task.from, &newest);
+        rq_err r = wal_newest_find(s->io, s->wal_fd, extent, c->task.from, &pace, &newest);
         if (r < 0)
                 return r == RQ_ENOMEM ? r : lost(c, r);
         if (!c->task.promised) {
