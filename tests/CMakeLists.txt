@@ -77,7 +77,7 @@ set_tests_properties(store/test_applier store/test_databases consensus/test_peer
                      consensus/test_recovery gateway/test_queue backup_objects/test_http_exchange PROPERTIES COST 10)
 set_tests_properties(store/test_environment store/test_files_crash store/test_read_bounds store/test_sql_load
                      gateway/test_leader_wait gateway/test_load_turns gateway/test_turns PROPERTIES COST 5)
-foreach(name access open_transaction read_bounds) # unit/store/counted_clock.h
+foreach(name access open_transaction quick_steps read_bounds) # unit/store/counted_clock.h
   target_link_options(store_test_${name} PRIVATE -Wl,--wrap=rq_clock_mono_us -Wl,--wrap=rq_clock_mono_ns)
 endforeach()
 # They test reads of cached pages, which tmpfs does not support.

@@ -155,8 +155,9 @@ static ipc_link *link_of(const exchange *ex) {
 static bool goes_past_consensus(const exchange *ex) {
         const gateway *gw = ex->gw;
         const ipc_link *store = ipc_connector_link(gw->store), *consensus = ipc_connector_link(gw->consensus);
+        const message_step step = ex->op->interactive.step;
         const bool may = ex->op->way == WAY_READ && ex->op->level == READ_WEAK && !ex->op->is_file && !is_own(ex) &&
-                         ex->op->interactive.step == STEP_NONE;
+                         (step == STEP_NONE || (step == STEP_BEGIN && !ex->op->needs_committed));
         return may && store != NULL && consensus != NULL && gw->node.known &&
                rq_uuid_equal(&gw->node.weak_store, ipc_link_incarnation(store)) && !ipc_link_has_unread(consensus);
 }

@@ -25,7 +25,9 @@ static void on_barrier(exchange *barrier, unsigned status, rq_bytes result) {
  * outlast its timeout and be overtaken by the next one. */
 static void wait_for_writes(exchange *ex, uint64_t limit_us) {
         const uint64_t left_us = exchange_time_left_us(ex);
-        exchange *barrier = exchange_open_internal(ex->gw, left_us < limit_us ? left_us : limit_us);
+        exchange *barrier = NULL;
+        if (!turn_is_caught_up(ex))
+                barrier = exchange_open_internal(ex->gw, left_us < limit_us ? left_us : limit_us);
         if (barrier == NULL) {
                 send_step(ex);
                 return;

@@ -301,6 +301,21 @@ static bool holds(const write_turn *t, const rq_uuid *transaction) {
 
 bool turn_is_held_by(const exchange *ex) { return holds(find(ex->gw, ex->params.database), &ex->op->interactive.id); }
 
+void turn_give_back_committed(gateway *gw, uint64_t database, const rq_uuid *transaction) {
+        write_turn *t = find(gw, database);
+        if (t == NULL)
+                return;
+        t->follows_commit = holds(t, transaction);
+        give_back(t, transaction);
+        t->follows_commit = false;
+}
+
+bool turn_is_caught_up(const exchange *ex) {
+        const write_turn *t = find(ex->gw, ex->params.database);
+        return holds(t, &ex->op->interactive.id) && t->follows_commit &&
+               !turn_writes_are_under_way(ex->gw, t->database);
+}
+
 static uint64_t brief_us(const gateway *gw) { return gw->config->turn_us / BRIEF_PART; }
 
 static void on_brief_late(void *arg) {

@@ -34,6 +34,7 @@ typedef struct write_turn {
         rq_uuid first;     /* the one that it was granted for, by which the desk knows the turn */
         uint64_t shared_until_us; /* until then others of this node may follow it */
         bool lets_go;      /* writes that came before the next transaction go on, though it has the turn */
+        bool follows_commit; /* it is being passed on by a holder whose commit this node has applied */
         bool granted;      /* it is one of ours, and may go on */
         bool owes_ready;   /* the desk waits to hear that no write is on its way from here */
         uint64_t desk_member; /* the member that has the desk; 0: it has sent nothing in this term */
@@ -83,6 +84,10 @@ bool turn_allows_brief(const exchange *ex);
 
 /* Ends the turn of this transaction, if it has it, or wants it. */
 void turn_give_back(gateway *gw, uint64_t database, const rq_uuid *transaction);
+/* The same for a transaction whose entry this node's store has just applied. */
+void turn_give_back_committed(gateway *gw, uint64_t database, const rq_uuid *transaction);
+/* To be called right after turn_take(). Whether the store is known to have applied all writes from before the lock. */
+bool turn_is_caught_up(const exchange *ex);
 /* The store is gone, and with it all transactions of this node. */
 void turn_store_gone(gateway *gw);
 /* The store has replied to a STATUS_GET with this request id, which no exchange has. */

@@ -40,7 +40,9 @@ static void finish(exchange *ex, const call_result *result) {
         const caller own = *(caller *) exchange_own(ex);
         const rq_uuid *transaction = &ex->op->interactive.id;
         ex->op->has_ended = result->ended; /* or the lock's next holder would wait for it through the log */
-        if (result->ended || own.kind == CALL_ROLLBACK || (own.kind == CALL_BEGIN && result->status != 200))
+        if (result->ended && result->via_log && result->status == 200)
+                turn_give_back_committed(ex->gw, ex->params.database, transaction);
+        else if (result->ended || own.kind == CALL_ROLLBACK || (own.kind == CALL_BEGIN && result->status != 200))
                 turn_give_back(ex->gw, ex->params.database, transaction);
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
         if (client != NULL && exchange_waits_for(client, &for_call)) {
@@ -279,6 +281,7 @@ static void begin_locked(exchange *ex) {
                 return;
         const bool is_contended = turn_writes_are_under_way(ex->gw, ex->params.database);
         operation_read_committed(ex->op, is_contended ? READ_STRONG : READ_WEAK);
+        ex->op->needs_committed = !turn_is_caught_up(ex);
         backend_start_call(ex, on_done);
 }
 

@@ -30,6 +30,12 @@ typedef enum file_role { ROLE_DATABASE, ROLE_WAL, ROLE_TEMP } file_role;
 static _Thread_local bool hasty, delayed;
 static _Thread_local uint32_t hasty_reads;
 
+/* To be called before what may block. True: it must fail instead. */
+static bool would_wait(void) {
+        delayed |= hasty;
+        return hasty;
+}
+
 struct vfs {
         sqlite3_vfs writer, reader;
         char writer_name[32], reader_name[32];
@@ -46,7 +52,7 @@ struct vfs {
         atomic_uint_fast64_t own_bytes; /* the end of what was written to its own wal_fd */
         rq_log_limit failure_log; /* the writer's thread */
         wal_frame frame;          /* likewise */
-        uint64_t wal_bytes_bound; /* likewise */
+        uint64_t wal_bytes;       /* likewise; UINT64_MAX: not known */
         bool registered;
         uint64_t temporary_bytes, temporary_bytes_max; /* of a branch; 0: they aren't counted */
 
@@ -212,11 +218,13 @@ static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t off
                 wal_frame_drop(&v->frame);
                 return record(file, ENOSPC, SQLITE_IOERR_WRITE);
         }
-        if (offset + size > v->wal_bytes_bound)
-                v->wal_bytes_bound = offset + size;
         const rq_err r = wal_frame_write(&v->frame, v->io, file->fd, data, size, offset);
-        if (r < 0)
+        if (r < 0) {
+                vfs_wal_resized(v);
                 return record(file, write_errno(r), SQLITE_IOERR_WRITE);
+        }
+        if (offset + size > v->wal_bytes && !wal_frame_waits(&v->frame))
+                v->wal_bytes = offset + size;
         wal_seal_wrote(&file->seal, size, offset);
         if (v->of != NULL && offset + size > atomic_load(&v->own_bytes))
                 atomic_store(&v->own_bytes, offset + size);
@@ -227,6 +235,8 @@ static int file_write(sqlite3_file *base, const void *data, int size, sqlite3_in
         vfs_file *file = (vfs_file *) base;
         if (!may_write(file))
                 return record(file, EIO, SQLITE_IOERR_WRITE);
+        if (would_wait())
+                return SQLITE_IOERR_WRITE;
         if (file->role == ROLE_WAL)
                 return write_wal(file, data, (size_t) size, (uint64_t) offset);
         if (!count_temporary(file, (uint64_t) offset + (uint64_t) size))
@@ -241,6 +251,8 @@ static int file_truncate(sqlite3_file *base, sqlite3_int64 size) {
         if (!may_write(file))
                 return record(file, EIO, SQLITE_IOERR_TRUNCATE);
         uncount_temporary(file, (uint64_t) size);
+        if (file->role == ROLE_WAL)
+                vfs_wal_resized(file->vfs);
         return io->truncate(io->context, file->fd, (off_t) size) < 0 ? record(file, errno, SQLITE_IOERR_TRUNCATE)
                                                                      : SQLITE_OK;
 }
@@ -447,6 +459,8 @@ static int vfs_open(sqlite3_vfs *base, sqlite3_filename name, sqlite3_file *ret_
                         memory_file_open((memory_file *) ret_file);
                         return SQLITE_OK;
                 }
+                if (would_wait())
+                        return SQLITE_IOERR_WRITE;
                 file->role = ROLE_TEMP;
                 file->fd = files_io_open_unnamed(v->io, v->folder_fd);
                 if (file->fd < 0)
@@ -535,11 +549,7 @@ static int randomness(sqlite3_vfs *v, int size, char *ret_bytes) {
 }
 
 static int sleep_us(sqlite3_vfs *v, int us) {
-        if (hasty) {
-                delayed = true;
-                return us;
-        }
-        return base_of(v)->xSleep(base_of(v), us);
+        return would_wait() ? us : base_of(v)->xSleep(base_of(v), us);
 }
 
 static int last_error(sqlite3_vfs *v, int size, char *ret_text) {
@@ -581,7 +591,7 @@ static rq_err make_vfs(const files_io *io, int folder_fd, int database_fd, int w
         v->folder_fd = folder_fd;
         v->database_fd = database_fd;
         v->wal_fd = wal_fd;
-        v->wal_bytes_bound = UINT64_MAX;
+        v->wal_bytes = UINT64_MAX;
         v->base = sqlite3_vfs_find(NULL);
         if (v->base == NULL || wal_index_new(&v->index) < 0) {
                 vfs_free(v);
@@ -603,11 +613,18 @@ static rq_err make_vfs(const files_io *io, int folder_fd, int database_fd, int w
         return RQ_OK;
 }
 
+/* Each read after a write would update the inode. This fails for another owner's file, which only costs time. */
+static void skip_access_times(int fd) {
+        if (fd >= 0)
+                (void) fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NOATIME);
+}
+
 rq_err vfs_new(const files_io *io, int folder_fd, int database_fd, int wal_fd, uint32_t page_size, vfs **ret_vfs) {
         vfs *v;
         rq_err r = make_vfs(io, folder_fd, database_fd, wal_fd, &v);
         if (r < 0)
                 return r;
+        skip_access_times(wal_fd);
         const pin_files files = { .io = io, .folder_fd = folder_fd, .database_fd = database_fd, .wal_fd = wal_fd,
                                   .index = v->index, .page_size = page_size };
         r = database_fd >= 0 ? pin_set_new(&files, &v->pins) : RQ_OK;
@@ -694,10 +711,12 @@ void vfs_set_clock(vfs *v, uint64_t clock_us) {
 
 bool vfs_wal_exceeds(vfs *v, uint64_t bytes) {
         struct stat st;
-        if (v->wal_bytes_bound > bytes && fstat(v->wal_fd, &st) == 0)
-                v->wal_bytes_bound = (uint64_t) st.st_size;
-        return v->wal_bytes_bound > bytes;
+        if (v->wal_bytes == UINT64_MAX && fstat(v->wal_fd, &st) == 0)
+                v->wal_bytes = (uint64_t) st.st_size;
+        return v->wal_bytes > bytes;
 }
+
+void vfs_wal_resized(vfs *v) { v->wal_bytes = UINT64_MAX; }
 
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max) { v->temporary_bytes_max = bytes_max; }
 

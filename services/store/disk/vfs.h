@@ -51,9 +51,10 @@ const char *vfs_reader_name(const vfs *v);
 /* Sets the time of the writer's date functions, in microseconds since 1970. */
 void vfs_set_clock(vfs *v, uint64_t clock_us);
 
-/* Whether the WAL's file is larger. Asks the kernel only if the writes so far leave that possible. The writer's
- * thread. */
+/* Whether the WAL's file is larger. The size is tracked, because after an fstat() recent kernels update the inode's
+ * timestamp at the next write. Call vfs_wal_resized() when truncating the file directly. The writer's thread. */
 bool vfs_wal_exceeds(vfs *v, uint64_t bytes);
+void vfs_wal_resized(vfs *v);
 
 /* For a branch: the writer's temporary files have at most so many bytes together (VFS_TOO_MUCH), and take only the room
  * that a branch may take (VFS_FULL). */
@@ -63,7 +64,7 @@ void vfs_limit_temporary(vfs *v, uint64_t bytes_max);
 vfs_failure vfs_failed(vfs *v, bool clear);
 
 /* From begin to end the calling thread waits for nothing. It may read that many times from files,
- * gets only what the kernel has in memory, and doesn't sleep. What would need more fails with
+ * gets only what the kernel has in memory, and neither writes nor sleeps. What would need more fails with
  * SQLITE_IOERR or SQLITE_BUSY; then the end returns true. */
 void vfs_hasty_begin(uint32_t reads);
 bool vfs_hasty_end(void);

@@ -12,6 +12,7 @@
 #include "base/checksum.h"
 #include "base/clock.h"
 #include "changes/capture_schema.h"
+#include "changes/sqlite_rows.h"
 #include "sqlite/sql_error.h"
 #include "sqlite/insert_values.h"
 #include "sqlite/statement_ran.h"
@@ -345,7 +346,7 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         if (r->error < 0)
                 return;
         const bool done = result->code == SQLITE_DONE;
-        if (r->schema_index != 0)
+        if (r->schema_index != 0 && done && !rq_sqlite_writes_virtual(c->db)) /* transactions/quick_steps.c */
                 statements_ran(c->statements, st, result->elapsed_ns / 1000, r->schema_index);
         if (recorded && done)
                 capture_statement(c->capture, st->stmt, schema);

@@ -519,6 +519,7 @@ static void cut_wal(files *f) {
         const wal_position at = files_wal_position(f);
         const wal_extent extent = { .frames = at.frames, .page_size = at.page_size };
         (void) f->io->truncate(f->io->context, f->found.wal_fd, (off_t) wal_extent_bytes(&extent));
+        vfs_wal_resized(f->vfs);
 }
 
 rq_err files_make_room(files *f, const store_state *state) {

@@ -1,4 +1,4 @@
-#include "transactions/open_transaction.h"
+#include "transactions/open_transaction_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,57 +8,19 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/rng.h"
-#include "core/sql_start.h"
-#include "disk/vfs.h"
 #include "execute/crash.h"
-#include "execute/request_run.h"
 #include "execute/temporaries.h"
 #include "record.h"
 #include "request.h"
 #include "sqlite/extensions.h"
 #include "sqlite/stmt_describe.h"
 #include "sqlite/temporary_image.h"
-#include "storage/view.h"
-#include "transactions/session_tables.h"
 #include "wire.h"
 
-enum { TRY_US = 1000, TRY_FILE_READS_MAX = 32, TRY_QUERY_BYTES_MAX = 16 * 1024, QUICK_BYTES_MAX = 1024 * 1024 };
 enum { KEPT_BYTES = 1024 * 1024, FLUSH_BYTES = 32 * 1024 };
 enum { STATEMENTS_FIELD = 16, MODE_FIELD = 18, STEPS_FIELD = 21, SESSION_FIELD = 23, TEMPORARY_FIELD = 24 };
 enum { PRINCIPAL_FIELD = 4, FOREIGN_KEYS_FIELD = 27 };
-enum { REPEAT_BYTES_MAX = 256 * 1024, REPEAT_STEPS_MAX = 1000 * 1000 }; /* all writes wait for a repetition */
 enum { ONCE_ANSWER_BYTES_MAX = 64 * 1024 * 1024 };
-
-struct open_transaction {
-        view *view;
-        const applier *applier;
-        obstacle nothing;        /* no entry is left out here */
-        entry_context context;
-        bool prepared, begun;
-        bool schema_changed;     /* by the transaction itself */
-        bool suspect;            /* a failure may have left something wrong in the connection's memory */
-        uint64_t schema_index, index, clock_us;
-        uint64_t settings_index; /* the applier's, when it began */
-        uint64_t seed;           /* of the latest step; 0: there was none */
-        uint64_t vm_steps;       /* of all its statements */
-        rq_buf entry;            /* the entry that it becomes, field by field */
-        request_run run;
-        session_notes notes;     /* of its session, if run.notes isn't NULL */
-        session_tables tables;
-        bool once;               /* the statements stand for themselves, and may yet become an entry */
-        char problem[TRANSACTION_PROBLEM_BYTES];
-        bool answer_is_entry;
-
-        /* For the step at hand. */
-        const Rq__Request *query;
-        const atomic_bool *stop;
-        uint64_t deadline_us, rows, bytes_sent;
-        transaction_send send;
-        void *send_arg;
-        const char *over;        /* why the answer is larger than the request allows; NULL: it isn't */
-        bool gave_up;
-        bool hasty, was_slow;    /* hasty: it is tried on the loop's thread, and ends if it is slow */
-};
 
 static rq_err failure(void *arg) { return view_failure(arg); }
 static void set_clock(void *arg, uint64_t clock_us) { view_set_clock(arg, clock_us); }
@@ -66,7 +28,6 @@ static void set_clock(void *arg, uint64_t clock_us) { view_set_clock(arg, clock_
 static bool stops(void *arg) {
         open_transaction *t = arg;
         const bool late = t->stop != NULL && rq_clock_mono_us() >= t->deadline_us;
-        t->was_slow |= late;
         return late || (t->stop != NULL && atomic_load_explicit(t->stop, memory_order_relaxed));
 }
 
@@ -110,6 +71,7 @@ open_transaction *open_transaction_free(open_transaction *t) {
                 entry_context_done(&t->context);
         (void) view_free(t->view);
         rq_buf_done(&t->entry);
+        rq_buf_done(&t->rules.rights);
         session_tables_done(&t->tables);
         free(t);
         return NULL;
@@ -153,10 +115,8 @@ static transaction_outcome break_off(open_transaction *t, const char *problem) {
         return TRANSACTION_BROKEN;
 }
 
-void open_transaction_roll_back(open_transaction *t) {
-        if (!t->begun)
-                return;
-        t->begun = false;
+/* Keeps the view's snapshot. */
+static void undo_steps(open_transaction *t) {
         t->stop = NULL;
         session_tables_leave(&t->tables, !t->schema_changed && !t->suspect && t->run.error >= 0);
         t->run.error = RQ_OK;
@@ -171,9 +131,16 @@ void open_transaction_roll_back(open_transaction *t) {
                 statements_forget(t->context.statements);
         t->schema_changed = false;
         entry_rolled_back(&t->context);
-        view_end(t->view);
         t->entry.size = 0;
-        t->once = false;
+        t->once = t->needs_replay = false;
+}
+
+void open_transaction_roll_back(open_transaction *t) {
+        if (!t->begun)
+                return;
+        t->begun = false;
+        undo_steps(t);
+        view_end(t->view);
 }
 
 bool open_transaction_rest(open_transaction *t) {
@@ -182,6 +149,21 @@ bool open_transaction_rest(open_transaction *t) {
         json_begin(t->context.json, &none); /* this frees its last answer, if that was large */
         /* Of a large statement SQLite keeps as much as we do, in the text of an error. */
         return !t->suspect && t->entry.capacity <= KEPT_BYTES;
+}
+
+static rq_err start_on_view(open_transaction *t) {
+        t->clock_us = t->vm_steps = t->spent_us = 0;
+        t->entry.size = 0;
+        t->answer_is_entry = false;
+        t->notes = (session_notes) {0};
+        t->run = (request_run) { .c = &t->context, .alone = true, .spill_fd = -1, .schema_index = t->schema_index };
+        writer_functions_begin_entry(&t->context.functions, 0, 0);
+        if (!request_run_begin(&t->run)) {
+                const rq_err r = view_failure(t->view);
+                open_transaction_roll_back(t);
+                return r < 0 ? r : RQ_EIO;
+        }
+        return RQ_OK;
 }
 
 rq_err open_transaction_begin(open_transaction *t) {
@@ -201,18 +183,14 @@ rq_err open_transaction_begin(open_transaction *t) {
         }
         t->schema_index = applied_index;
         t->begun = true;
-        t->clock_us = t->vm_steps = 0;
-        t->entry.size = 0;
-        t->answer_is_entry = false;
-        t->notes = (session_notes) {0};
-        t->run = (request_run) { .c = &t->context, .alone = true, .spill_fd = -1, .schema_index = t->schema_index };
-        writer_functions_begin_entry(&t->context.functions, 0, 0);
-        if (!request_run_begin(&t->run)) {
-                r = view_failure(t->view);
-                open_transaction_roll_back(t);
-                return r < 0 ? r : RQ_EIO;
-        }
-        return RQ_OK;
+        t->may_try = true;
+        return start_on_view(t);
+}
+
+rq_err open_transaction_rewind(open_transaction *t) {
+        undo_steps(t);
+        view_forgive(t->view);
+        return start_on_view(t);
 }
 
 /* --- what it becomes ------------------------------------------------------------------ */
@@ -284,8 +262,7 @@ static rq_err put_temporary(const open_transaction *t, rq_buf *out) {
 
 /* --- the session ---------------------------------------------------------------------------- */
 
-/* If the transaction belongs to a session, so does its entry. That comes first. Returns a problem, or NULL. */
-static const char *begin_entry(open_transaction *t, const Rq__Session *session) {
+const char *open_transaction_begin_entry(open_transaction *t, const Rq__Session *session) {
         static const char no_memory[] = "out of memory";
         rq_err r = RQ_OK;
         if (session != NULL) {
@@ -320,6 +297,12 @@ static void put_session(open_transaction *t) {
         json_put_session(t->context.json, text);
 }
 
+/* A database reaches the cluster's level only with its next write, which may be this commit. */
+static uint32_t feature_level_of(const open_transaction *t, const Rq__Request *query) {
+        const uint32_t applied = applier_level(t->applier), next = query->interactive->feature_level;
+        return applied > next ? applied : next;
+}
+
 static void run_step(open_transaction *t, const Rq__Request *query, uint64_t seed) {
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         /* The step's texts run in the same way as those of an entry. */
@@ -341,9 +324,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->only_temporary = t->once;
         r->transaction = t->once && query->transaction;
         t->context.exhausted_index = UINT64_MAX; /* this was about the step before */
-        /* A database reaches the cluster's level only with its next write, which may be this commit. */
-        const uint32_t applied = applier_level(t->applier), next = query->interactive->feature_level;
-        entry_follow_level(&t->context, applied > next ? applied : next);
+        entry_follow_level(&t->context, feature_level_of(t, query));
         writer_functions_go_on(&t->context.functions, seed, query->interactive->step_budget);
         view_set_clock(t->view, t->clock_us);
         json_begin(r->json, &options);
@@ -359,8 +340,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
 }
 
 static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Request *query, uint64_t seed) {
-        const bool stopped = atomic_load(t->stop) || (t->hasty && t->was_slow),
-                   late = !t->hasty && rq_clock_mono_us() >= t->deadline_us;
+        const bool stopped = atomic_load(t->stop), late = rq_clock_mono_us() >= t->deadline_us;
         if (stopped || t->gave_up) {
                 open_transaction_roll_back(t);
                 return TRANSACTION_STOPPED;
@@ -406,49 +386,66 @@ static transaction_outcome describe(open_transaction *t, const Rq__Request *quer
                                                        : break_off(t, "out of memory: the transaction was rolled back");
 }
 
-/* The current time, also where this machine's clock is known to be wrong. */
-static uint64_t right_time_us(const Rq__Interactive *step) {
-        return step->clock_start_us == 0 ? rq_clock_wall_us() : step->clock_start_us + rq_clock_mono_us();
-}
-
-/* Runs the query with the clock and the seed that are set. */
-static transaction_outcome take_step(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,
-                                     transaction_send send, void *arg) {
+void open_transaction_execute(open_transaction *t, const Rq__Request *query, const step_io *io) {
+        const uint64_t start_us = rq_clock_mono_us();
         t->query = query;
-        t->stop = stop;
-        t->send = send;
-        t->send_arg = arg;
-        t->deadline_us = query->db_timeout_us == 0 ? UINT64_MAX : rq_clock_mono_us() + query->db_timeout_us;
+        t->stop = io->stop;
+        t->send = io->send;
+        t->send_arg = io->arg;
+        t->deadline_us = io->timeout_us == 0 ? UINT64_MAX : start_us + io->timeout_us;
         t->rows = t->bytes_sent = 0;
         t->over = NULL;
-        t->gave_up = t->was_slow = false;
-        if (t->hasty)
-                t->deadline_us = rq_clock_mono_us() + TRY_US;
+        t->gave_up = false;
         view_forgive(t->view);
         run_step(t, query, t->seed);
-        t->suspect |= view_failure(t->view) < 0 || (t->run.error < 0 && !t->hasty);
-        transaction_outcome outcome = outcome_of_step(t, query, t->seed);
+        t->suspect |= view_failure(t->view) < 0;
+        t->spent_us += rq_clock_mono_us() - start_us;
+}
+
+transaction_outcome open_transaction_conclude(open_transaction *t) {
+        t->suspect |= t->run.error < 0;
+        t->may_try &= !t->run.failed; /* the entry lacks what may have caused the failure, such as as_query */
+        const transaction_outcome outcome = outcome_of_step(t, t->query, t->seed);
         t->stop = NULL;
         t->query = NULL;
         return outcome;
 }
 
-transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,
-                                         transaction_send send, void *arg) {
+bool open_transaction_has_rules_of(const open_transaction *t, const Rq__Request *query) {
+        return t->rules.feature_level == feature_level_of(t, query) &&
+               rq_bytes_equal(rq_buf_bytes(&t->rules.rights), request_rights(query));
+}
+
+const char *open_transaction_enter(open_transaction *t, const Rq__Request *query) {
         statements_set_rights(t->context.statements, request_rights(query));
-        if (t->entry.size == 0) {
-                const char *problem = begin_entry(t, query->session);
-                if (problem != NULL)
-                        return break_off(t, problem);
+        if (t->entry.size > 0) {
+                t->may_try &= open_transaction_has_rules_of(t, query);
+                return NULL;
         }
-        if (query->render != NULL && query->render->describe)
-                return describe(t, query);
+        t->rules.feature_level = feature_level_of(t, query);
+        t->rules.rights.size = 0;
+        t->may_try &= rq_buf_append_bytes(&t->rules.rights, request_rights(query)) >= 0;
+        return open_transaction_begin_entry(t, query->session);
+}
+
+void open_transaction_advance_clock(open_transaction *t, const Rq__Request *query) {
         if (t->seed == 0)
                 rq_random_bytes(&t->seed, sizeof t->seed);
-        const uint64_t now_us = right_time_us(query->interactive);
+        const uint64_t now_us = step_time_us(query->interactive);
         t->clock_us = now_us > t->clock_us ? now_us : t->clock_us + 1;
         t->seed = rq_hash_mix(t->seed, t->clock_us);
-        return take_step(t, query, stop, send, arg);
+}
+
+transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,
+                                         transaction_send send, void *arg) {
+        const char *problem = open_transaction_restore(t) ?: open_transaction_enter(t, query);
+        if (problem != NULL)
+                return break_off(t, problem);
+        if (query->render != NULL && query->render->describe)
+                return describe(t, query);
+        open_transaction_advance_clock(t, query);
+        open_transaction_execute(t, query, &(step_io) { stop, send, arg, query->db_timeout_us });
+        return open_transaction_conclude(t);
 }
 
 /* The text of a statement may say more than one thing: what was done for nothing is undone with the view. */
@@ -478,94 +475,6 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request
         t->entry = field;
         t->answer_is_entry = true;
         return r < 0 ? break_off(t, "out of memory: nothing was done") : TRANSACTION_OVER;
-}
-
-bool open_transaction_begins_quickly(open_transaction *t, const Rq__Request *query) {
-        const uint64_t schema_index = applier_schema_index(t->applier);
-        const Rq__Session *session = query->session;
-        if (session != NULL && session_has_temporary(rq_bytes_of(session->notes.data, session->notes.len)))
-                return false;
-        if (schema_index > t->schema_index || query->n_statements > 1 ||
-            (query->render != NULL && query->render->describe) ||
-            protobuf_c_message_get_packed_size(&query->base) > TRY_QUERY_BYTES_MAX)
-                return false;
-        if (query->n_statements == 0)
-                return true;
-        const Rq__Statement *first = query->statements[0];
-        const rq_bytes sql = sql_start(rq_bytes_of(first->sql.data, first->sql.len));
-        const bool is_row = first->n_parameters == 0 && sql_insert_split(&t->context.row, sql); /* request_run.c */
-        return statements_is_trusted(t->context.statements, is_row ? rq_buf_bytes(&t->context.row.sql) : sql,
-                                     schema_index);
-}
-
-bool open_transaction_ends_quickly(const open_transaction *t) {
-        return view_bytes(t->view) <= QUICK_BYTES_MAX && t->entry.size <= FLUSH_BYTES;
-}
-
-static bool send_nothing(void *arg, uint64_t index, rq_bytes json) {
-        (void) arg;
-        (void) index;
-        (void) json;
-        return false;
-}
-
-bool open_transaction_try(open_transaction *t, const Rq__Request *query, transaction_outcome *ret_outcome) {
-        static const atomic_bool never = false;
-        t->hasty = true;
-        vfs_hasty_begin(TRY_FILE_READS_MAX);
-        *ret_outcome = open_transaction_run(t, query, &never, send_nothing, NULL);
-        /* To SQLite and its virtual tables that is a failure, too. Reads keep nothing of it. */
-        t->suspect |= vfs_hasty_end() && t->run.writes;
-        t->hasty = false;
-        return *ret_outcome == TRANSACTION_GOES_ON && !t->run.failed; /* what was in its way may have been the haste */
-}
-
-/* --- moving to the current state: docs/decisions/0180 ------------------------------------ */
-
-static bool is_repeatable(const open_transaction *t) {
-        return !t->context.has_temporary && !t->schema_changed && t->entry.size <= REPEAT_BYTES_MAX &&
-               t->vm_steps <= REPEAT_STEPS_MAX;
-}
-
-bool open_transaction_wants_lock(const open_transaction *t, const Rq__Request *query) {
-        return is_repeatable(t) && (query->render == NULL || !query->render->describe) &&
-               rowid_conflicts_expected(applier_rowid_conflicts(t->applier), query->statements, query->n_statements,
-                                        right_time_us(query->interactive));
-}
-
-bool open_transaction_is_current(const open_transaction *t) { return applier_hi(t->applier) == t->schema_index; }
-
-static bool discard(void *arg, uint64_t index, rq_bytes json) {
-        (void) arg;
-        (void) index;
-        (void) json;
-        return true;
-}
-
-bool open_transaction_repeat(open_transaction *t, const open_transaction *old, const Rq__Request *query,
-                             const atomic_bool *stop) {
-        /* Digests leave out what pragmas and EXPLAIN say about the schema. */
-        if (!is_repeatable(old) || applier_schema_index(t->applier) > old->schema_index ||
-            t->settings_index != old->settings_index)
-                return false;
-        Rq__SqlEntry *done = rq__sql_entry__unpack(NULL, old->entry.size, old->entry.data);
-        if (done == NULL)
-                return false;
-        Rq__Request again = *query;
-        again.statements = done->statements;
-        statements_set_rights(t->context.statements, request_rights(query));
-        bool same = old->entry.size == 0 || begin_entry(t, done->session) == NULL;
-        for (size_t i = 0; same && i < done->n_steps; i++) {
-                const Rq__TransactionStep *step = done->steps[i];
-                again.n_statements = step->statements;
-                t->clock_us = step->clock_us;
-                t->seed = step->seed;
-                same = take_step(t, &again, stop, discard, NULL) == TRANSACTION_GOES_ON &&
-                       t->run.answers == step->answers;
-                again.statements += step->statements;
-        }
-        rq__sql_entry__free_unpacked(done, NULL);
-        return same;
 }
 
 /* --- the commit ---------------------------------------------------------------------------- */
@@ -598,6 +507,9 @@ static rq_err end_entry(open_transaction *t, rq_bytes principal) {
 }
 
 transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Request *query) {
+        const char *problem = open_transaction_restore(t);
+        if (problem != NULL)
+                return break_off(t, problem);
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         const bool changed = sqlite3_txn_state(t->context.db, "main") == SQLITE_TXN_WRITE;
         if (request_run_keys_open(&t->run)) {

@@ -43,9 +43,8 @@ typedef enum transaction_outcome {
         TRANSACTION_STOPPED, /* likewise, since send or *stop said so */
 } transaction_outcome;
 
-/* Whether a transaction that begins with this query may be tried on the loop's thread: its statement is known to be
- * quick. */
-bool open_transaction_begins_quickly(open_transaction *t, const Rq__Request *query);
+/* Whether this step may be tried on the loop's thread. For a first step, ask before the transaction begins. */
+bool open_transaction_runs_quickly(open_transaction *t, const Rq__Request *query);
 /* Whether its end is no work. */
 bool open_transaction_ends_quickly(const open_transaction *t);
 
@@ -57,7 +56,8 @@ transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request 
  * write to the database, and nothing was done. The answer is the field temporary of that entry, or
  * empty if it needs none. */
 transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request *query, const atomic_bool *stop);
-/* The same, as the first step, in no time. false: it takes longer, and nothing is left of the transaction. */
+/* As open_transaction_run(), without waiting. False: the step was abandoned, and has no effect. If it was the first
+ * one, roll the transaction back. */
 bool open_transaction_try(open_transaction *t, const Rq__Request *query, transaction_outcome *ret_outcome);
 
 /* Whether the query would probably conflict over a new rowid, and the steps so far are cheap to repeat. */

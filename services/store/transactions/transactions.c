@@ -455,6 +455,11 @@ static void move_to_present(transactions *t, entry *e, const Rq__Request *query,
         keep_connection(t, unused);
 }
 
+static bool asks_for_lock(const entry *e, const Rq__Request *query) {
+        return query->interactive->write_lock == RQ__INTERACTIVE__WRITE_LOCK__OFFERED && !e->asked_for_lock &&
+               open_transaction_wants_lock(e->transaction, query);
+}
+
 step_outcome transactions_step(transactions *t, const Rq__Request *query, const atomic_bool *stop,
                                transaction_send send,
                                void *arg, step_result *ret_result) {
@@ -476,8 +481,7 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
                 return found;
         if (step->step == RQ__INTERACTIVE__STEP__COMMIT || step->step == RQ__INTERACTIVE__STEP__ROLLBACK)
                 return finish(t, e, query, ret_result);
-        if (step->write_lock == RQ__INTERACTIVE__WRITE_LOCK__OFFERED && !e->asked_for_lock &&
-            open_transaction_wants_lock(e->transaction, query)) {
+        if (asks_for_lock(e, query)) {
                 e->asked_for_lock = true;
                 ret_result->in = e->transaction;
                 return STEP_NEEDS_LOCK;
@@ -539,7 +543,7 @@ static bool try_begin(transactions *t, const Rq__Request *query, const rq_uuid *
         entry *e;
         if (spare == NULL)
                 return false;
-        if (!open_transaction_begins_quickly(spare, query)) {
+        if (!open_transaction_runs_quickly(spare, query)) {
                 keep_connection(t, spare);
                 return false;
         }
@@ -553,18 +557,27 @@ static bool try_begin(transactions *t, const Rq__Request *query, const rq_uuid *
         return true;
 }
 
-static bool try_end(transactions *t, const Rq__Request *query, const rq_uuid *id, step_outcome *ret_outcome,
-                    step_result *ret_result) {
+static bool try_run(const entry *e, const Rq__Request *query, transaction_outcome *ret_outcome) {
+        const bool moves = query->interactive->write_lock == RQ__INTERACTIVE__WRITE_LOCK__TAKEN &&
+                           !open_transaction_is_current(e->transaction);
+        return !moves && open_transaction_runs_quickly(e->transaction, query) && !asks_for_lock(e, query) &&
+               open_transaction_try(e->transaction, query, ret_outcome);
+}
+
+static bool try_later_step(transactions *t, const Rq__Request *query, const rq_uuid *id, step_outcome *ret_outcome,
+                           step_result *ret_result) {
+        const bool runs = query->interactive->step == RQ__INTERACTIVE__STEP__RUN;
+        transaction_outcome outcome = TRANSACTION_OVER;
         entry *e;
         if (find_open(t, query, id, NULL, &e, ret_result) != STEP_DONE)
                 return false;
-        if (!open_transaction_ends_quickly(e->transaction)) {
+        if (runs ? !try_run(e, query, &outcome) : !open_transaction_ends_quickly(e->transaction)) {
                 (void) pthread_mutex_lock(&t->mutex);
                 e->busy = false;
                 (void) pthread_mutex_unlock(&t->mutex);
                 return false;
         }
-        *ret_outcome = finish(t, e, query, ret_result);
+        *ret_outcome = runs ? outcome_of(t, e, false, outcome, ret_result) : finish(t, e, query, ret_result);
         return true;
 }
 
@@ -572,13 +585,12 @@ bool transactions_try(transactions *t, const Rq__Request *query, step_outcome *r
         const Rq__Interactive *step = query->interactive;
         rq_uuid id;
         *ret_result = (step_result) { .problem = "" };
-        if (step->id.len != RQ_UUID_BYTES || step->step == RQ__INTERACTIVE__STEP__RUN ||
-            step->step == RQ__INTERACTIVE__STEP__ONCE)
+        if (step->id.len != RQ_UUID_BYTES || step->step == RQ__INTERACTIVE__STEP__ONCE)
                 return false;
         memcpy(id.bytes, step->id.data, RQ_UUID_BYTES);
         const bool begins = step->step == RQ__INTERACTIVE__STEP__BEGIN,
                    done = begins ? try_begin(t, query, &id, ret_outcome, ret_result)
-                                 : try_end(t, query, &id, ret_outcome, ret_result);
+                                 : try_later_step(t, query, &id, ret_outcome, ret_result);
         if (!done || *ret_outcome == STEP_DONE || *ret_outcome == STEP_ENDED)
                 return done;
         transactions_give_back(t, ret_result); /* it is over, and the step will be told why */

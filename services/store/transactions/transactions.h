@@ -49,7 +49,7 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
                                void *arg, step_result *ret_result);
 void transactions_give_back(transactions *t, step_result *result);
 
-/* The same on the loop's thread, which saves two wake-ups: a begin or an end that takes no time.
+/* The same on the loop's thread, which saves two wake-ups: a step that is known to be quick.
  * false: it isn't one, or took longer, and nothing was done. */
 bool transactions_try(transactions *t, const Rq__Request *query, step_outcome *ret_outcome, step_result *ret_result);
 

@@ -590,11 +590,10 @@ static void test_a_failure_ends_the_connection(void **state) {
 }
 
 /* To a full-text table, a page that can't be had at once is a failure like any other. */
-static void test_haste_may_end_the_connection(void **state) {
+static void test_a_write_to_a_virtual_table_is_not_tried(void **state) {
         enum { CALLS = 12, TRIES = 30 };
         static const char insert[] = "INSERT INTO f VALUES('more words')";
         faulty_disk disk;
-        int tried = 0;
         (void) state;
         bench *b = bench_on(&disk);
         entry(b, "CREATE VIRTUAL TABLE f USING fts5(body)", "INSERT INTO f VALUES('some words')");
@@ -610,17 +609,14 @@ static void test_haste_may_end_the_connection(void **state) {
                 c.id = rq_uuid_random();
                 disk.calls = 0;
                 disk.fails_at = 1 + i % CALLS;
-                const bool begun = is_begun_at_once(&c, insert);
-                tried += disk.calls >= disk.fails_at;
+                assert_false(is_begun_at_once(&c, insert));
+                assert_int_equal(disk.calls, 0);
                 disk.fails_at = 0;
-                if (begun)
-                        assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), STEP_ENDED);
                 c = begin(b, all);
                 run(&c, "DELETE FROM f WHERE rowid = 1", "{\"results\":[{\"rows_affected\":1}]");
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), STEP_ENDED);
         }
         counted_clock_end();
-        assert_true(tried > 0);
         all = transactions_free(all);
         bench_free(b);
 }
@@ -766,7 +762,7 @@ int main(void) {
                 APPLIED(test_a_quick_one_begins_at_once),
                 APPLIED(test_ended_transactions_leave_their_connections),
                 cmocka_unit_test(test_a_failure_ends_the_connection),
-                cmocka_unit_test(test_haste_may_end_the_connection),
+                cmocka_unit_test(test_a_write_to_a_virtual_table_is_not_tried),
                 cmocka_unit_test(test_a_large_one_that_is_overdue_ends_beside),
                 APPLIED(test_a_late_begin_keeps_the_statements),
                 APPLIED(test_an_idle_connection_keeps_little),
