@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Transactions as applications send them: Hrana by HTTP and WebSocket, on one and three nodes, directly and through rq-proxy.
+"""Transactions as applications send them: Hrana by HTTP and WebSocket, on one and three nodes, in a named database, directly and through rq-proxy.
 
 pgbench runs the same scripts on PostgreSQL, if that is installed. Needs a C compiler. See README.md.
 """
@@ -17,12 +17,13 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from bench import BenchError
-from cluster_nodes import Cluster, Refused, execute, query
+from cluster_nodes import Cluster, Refused, ask, execute, query
 from postgres import Postgres, PostgresError, programs
 from rqnode import NodeError, exit_on_sigterm
 from rqproxy import Proxy
 
 ACCOUNTS_PER_BRANCH, TELLERS_PER_BRANCH = 100000, 10
+BASE = "/databases/bank"
 
 TRANSFER = """\\set a random(1, {accounts})
 \\set b random(1, {accounts})
@@ -85,7 +86,9 @@ class Ours:
         stack.callback(self.cluster.stop)
         self.cluster.start()
         self.cluster.wait_ready()
-        execute(self.cluster[0], *schema(args.scale, "INTEGER", "WITHOUT ROWID"), params="timeout=300s", timeout=300)
+        if (created := ask(self.cluster[0], "PUT", BASE)).status != 201:
+            raise BenchError("PUT %s: %r" % (BASE, created.body))
+        execute(self.cluster[0], *schema(args.scale, "INTEGER", "WITHOUT ROWID"), params="timeout=300s", timeout=300, base=BASE)
         self.proxy = Proxy(args.rqd, list(self.cluster), folder)
         stack.callback(self.proxy.stop)
         self.proxy.start()
@@ -95,19 +98,19 @@ class Ours:
         return ["direct", *(["spread"] if len(self.cluster) > 1 else []), "proxy"]
 
     def rows(self, case):
-        return query(self.cluster[0], "SELECT count(*) FROM " + CASES[case][1])[0][0]
+        return query(self.cluster[0], "SELECT count(*) FROM " + CASES[case][1], base=BASE)[0][0]
 
     def run(self, case, clients, transport, route):
         servers = {"direct": [self.cluster.leader()], "spread": list(self.cluster), "proxy": [self.proxy]}[route]
         script = pathlib.Path(self.folder, "script.sql")
         script.write_text(script_of(case, self.args.scale), encoding="ascii")
         before = self.rows(case)
-        done = subprocess.run([self.generator, transport, script, str(clients), str(self.args.seconds), servers[0].host,
+        done = subprocess.run([self.generator, transport, script, str(clients), str(self.args.seconds), servers[0].host, BASE,
                                *[str(server.http_port) for server in servers]], capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise BenchError("%s, %s, %s: %s" % (case, transport, route, done.stderr))
         result = json.loads(done.stdout)
-        added, balances = self.rows(case) - before, query(self.cluster[0], BALANCES)[0]
+        added, balances = self.rows(case) - before, query(self.cluster[0], BALANCES, base=BASE)[0]
         if added != result["committed"] or len(set(balances)) != 1:
             raise BenchError("%s: %d commits have added %d rows, and the balances are %s" % (case, result["committed"], added, balances))
         return {"req/s": result["committed"] * 1e6 / result["took_us"], "median_ms": result["median_us"] / 1000, "p99_ms": result["p99_us"] / 1000,

@@ -2,7 +2,7 @@
  * client. It waits for each statement's result, but sends BEGIN with the first statement, as libSQL's clients do. A
  * transaction that conflicts is retried with the same values, and its latency includes that.
  *
- *   hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST PORT...
+ *   hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST BASE_PATH PORT...
  *
  * The script has lines "\set NAME random(LOW, HIGH)", then BEGIN, one statement per line with :NAME, and COMMIT.
  * Prints a line of JSON. Any error but a conflict ends it with exit code 1. */
@@ -28,7 +28,7 @@ typedef struct variable { char name[NAME_BYTES]; int64_t low, high; } variable;
 
 typedef struct load {
         bool websocket;
-        const char *host;
+        const char *host, *base;
         variable variables[LINES_MAX];
         char *statements[LINES_MAX];
         size_t variable_count, statement_count;
@@ -181,8 +181,8 @@ static void exchange_http(client *c, size_t first, size_t end, text *response) {
                 add(&body, "}");
         }
         add(&body, "%s]}", end == c->load->statement_count ? ",{\"type\":\"close\"}" : "");
-        add(&out, "POST /v3/pipeline HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
-                  "\r\n%s", c->load->host, body.size, body.data);
+        add(&out, "POST %s/v3/pipeline HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\n"
+                  "Content-Length: %zu\r\n\r\n%s", c->load->base, c->load->host, body.size, body.data);
         transmit(c, &out);
         receive_http(c, 200, response);
         const char *baton = strstr(response->data, key);
@@ -214,9 +214,9 @@ static void open_websocket(client *c) {
         };
         text out, message;
         clear(&out);
-        add(&out, "GET / HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+        add(&out, "GET %s/ HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                   "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
-                  "Sec-WebSocket-Protocol: hrana3\r\n\r\n", c->load->host);
+                  "Sec-WebSocket-Protocol: hrana3\r\n\r\n", c->load->base, c->load->host);
         transmit(c, &out);
         receive_http(c, 101, &message);
         for (size_t i = 0; i < sizeof messages / sizeof messages[0]; i++) {
@@ -326,14 +326,15 @@ static int by_value(const void *a, const void *b) {
 }
 
 int main(int argc, char **argv) {
-        enum { FIRST_PORT = 6 };
+        enum { FIRST_PORT = 7 };
         static load l;
         static client clients[CLIENTS_MAX], all;
         const size_t count = argc > FIRST_PORT ? strtoul(argv[3], NULL, 10) : 0;
         if (count == 0 || count > CLIENTS_MAX)
-                errx(2, "usage: hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST PORT...");
+                errx(2, "usage: hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST BASE_PATH PORT...");
         l.websocket = strcmp(argv[1], "websocket") == 0;
         l.host = argv[5];
+        l.base = argv[6];
         read_script(&l, argv[2]);
         for (size_t i = 0; i < count; i++) {
                 clients[i].load = &l;

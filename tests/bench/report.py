@@ -57,7 +57,7 @@ def main():
     parser.add_argument("--parts", help="only measure these, and write no pages: " + ", ".join(PARTS))
     parser.add_argument("--render", action="store_true", help="measure nothing, and write the pages from the raw results")
     parser.add_argument("--rounds", type=int, default=5, help="of the noisiest cases; the others have at most 3")
-    parser.add_argument("--seconds", type=int, default=2, help="of one round")
+    parser.add_argument("--seconds", type=int, default=3, help="of one round")
     parser.add_argument("--scale", type=int, default=10, help="of the transactions: branches, with 100,000 accounts each")
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     args = parser.parse_args()
@@ -65,9 +65,11 @@ def main():
     if not set(parts) <= set(PARTS):
         parser.error("--parts: choose from " + ", ".join(PARTS))
     if not args.render:
-        missing = [name for name in (args.rqd, args.rqlited, args.vegeta, "wrk", "cc") if not shutil.which(name)] + ["PostgreSQL"] * (not programs())
+        missing = [name for name in (args.rqd, args.rqlited, args.vegeta, "wrk", "perf", "cc") if not shutil.which(name)] + ["PostgreSQL"] * (not programs())
         if missing:
             parser.error("not found: %s. tests/bench/README.md lists what the report needs" % ", ".join(missing))
+        if os.geteuid() != 0:
+            parser.error("run it as root: perf samples all cores, and the control for pauses needs real-time priority")
         args.rqlited = shutil.which(args.rqlited)
         measure(args, parts)
     if not args.parts:

@@ -3,9 +3,10 @@
 import re
 import statistics
 
+import profiles
 import report_plot
 import schemas
-from report_parts import CLIENTS, EMPTY, POSTGRES, RATES, ROUTES, RQ, RQLITE
+from report_parts import CLIENTS, DIRECT, EMPTY, POSTGRES, PROFILED, PROXY, RATES, ROUTES, RQ, RQLITE, TAILS
 
 PAGES = (
     "README.md",
@@ -14,12 +15,13 @@ PAGES = (
 )
 PLOT = "docs/latency.svg"
 SERVERS = (RQ, RQLITE, POSTGRES)
-DIRECT = "http, direct"
-RATE, P50, P99, PAUSED = "req/s", "p50 ms", "p99 ms", "paused %"
+RATE, P50, P99, PAUSED, CPU = "req/s", "p50 ms", "p99 ms", "paused %", "CPU us/req"
 WORKLOADS = {"insert_c1": "INSERT, 1 connection", "insert_c64": "INSERT, 64 connections", "point_weak_c1": "SELECT by key, 1 connection",
              "point_weak_c64": "SELECT by key, 64 connections", "aggregate_c4": "aggregate of 200,000 rows, 4 connections"}
 CLUSTER_WORKLOADS = {"cluster_insert_c1": "INSERT, 1 connection", "cluster_insert_c64": "INSERT, 64 connections",
+                     "cluster_insert_follower_c64": "INSERT at a follower, 64 connections",
                      "cluster_linearizable_follower_c64": "`linearizable` read at a follower, 64 connections"}
+PROXY_WORKLOADS = {"proxy_insert_c1": "INSERT, 1 connection", "proxy_insert_c16": "INSERT, 16 connections", "proxy_point_c16": "SELECT by key, 16 connections"}
 TRANSACTIONS = {"transfer": "transfer", "tpcb": "TPC-B", "transfer_keyed": "transfer with client keys"}
 
 
@@ -72,21 +74,26 @@ def memory(results):
     return "An idle node uses %s MiB of memory (rqlite: %s MiB). After these workloads, it uses %s MiB (rqlite: %s MiB)." % tuple(sizes)
 
 
-def latency(results):
-    rows = [["%s at 4,000/s" % title, *(spread(results["rate_4000"][server], metric) for server in SERVERS)] for title, metric in (("median", P50), ("p99", P99))]
-    rows.append(["p99 at full load (wrk)", *(spread(results["insert_c64"][server], P99) for server in (RQ, RQLITE)), "–"])
-    return table(["INSERT latency, ms", *SERVERS], rows)
-
-
 def all_latencies(results):
     return table(["offered per second", "server", "achieved", "median, ms", "p99, ms", "machine paused, % of the time"],
                  [[f"{rate:,}", server, number(median(rounds)), spread(rounds, P50), spread(rounds, P99), spread(rounds, PAUSED)]
                   for rate in RATES for server, rounds in results["rate_%d" % rate].items()])
 
 
-def full_load(results):
-    return table(["server", "median, ms", "p99, ms", "maximum, ms", "machine paused, % of the time"],
-                 [[server, *(spread(results["insert_c64"][server], metric) for metric in (P50, P99, "max ms", PAUSED))] for server in (RQ, RQLITE)])
+def tails(results):
+    return table(["INSERT latency by wrk, ms", "rq: median", "rq: p99", "rqlite: median", "rqlite: p99", "machine paused, % (rq; rqlite)"],
+                 [[title, *(cell for server in (RQ, RQLITE) for cell in (number(median(results[case][server], P50)), spread(results[case][server], P99))),
+                   "; ".join("%.1f" % median(results[case][server], PAUSED) for server in (RQ, RQLITE))] for case, title in TAILS.items()])
+
+
+def proxy(results):
+    return table(["requests per second", "directly", "through `rq-proxy`", "nodes' CPU per request, µs: directly", "through `rq-proxy`"],
+                 [[title, *(spread(results[case][route], metric) for metric in (RATE, CPU) for route in (DIRECT, PROXY))] for case, title in PROXY_WORKLOADS.items()])
+
+
+def profile(results):
+    return table(["workload, connections", *PROFILED.values()],
+                 [[row, *("%.0f" % median(results["profile_" + case][RQ], row) for case in PROFILED)] for row in profiles.ROWS])
 
 
 def transaction_cases(results):
@@ -96,17 +103,8 @@ def transaction_cases(results):
 
 def transactions(results):
     return table(["transactions per second", "nodes, clients", "HTTP", "WebSocket", "HTTP through `rq-proxy`", POSTGRES],
-                 [[title, "%d, %d" % (nodes, clients), *(spread(runs[server]) for server in (DIRECT, "websocket, direct", "http, proxy", POSTGRES))]
-                  for runs, title, nodes, clients in transaction_cases(results) if "http, proxy" in runs])
-
-
-def all_transactions(results):
-    rows = []
-    for runs, title, nodes, clients in transaction_cases(results):
-        for way in (way for way in map(", ".join, ROUTES) if way in runs):
-            rows.append([title, str(nodes), str(clients), way, spread(runs[way]), "%.2f" % ratio(runs, way, POSTGRES),
-                         "%.1f" % median(runs[way], "conflict_percent"), *(number(median(runs[way], metric)) for metric in ("median_ms", "p99_ms"))])
-    return table(["transaction", "nodes", "clients", "route", "per second", "of PostgreSQL's", "conflicts, %", "median, ms", "p99, ms"], rows)
+                 [[title, "%d, %d" % (nodes, clients), *(spread(runs[server]) for server in (DIRECT, "websocket, direct", PROXY, POSTGRES))]
+                  for runs, title, nodes, clients in transaction_cases(results)])
 
 
 def failover(results):
@@ -129,12 +127,15 @@ def targets(results):
     def at_most(title, value, target):
         return [title, "%.2f" % value, "≤ %.2g" % target, "met" if value <= target else "**missed**"]
 
-    rows = [at_least(WORKLOADS[case], case, RQ, theirs, target) for case, theirs, target in (
-        ("insert_c1", POSTGRES, 0.65), ("insert_c1", RQLITE, 1.7), ("point_weak_c1", POSTGRES, 0.8), ("point_weak_c64", POSTGRES, 2.5), ("aggregate_c4", RQLITE, 1.2))]
+    rows = [at_most("INSERT through the proxy: the nodes' CPU, of a direct one's", ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU), 1.3)]
     rows += [at_least("%s, %s" % (TRANSACTIONS[case], title), "%s_n1_c%d" % (case, clients), DIRECT, POSTGRES, target)
              for case in ("transfer", "transfer_keyed") for clients, title, target in ((1, "1 client", 0.7), (32, "32 clients", 1.0))]
-    rows += [at_most("INSERT at 4,000/s: p99, of PostgreSQL's", ratio(results["rate_4000"], RQ, POSTGRES, P99), 1),
-             at_most("INSERT at full load: p99, of rqlite's", ratio(results["insert_c64"], RQ, RQLITE, P99), 1 / 3)]
+    conflicts = [one["conflict_percent"] for nodes in (1, 3) for way in ROUTES for one in results["transfer_n%d_c32" % nodes][", ".join(way)]]
+    rows.append(at_most("transfer, 32 clients: conflicts in %, worst round of any route, one or three nodes", max(conflicts), 5))
+    rows += [at_least(WORKLOADS[case], case, RQ, theirs, target) for case, theirs, target in (
+        ("insert_c1", POSTGRES, 0.65), ("insert_c64", POSTGRES, 3), ("point_weak_c1", POSTGRES, 0.8), ("point_weak_c64", POSTGRES, 2.5),
+        ("insert_c1", RQLITE, 1.7), ("aggregate_c4", RQLITE, 1.2))]
+    rows += [at_most("INSERT, %s: p99, of rqlite's" % title, ratio(results[case], RQ, RQLITE, P99), 1) for case, title in TAILS.items()]
     large, small = str(schemas.LARGE), str(schemas.SMALL)
     rows += [at_most("`%s` with the temporary table `scratch`: CPU with 2,000 tables, of that with 200" % sql, ratio(results["schemas"], large, small, sql), 1.5)
              for sql in schemas.STATEMENTS]
@@ -150,11 +151,12 @@ def headline(results):
     pauses = [number(median(results[case][RQ], "write after ms") / 1000) for case in ("kill_leader_3", "freeze_leader_3")]
     return (table(["per second", RQ, "rqlite " + m[RQLITE], "PostgreSQL " + m[POSTGRES]], rows) +
             "\n\nThe values are medians. One node shared %d cores with its clients. With three nodes, failover took %s s after the leader was killed, and %s s after it stopped responding."
-            % (m["cores"], *pauses))
+            " Through `rq-proxy`, a small INSERT cost the nodes %.1f times the CPU."
+            % (m["cores"], *pauses, ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU)))
 
 
 BLOCKS = {"one_node": lambda results: throughput(results, WORKLOADS) + "\n\n" + memory(results), "three_nodes": lambda results: throughput(results, CLUSTER_WORKLOADS),
-          **{block.__name__: block for block in (machine, run, latency, all_latencies, full_load, transactions, all_transactions, failover, floor, targets, headline)}}
+          **{block.__name__: block for block in (machine, run, all_latencies, tails, proxy, profile, transactions, failover, floor, targets, headline)}}
 
 
 def write(root, results):

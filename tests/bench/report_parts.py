@@ -13,20 +13,28 @@ import bench_cluster
 import bench_hrana
 import bench_latency
 import pauses
+import profiles
 import schemas
 from postgres import Postgres, programs
+from rqproxy import Proxy
 
 HERE = pathlib.Path(__file__).resolve().parent
 RQ, RQLITE, POSTGRES, EMPTY = "rq", "rqlite", "PostgreSQL", "empty"
 RATES = (1000, 2000, 4000, 8000)
 CONNECTIONS = 64
 CLIENTS = (1, 32)
-ROUTES = [(transport, route) for route in ("direct", "proxy") for transport in ("http", "websocket")]
+ROUTES = [("http", "direct"), ("websocket", "direct"), ("http", "proxy")]
+DIRECT, PROXY = "http, direct", "http, proxy"
 FEW_ROUNDS = 3
-NOISY = {"insert_c1", "insert_c64", "point_weak_c1", "rate_4000"}   # only these get more rounds, so that the run takes under 15 minutes
+NOISY = {"insert_c1", "insert_c64", "point_weak_c1", "rate_4000", "proxy_insert_c16"}   # only these get more rounds, so that the run takes under 25 minutes
+TAILS = {"insert_c1": "1 connection", "insert_c64": "64 connections", "queued_c64": "64 connections, queued", "cluster_insert_follower_c64": "64 connections at a follower"}
+PROFILED = {"point_weak_c1": "SELECT, 1", "point_weak_c64": "SELECT, 64", "insert_c1": "INSERT, 1", "insert_c64": "INSERT, 64", "aggregate_c4": "aggregate, 4",
+            "proxy_insert_c16": "INSERT by proxy, 16", "transfer_n1_c1": "transfer, 1", "transfer_n1_c32": "transfer, 32", "transfer_keyed_n1_c32": "client keys, 32"}
+PROXY_CASES = {"proxy_insert_c16": ("/db/execute", "insert", 16), "proxy_insert_c1": bench.WRK_CASES["insert_c1"], "proxy_point_c16": ("/db/query", "point", 16)}
+RECORD_LIFE_S = 40      # of the proxy's idempotency records, at most
 
-# The threads on rq's path: gateway, consensus, its log writer, store, its writer, a reader. A star is a sync.
-PATHS = {"point_weak_c1": "gsg", "insert_c1": "gcl*cswsg", "transfer": "gsg,gsrsg,gsrsg,gsrsg,gsgcl*cswsg"}
+# The threads on rq's path: gateway, consensus, its log writer, store, its writer. A star is a sync.
+PATHS = {"point_weak_c1": "gsg", "insert_c1": "gcl*cswsg", "transfer": "gsg,gsg,gsg,gsg,gsgcl*cswsg"}
 
 
 def output_of(*command):
@@ -66,6 +74,13 @@ def with_control(call):
     return controlled
 
 
+def compare(args, case, calls, profiled=RQ):
+    """Yields the case, and for some cases the profile of a further round."""
+    yield case, in_turn(rounds_of(args, case), {label: with_control(call) if case in TAILS else call for label, call in calls.items()})
+    if case in PROFILED:
+        yield "profile_" + case, {RQ: [profiles.profile(calls[profiled])]}
+
+
 def empty_server(case, args, folder, stack):
     """Starts a server that only forwards requests along rq's path and syncs. Returns the call that measures it."""
     program, path = os.path.join(folder, "empty_relay"), PATHS[case]
@@ -91,13 +106,11 @@ def one_node(args, folder, stack):
     yield "idle", in_turn(1, memory)
     servers[POSTGRES] = bench.PostgresServer(folder)
     stack.callback(servers[POSTGRES].stop, False)
-    for case in ("insert_c1", "point_weak_c1", "point_weak_c64", "aggregate_c4", "insert_c64"):
-        calls = {label: functools.partial(server.run, case, args, folder) for label, server in servers.items()}
+    for case in ("insert_c1", "point_weak_c1", "point_weak_c64", "aggregate_c4", "insert_c64", "queued_c64"):
+        calls = {label: functools.partial(server.run, case, args, folder) for label, server in servers.items() if case in server.cases}
         if case in PATHS:
             calls[EMPTY] = empty_server(case, args, folder, stack)
-        if case == "insert_c64":
-            calls = {label: with_control(call) for label, call in calls.items()}
-        yield case, in_turn(rounds_of(args, case), calls)
+        yield from compare(args, case, calls)
     yield "idle_after", in_turn(1, memory)
 
 
@@ -116,7 +129,7 @@ def latency(args, folder, stack):
     os.sync()
     for rate in RATES:
         case = "rate_%d" % rate
-        yield case, in_turn(rounds_of(args, case), {label: with_control(functools.partial(run, server, rate)) for label, server in servers.items()})
+        yield from compare(args, case, {label: with_control(functools.partial(run, server, rate)) for label, server in servers.items()})
 
 
 def three_nodes(args, folder, stack):
@@ -130,15 +143,32 @@ def three_nodes(args, folder, stack):
     for servers in clusters:
         stack.callback(servers.kill)
     for case in ("kill_leader_3", "freeze_leader_3"):
-        yield case, in_turn(rounds_of(args, case), calls_of(case))
+        yield from compare(args, case, calls_of(case))
     postgres = Postgres(folder, bench.POSTGRES_SCHEMA, standbys=2)
     stack.callback(postgres.stop)
     os.sync()
     for connections in (1, CONNECTIONS):
         case = "cluster_insert_c%d" % connections
-        yield case, in_turn(rounds_of(args, case), calls_of(case) | {POSTGRES: functools.partial(run_postgres, connections)})
-    case = "cluster_linearizable_follower_c64"
-    yield case, in_turn(rounds_of(args, case), calls_of(case))
+        yield from compare(args, case, calls_of(case) | {POSTGRES: functools.partial(run_postgres, connections)})
+    for case in ("cluster_insert_follower_c64", "cluster_linearizable_follower_c64"):
+        yield from compare(args, case, calls_of(case))
+
+
+def through_proxy(args, folder, stack):
+    servers = bench_cluster.Servers(RQ, args.rqd, folder, [])
+    stack.callback(servers.kill)
+    proxy = Proxy(args.rqd, list(servers.cluster(3)), folder)
+    stack.callback(proxy.stop)
+    proxy.start()
+    proxy.wait_ready()
+    routes = {label: bench_cluster.Whole(servers.cluster(3), bench_cluster.LEADER) for label in (DIRECT, PROXY)}
+    routes[PROXY].asked = proxy
+    warm_at = time.monotonic() + RECORD_LIFE_S      # from then on, writes also remove expired records
+    for case, load in PROXY_CASES.items():
+        calls = {label: functools.partial(bench.run_wrk, route, case, load, args.seconds, folder) for label, route in routes.items()}
+        while time.monotonic() < warm_at:
+            in_turn(1, calls)
+        yield from compare(args, case, calls, PROXY)
 
 
 def transactions(size, args, folder, stack):
@@ -146,16 +176,16 @@ def transactions(size, args, folder, stack):
     os.sync()
     for case in ("transfer", "tpcb", "transfer_keyed") if size == 1 else ("transfer", "tpcb"):
         for clients in CLIENTS:
-            calls = {"%s, %s" % way: functools.partial(ours.run, case, clients, *way) for way in (ROUTES[:1] if case == "transfer_keyed" else ROUTES)}
+            calls = {"%s, %s" % way: functools.partial(ours.run, case, clients, *way) for way in ROUTES}
             calls[POSTGRES] = functools.partial(theirs.run, case, clients)
             if (case, size, clients) == ("transfer", 1, 1):
                 calls[EMPTY] = empty_server(case, args, folder, stack)
-            yield "%s_n%d_c%d" % (case, size, clients), in_turn(rounds_of(args, case), calls)
+            yield from compare(args, "%s_n%d_c%d" % (case, size, clients), calls, DIRECT)
 
 
 def large_schemas(args, _folder, _stack):
     yield "schemas", {str(tables): [schemas.measure(args, tables)] for tables in (schemas.SMALL, schemas.LARGE)}
 
 
-PARTS = {"one_node": one_node, "latency": latency, "three_nodes": three_nodes, "transactions_1": functools.partial(transactions, 1),
+PARTS = {"one_node": one_node, "latency": latency, "three_nodes": three_nodes, "proxy": through_proxy, "transactions_1": functools.partial(transactions, 1),
          "transactions_3": functools.partial(transactions, 3), "schemas": large_schemas}
