@@ -19,7 +19,6 @@ RATE, P50, P99, PAUSED, CPU = "req/s", "p50 ms", "p99 ms", "paused %", "CPU us/r
 WORKLOADS = {"insert_c1": "INSERT, 1 connection", "insert_c64": "INSERT, 64 connections", "point_weak_c1": "SELECT by key, 1 connection",
              "point_weak_c64": "SELECT by key, 64 connections", "aggregate_c4": "aggregate of 200,000 rows, 4 connections"}
 CLUSTER_WORKLOADS = {"cluster_insert_c1": "INSERT, 1 connection", "cluster_insert_c64": "INSERT, 64 connections",
-                     "cluster_insert_follower_c64": "INSERT at a follower, 64 connections",
                      "cluster_linearizable_follower_c64": "`linearizable` read at a follower, 64 connections"}
 PROXY_WORKLOADS = {"proxy_insert_c1": "INSERT, 1 connection", "proxy_insert_c16": "INSERT, 16 connections", "proxy_point_c16": "SELECT by key, 16 connections"}
 TRANSACTIONS = {"transfer": "transfer", "tpcb": "TPC-B", "transfer_keyed": "transfer with client keys"}

@@ -1,11 +1,14 @@
 """The measurements of report.py. A part yields (case, runs), where runs has a list of rounds for each server, and a round maps metrics to values."""
 
+import argparse
+import contextlib
 import functools
 import os
 import pathlib
 import platform
 import re
 import subprocess
+import tempfile
 import time
 
 import bench
@@ -26,8 +29,8 @@ CLIENTS = (1, 32)
 ROUTES = [("http", "direct"), ("websocket", "direct"), ("http", "proxy")]
 DIRECT, PROXY = "http, direct", "http, proxy"
 FEW_ROUNDS = 3
-NOISY = {"insert_c1", "insert_c64", "point_weak_c1", "rate_4000", "proxy_insert_c16"}   # only these get more rounds, so that the run takes under 25 minutes
-TAILS = {"insert_c1": "1 connection", "insert_c64": "64 connections", "queued_c64": "64 connections, queued", "cluster_insert_follower_c64": "64 connections at a follower"}
+NOISY = {"insert_c1", "insert_c64", "point_weak_c1", "proxy_insert_c16"}   # only these get more rounds, so that the run takes under 25 minutes
+TAILS = {"tail_insert_c1": "1 connection", "tail_insert_c64": "64 connections", "tail_queued_c64": "64 connections, queued", "tail_follower_c64": "64 connections at a follower"}
 PROFILED = {"point_weak_c1": "SELECT, 1", "point_weak_c64": "SELECT, 64", "insert_c1": "INSERT, 1", "insert_c64": "INSERT, 64", "aggregate_c4": "aggregate, 4",
             "proxy_insert_c16": "INSERT by proxy, 16", "transfer_n1_c1": "transfer, 1", "transfer_n1_c32": "transfer, 32", "transfer_keyed_n1_c32": "client keys, 32"}
 PROXY_CASES = {"proxy_insert_c16": ("/db/execute", "insert", 16), "proxy_insert_c1": bench.WRK_CASES["insert_c1"], "proxy_point_c16": ("/db/query", "point", 16)}
@@ -67,16 +70,14 @@ def in_turn(rounds, calls):
 
 def with_control(call):
     """Adds the share of the time for which the machine was paused."""
-    def controlled():
-        with pauses.watched() as paused:
-            begin, result, end = time.monotonic(), call(), time.monotonic()
-        return result | {"paused %": 100 * pauses.share(paused, begin, end)}
-    return controlled
+    with pauses.watched() as paused:
+        begin, result, end = time.monotonic(), call(), time.monotonic()
+    return result | {"paused %": 100 * pauses.share(paused, begin, end)}
 
 
 def compare(args, case, calls, profiled=RQ):
     """Yields the case, and for some cases the profile of a further round."""
-    yield case, in_turn(rounds_of(args, case), {label: with_control(call) if case in TAILS else call for label, call in calls.items()})
+    yield case, in_turn(rounds_of(args, case), calls)
     if case in PROFILED:
         yield "profile_" + case, {RQ: [profiles.profile(calls[profiled])]}
 
@@ -106,30 +107,61 @@ def one_node(args, folder, stack):
     yield "idle", in_turn(1, memory)
     servers[POSTGRES] = bench.PostgresServer(folder)
     stack.callback(servers[POSTGRES].stop, False)
-    for case in ("insert_c1", "point_weak_c1", "point_weak_c64", "aggregate_c4", "insert_c64", "queued_c64"):
-        calls = {label: functools.partial(server.run, case, args, folder) for label, server in servers.items() if case in server.cases}
+    for case in ("insert_c1", "point_weak_c1", "point_weak_c64", "aggregate_c4", "insert_c64"):
+        calls = {label: functools.partial(server.run, case, args, folder) for label, server in servers.items()}
         if case in PATHS:
             calls[EMPTY] = empty_server(case, args, folder, stack)
         yield from compare(args, case, calls)
     yield "idle_after", in_turn(1, memory)
 
 
-def latency(args, folder, stack):
-    def run(server, rate):
-        (p50, _, p99), achieved = server.measure(rate, CONNECTIONS, args.seconds)
+def alone(args, starts):
+    """Each round starts one server, and removes it. An idle peer's checkpoint can block the disk for 200 ms, which would set the p99.
+
+    A start takes a directory and an ExitStack, and returns a call for each case.
+    """
+    cases = {}
+    for _ in range(min(args.rounds, FEW_ROUNDS)):
+        for label, start in starts.items():
+            with contextlib.ExitStack() as stack:
+                calls = start(stack.enter_context(tempfile.TemporaryDirectory(prefix="rq-report-", dir=args.dir)), stack)
+                for case, call in calls.items():
+                    os.sync()
+                    cases.setdefault(case, {}).setdefault(label, []).append(with_control(call))
+    return cases.items()
+
+
+def tails(args, _folder, _stack):
+    longer = argparse.Namespace(seconds=args.seconds + 2)
+
+    def start_node(label, binary, folder, stack):
+        server = bench.Server(label, binary, folder)
+        stack.callback(server.stop, False)
+        server.load()
+        return {"tail_" + case: functools.partial(server.run, case, longer, folder) for case in ("insert_c1", "insert_c64", "queued_c64")}
+
+    def start_cluster(label, binary, folder, stack):
+        servers = bench_cluster.Servers(label, binary, folder, [])
+        stack.callback(servers.kill)
+        servers.cluster(3)
+        return {"tail_follower_c64": functools.partial(bench_cluster.run_case, servers, "insert_follower_c64", longer, folder)}
+
+    for start in (start_node, start_cluster):
+        yield from alone(args, {label: functools.partial(start, label, binary) for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited))})
+
+
+def latency(args, _folder, _stack):
+    def run(generator, rate):
+        (p50, _, p99), achieved = generator.measure(rate, CONNECTIONS, args.seconds)
         return {"p99 ms": p99, "p50 ms": p50, "req/s": achieved}
 
-    servers = {}
-    for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited)):
-        server = bench_latency.Http(label, binary, folder, None, 1)
+    def start(label, binary, folder, stack):
+        server = bench_latency.Http(label, binary, folder, None, 1) if binary else bench_latency.Pgbench(folder, 1)
         stack.callback(server.stop)
-        servers[label] = bench_latency.Vegeta(args.vegeta, server)
-    servers[POSTGRES] = bench_latency.Pgbench(folder, 1)
-    stack.callback(servers[POSTGRES].stop)
-    os.sync()
-    for rate in RATES:
-        case = "rate_%d" % rate
-        yield from compare(args, case, {label: with_control(functools.partial(run, server, rate)) for label, server in servers.items()})
+        generator = bench_latency.Vegeta(args.vegeta, server) if binary else server
+        return {"rate_%d" % rate: functools.partial(run, generator, rate) for rate in RATES}
+
+    return alone(args, {label: functools.partial(start, label, binary) for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited), (POSTGRES, None))})
 
 
 def three_nodes(args, folder, stack):
@@ -150,8 +182,8 @@ def three_nodes(args, folder, stack):
     for connections in (1, CONNECTIONS):
         case = "cluster_insert_c%d" % connections
         yield from compare(args, case, calls_of(case) | {POSTGRES: functools.partial(run_postgres, connections)})
-    for case in ("cluster_insert_follower_c64", "cluster_linearizable_follower_c64"):
-        yield from compare(args, case, calls_of(case))
+    case = "cluster_linearizable_follower_c64"
+    yield from compare(args, case, calls_of(case))
 
 
 def through_proxy(args, folder, stack):
@@ -187,5 +219,5 @@ def large_schemas(args, _folder, _stack):
     yield "schemas", {str(tables): [schemas.measure(args, tables)] for tables in (schemas.SMALL, schemas.LARGE)}
 
 
-PARTS = {"one_node": one_node, "latency": latency, "three_nodes": three_nodes, "proxy": through_proxy, "transactions_1": functools.partial(transactions, 1),
-         "transactions_3": functools.partial(transactions, 3), "schemas": large_schemas}
+PARTS = {"one_node": one_node, "tails": tails, "latency": latency, "three_nodes": three_nodes, "proxy": through_proxy,
+         "transactions_1": functools.partial(transactions, 1), "transactions_3": functools.partial(transactions, 3), "schemas": large_schemas}
