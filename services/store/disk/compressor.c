@@ -12,7 +12,8 @@
 enum {
         COLD_US  = 5 * 1000 * 1000,  /* those who follow changes have read a segment by then */
         LOOK_MS  = 10 * 1000,        /* between two searches for cold segments */
-        BURST_US = 5 * 1000,         /* of processor time, between two pauses of the same length */
+        BURST_US = 500,              /* of processor time, for which a request may have to wait for the core */
+        PAUSE_US = 5 * 1000,         /* at most; a pause is as long as the burst before it */
 };
 
 struct compressor {
@@ -34,8 +35,9 @@ static uint64_t processor_us(void) {
 
 static bool proceed(void *arg) {
         compressor *c = arg;
-        if (processor_us() - c->rested_us >= BURST_US) {
-                (void) usleep(BURST_US);
+        const uint64_t worked_us = processor_us() - c->rested_us;
+        if (worked_us >= BURST_US) {
+                (void) usleep((useconds_t) (worked_us < PAUSE_US ? worked_us : PAUSE_US));
                 c->rested_us = processor_us();
         }
         return atomic_load(&c->waiting) == 0;
