@@ -1,5 +1,6 @@
 """Renders the results of report.py. In a page, the text between <!--NAME--> and <!--end--> is replaced by the block of that name."""
 
+import math
 import re
 import statistics
 
@@ -85,6 +86,12 @@ def tails(results):
                    "; ".join("%.1f" % median(results[case][server], PAUSED) for server in (RQ, RQLITE))] for case, title in TAILS.items()])
 
 
+def tail_floor(results):
+    return table(["INSERT, 1 connection", "per second", "median, ms", "p99, ms", "machine paused, % of the time"],
+                 [["empty server" if server == EMPTY else server, *(spread(rounds, metric) for metric in (RATE, P50, P99, PAUSED))]
+                  for server, rounds in results["tail_insert_c1"].items()])
+
+
 def proxy(results):
     return table(["requests per second", "directly", "through `rq-proxy`", "nodes' CPU per request, µs: directly", "through `rq-proxy`"],
                  [[title, *(spread(results[case][route], metric) for metric in (RATE, CPU) for route in (DIRECT, PROXY))] for case, title in PROXY_WORKLOADS.items()])
@@ -120,7 +127,7 @@ def floor(results):
 
 def targets(results):
     def at_least(title, case, ours, theirs, target):
-        value = ratio(results[case], ours, theirs)
+        value = math.floor(100 * ratio(results[case], ours, theirs)) / 100      # a miss must not be rounded up to its target
         return ["%s: throughput, of %s's" % (title, theirs), "%.2f" % value, "≥ %g" % target, "met" if value >= target else "**missed**"]
 
     def at_most(title, value, target):
@@ -155,7 +162,7 @@ def headline(results):
 
 
 BLOCKS = {"one_node": lambda results: throughput(results, WORKLOADS) + "\n\n" + memory(results), "three_nodes": lambda results: throughput(results, CLUSTER_WORKLOADS),
-          **{block.__name__: block for block in (machine, run, all_latencies, tails, proxy, profile, transactions, failover, floor, targets, headline)}}
+          **{block.__name__: block for block in (machine, run, all_latencies, tails, tail_floor, proxy, profile, transactions, failover, floor, targets, headline)}}
 
 
 def write(root, results):

@@ -93,7 +93,7 @@ def empty_server(case, args, folder, stack):
 
     def run():
         result = bench.call_wrk(address, case, bench.WRK_CASES.get(case, bench.WRK_CASES["insert_c1"]), args.seconds, folder)
-        return {"req/s": result["requests"] * 1e6 / result["us"] / (path.count(",") + 1)}
+        return {"req/s": result["requests"] * 1e6 / result["us"] / (path.count(",") + 1), "p50 ms": result["p50"] / 1e3, "p99 ms": result["p99"] / 1e3}
     return run
 
 
@@ -124,9 +124,10 @@ def alone(args, starts):
     for _ in range(min(args.rounds, FEW_ROUNDS)):
         for label, start in starts.items():
             with contextlib.ExitStack() as stack:
-                calls = start(stack.enter_context(tempfile.TemporaryDirectory(prefix="rq-report-", dir=args.dir)), stack)
-                for case, call in calls.items():
+                folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="rq-report-", dir=args.dir))
+                for case, call in start(folder, stack).items():
                     os.sync()
+                    bench.fsync_ms(folder)      # the first flush after a sync may have to write all of it
                     cases.setdefault(case, {}).setdefault(label, []).append(with_control(call))
     return cases.items()
 
@@ -146,8 +147,11 @@ def tails(args, _folder, _stack):
         servers.cluster(3)
         return {"tail_follower_c64": functools.partial(bench_cluster.run_case, servers, "insert_follower_c64", longer, folder)}
 
-    for start in (start_node, start_cluster):
-        yield from alone(args, {label: functools.partial(start, label, binary) for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited))})
+    def start_empty(folder, stack):
+        return {"tail_insert_c1": empty_server("insert_c1", longer, folder, stack)}
+
+    for start, controls in ((start_node, {EMPTY: start_empty}), (start_cluster, {})):
+        yield from alone(args, {label: functools.partial(start, label, binary) for label, binary in ((RQ, args.rqd), (RQLITE, args.rqlited))} | controls)
 
 
 def latency(args, _folder, _stack):
