@@ -121,19 +121,19 @@ def failover(results):
 
 def floor(results):
     cases = [("SELECT by key", results["point_weak_c1"], RQ), ("INSERT", results["insert_c1"], RQ), ("transfer", results["transfer_n1_c1"], DIRECT)]
-    return table(["one connection", "rq, µs", "empty server, µs", "PostgreSQL, µs", "empty server's rate, of PostgreSQL's"],
+    return table(["one connection", "rq, µs", "empty server, µs", "PostgreSQL, µs", "empty server's rate compared with PostgreSQL"],
                  [[title, *(number(1e6 / median(runs[server])) for server in (ours, EMPTY, POSTGRES)), "%.2f" % ratio(runs, EMPTY, POSTGRES)] for title, runs, ours in cases])
 
 
 def targets(results):
     def at_least(title, case, ours, theirs, target):
         value = math.floor(100 * ratio(results[case], ours, theirs)) / 100      # a miss must not be rounded up to its target
-        return ["%s: throughput, of %s's" % (title, theirs), "%.2f" % value, "≥ %g" % target, "met" if value >= target else "**missed**"]
+        return ["%s: throughput compared with %s" % (title, theirs), "%.2f" % value, "≥ %g" % target, "met" if value >= target else "**missed**"]
 
     def at_most(title, value, target):
         return [title, "%.2f" % value, "≤ %.2g" % target, "met" if value <= target else "**missed**"]
 
-    rows = [at_most("INSERT through the proxy: the nodes' CPU, of a direct one's", ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU), 1.3)]
+    rows = [at_most("INSERT through the proxy: the nodes' CPU compared with a direct one", ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU), 1.3)]
     rows += [at_least("%s, %s" % (TRANSACTIONS[case], title), "%s_n1_c%d" % (case, clients), DIRECT, POSTGRES, target)
              for case in ("transfer", "transfer_keyed") for clients, title, target in ((1, "1 client", 0.7), (32, "32 clients", 1.0))]
     conflicts = [one["conflict_percent"] for nodes in (1, 3) for way in ROUTES for one in results["transfer_n%d_c32" % nodes][", ".join(way)]]
@@ -141,9 +141,9 @@ def targets(results):
     rows += [at_least(WORKLOADS[case], case, RQ, theirs, target) for case, theirs, target in (
         ("insert_c1", POSTGRES, 0.65), ("insert_c64", POSTGRES, 3), ("point_weak_c1", POSTGRES, 0.8), ("point_weak_c64", POSTGRES, 2.5),
         ("insert_c1", RQLITE, 1.7), ("aggregate_c4", RQLITE, 1.2))]
-    rows += [at_most("INSERT, %s: p99, of rqlite's" % title, ratio(results[case], RQ, RQLITE, P99), 1) for case, title in TAILS.items()]
+    rows += [at_most("INSERT, %s: p99 compared with rqlite" % title, ratio(results[case], RQ, RQLITE, P99), 1) for case, title in TAILS.items()]
     large, small = str(schemas.LARGE), str(schemas.SMALL)
-    rows += [at_most("`%s` with the temporary table `scratch`: CPU with 2,000 tables, of that with 200" % sql, ratio(results["schemas"], large, small, sql), 1.5)
+    rows += [at_most("`%s`: CPU with 2,000 tables compared with 200" % sql, ratio(results["schemas"], large, small, sql), 1.5)
              for sql in schemas.STATEMENTS]
     rows.append(at_most("opening a further transaction with 2,000 tables: CPU in ms, once warm", median(results["schemas"][large], "warm"), 1))
     return table(["case", "measured", "target", "result"], rows)
