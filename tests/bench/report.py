@@ -33,7 +33,9 @@ def save(path, results):
 def measure(args, parts):
     """Some parts replace only their own cases in the results."""
     results = json.loads(args.results.read_text(encoding="ascii")) if parts != list(PARTS) and args.results.exists() else {}
-    results["machine"] = describe_machine(args)
+    machine = describe_machine(args)
+    if results.setdefault("machine", machine)["commit"] != machine["commit"]:
+        sys.exit("%s is from commit %s, and one report must not mix runs. Name another file with --results" % (args.results, results["machine"]["commit"]))
     for part in parts:
         begin = time.monotonic()
         with contextlib.ExitStack() as stack:
@@ -54,8 +56,9 @@ def main():
     parser.add_argument("--rqlited", default="rqlited", help="default: from PATH")
     parser.add_argument("--vegeta", default="vegeta", help="default: from PATH")
     parser.add_argument("--results", type=pathlib.Path, default=HERE / "report.json", help="the raw results, saved after each part")
-    parser.add_argument("--parts", help="only measure these, and write no pages: " + ", ".join(PARTS))
-    parser.add_argument("--render", action="store_true", help="measure nothing, and write the pages from the raw results")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--parts", help="only measure these, and write no pages: " + ", ".join(PARTS))
+    mode.add_argument("--render", action="store_true", help="measure nothing, and write the pages from the raw results")
     parser.add_argument("--rounds", type=int, default=5, help="of the noisiest cases; the others have at most 3")
     parser.add_argument("--seconds", type=int, default=3, help="of one round")
     parser.add_argument("--scale", type=int, default=10, help="of the transactions: branches, with 100,000 accounts each")
@@ -64,6 +67,8 @@ def main():
     parts = args.parts.split(",") if args.parts else list(PARTS)
     if not set(parts) <= set(PARTS):
         parser.error("--parts: choose from " + ", ".join(PARTS))
+    if args.render and not args.results.is_file():
+        parser.error("--render: %s does not exist. Run without --render to measure" % args.results)
     if not args.render:
         missing = [name for name in (args.rqd, args.rqlited, args.vegeta, "wrk", "perf", "cc") if not shutil.which(name)] + ["PostgreSQL"] * (not programs())
         if missing:

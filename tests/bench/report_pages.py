@@ -7,7 +7,7 @@ import statistics
 import profiles
 import report_plot
 import schemas
-from report_parts import CLIENTS, DIRECT, EMPTY, POSTGRES, PROFILED, PROXY, RATES, ROUTES, RQ, RQLITE, TAILS
+from report_parts import CLIENTS, DIRECT, EMPTY, POSTGRES, PROFILED, PROXY, RATES, ROUTES, RQ, RQLITE, TAIL_EXTRA_S, TAILS
 
 PAGES = (
     "README.md",
@@ -18,7 +18,8 @@ PLOT = "docs/latency.svg"
 SERVERS = (RQ, RQLITE, POSTGRES)
 RATE, P50, P99, PAUSED, CPU = "req/s", "p50 ms", "p99 ms", "paused %", "CPU us/req"
 WORKLOADS = {"insert_c1": "INSERT, 1 connection", "insert_c64": "INSERT, 64 connections", "point_weak_c1": "SELECT by key, 1 connection",
-             "point_weak_c64": "SELECT by key, 64 connections", "aggregate_c4": "aggregate of 200,000 rows, 4 connections"}
+             "point_weak_c64": "SELECT by key, 64 connections", "aggregate_c4": "aggregate of 200,000 rows, 4 connections",
+             "tail_queued_c64": "queued INSERT, 64 connections"}
 CLUSTER_WORKLOADS = {"cluster_insert_c1": "INSERT, 1 connection", "cluster_insert_c64": "INSERT, 64 connections",
                      "cluster_linearizable_follower_c64": "`linearizable` read at a follower, 64 connections"}
 PROXY_WORKLOADS = {"proxy_insert_c1": "INSERT, 1 connection", "proxy_insert_c16": "INSERT, 16 connections", "proxy_point_c16": "SELECT by key, 16 connections"}
@@ -62,7 +63,8 @@ def machine(results):
 
 def run(results):
     m = results["machine"]
-    return "The run measured commit %s, in rounds of %d s, and took %.1f minutes." % (m["commit"], m["round seconds"], sum(results["seconds"].values()) / 60)
+    return ("The run measured commit %s, in rounds of %d s (%d s for wrk's latencies), and took %.1f minutes."
+            % (m["commit"], m["round seconds"], m["round seconds"] + TAIL_EXTRA_S, sum(results["seconds"].values()) / 60))
 
 
 def throughput(results, workloads):
@@ -133,7 +135,7 @@ def targets(results):
     def at_most(title, value, target):
         return [title, "%.2f" % value, "≤ %.2g" % target, "met" if value <= target else "**missed**"]
 
-    rows = [at_most("INSERT through the proxy: the nodes' CPU compared with a direct one", ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU), 1.3)]
+    rows = [at_most("INSERT through the proxy, 16 connections: the nodes' CPU compared with a direct one", ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU), 1.3)]
     rows += [at_least("%s, %s" % (TRANSACTIONS[case], title), "%s_n1_c%d" % (case, clients), DIRECT, POSTGRES, target)
              for case in ("transfer", "transfer_keyed") for clients, title, target in ((1, "1 client", 0.7), (32, "32 clients", 1.0))]
     conflicts = [one["conflict_percent"] for nodes in (1, 3) for way in ROUTES for one in results["transfer_n%d_c32" % nodes][", ".join(way)]]
@@ -142,6 +144,8 @@ def targets(results):
         ("insert_c1", POSTGRES, 0.65), ("insert_c64", POSTGRES, 3), ("point_weak_c1", POSTGRES, 0.8), ("point_weak_c64", POSTGRES, 2.5),
         ("insert_c1", RQLITE, 1.7), ("aggregate_c4", RQLITE, 1.2))]
     rows += [at_most("INSERT, %s: p99 compared with rqlite" % title, ratio(results[case], RQ, RQLITE, P99), 1) for case, title in TAILS.items()]
+    rows += [at_most("%s, in the throughput rounds: p99 compared with rqlite" % WORKLOADS[case], ratio(results[case], RQ, RQLITE, P99), 1)
+             for case in ("insert_c1", "insert_c64")]
     large, small = str(schemas.LARGE), str(schemas.SMALL)
     rows += [at_most("`%s`: CPU with 2,000 tables compared with 200" % sql, ratio(results["schemas"], large, small, sql), 1.5)
              for sql in schemas.STATEMENTS]
@@ -157,7 +161,7 @@ def headline(results):
     pauses = [number(median(results[case][RQ], "write after ms") / 1000) for case in ("kill_leader_3", "freeze_leader_3")]
     return (table(["per second", RQ, "rqlite " + m[RQLITE], "PostgreSQL " + m[POSTGRES]], rows) +
             "\n\nThe values are medians. One node shared %d cores with its clients. With three nodes, failover took %s s after the leader was killed, and %s s after it stopped responding."
-            " Through `rq-proxy`, a small INSERT cost the nodes %.1f times the CPU."
+            " Through `rq-proxy`, small INSERTs on 16 connections cost the nodes %.1f times the CPU."
             % (m["cores"], *pauses, ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU)))
 
 

@@ -31,6 +31,7 @@ DIRECT, PROXY = "http, direct", "http, proxy"
 FEW_ROUNDS = 3
 NOISY = {"insert_c1", "insert_c64", "point_weak_c1", "proxy_insert_c16"}   # only these get more rounds, so that the run takes under 25 minutes
 TAILS = {"tail_insert_c1": "1 connection", "tail_insert_c64": "64 connections", "tail_queued_c64": "64 connections, queued", "tail_follower_c64": "64 connections at a follower"}
+TAIL_EXTRA_S = 2
 PROFILED = {"point_weak_c1": "SELECT, 1", "point_weak_c64": "SELECT, 64", "insert_c1": "INSERT, 1", "insert_c64": "INSERT, 64", "aggregate_c4": "aggregate, 4",
             "proxy_insert_c16": "INSERT by proxy, 16", "transfer_n1_c1": "transfer, 1", "transfer_n1_c32": "transfer, 32", "transfer_keyed_n1_c32": "client keys, 32"}
 PROXY_CASES = {"proxy_insert_c16": ("/db/execute", "insert", 16), "proxy_insert_c1": bench.WRK_CASES["insert_c1"], "proxy_point_c16": ("/db/query", "point", 16)}
@@ -133,7 +134,7 @@ def alone(args, starts):
 
 
 def tails(args, _folder, _stack):
-    longer = argparse.Namespace(seconds=args.seconds + 2)
+    longer = argparse.Namespace(seconds=args.seconds + TAIL_EXTRA_S)
 
     def start_node(label, binary, folder, stack):
         server = bench.Server(label, binary, folder)

@@ -18,7 +18,7 @@ def line(points, color, dashes="none", width=1):
 
 
 def draw(runs_by_rate):
-    """runs_by_rate: for each offered rate, the rounds of each server. A point is the median of the rounds, and a bar is their range."""
+    """runs_by_rate: for each offered rate, the rounds of each server. A point is the median of the rounds, and a bar is the range of their p99."""
     rates = sorted(runs_by_rate)
     values = [one[metric] for runs in runs_by_rate.values() for rounds in runs.values() for one in rounds for metric in DASHES]
     low, high = math.floor(math.log10(min(values))), math.ceil(math.log10(max(values)))
@@ -30,7 +30,7 @@ def draw(runs_by_rate):
     def y_of(ms):
         return bottom - (bottom - TOP) * (math.log10(ms) - low) / (high - low)
 
-    shapes = ['<rect width="100%" height="100%" fill="white"/>', text(LEFT, 22, "INSERT latency in ms, one node", "start"),
+    shapes = ['<rect width="100%" height="100%" fill="white"/>', text(LEFT, 22, "INSERT latency in ms, one node (both axes are logarithmic)", "start"),
               text((LEFT + right) / 2, HEIGHT - 10, "offered load, INSERTs per second")]
     for ms in (10 ** power for power in range(low, high + 1)):
         shapes += [line([(LEFT, y_of(ms)), (right, y_of(ms))], "#ddd"), text(LEFT - 8, y_of(ms) + 4, f"{ms:,g}", "end")]
