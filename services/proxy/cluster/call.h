@@ -28,6 +28,7 @@ typedef struct call_request {
         bool searches;        /* it refers to state on a node that is not known, so 404 leads to the next node */
         bool needs_slot, only_reads; /* see `retry` */
         bool is_queued;       /* goes to the node that got the last such request, which keeps them in order */
+        bool ends_transaction_if_lost; /* the caller then rolls back, so the outcome is known */
         bool is_patient;      /* once sent, it has no time limit. With RETRY_ONCE it outlasts failed probes, too */
         enum {
                 CALL_BUFFERED,

@@ -1,6 +1,7 @@
 #include "cluster/call_state.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 
@@ -83,17 +84,19 @@ void call_give_up(call *c, const char *why) {
                 call_destroy(c);
                 return;
         }
-        const int size = snprintf(problem, sizeof problem, "%s: %.100s",
-                                  is_uncertain ? "the outcome is unknown, the request may or may not have been applied"
-                                               : "nothing was done", why);
+        const char *outcome = is_uncertain ? "the outcome is unknown, the request may or may not have been applied: "
+                                           : "nothing was done: ";
+        const int size = snprintf(problem, sizeof problem, "%s%.100s", outcome, why);
         if (c->last_problem != NULL)
                 (void) snprintf(problem + size, sizeof problem - (size_t) size, "; last error: %.500s",
                                 c->last_problem);
         else if (worst != NULL)
                 (void) snprintf(problem + size, sizeof problem - (size_t) size, "; %.200s: %s", worst->url.text,
                                 worst->problem);
-        *(is_uncertain ? &c->p->counters.outcome_unknown : &c->p->counters.failed) += 1;
-        rq_log_notice("A request failed after %u attempts: %s", c->attempts, problem);
+        const bool is_settled = c->request.ends_transaction_if_lost;
+        *(is_uncertain && !is_settled ? &c->p->counters.outcome_unknown : &c->p->counters.failed) += 1;
+        rq_log_notice("A request failed after %u attempts: %s", c->attempts,
+                      is_settled ? problem + strlen(outcome) : problem);
         call_finish(c, &(call_response) { .failure = is_uncertain ? ERROR_OUTCOME_UNKNOWN
                                                      : is_exact   ? c->last.error : ERROR_UNAVAILABLE,
                                           .problem = problem, .node = c->node, .attempts = c->attempts });

@@ -26,6 +26,7 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request) {
                 (void) affinity_put(&p->owners, t->state_key, request->node, AFFINITY_COMMITTING);
         } else if (t->state == STATE_TRANSACTION) {
                 request->pinned = true;
+                request->ends_transaction_if_lost = request->node != NODE_ANY && mark == AFFINITY_OPEN;
         } else if (t->state == STATE_SESSION_TRANSACTION) {
                 /* A token that is used twice ends its transaction, and a COMMIT then reports the outcome. But a
                  * statement that follows a COMMIT would run twice. */

@@ -174,6 +174,7 @@ def a_lost_transaction_never_commits(c):
         c.check(response.status == 409 and b"database is locked" in response.body, "%s: %s" % (body, response.body))
     c.check(ask(proxy, "DELETE", name).status == 200, "it can be rolled back")
     wait_for("its node has rolled it back", LONG, lambda: post(owner, name, "SELECT 1").status == 404)
+    c.check(proxy.status()["outcome_unknown"] == 0 and proxy.log_says("attempts: its node was lost"), "its outcome is known: %s" % proxy.status())
 
     # With a session token, a statement is sent again, which ends the transaction.
     token = document(post(proxy, "/db/request?session", "BEGIN", "INSERT INTO t(v) VALUES('lost')"))["session"]
@@ -190,6 +191,7 @@ def a_lost_transaction_never_commits(c):
     faults.arm("response")
     response = post(proxy, "/db/request?session=" + token, "COMMIT", "INSERT INTO t(v) VALUES('once')")
     c.check(response.status == 504, "statements after a COMMIT are not sent again: %s" % response.body)
+    c.check(proxy.status()["outcome_unknown"] == 1 and proxy.log_says("attempts: the outcome is unknown"), "that outcome is not: %s" % proxy.status())
 
     reads = [{"type": "execute", "stmt": {"sql": sql}} for sql in ("BEGIN", "SELECT 1")]
     owner, (names, token, baton) = proxy.at_one_node(cluster, lambda: (
