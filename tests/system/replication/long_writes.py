@@ -63,12 +63,18 @@ class LongWrite:
         self.base = base
         self.number, self.nodes, self.acknowledged = c.writes, nodes, False
         self.path = os.path.join(c.directory, "write%d" % self.number)
+        self._await_earlier_entries()
         if before:
             before(self)
         sql = "INSERT INTO t VALUES(%d, fragile('%s %s'));" % (self.number, how, self.path)
         self.thread = threading.Thread(target=self._send, args=(node, sql, load), daemon=True)
         self.thread.start()
         wait_for("the write to run on all nodes", LONG, lambda: all(os.path.exists(self.file_of(one) + ".running") for one in nodes))
+
+    def _await_earlier_entries(self):
+        """The write is one step, so it can't yield to entries that share its transaction. Reads would wait for those (decision 0122)."""
+        index = max(int(state_of(node)["last_log_index"]) for node in self.nodes)
+        wait_for("entry %d on all nodes" % index, LONG, lambda: None not in [self.rows(node, "weak", "5s", "&min_index=%d" % index) for node in self.nodes])
 
     def _send(self, node, sql, load):
         try:
