@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Three nodes behind HAProxy serve a pooled application while a SQL load, a migration and a VACUUM run.
+"""Three nodes behind HAProxy serve pooled applications in three databases, while one gets a SQL load, a migration and a VACUUM.
 
 No read fails, no node leaves the pool, no acknowledged write is lost, and a transaction fails only by a serialization
 conflict. The WAL stays bounded, and memory and disk use level off. Latencies are printed, not checked.
@@ -9,6 +9,7 @@ import collections
 import contextlib
 import http.client
 import json
+import math
 import os
 import random
 import sys
@@ -18,13 +19,13 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from operating.balancers import HAProxy
-from cluster_nodes import PATIENT, Refused, document, execute, query, state_of, wait_for, wait_links
+from cluster_nodes import PATIENT, Refused, ask, document, execute, query, state_of, wait_for, wait_links
 from rqnode import HOST
-from session.wal_bound import MIB, unnamed_bytes, wal_bytes
+from session.wal_bound import MIB, unnamed_bytes
 
 ACCOUNTS, OPENING_BALANCE = 4000, 1000
 MONEY = ACCOUNTS * OPENING_BALANCE
-POOL = 16
+POOLS = {"shop": 16, "blog": 4, "default": 4}     # connections for transactions. The first database gets the long writes
 PATIENCE = 600.0                # seconds for any one request, as HAProxy's `timeout server`
 WAL_LIMIT, WAL_FRAME = 64 * MIB, 4096 + 24
 STEADY = "steady"
@@ -56,12 +57,12 @@ class Conflict(Exception):
 class Connection:
     """One connection to HAProxy. Each number is a client address of its own, which stays with one node."""
 
-    def __init__(self, proxy, number):
-        self.client, self.path = proxy.client(PATIENCE, number), None
+    def __init__(self, proxy, app, number):
+        self.client, self.app, self.path = proxy.client(PATIENCE, number), app, None
 
     def post(self, target, statements=None):
         body = json.dumps(statements) if statements else ""
-        response = self.client.request("POST", target, body, {"Content-Type": "application/json"})
+        response = self.client.request("POST", self.app.base + target, body, {"Content-Type": "application/json"})
         if response.status == 409 and b"database is locked" in response.body:
             raise Conflict
         return response
@@ -80,6 +81,33 @@ class Connection:
         while (response := self.post(self.path + "/commit")).status == 504 and time.monotonic() < deadline:
             pass
         document(response)
+
+
+class Application:
+    """One database, and what its clients were told."""
+
+    def __init__(self, node, name, pool):
+        self.name, self.pool = name, pool
+        self.base, self.directory = "", "store"
+        if name != "default":
+            self.base = "/databases/" + name
+            self.directory = "store/databases/%d" % json.loads(ask(node, "PUT", self.base).body)["id"]
+        execute(node, "CREATE TABLE account(id INTEGER PRIMARY KEY, balance INT NOT NULL, owner TEXT)",
+                "CREATE TABLE teller(id INTEGER PRIMARY KEY, commits INT NOT NULL)",
+                "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c LIMIT %d) INSERT INTO account SELECT i, %d, printf('%%0200d', i) FROM c" % (ACCOUNTS, OPENING_BALANCE),
+                "INSERT INTO teller SELECT id, 0 FROM account WHERE id < %d" % pool, params="transaction", base=self.base)
+        self.balances, self.commits = [OPENING_BALANCE] * ACCOUNTS, [0] * pool
+
+    def wal_bytes(self, node):
+        return file_bytes(node, self.directory + "/db.sqlite-rqwal")
+
+
+def file_bytes(node, path):
+    """A database has no WAL while it is closed."""
+    try:
+        return os.path.getsize(os.path.join(node.data_dir, path))
+    except FileNotFoundError:
+        return 0
 
 
 def directory_bytes(path):
@@ -101,16 +129,16 @@ def sql_dump(rows):
 
 
 class Run:
-    def __init__(self, c, nodes, proxy):
-        self.c, self.nodes, self.proxy = c, nodes, proxy
+    def __init__(self, c, nodes, proxy, apps):
+        self.c, self.nodes, self.proxy, self.apps = c, nodes, proxy, apps
+        self.busy = apps[0]                                     # the database that gets the long writes
         self.began, self.seconds = time.monotonic(), c.args.minutes * 60
         self.done, self.lock = threading.Event(), threading.Lock()
         self.phase = STEADY                                     # or the name of the long write
-        self.balances, self.commits = [OPENING_BALANCE] * ACCOUNTS, [0] * POOL     # as acknowledged
         self.counts, self.failures = collections.Counter(), collections.Counter()
-        self.latencies = collections.defaultdict(list)          # of reads, by phase
-        self.wal_peaks = collections.defaultdict(int)           # by phase
-        self.wal_limits = {STEADY: WAL_LIMIT}
+        self.latencies = collections.defaultdict(list)          # of reads, by database and phase
+        self.wal_peaks = collections.defaultdict(int)           # by database and phase
+        self.wal_limits = {}                                    # where they differ from WAL_LIMIT
         self.samples = {node: [] for node in nodes}
 
     def elapsed(self):
@@ -119,9 +147,9 @@ class Run:
     def say(self, text):
         print("%2d:%02d %s" % (*divmod(int(self.elapsed()), 60), text), flush=True)
 
-    def repeat(self, step, number, pause):
+    def repeat(self, app, step, number, pause):
         """Runs one client until the end. It continues after a failure, so that one run shows every kind of failure."""
-        connection, chance, kind = Connection(self.proxy, number), random.Random("%d %s %d" % (self.c.args.seed, step.__name__, number)), step.__name__
+        connection, chance, kind = Connection(self.proxy, app, number), random.Random("%d %s %s %d" % (self.c.args.seed, app.name, step.__name__, number)), step.__name__
         while not self.done.wait(chance.uniform(0, 2 * pause)):
             try:
                 step(connection, chance, number)
@@ -131,7 +159,7 @@ class Run:
                 if outcome == "failure":
                     self.failures[kind] += 1
                     if self.failures[kind] <= 20:
-                        self.say("FAIL %s %d, phase %s: %s" % (kind, number, self.phase, cases.stop_text(e)))
+                        self.say("FAIL %s %d in %s, phase %s: %s" % (kind, number, app.name, self.phase, cases.stop_text(e)))
             with self.lock:
                 self.counts[outcome] += 1
         connection.client.close()
@@ -149,15 +177,15 @@ class Run:
                        ["UPDATE teller SET commits = commits + 1 WHERE id = ?", teller])
         connection.commit()
         with self.lock:
-            self.balances[payer] -= amount
-            self.balances[payee] += amount
-            self.commits[teller] += 1
+            connection.app.balances[payer] -= amount
+            connection.app.balances[payee] += amount
+            connection.app.commits[teller] += 1
 
     def read(self, connection, _chance, number):
-        phase, acknowledged, began = self.phase, sum(self.commits), time.monotonic()
+        phase, acknowledged, began = self.phase, sum(connection.app.commits), time.monotonic()
         target = "/db/query?level=linearizable" if number % 2 else "/db/query"
         [[money, commits]] = document(connection.post(target, [TOTALS]))["results"][0]["values"]
-        self.latencies[phase].append(time.monotonic() - began)
+        self.latencies[connection.app.name, phase].append(time.monotonic() - began)
         if money != MONEY or commits < acknowledged:
             raise ValueError("%s saw a total of %d, and %d of %d acknowledged commits" % (target, money, commits, acknowledged))
 
@@ -170,10 +198,10 @@ class Run:
                 raise ValueError("one transaction saw %s, then %s" % (first, seen))
         connection.commit()
 
-    def export(self, _connection, _chance, _number):
+    def export(self, connection, _chance, _number):
         """Takes 25 s to download one result."""
         with contextlib.closing(http.client.HTTPConnection(HOST, self.proxy.port, timeout=PATIENCE)) as slow:
-            slow.request("POST", "/db/query", json.dumps([EXPORT]), {"Content-Type": "application/json"})
+            slow.request("POST", connection.app.base + "/db/query", json.dumps([EXPORT]), {"Content-Type": "application/json"})
             response, body = slow.getresponse(), bytearray()
             while chunk := response.read(MIB // 8):
                 body += chunk
@@ -188,7 +216,7 @@ class Run:
     # -- the operator
 
     def database_pages(self):
-        return max(query(node, "PRAGMA page_count", params="timeout=10m", timeout=PATIENCE)[0][0] for node in self.nodes)
+        return max(query(node, "PRAGMA page_count", params="timeout=10m", timeout=PATIENCE, base=self.busy.base)[0][0] for node in self.nodes)
 
     def long_write(self, name, at, target, body, content_type="application/json"):
         """Its phase lasts until every node has applied it and has shrunk its WAL again."""
@@ -196,10 +224,10 @@ class Run:
             return
         self.phase, began = name, time.monotonic()
         with contextlib.closing(self.proxy.client(PATIENCE)) as client:
-            document(client.request("POST", target, body, {"Content-Type": content_type}))
+            document(client.request("POST", self.busy.base + target, body, {"Content-Type": content_type}))
         took, pages = time.monotonic() - began, self.database_pages()
-        self.wal_limits[name] = WAL_LIMIT + pages * WAL_FRAME     # one transaction writes each page at most once
-        wait_for("the WALs to shrink after the " + name, PATIENCE, lambda: max(map(wal_bytes, self.nodes)) < WAL_LIMIT, 0.2)
+        self.wal_limits[self.busy.name, name] = WAL_LIMIT + pages * WAL_FRAME     # one transaction writes each page at most once
+        wait_for("the WALs to shrink after the " + name, PATIENCE, lambda: max(map(self.busy.wal_bytes, self.nodes)) < WAL_LIMIT, 0.2)
         self.phase = STEADY
         self.say("the %s took %.1f s and left %d MiB of database; the WALs were below the limit after %.1f s" % (name, took, pages * 4096 // MIB, time.monotonic() - began))
 
@@ -216,32 +244,36 @@ class Run:
 
     def watch_wals(self):
         while not self.done.wait(0.1):
-            phase, size = self.phase, max(map(wal_bytes, self.nodes))
-            if phase == self.phase:
-                self.wal_peaks[phase] = max(self.wal_peaks[phase], size)
+            for app in self.apps:
+                phase, size = self.phase, max(map(app.wal_bytes, self.nodes))
+                if phase == self.phase:
+                    self.wal_peaks[app.name, phase] = max(self.wal_peaks[app.name, phase], size)
+
+    def wal_bytes(self, node):
+        return sum(app.wal_bytes(node) for app in self.apps)
 
     def watch_resources(self):
-        """Disk use is measured without the WAL, which has a bound of its own."""
+        """Disk use is measured without the WALs, which have a bound of their own."""
         next_line = 0
         while not self.done.wait(5):
             for node in self.nodes:
-                disk = directory_bytes(node.data_dir) + unnamed_bytes(node) - wal_bytes(node)
-                database = os.path.getsize(os.path.join(node.data_dir, "store", "db.sqlite"))
+                disk = directory_bytes(node.data_dir) + unnamed_bytes(node) - self.wal_bytes(node)
+                database = sum(file_bytes(node, app.directory + "/db.sqlite") for app in self.apps)
                 self.samples[node].append(Sample(self.elapsed() / self.seconds, node.rss_kib() * 1024, disk, disk - database))
             if self.elapsed() >= next_line:
                 next_line += min(60, self.seconds / 10)
-                usage = ("%s %.1f/%d/%d" % (n.node_id, self.samples[n][-1].memory / MIB, self.samples[n][-1].disk // MIB, wal_bytes(n) // MIB) for n in self.nodes)
+                usage = ("%s %.1f/%d/%d" % (n.node_id, self.samples[n][-1].memory / MIB, self.samples[n][-1].disk // MIB, self.wal_bytes(n) // MIB) for n in self.nodes)
                 self.say("MiB of memory/disk/WAL: %s; %s" % (", ".join(usage), dict(self.counts)))
 
     # -- verdicts
 
     def check_clients(self):
-        for phase, seconds in self.latencies.items():
+        for (name, phase), seconds in sorted(self.latencies.items()):
             seconds.sort()
-            print("%d reads, %s: median %.0f ms, p99 %.0f ms, maximum %.0f ms" % (len(seconds), phase, *(1000 * seconds[int(q * (len(seconds) - 1))] for q in (0.5, 0.99, 1))))
+            print("%d reads of %s, %s: median %.0f ms, p99 %.0f ms, maximum %.0f ms" % (len(seconds), name, phase, *(1000 * seconds[int(q * (len(seconds) - 1))] for q in (0.5, 0.99, 1))))
         print("completed: %s" % dict(self.counts))
         self.c.check(not self.failures, "requests failed: %s" % dict(self.failures))
-        self.c.check(all(self.commits) and all(self.counts[kind] for kind in ("read", "report", "export")), "every kind of client has succeeded")
+        self.c.check(all(all(app.commits) for app in self.apps) and all(self.counts[kind] for kind in ("read", "report", "export")), "every kind of client has succeeded")
         self.c.check(self.counts["conflict"] < self.counts["transfer"], "most transactions commit")
 
     def check_pool(self):
@@ -250,22 +282,26 @@ class Run:
             print(text)
             self.c.check(row["status"] == "UP" and row["chkdown"] == row["econ"] == row["eresp"] == "0" and int(row["stot"]) > 0, text)
 
-    def check_content(self):
+    def check_content(self, app):
         rows = self.c.args.rows
-        expected = {"SELECT balance FROM account ORDER BY id": [(n,) for n in self.balances],
-                    "SELECT commits FROM teller ORDER BY id": [(n,) for n in self.commits],
-                    "SELECT count(*), sum(cents) FROM event": [(rows, 100 * sum(i % 97 for i in range(rows)))],
+        expected = {"SELECT balance FROM account ORDER BY id": [(n,) for n in app.balances],
+                    "SELECT commits FROM teller ORDER BY id": [(n,) for n in app.commits],
                     "PRAGMA quick_check": [("ok",)]}
+        if app is self.busy:
+            expected["SELECT count(*), sum(cents) FROM event"] = [(rows, 100 * sum(i % 97 for i in range(rows)))]
         for node in self.nodes:
-            query(node, "SELECT 1", "linearizable")
+            query(node, "SELECT 1", "linearizable", base=app.base)
             for sql, result in expected.items():
-                self.c.check(query(node, sql, "none", "timeout=10m", PATIENCE) == result, "%s has what was acknowledged: %s" % (node.node_id, sql))
+                found = query(node, sql, "none", "timeout=10m", PATIENCE, base=app.base)
+                self.c.check(found == result, "%s has what was acknowledged in %s: %s" % (node.node_id, app.name, sql))
 
     def check_wals(self):
-        for phase, limit in self.wal_limits.items():
-            text = "largest WAL, %s: %.1f MiB of %.1f MiB allowed" % (phase, self.wal_peaks[phase] / MIB, limit / MIB)
+        for key, peak in sorted(self.wal_peaks.items()):
+            limit = self.wal_limits.get(key, WAL_LIMIT)
+            text = "largest WAL of %s, %s: %.1f MiB of %.1f MiB allowed" % (*key, peak / MIB, limit / MIB)
             print(text)
-            self.c.check(self.wal_peaks[phase] < limit, text)
+            self.c.check(peak < limit, text)
+        self.c.check(all(self.wal_peaks[app.name, STEADY] for app in self.apps), "the WAL of every database was found")
 
     def check_leveling(self):
         if self.c.args.minutes < LEVELING_MINUTES:
@@ -279,27 +315,24 @@ class Run:
                 print(text)
                 self.c.check(after <= before + slack, text)
             overhead = max(s.overhead for s in last)
-            self.c.check(overhead < OVERHEAD_LIMIT, "%s still uses %d MiB besides its database and WAL" % (node.node_id, overhead // MIB))
+            self.c.check(overhead < OVERHEAD_LIMIT, "%s still uses %d MiB besides its databases and WALs" % (node.node_id, overhead // MIB))
 
 
 def service_pids(nodes):
     return {proc.pid for node in nodes for proc in node.members()}
 
 
-def a_pooled_application_behind_haproxy(c):
+def pooled_applications_behind_haproxy(c):
     nodes = c.started(3, [*PATIENT, "-history-time", "%ds" % max(60, c.args.minutes * 2)]).nodes
     wait_links(nodes)
-    execute(nodes[0], "CREATE TABLE account(id INTEGER PRIMARY KEY, balance INT NOT NULL, owner TEXT)",
-            "CREATE TABLE teller(id INTEGER PRIMARY KEY, commits INT NOT NULL)",
-            "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c LIMIT %d) INSERT INTO account SELECT i, %d, printf('%%0200d', i) FROM c" % (ACCOUNTS, OPENING_BALANCE),
-            "INSERT INTO teller SELECT id, 0 FROM account WHERE id < %d" % POOL, params="transaction")
+    apps = [Application(nodes[0], name, pool) for name, pool in POOLS.items()]
     pids, term = service_pids(nodes), int(state_of(nodes[0])["term"])
     with HAProxy(nodes, c.args.dir) as proxy:
-        run = Run(c, nodes, proxy)
-        clients = [(run.transfer, POOL, 0.01), (run.read, 4, 0.4), (run.report, 2, 1), (run.export, 2, 1)]
+        run = Run(c, nodes, proxy, apps)
+        kinds = [(run.transfer, 1, 0.01), (run.read, 1 / 4, 0.4), (run.report, 1 / 8, 1), (run.export, 1 / 8, 1)]     # with their clients per pooled connection
+        clients = [(run.repeat, app, step, number, pause) for app in apps for step, share, pause in kinds for number in range(math.ceil(share * app.pool))]
         try:
-            c.at_once([(run.operate,), (run.watch_wals,), (run.watch_resources,),
-                       *((run.repeat, step, number, pause) for step, count, pause in clients for number in range(count))])
+            c.at_once([(run.operate,), (run.watch_wals,), (run.watch_resources,), *clients])
         finally:
             run.done.set()
         print("%d elections; %.2f cores for the nodes, %.2f for the clients"
@@ -309,7 +342,8 @@ def a_pooled_application_behind_haproxy(c):
     c.check(service_pids(nodes) == pids, "no service has restarted")
     run.check_wals()
     run.check_leveling()
-    run.check_content()
+    for app in apps:
+        run.check_content(app)
 
 
 if __name__ == "__main__":
@@ -317,4 +351,4 @@ if __name__ == "__main__":
     parser.add_argument("--minutes", type=float, default=60)
     parser.add_argument("--rows", type=int, default=1000000, help="of the table that is loaded and migrated")
     parser.add_argument("--seed", type=int, default=1)
-    sys.exit(cases.main([a_pooled_application_behind_haproxy], cases.Case, parser.parse_args(), lambda _: None if HAProxy.program() else "HAProxy is not installed"))
+    sys.exit(cases.main([pooled_applications_behind_haproxy], cases.Case, parser.parse_args(), lambda _: None if HAProxy.program() else "HAProxy is not installed"))
