@@ -1,4 +1,4 @@
-"""A client that downloads backups during the faults, and restores them into a named database of the same cluster."""
+"""A client that downloads backups of the tenants during the faults, and restores them into another database of the same cluster."""
 
 import contextlib
 import gzip
@@ -42,14 +42,17 @@ def summarize(form, body):
 class Backups:
     """can_restore(): whether the cluster has named databases yet."""
 
-    def __init__(self, nodes, seed, surprises, can_restore):
-        self.nodes, self.can_restore = nodes, can_restore
+    def __init__(self, nodes, tenants, seed, surprises, can_restore):
+        self.nodes, self.tenants, self.can_restore = nodes, tenants, can_restore
         self.rng = random.Random("%d/backups" % seed)
         self.connections = Connections(True, surprises)
         self.taken, self.restores, self.problems = [], [], []
         self.has_target = False
         self.quit = threading.Event()
         self.thread = threading.Thread(target=self._run, daemon=True)
+
+    def start(self):
+        self.thread.start()
 
     def _run(self):
         pause = 0.0
@@ -62,14 +65,15 @@ class Backups:
 
     def _step(self):
         """Returns the size of the backup."""
-        node, form, begin = self.rng.choice(self.nodes), self.rng.choice(FORMATS), time.monotonic()
+        tenant = self.rng.choice(self.tenants)
+        node, form, begin = self.rng.choice(tenant.nodes), self.rng.choice(FORMATS), time.monotonic()
         response = ask(node, "GET", "/db/backup?timeout=%s&%s" % (SERVER_TIMEOUT, form), timeout=CLIENT_TIMEOUT)
         if response.status != 200:
             if response.status not in (500, 503, 504, 507):
                 self.problems.append("refused: %d %r" % (response.status, response.body[:200]))
             return 0
         name = "%d (%s, %s)" % (len(self.taken), node.node_id, form or "plain")
-        backup = Fork(name, "default", int(response.get("X-Rq-Index")), True, begin, time.monotonic(), summarize(form, response.body))
+        backup = Fork(name, tenant.name, int(response.get("X-Rq-Index")), True, begin, time.monotonic(), summarize(form, response.body))
         self.taken.append(backup)
         if form != "fmt=sql" and self.can_restore():     # SQL would add to the target, not replace it.
             self._restore(backup, response.body)
@@ -111,11 +115,12 @@ class Backups:
             found = wait_for("a read of the restored database", 60, lambda: self._read(node), 0.1)
             self.restores.append(Restore(self.restores[-1].backup, FAILED, found))
 
-    def findings(self, tenant):
+    def findings(self):
         """{checker: problems}"""
         unchecked = [] if any(one.outcome == ACKED for one in self.restores) else ["unchecked: no restore was acknowledged"]
-        return {"backups": self.problems + (check_backups(self.taken, tenant.history(), tenant.rows, load.BALANCE) if tenant.rows else []),
-                "restores": check_restores(self.restores) + unchecked}
+        wrong = [problem for tenant in self.tenants if tenant.rows
+                 for problem in check_backups([one for one in self.taken if one.source == tenant.name], tenant.history(), tenant.rows, load.BALANCE)]
+        return {"backups": self.problems + wrong, "restores": check_restores(self.restores) + unchecked}
 
     def summary(self, faults):
         met = sum(any(fault.struck < backup.end and backup.begin < fault.end for fault in faults) for backup in self.taken)

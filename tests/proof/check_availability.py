@@ -4,7 +4,7 @@ import bisect
 import math
 from collections import defaultdict
 
-from history import ACKED, CHANGES, CURRENT, PAST, TRANSACTION
+from history import ACKED, CHANGES, CURRENT, LOAD, PAST, TRANSACTION
 from transactor import ONE_REQUEST
 
 PROXY = "proxy"     # the `node` of an operation that went through it
@@ -39,7 +39,7 @@ def check_availability(history, faulty, tolerated):
     node was faulty."""
     problems, judged = [], 0
     for op in history:
-        if op.node != PROXY or (op.kind == TRANSACTION and op.how != ONE_REQUEST):
+        if op.node != PROXY or op.kind == LOAD or (op.kind == TRANSACTION and op.how != ONE_REQUEST):     # The proxy retries no load.
             continue
         nodes = {node for node, begin, end in faulty if begin < op.end and op.begin < end}
         if len(nodes) > tolerated:

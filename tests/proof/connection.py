@@ -28,24 +28,26 @@ class Connections:
     result is lost. rqlite doesn't say what an error means for a write, so each one counts as unknown there.
     """
 
-    def __init__(self, is_rq, surprises):
+    def __init__(self, is_rq, surprises, token=None):
         self.is_rq = is_rq
+        self.token = token
+        self.headers = {"Content-Type": "application/json", **({"Authorization": "Bearer " + token} if token else {})}
         self.surprises = surprises      # a Counter of answers that no fault explains
         self.timeout = SERVER_TIMEOUT   # the parameter of each request
         self.lost = (404,)              # the statuses of a request whose transaction is gone
         self.clients = {}
 
     def text(self, node, method, target, body=None, headers=None, normal=()):
-        """The body of an answer with status 200. normal: more statuses that are no surprise. Raises NoResult."""
+        """The body of an answer with status 200 or 201. normal: more statuses that are no surprise. Raises NoResult."""
         if node not in self.clients:
             self.clients[node] = node.client(CLIENT_TIMEOUT)
         try:
             response = self.clients[node].request(method, target, body if body is None or isinstance(body, bytes) else json.dumps(body),
-                                                  {"Content-Type": "application/json", **(headers or {})})
+                                                  {**self.headers, **(headers or {})})
         except HttpFailure as e:
             raise NoResult(UNKNOWN if e.sent else FAILED, str(e), hung=e.sent and isinstance(e, HttpTimeout)) from None
         status, text = response.status, response.body.decode("utf-8", "replace").strip()
-        if status == 200:
+        if status in (200, 201):
             return text
         words = "%d %s" % (status, text[:400])
         if status not in (500, 503, 504, *normal):

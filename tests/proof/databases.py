@@ -7,13 +7,14 @@ import time
 from collections import Counter
 
 import load
+import security
 from check_forks import SUMMARY, Fork, check_forks
 from cluster_nodes import ask, execute, query, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
 from history import ACKED, APPEND
 from rqnode import HttpFailure
 
-CLIENTS = 3                 # of each tenant
+CLIENTS, PROXIED_CLIENTS = 3, 2     # of each named tenant
 LIVE_MAX, DROPPED_MAX = 5, 2
 PATIENCE = 180.0            # for a definite response; faults can follow each other without a pause
 # It makes the copy of a fork long enough for a fault to interrupt it.
@@ -40,13 +41,19 @@ class Tenant:
 
     def __init__(self, name, nodes):
         self.name = name
-        self.nodes = nodes if name == "default" else [BaseUrl(node, name) for node in nodes]
+        self.base = "" if name == "default" else "/databases/" + name
+        self.nodes = [self.at(node) for node in nodes]
+        self.first_node = nodes[0]
         self.workers = []
         self.rows = None
 
-    def prepare(self, workloads, is_rq, surprises, *more_tables):
-        """Creates the tables. Returns what its clients share."""
-        node = self.nodes[0]
+    def at(self, server):
+        """The database at a node or at the proxy."""
+        return BaseUrl(server, self.name) if self.base else server
+
+    def prepare(self, args, surprises, *more_tables):
+        """Creates the tables, and with access control a user of only this database. Returns what its clients share."""
+        node, workloads, is_rq = self.nodes[0], args.workloads, not args.rqlited
         if isinstance(node, BaseUrl):
             wait_for("PUT " + node.path, 60, lambda: ask(node, "PUT", "").status in (201, 409), 0.1)
         for path in (path for name, path in (("changes", "/db/changes"), ("past", "/db/history")) if name in workloads):
@@ -55,7 +62,9 @@ class Tenant:
         for node in self.nodes:     # Otherwise a local read may rightly find no table.
             query(node, "SELECT count(*) FROM xfer", "strong")
             wait_for("the tables", 10, lambda: query(node, "SELECT count(*) FROM acct", "none") == [(load.ACCOUNTS,)])
-        return load.Shared(self.nodes, workloads, is_rq, first, surprises)
+        privileges = "schema,load,past" if "loads" in workloads else "select,insert,update,past"
+        token = security.new_user(self.first_node, "user-of-" + self.name, privileges, self.name) if args.access else None
+        return load.Shared(self.nodes, workloads, is_rq, first, surprises, token)
 
     def history(self):
         return [op for worker in self.workers for op in worker.history]
@@ -71,8 +80,9 @@ class Made:
 class Lifecycle:
     """Repeats each request until its outcome is definite, so it always knows which databases exist and what they contain."""
 
-    def __init__(self, nodes, tenants, seed):
-        self.nodes, self.tenants = nodes, tenants
+    def __init__(self, nodes, tenants, seed, others):
+        """others: the names of databases that other clients make."""
+        self.nodes, self.tenants, self.others = nodes, tenants, {*others, *(tenant.name for tenant in tenants)}
         self.rng = random.Random("%d/lifecycle" % seed)
         self.live, self.dropped, self.forks, self.problems = [], [], [], []
         self.abandoned = set()      # Names of forks that were refused, perhaps after an attempt with an unknown outcome.
@@ -80,6 +90,9 @@ class Lifecycle:
         self.serial = 0
         self.hurried, self.quit = threading.Event(), threading.Event()
         self.thread = threading.Thread(target=self._run, daemon=True)
+
+    def start(self):
+        self.thread.start()
 
     def _run(self):
         try:
@@ -219,7 +232,7 @@ class Lifecycle:
         """After stop(): each node has exactly the acknowledged databases, with their content."""
         for node in self.nodes:
             listed = wait_for("the list of databases", 60, lambda: json.loads(ask(node, "GET", "/databases").body), 0.1)
-            others = self.abandoned | {tenant.name for tenant in self.tenants}
+            others = self.abandoned | self.others
             for part, mine in (("databases", self.live), ("dropped", self.dropped)):
                 found = {(entry["name"], entry["id"]) for entry in listed[part] if entry["name"] not in others and entry["state"] != "staged"}
                 if found != (expected := {(made.name, made.number) for made in mine}):

@@ -87,9 +87,10 @@ def statements(op):
 
 
 class Shared:
-    """What all clients have in common. first_index: where the changes of rows begin."""
+    """What all clients have in common. first_index: where the changes of rows begin. token: with access control."""
 
-    def __init__(self, nodes, workloads, is_rq, first_index, surprises):
+    def __init__(self, nodes, workloads, is_rq, first_index, surprises, token):
+        self.token = token
         self.nodes, self.is_rq, self.first_index, self.surprises = nodes, is_rq, first_index, surprises
         self.kinds = {(name, kind): weight for name in workloads for kind, weight in WORKLOADS[name][0].items()}
         self.joining = lambda: None     # the node that was wiped, and may still be replaying the log
@@ -135,7 +136,7 @@ class Worker:
         self.nodes = nodes or shared.nodes
         self.shared = shared
         self.rng = random.Random("%d/%d" % (seed, number))
-        self.connections = Connections(shared.is_rq, shared.surprises)
+        self.connections = Connections(shared.is_rq, shared.surprises, shared.token)
         self.history = []
         self.seq = 0
         self.roams = number >= 2 * len(self.nodes)
@@ -162,6 +163,10 @@ class Worker:
 
     def any_node(self):
         return self.rng.choice(self.nodes)
+
+    def may_be_joining(self, node):
+        joining = self.shared.joining()
+        return joining is not None and joining.node_id == node.node_id
 
     def make(self, workload, kind):
         rng = self.rng
@@ -200,7 +205,7 @@ class Worker:
     def send(self, op, node, params="", headers=None, more=(), timeout=None):
         """One request, which sets the outcome. more: statements behind op's. Returns the answer if it is a success."""
         op.node = node.node_id
-        may_lack_tables = op.level == "none" and op.expected is None and node is self.shared.joining()
+        may_lack_tables = op.level == "none" and op.expected is None and self.may_be_joining(node)
         target = "/db/query?level=" + op.level if op.level else "/db/execute?raft_index" + "&transaction" * (op.kind == TRANSFER)
         try:
             answer = self.request(op, node, "%s&timeout=%s%s" % (target, timeout or self.connections.timeout, params), [*statements(op), *more], headers)

@@ -28,14 +28,14 @@ import rolling
 from cluster_nodes import Cluster, Refused
 from durability.disks import Disks
 from nemesis import Clocks
-from replication.poor_links import tls_flags
 from report import write_report
 from rqnode import HttpFailure, NodeError, exit_on_sigterm
 from rqproxy import Proxy
+from security import Security
 from trial import Trial
 
 BUILD = os.path.normpath(os.path.join(HERE, "../../build"))
-OPERATIONS = (*load.OPTIONAL, "members", "backups", "upgrade")
+OPERATIONS = (*load.OPTIONAL, "members", "backups", "long-writes")
 STEP_BUDGET = "20000000"    # an endless write ends within the time of a fault
 
 
@@ -54,14 +54,15 @@ def arguments():
     parser.add_argument("--databases", type=int, default=0, metavar="N", help="N named databases with clients of their own; others are created, forked and dropped")
     parser.add_argument("--operations", nargs="?", type=lambda text: text.split(","), const=OPERATIONS, default=(), metavar="A,B",
                         help="add these to the trial (without a list, all): " + ", ".join(OPERATIONS))
+    parser.add_argument("--upgrade", action="store_true", help="the nodes start as version %s, and are upgraded one by one" % rolling.VERSION)
     parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
     parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all, except those of --operations)")
     parser.add_argument("--only", action="append", default=[], help="only faults with this in their names")
     parser.add_argument("--without", action="append", default=[], help="no faults with this in their names")
     parser.add_argument("--no-network", action="store_true", help="without namespaces, and so without faults of the network or of power")
     parser.add_argument("--no-power", action="store_true", help="without power cuts; one node has a small disk, which fills up")
-    parser.add_argument("--long-writes", action="store_true", help="during all faults, send writes that take a different time on each node")
-    parser.add_argument("--tls", action="store_true", help="between the nodes, with client certificates")
+    parser.add_argument("--tls", action="store_true", help="on all connections; between the nodes with client certificates")
+    parser.add_argument("--access", action="store_true", help="with access control: clients use tokens, and other tokens are created and revoked")
     parser.add_argument("--elle", metavar="JAR", default=published.default_elle(),
                         help="Elle judges the transactions, too (default: $RQ_TEST_ELLE)")
     parser.add_argument("--porcupine", action="store_true", help="porcupine judges the registers, too; Go fetches and builds it")
@@ -81,17 +82,18 @@ def arguments():
         parser.error("rqlite has only these workloads: " + ", ".join(possible))
     if set(args.operations) - set(OPERATIONS):
         parser.error("--operations: choose from " + ", ".join(OPERATIONS))
-    if (args.operations or load.OPTIONAL.keys() & args.workloads) and (args.nodes < 3 or args.rqlited or args.witness or args.proxy or args.databases or args.long_writes):
-        parser.error("--operations and its workloads are for three or more nodes of rq, without --witness, --proxy, --databases and --long-writes")
+    if args.rqlited and (args.operations or args.upgrade or args.proxy or args.databases or args.access):
+        parser.error("--operations, --upgrade, --proxy, --databases and --access are for rq")
+    if args.nodes < 3 and (args.upgrade or "members" in args.operations):
+        parser.error("--upgrade and the operation `members` need three or more nodes")
+    if args.upgrade and args.access:
+        parser.error("--upgrade cannot be combined with --access: version %s has no access control" % rolling.VERSION)
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
-    if args.proxy and (args.rqlited or args.witness):
-        parser.error("--proxy is for rq, without a witness")
-    if args.databases and args.rqlited:
-        parser.error("--databases is for rq")
-    if args.long_writes and (args.rqlited or not bad_writes.has_compiler()):
-        parser.error("--long-writes is for rq, and needs a C compiler")
-    most_clients = 98 - args.nodes * args.long_writes
+    has_long_writes = "long-writes" in args.operations
+    if has_long_writes and not bad_writes.has_compiler():
+        parser.error("the operation `long-writes` needs a C compiler")
+    most_clients = 98 - args.nodes * has_long_writes
     if not 0 < args.clients <= most_clients:
         parser.error("--clients: 1 to %d" % most_clients)
     if not os.access(args.server, os.X_OK):
@@ -117,7 +119,8 @@ def set_up(args, stack, skipped):
         forgetful = not args.no_power and can("power cuts", power.missing())
         disks = power.ForgetfulDisks(args.nodes, args.dir) if forgetful else Disks(1, args.dir)
         stack.callback(disks.remove)
-    flags = tls_flags(folder, [network.host(i) for i in range(args.nodes)] if network else ["127.0.0.1"]) if args.tls else []
+    security = Security(folder, [network.host(i) for i in range(args.nodes)] if network else [], args.tls, args.access)
+    flags = list(security.node_flags)
     compiles = not args.rqlited and can("moving clocks, and writes that end stores", None if bad_writes.has_compiler() else "needs a C compiler")
     if compiles:
         flags += [*bad_writes.fragile(folder), "-write-step-budget", STEP_BUDGET]
@@ -131,11 +134,13 @@ def set_up(args, stack, skipped):
         can("moving clocks", "a program in Go doesn't ask the C library for the time")
     for i, node in enumerate(cluster) if isinstance(disks, power.ForgetfulDisks) else ():
         node.command[:0] = disks.prefix(i)
-    proxy = Proxy(args.rqd, cluster.nodes, args.dir) if args.proxy else None
+    proxy = Proxy(args.rqd, map(security.url, cluster[:args.nodes - args.witness]), args.dir, security.proxy_flags) if args.proxy else None
     if proxy:
         stack.callback(proxy.kill_tree)
+    for server in filter(None, (*cluster, proxy)):
+        security.apply(server)
     upgrade = None
-    if "upgrade" in args.operations:
+    if args.upgrade:
         old = rolling.old_programs()
         if can("a rolling upgrade", None if old else "this clone lacks the commit of version " + rolling.VERSION):
             upgrade = rolling.Upgrade(cluster, os.path.join(old, "rqd"))
@@ -165,7 +170,7 @@ def main():
     args = arguments()
     if args.porcupine and not cluster_net.inside():
         published.build_porcupine()
-    if "upgrade" in args.operations and not cluster_net.inside():
+    if args.upgrade and not cluster_net.inside():
         rolling.old_programs()      # Building them may need the network.
     if not args.no_network and not cluster_net.inside() and cluster_net.missing() is None:
         cluster_net.enter()
@@ -180,12 +185,8 @@ def main():
             trial.check(False, "stopped: %s" % e)
             trial.end = time.monotonic()
         finally:
-            if trial.load:
-                trial.load.quit.set()
-            if trial.lifecycle:
-                trial.lifecycle.quit.set()
-            if trial.backups:
-                trial.backups.quit.set()
+            for clients in filter(None, (trial.load, *trial.operators())):
+                clients.quit.set()
         trial.check_operations()
         trial.cluster.kill()
         for i, node in enumerate(trial.cluster) if trial.tally.failed and trial.disks else ():

@@ -19,8 +19,8 @@ def voters(node):
 class Members:
     """One node at a time is replaced. Other faults continue while it catches up."""
 
-    def __init__(self, cluster):
-        self.cluster = cluster
+    def __init__(self, cluster, full):
+        self.cluster, self.full = cluster, full     # full: the nodes that take requests
         self.joining = None     # the node that may not be a voter yet
         self.problems = []
 
@@ -30,8 +30,9 @@ class Members:
             return
         everyone = {node.node_id: True for node in self.cluster}
         try:
-            self.joining.wait_ready(PATIENCE)
-            wait_for("all nodes list all as voters", PATIENCE, lambda: all(voters(node) == everyone for node in self.cluster), 0.05)
+            if self.joining in self.full:
+                self.joining.wait_ready(PATIENCE)
+            wait_for("all nodes list all as voters", PATIENCE, lambda: all(voters(node) == everyone for node in self.full), 0.05)
         except NodeError as e:
             self.problems.append("no voter: %s after it was replaced: %s" % (self.joining.node_id, e))
             raise
@@ -44,7 +45,7 @@ class Members:
             if response.status != 200:
                 raise ValueError("%d %s" % (response.status, response.body[:200]))
             return True
-        others = [other for other in self.cluster if other is not node]
+        others = [other for other in self.full if other is not node]
         self.joining = node
         wait_for("the removal of " + node.node_id, PATIENCE, removed, 0.1)
         try:

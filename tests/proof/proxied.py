@@ -40,9 +40,13 @@ def api_error(error):
 class SocketConnections(Connections):
     """Runs Hrana's pipelines as streams of a WebSocket, which no fault of a node may close. A baton is a stream's id."""
 
-    def __init__(self, surprises):
-        super().__init__(True, surprises)
+    def __init__(self, surprises, token, proxy, base):
+        super().__init__(True, surprises, token)
+        self.proxy, self.base = proxy, base
         self.sockets, self.stream_ids = {}, itertools.count(1)
+
+    def _encrypted(self, plain):
+        return self.proxy.tls.wrap_socket(plain, server_hostname=self.proxy.host) if self.proxy.tls else plain
 
     def post(self, node, target, body, headers=None, normal=()):
         path, _, query = target.partition("?")
@@ -53,8 +57,9 @@ class SocketConnections(Connections):
         requests = [{"type": "close_stream"} if request["type"] == "close" else request for request in body["requests"]]
         try:
             if query not in self.sockets:
-                self.sockets[query] = Socket(node, timeout=CLIENT_TIMEOUT, path="/?" + query)
-                self.sockets[query].hello()
+                self.sockets[query] = Socket(self.proxy, timeout=CLIENT_TIMEOUT, wrap=self._encrypted, path=self.base + "/?" + query)
+                if (greeting := self.sockets[query].hello(self.token))["type"] != "hello_ok":
+                    raise ValueError(greeting)
             responses = self.sockets[query].ask(*({**request, "stream_id": stream} for request in opening + requests))[len(opening):]
         except (OSError, ValueError) as e:
             self.sockets.pop(query, None)
@@ -67,10 +72,10 @@ class SocketConnections(Connections):
 class ProxiedWorker(load.Worker):
     """Sends half of its plain requests in Hrana. Every other worker speaks Hrana over WebSockets."""
 
-    def __init__(self, number, shared, seed, proxy):
-        super().__init__(number, shared, seed, [proxy])
+    def __init__(self, number, shared, seed, proxy, tenant):
+        super().__init__(number, shared, seed, [tenant.at(proxy)])
         if number % 2:
-            self.connections = SocketConnections(shared.surprises)
+            self.connections = SocketConnections(shared.surprises, shared.token, proxy, tenant.base)
         self.connections.timeout, self.connections.lost = TIMEOUT, (404, 409)
         self.last_append = None
 

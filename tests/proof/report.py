@@ -27,6 +27,7 @@ CHECKED = {
     "loads": "a load is atomic, and is neither lost nor done twice",
     "backups": "a backup is the state at its index, with every write acknowledged before it",
     "restores": "a restored database equals its backup",
+    "tokens": "a token works until it is revoked, and never afterwards",
     "members": "a removed node is no member; a replaced one becomes a voter",
     "upgrade": "the feature level rises when the last node is upgraded, and no earlier",
     "databases": "no acknowledged database is lost; a fork equals its source at the fork's index",

@@ -18,6 +18,7 @@ from check_lists import check_changes, check_lists, check_past, check_sets
 from check_loads import ROWS, check_loads
 from check_predicates import check_predicates
 from check_registers import check_registers
+from check_tokens import DENIED, Revocation, Use, check_tokens
 from check_transactions import check_transactions
 from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 from trial import compare_dumps
@@ -594,6 +595,41 @@ class BackupTest(unittest.TestCase):
         self.assertTrue(self.restored(("a", ACKED, "a"), ("b", FAILED, "a"), ("c", ACKED, None), ("d", UNKNOWN, "c"), ("e", ACKED, "d")))
         self.assertFalse(self.restored(("a", ACKED, "a"), ("b", ACKED, "a")))
         self.assertFalse(self.restored(("a", ACKED, "a"), ("b", FAILED, "b")))
+
+
+class TokenTest(unittest.TestCase):
+    def kinds(self, how, begin, outcome=ACKED, node="n1", index=None, is_stored=None, unconfirmed=()):
+        """One request of a second. The token's revocation lasts from time 10 to 12, and has index 50."""
+        value = 7 if how == "write" else None
+        rows = [7] * bool(value and (outcome == ACKED if is_stored is None else is_stored))
+        return kinds_of(check_tokens([Use("a", how, node, begin, begin + 1, outcome, value, index)], {"a": Revocation(10, 12, 50, unconfirmed)}, rows))
+
+    def test_before_and_during(self):
+        for how, outcome in itertools.product(("write", "none"), (ACKED, FAILED, UNKNOWN)):
+            self.assertFalse(self.kinds(how, 1, outcome) or self.kinds(how, 11, outcome))
+        self.assertFalse(self.kinds("write", 9.5, DENIED))
+        self.assertEqual(self.kinds("write", 1, DENIED), {"denied"})
+
+    def test_after(self):
+        for how in ("write", "linearizable", "none"):
+            self.assertFalse(self.kinds(how, 13, DENIED))
+            self.assertEqual(self.kinds(how, 13), {"revoked"})
+        self.assertEqual(self.kinds("write", 13, UNKNOWN, is_stored=True), {"revoked"})
+
+    def test_order_of_the_log(self):
+        self.assertFalse(self.kinds("write", 11, index=49) or self.kinds("write", 11, node=PROXY, index=51))
+        self.assertEqual(self.kinds("write", 11, index=51), {"revoked"})
+
+    def test_unconfirmed(self):
+        for node in ("n1", PROXY):
+            self.assertFalse(self.kinds("none", 13, node=node, unconfirmed=("n1",)))
+        for how, begin, node in (("none", 13, "n2"), ("none", 24, "n1"), ("strong", 13, "n1"), ("write", 13, "n1")):
+            self.assertEqual(self.kinds(how, begin, node=node, unconfirmed=("n1",)), {"revoked"})
+
+    def test_rows(self):
+        self.assertEqual(self.kinds("write", 11, DENIED, is_stored=True), {"ghost"})
+        self.assertEqual(self.kinds("write", 1, is_stored=False), {"lost"})
+        self.assertEqual(kinds_of(check_tokens([], {}, [7, 7])), {"duplicate"})
 
 
 class DumpTest(unittest.TestCase):

@@ -10,7 +10,9 @@ from replication import bad_writes
 import databases
 import differing
 import load
-from backups import Backups
+import security
+import tokens
+from backups import TARGET, Backups
 from check_availability import PROXY, check_availability, outages
 from cluster_nodes import dump, execute, query, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
@@ -64,11 +66,12 @@ class Trial:
         self.failures = []          # all else that is wrong
         self.remarks = []
         self.tenants = [databases.Tenant(name, self.full) for name in ("default", *("tenant%d" % i for i in range(args.databases)))]
-        self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed) if args.databases else None
+        self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed, [TARGET]) if args.databases else None
         self.upgrade = upgrade
-        self.members = Members(cluster) if "members" in args.operations else None
-        self.backups = Backups(self.full, args.seed, self.surprises, lambda: not (upgrade and upgrade.old)) if "backups" in args.operations else None
-        self.load = self.long_writes = None
+        self.members = Members(cluster, self.full) if "members" in args.operations else None
+        self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not (upgrade and upgrade.old)) if "backups" in args.operations else None
+        self.long_writes = LongWrites(self.full, args.seed) if "long-writes" in args.operations else None
+        self.load = self.tokens = None
         self.begin = self.end = time.monotonic()
 
     def check(self, ok, text):
@@ -91,33 +94,41 @@ class Trial:
         self.nemesis.choose(self.args.only, self.args.without)
         if not self.nemesis.kinds:
             print("SKIP faults: none of those that were chosen can be made here")
-        ballast = [databases.BALLAST] * bool(self.args.databases)
-        shared = self.tenants[0].prepare(self.args.workloads, not self.args.rqlited, self.surprises, bad_writes.TABLE, differing.TABLE, *ballast)
-        shared.joining = self.nemesis.joining
-        # What probes for recovery belongs to the history like the rest.
-        *workers, self.prober = (load.Worker(i, shared, self.args.seed) for i in range(self.args.clients + 1))
-        if self.args.long_writes:
-            workers += [Reader(self.args.clients + 1 + i, shared, self.args.seed) for i in range(len(self.full))]
+        if self.args.access:
+            security.enable_access(self.full[0])
         if self.proxy:
             self.proxy.start()
             self.proxy.wait_ready()
-            for worker in workers[self.args.clients - self.args.proxy:self.args.clients]:
-                workers[worker.number] = ProxiedWorker(worker.number, shared, self.args.seed, self.proxy)
-        self.tenants[0].workers = [*workers, self.prober]
-        for i, tenant in enumerate(self.tenants[1:], 1):
-            # Clients of different databases have the same numbers, and so send the same idempotency keys.
-            own = tenant.prepare(self.args.workloads, True, self.surprises, *ballast)
-            tenant.workers = [load.Worker(2 * len(self.full) - 1 + n, own, self.args.seed + i) for n in range(databases.CLIENTS)]
-            workers += tenant.workers
-        self.load = load.Load(workers, self.args.rate)
+        self.prepare_tenants()
+        if self.args.access:
+            tenant = self.tenants[-1]
+            self.tokens = tokens.Tokens(self.full, [tenant.at(server) for server in (*self.full, self.proxy) if server], tenant.name, self.args.seed, self.surprises)
+        self.load = load.Load([worker for tenant in self.tenants for worker in tenant.workers if worker is not self.prober], self.args.rate)
         self.begin = time.monotonic()
         self.load.start()
-        if self.lifecycle:
-            self.lifecycle.thread.start()
-        if self.backups:
-            self.backups.thread.start()
-        if self.args.long_writes:
-            self.long_writes = LongWrites(self.full, self.args.seed)
+        for operator in self.operators():
+            operator.start()
+
+    def prepare_tenants(self):
+        def workers(tenant, shared, first, direct, proxied, seed):
+            shared.joining = self.nemesis.joining
+            return [*(load.Worker(first + n, shared, seed) for n in range(direct)),
+                    *(ProxiedWorker(first + direct + n, shared, seed, self.proxy, tenant) for n in range(proxied))]
+        args, (default, *named) = self.args, self.tenants
+        more = [databases.BALLAST] * bool(named) + [tokens.TABLE] * args.access
+        shared = default.prepare(args, self.surprises, bad_writes.TABLE, differing.TABLE, *more)
+        # What probes for recovery belongs to the history like the rest.
+        self.prober = load.Worker(args.clients, shared, args.seed)
+        readers = [Reader(args.clients + 1 + i, shared, args.seed) for i in range(len(self.full) if self.long_writes else 0)]
+        default.workers = [*workers(default, shared, 0, args.clients - args.proxy, args.proxy, args.seed), *readers, self.prober]
+        for i, tenant in enumerate(named, 1):
+            # Clients of different databases have the same numbers, and so send the same idempotency keys.
+            tenant.workers = workers(tenant, tenant.prepare(args, self.surprises, *more), 2 * len(self.full) - 1,
+                                     databases.CLIENTS, databases.PROXIED_CLIENTS if self.proxy else 0, args.seed + i)
+
+    def operators(self):
+        """The clients other than those of the workloads. Each has start(), stop(), summary() and the event `quit`."""
+        return [one for one in (self.long_writes, self.backups, self.tokens, self.lifecycle) if one]
 
     def history(self):
         return [op for tenant in self.tenants for op in tenant.history()]
@@ -265,14 +276,16 @@ class Trial:
     def check_operations(self):
         """Also after a trial that has stopped early, since these problems may be the cause."""
         found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade)) if part}
-        for name, problems in (found | (self.backups.findings(self.tenants[0]) if self.backups else {})).items():
+        found |= self.backups.findings() if self.backups else {}
+        found |= {"tokens": self.tokens.findings()} if self.tokens else {}
+        for name, problems in found.items():
             self.findings[name] = problems
             self.tally.check(not problems, "%s: %d problems, first: %s" % (name, len(problems), "\n    ".join(problems[:5])))
 
     def check_proxy(self):
         def end_of(fault):
-            """A node whose content differs has its database replaced later."""
-            return next(at for at in self.quiet if at > fault.end) if fault.kind == "differing write" else fault.end
+            """These nodes get a new database later."""
+            return next(at for at in self.quiet if at > fault.end) if fault.kind in ("differing write", "remove node", "wipe node") else fault.end
         faults = [([node.node_id for node in fault.hit], fault.struck, end_of(fault)) for fault in self.nemesis.faults]
         stalls = [(node.node_id, *times) for times in self.load.stalls for node in self.cluster]
         history = self.history()
@@ -313,15 +326,11 @@ class Trial:
         self.recover()
         if self.args.faults and not TIMED:
             wait_for("enough acknowledged operations, of every kind", 120, lambda: self.has_enough() and not self.untried(), 0.2)
-        if self.long_writes:
-            self.long_writes.stop()
         if self.upgrade:
             self.upgrade.verify()
-        if self.backups:
-            self.backups.stop()
+        for operator in self.operators():
+            operator.stop()
         self.load.stop()
-        if self.lifecycle:
-            self.lifecycle.stop()
         self.end = time.monotonic()
         self.progress(strikes)
         for node in (node for tenant in self.tenants for node in tenant.nodes):       # a queue tries its writes again until they are made
@@ -349,6 +358,8 @@ class Trial:
             self.check_databases()
         if self.backups:
             self.backups.verify()
+        if self.tokens:
+            self.tokens.verify()
         codes = self.cluster.stop()
         self.expect(all(code == 0 for code in codes), "SIGTERM: exit codes %s, or processes remain" % codes)
         self.check_logs()
@@ -369,10 +380,8 @@ class Trial:
             known = [one.known_after for one in self.nemesis.differing if one.known_after is not None]
             print("  a node differed %d times, and said so %d times, within %.1f s; %d wrong reads until then"
                   % (len(self.nemesis.differing), len(known), max(known, default=0), sum(one.wrong_reads for one in self.nemesis.differing)))
-        if self.lifecycle:
-            print("  " + self.lifecycle.summary(self.nemesis.faults))
-        if self.backups:
-            print("  " + self.backups.summary(self.nemesis.faults))
+        for operator in self.operators():
+            print("  " + operator.summary(self.nemesis.faults))
         if isinstance(self.disks, ForgetfulDisks):
             print("  " + self.disks.summary())
         writes = sorted(op.end for op in self.history() if op.outcome == ACKED and op.kind in (WRITE, SWAP, APPEND, ADD, TRANSFER))

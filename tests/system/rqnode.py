@@ -81,7 +81,9 @@ class Client:
     left, and it refuses the malformed requests that the contract tests need.
     """
 
-    def __init__(self, port, timeout=HANG, host=HOST, source=None):
+    def __init__(self, port, timeout=HANG, host=HOST, source=None, tls=None, headers=None):
+        """tls: an SSLContext. headers: defaults for every request."""
+        self.tls, self.headers = tls, headers or {}
         self.source = source and (source, 0)
         self.port = port
         self.host = host
@@ -98,7 +100,7 @@ class Client:
     def request(self, method, target, body=None, headers=None, timeout=None):
         if isinstance(body, str):
             body = body.encode("utf-8")
-        headers = dict(headers or {})
+        headers = {**self.headers, **(headers or {})}
         deadline = time.monotonic() + (timeout or self.timeout)
         lines = ["%s %s HTTP/1.1" % (method, named_form.target(target)), "Host: " + headers.pop("Host", "%s:%d" % (self.host, self.port))]
         if body is not None and not any(h.lower() == "transfer-encoding" for h in headers):
@@ -127,7 +129,7 @@ class Client:
         # A server that was killed has closed its connections: seen here, nothing has been sent.
         if self._sock is not None and select.select([self._sock], [], [], 0)[0]:
             try:
-                closed = not self._sock.recv(1, socket.MSG_PEEK)
+                closed = self.tls is not None or not self._sock.recv(1, socket.MSG_PEEK)
             except OSError:
                 closed = True
             if closed:
@@ -138,6 +140,9 @@ class Client:
             self._sock = socket.create_connection(
                 (self.host, self.port), max(0.001, deadline - time.monotonic()), self.source)
             self._sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if self.tls:
+                plain, self._sock = self._sock, None
+                self._sock = self.tls.wrap_socket(plain, server_hostname=self.host)
         except TimeoutError:
             raise HttpTimeout("no connection in time", sent=False) from None
         except OSError as e:
@@ -324,6 +329,7 @@ class Node:
     """
 
     front_class = None      # set by --proxy: see proxy_form.py
+    tls = headers = None    # for its clients
 
     def __init__(self, binary, parent_dir=None, flags=(), node_id="n1", host=HOST, ports=None,
                  prefix=(), data_dir=None):
@@ -536,7 +542,7 @@ class Node:
         return "%s:%d" % (self.host, self.raft_port)
 
     def client(self, timeout=HANG):
-        return self.front.node_client(timeout) if self.front else Client(self.http_port, timeout, self.host)
+        return self.front.node_client(timeout) if self.front else Client(self.http_port, timeout, self.host, tls=self.tls, headers=self.headers)
 
     def log(self):
         """All that it has said since it was first started."""

@@ -22,6 +22,7 @@ with warnings.catch_warnings():
     warnings.simplefilter("ignore")
     import crypt        # the C library's; makes the hash that the node must check
 
+CLOSE, PING, PONG = 8, 9, 10
 MASK = b"\x01\x02\x03\x04"
 OPEN = {"type": "open_stream", "stream_id": 1}
 
@@ -50,8 +51,14 @@ class Socket:
         self.frame(1, json.dumps(message).encode())
 
     def told(self):
-        """The next message, or what follows from there being none."""
-        return json.loads(self.hear()[1])
+        """The next message. Responds to pings, which a quiet connection gets. Raises ValueError if the socket is closed instead."""
+        opcode, data = self.hear()
+        while opcode == PING:
+            self.frame(PONG, data)
+            opcode, data = self.hear()
+        if opcode == CLOSE:
+            raise ValueError("the WebSocket is closed: %r" % data)
+        return json.loads(data)
 
     def hear(self):
         """(opcode, data); b"" behind the end of the connection."""
