@@ -220,6 +220,14 @@ build_checked() {
   build_in build-check -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG="${RQ_DEBUG_FLAGS:--g1}" -DRQ_TESTS=ON -DRQ_WERROR=ON -DRQ_SANITIZE=address,undefined
 }
 
+# The store's unit tests under ThreadSanitizer, which cannot be combined with the other sanitizers.
+# -Wno-tsan: it ignores fences, which can only add reports.
+build_threads() {
+  local tests=(tests/unit/store/test_*.c)
+  tests=("${tests[@]/#tests\/unit\/store\//store_}")
+  build_in build-threads -DCMAKE_BUILD_TYPE=Debug "-DCMAKE_C_FLAGS_DEBUG=-g1 -O1 -Wno-tsan" -DRQ_TESTS=ON -DRQ_SANITIZE=thread -- rq-store "${tests[@]%.c}"
+}
+
 # The simulator alone, optimised: it is to try as many seeds as it can.
 build_simulator() {
   build_in build-sim -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRQ_TESTS=ON -DRQ_WERROR=ON -- rq-sim

@@ -45,7 +45,7 @@ def arguments():
     parser.add_argument("--rqlited", metavar="PATH", help="try rqlite instead, with the workloads that it has")
     parser.add_argument("--nodes", type=int, choices=(1, 3, 4, 5), default=3)
     parser.add_argument("--witness", action="store_true", help="the last of three nodes is a witness")
-    parser.add_argument("--seconds", type=float, default=3300, help="of faults (default: 55 minutes)")
+    parser.add_argument("--seconds", type=float, default=3600, help="of faults (default: an hour)")
     parser.add_argument("--faults", type=int, help="so many faults, however long they take")
     parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))

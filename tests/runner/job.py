@@ -41,6 +41,7 @@ class Job:
         self.parallel: bool = row.get("parallel", False)
         self.background: bool = row.get("background", False)
         self.apart: bool = row.get("apart", False)
+        self.is_extended = "long" in row or row.get("tier") == "long"    # --long runs it otherwise than --full
         self.outside: bool = row.get("outside", not is_suite)
         self.log = LOGS / (re.sub(r"[^\w]+", "-", self.name).strip("-") + ".log")
         self.limit = LIMIT_SECONDS

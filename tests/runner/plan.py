@@ -11,12 +11,14 @@ TIERS = ("quick", "default", "full", "long")    # each includes the suites of th
 # The build under test, which suites call "programs", and its directory.
 PROGRAMS = {"quick": ("checked", "build-check"), "default": ("quickstart", "build"), "full": ("release", "build-package"), "long": ("release", "build-package")}
 LONG_LIMIT_SECONDS = 4 * 3600
+REST = "rest"    # the part of --long that has the suites without a key `part`. They run as with --full
 
 
 class Selection(NamedTuple):
     tier: str
     names: list[str]
     seed: int
+    part: str | None = None     # of --long
 
     @property
     def is_thorough(self) -> bool:
@@ -34,10 +36,10 @@ class Selection(NamedTuple):
 
     @property
     def times_tier(self) -> str:
-        return "default" if self.is_sampled else "full"
+        return "default" if self.is_sampled else self.reach
 
     def reaches(self, row: dict[str, Any]) -> bool:
-        return TIERS.index(row.get("tier", "default")) <= TIERS.index(self.reach)
+        return TIERS.index(row.get("tier", "default")) <= TIERS.index(self.reach) and self.part in (None, row.get("part", REST))
 
 
 def named_form(row: dict[str, Any]) -> dict[str, Any]:
@@ -48,7 +50,7 @@ def named_form(row: dict[str, Any]) -> dict[str, Any]:
 
 def proxy_form(row: dict[str, Any]) -> dict[str, Any]:
     """The suite's run through rq-proxy, which --long does not extend."""
-    return {**{key: row[key] for key in row if key != "long"}, "run": row["run"] + " --proxy", "name": row["name"] + " (through rq-proxy)", "tier": row["proxy"]}
+    return {**{key: row[key] for key in row if key not in ("long", "part")}, "run": row["run"] + " --proxy", "name": row["name"] + " (through rq-proxy)", "tier": row["proxy"]}
 
 
 def read_suites() -> dict[str, Any]:
@@ -71,7 +73,8 @@ def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
     jobs = []
 
     def add(row: dict[str, Any], command: list[str], needs: list[str], is_suite: bool) -> None:
-        job = Job(row, command, needs, known.get((wanted.times_tier, row["name"]), times.UNKNOWN), is_suite)
+        as_full = known.get(("full", row["name"])) if wanted.tier == "long" else None
+        job = Job(row, command, needs, known.get((wanted.times_tier, row["name"]), as_full or times.UNKNOWN), is_suite)
         job.alone &= not wanted.is_sampled
         job.background &= wanted.is_sampled
         if wanted.tier == "long":

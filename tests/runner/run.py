@@ -48,6 +48,8 @@ def write_times(table: dict[str, Any], wanted: plan.Selection, jobs: list[Job]) 
     known = {key: value for key, value in times.read().items() if key[1] in names}
     for job in jobs:
         key = (wanted.times_tier, job.name)
+        if wanted.tier == "long" and not job.is_extended and ("full", job.name) in known:
+            continue
         if job.verdict and not job.verdict.failed and (job.is_suite or key not in known or job.cpu > known[key].cpu):
             known[key] = times.Time(job.took, job.cpu)
     times.write(known)
@@ -82,21 +84,27 @@ def parse(words: list[str]) -> tuple[plan.Selection, argparse.Namespace]:
                        ("full", "complete suites instead of samples, with new seeds; also packages, systemd, the browser, published clients and upgrades"),
                        ("long", "hours: more faults, crashes, seeds and fuzzing, and the mutants")):
         tiers.add_argument("--" + tier, dest="tier", action="store_const", const=tier, default="default", help=text)
+    parts = plan.read_suites()["parts"]
+    parser.add_argument("--part", choices=parts, metavar="PART", help="with --long, only one part, which takes at most about an hour: " + "; ".join("%s (%s)" % item for item in parts.items()))
     parser.add_argument("--seed", type=int, help="the seed of random tests (default: %d; with --full or --long, a new one each time)" % FIXED_SEED)
     parser.add_argument("--list", action="store_true", help="name the suites, and run none")
     parser.add_argument("--write-times", action="store_true", help="record the times of this run in tests/runner/times.tsv")
     args = parser.parse_args(words)
-    if args.write_times and args.tier in ("quick", "long"):
-        parser.error("--write-times records only the default tier and --full")
-    wanted = plan.Selection(args.tier, args.names, args.seed)
+    if args.write_times and args.tier == "quick":
+        parser.error("--write-times does not record --quick")
+    if args.part and args.tier != "long":
+        parser.error("--part needs --long")
+    wanted = plan.Selection(args.tier, args.names, args.seed, args.part)
     if args.seed is None:
         wanted = wanted._replace(seed=secrets.randbelow(1 << 31) if wanted.is_thorough else FIXED_SEED)
     return wanted, args
 
 
-def why_unmatched(table: dict[str, Any], name: str) -> str:
+def why_unmatched(table: dict[str, Any], name: str, part: str | None = None) -> str:
     for row in table["suite"]:
         if name.lower() in row["name"].lower():
+            if part:
+                return 'the suite "%s" is in the part %s.' % (row["name"], row.get("part", plan.REST))
             return 'the suite "%s" %s.' % (row["name"], "needs --long" if row.get("tier") == "long" else "runs only without --quick")
     return 'no suite has "%s" in its name. ./check --long --list names them all.' % name
 
@@ -108,7 +116,7 @@ def main() -> int:
     suites = [job.name for job in jobs if job.is_suite]
     for name in wanted.names:
         if not any(name.lower() in suite.lower() for suite in suites):
-            sys.exit("./check: " + why_unmatched(table, name))
+            sys.exit("./check: " + why_unmatched(table, name, wanted.part))
     if args.list:
         print("\n".join(suites))
         return 0

@@ -20,7 +20,7 @@ from schedule import Run
 GOOD = "echo 1 passed, 0 failed"
 BAD = "echo FAIL the jar is empty; echo 0 passed, 1 failed; exit 1"
 TABLE = {"build": [{"name": name, "run": "true"} for name in ("checked", "quickstart", "release", "old lids")],
-         "suite": [{"name": "jars", "tier": "quick", "run": "jars {rqd}", "sample": "few", "long": "jars forever", "needs": ["programs"], "whole_needs": ["old lids"]},
+         "suite": [{"name": "jars", "tier": "quick", "run": "jars {rqd}", "sample": "few", "long": "jars forever", "part": "faults", "needs": ["programs"], "whole_needs": ["old lids"]},
                    {"name": "cups", "run": "cups", "needs": []},
                    {"name": "pots", "tier": "full", "run": "pots", "needs": []},
                    {"name": "vats", "tier": "long", "run": "vats", "needs": []}]}
@@ -43,7 +43,9 @@ def tiers():
                           ("--full", "jars build-package/bin/rqd, cups, pots, release, old lids"),
                           ("--long", "jars forever, cups, pots, vats, release, old lids"),
                           ("JAR pots vats", "jars build/bin/rqd, pots, quickstart, old lids"),
-                          ("--long vats", "vats")):
+                          ("--long vats", "vats"),
+                          ("--long --part faults", "jars forever, release, old lids"),
+                          ("--long --part rest", "cups, pots, vats")):
         found = ", ".join(" ".join(j.command) if j.is_suite else j.name for j in planned(words))
         expect("./check " + words, found == wanted, found)
     for name, text in (("VAT", "needs --long"), ("cups", "without --quick"), ("pans", "no suite has")):
@@ -67,11 +69,18 @@ def named_forms():
 def real_table():
     table = plan.read_suites()
     rows = table["build"] + table["suite"]
-    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "long", "needs", "whole_needs", "parallel",
+    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "long", "part", "needs", "whole_needs", "parallel",
                                                       "background", "alone", "fills", "apart", "outside"}
     expect("suites.toml has only known keys", not unknown, unknown)
     expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
     expect("--long runs every suite", sum(j.is_suite for j in planned("--long", table)) == len(table["suite"]), None)
+    misplaced = [row["name"] for row in table["suite"] if ("part" in row) != ("long" in row or row.get("tier") == "long")]
+    expect("exactly the suites that --long extends or adds name a part", not misplaced, misplaced)
+    parts = {part: planned("--long --part " + part, table) for part in table["parts"]}
+    counts = {part: sum(j.is_suite for j in jobs) for part, jobs in parts.items()}
+    expect("the parts have all suites, and none is empty", sum(counts.values()) == len(table["suite"]) and all(counts.values()), counts)
+    minutes = {part: Run([j for j in jobs if j.is_suite], 2, False).minutes_left() for part, jobs in parts.items()}
+    expect("by the recorded times, no part takes much more than an hour", max(minutes.values()) <= 65, minutes)
     jobs = planned("", table)
     unmeasured = [j.name for j in jobs if j.expected is times.UNKNOWN]
     expect("the default tier has recorded times (./check --write-times)", not unmeasured, unmeasured)
