@@ -12,12 +12,10 @@
 enum { TEXT_BYTES = 256, NODE_SHOWN = 64 };
 #define PATIENCE_US (UINT64_C(5) * 1000 * 1000)
 
-void load_refusal_propose(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib) {
+static void propose(consensus *c, uint64_t database, uint64_t group, const char *why) {
         char body[LOAD_CHUNK_HEADER_BYTES + TEXT_BYTES], *text = body + LOAD_CHUNK_HEADER_BYTES;
         load_chunk_encode((uint8_t *) body, &(const load_chunk) { .group = group });
-        const int size = snprintf(text, TEXT_BYTES,
-                                  "it needs %" PRIu32 " MiB of disk on node %.*s, where %" PRIu32 " MiB are free",
-                                  needed_mib, NODE_SHOWN, c->identity.node_id, free_mib);
+        const int size = snprintf(text, TEXT_BYTES, "%s", why);
         const driver_proposal proposal = { .kind = RECORD_ABORT_GROUP,
                                            /* No gateway waits for it. */
                                            .deadline_us = rq_clock_mono_us() + PATIENCE_US };
@@ -26,4 +24,16 @@ void load_refusal_propose(consensus *c, uint64_t database, uint64_t group, uint3
                                                 : databases_propose(c, database, &proposal, record);
         if (r >= 0)
                 rq_log_warning("Aborting a load: %s", text);
+}
+
+void load_refusal_for_space(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib) {
+        char why[TEXT_BYTES];
+        (void) snprintf(why, sizeof why,
+                        "it needs %" PRIu32 " MiB of disk on node %.*s, where %" PRIu32 " MiB are free",
+                        needed_mib, NODE_SHOWN, c->identity.node_id, free_mib);
+        propose(c, database, group, why);
+}
+
+void load_refusal_for_snapshot(consensus *c, uint64_t database, uint64_t group) {
+        propose(c, database, group, "no data arrived for 15 s while a node was waiting for a snapshot: try again");
 }

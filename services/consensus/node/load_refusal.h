@@ -1,11 +1,13 @@
-/* This node's store has no room for the load that is under way. Then the cluster gives the load up,
- * since a load is on all nodes or on none. */
+/* This node's store wants a load to be given up. The whole cluster does that, since a load is on all nodes or on none.
+ * If it can't be proposed now, the store asks again. */
 #ifndef RQ_CONSENSUS_LOAD_REFUSAL_H
 #define RQ_CONSENSUS_LOAD_REFUSAL_H
 
 #include "node/consensus.h"
 
-/* Proposes that. If it can't be proposed now, the store asks again with a later piece. */
-void load_refusal_propose(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib);
+void load_refusal_for_space(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib);
+
+/* The load is silent, and a snapshot waits for its end. */
+void load_refusal_for_snapshot(consensus *c, uint64_t database, uint64_t group);
 
 #endif

@@ -33,7 +33,7 @@ typedef struct load_progress {
 
 /* A load without a chunk for so long, by the entry clock, is given up, */
 #define LOAD_IDLE_US (UINT64_C(600) * 1000 * 1000)
-/* and much sooner if another one begins, since its gateway may be gone. */
+/* and much sooner if another one begins or a snapshot waits, since its gateway may be gone. */
 #define LOAD_YIELDS_US (UINT64_C(15) * 1000 * 1000)
 
 typedef struct load_staging load_staging;

@@ -52,6 +52,14 @@ void registry_checkpoint(registry *r, uint64_t index) {
                         apply_thread_checkpoint(s->db.writer);
 }
 
+silent_load registry_silent_load(const registry *r) {
+        silent_load found = {0};
+        EACH_SLOT(&r->open, s)
+                if (found.group == 0 && slot_has_writer(s))
+                        found = (silent_load) { s->entry.number, applier_silent_load(s->db.applier) };
+        return found;
+}
+
 void registry_finish(registry *r, uint64_t limit_us) {
         r->finishing = true;
         EACH_SLOT(&r->open, s) {

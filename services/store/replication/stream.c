@@ -163,6 +163,7 @@ static void tell_applied(void *arg) {
         applied_report report = {
                 .state = &s->db->state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
                 .forgotten_us = store_forgotten_us(s), .profile = &s->profile,
+                .silent = RQ_TAKE(s->silent, (silent_load) {0}),
         };
         s->tell_pending = false;
         survey(s, &at, &report.taken_index);

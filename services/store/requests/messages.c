@@ -140,6 +140,8 @@ void send_applied(ipc_link *link, const applied_report *report, const database_m
         message.disk_full = report->disk_full;
         message.damaged = report->routed != NULL && report->routed->damaged_count > 0;
         message.blocked = report->routed != NULL && report->routed->blocked_count > 0;
+        message.silent_group = report->silent.group;
+        message.silent_database = report->silent.database;
         message.short_group = shortage->group;
         message.short_database = shortage->database;
         message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */

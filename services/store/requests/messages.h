@@ -39,6 +39,7 @@ typedef struct applied_report {
         uint64_t checkpoint_index, forgotten_us;
         bool disk_full;
         const load_shortage *shortage;
+        silent_load silent;
         const execution_profile *profile;
         const registry_summary *routed; /* of all databases; NULL: there is only the default one */
         uint64_t taken_index;           /* with routed */

@@ -9,9 +9,11 @@
 #include "consensus.pb-c.h"
 #include "core/set_format.h"
 #include "log/log.h"
+#include "replication/stream.h"
 
 enum {
         OPEN_WAIT_US   = 60 * 1000 * 1000, /* how long the wanted index may take to get into the file */
+        LOADS_LOOK_US  = 1000 * 1000,
         LINK_BYTES_MAX = 16 * 1024 * 1024, /* if so much is queued to consensus, chunks wait in the pump */
 };
 
@@ -190,6 +192,17 @@ static const char *problem_of(outgoing *o) {
         return o->set != NULL ? set_source_problem(o->set) : o->pump != NULL ? image_pump_problem(o->pump) : NULL;
 }
 
+/* A load whose gateway is gone would delay a node's join or repair until LOAD_IDLE_US. A backup can wait. */
+static void report_silent_load(store *s, outgoing *o) {
+        const uint64_t now_us = rq_clock_mono_us();
+        if (o->link != s->consensus || now_us < o->loads_due_us)
+                return;
+        o->loads_due_us = now_us + LOADS_LOOK_US;
+        s->silent = registry_silent_load(s->registry);
+        if (s->silent.group != 0)
+                stream_report_soon(s, true);
+}
+
 static void try_open(snapshots *n, outgoing *o) {
         const bool is_set = router_is_active(n->store->router);
         if (is_set && !o->takes_parts && !o->takes_stream) {
@@ -197,6 +210,8 @@ static void try_open(snapshots *n, outgoing *o) {
                 return;
         }
         const rq_err r = is_reopening(n->store) ? RQ_EAGAIN : is_set ? open_part(n, o) : open_image(n, o);
+        if (r == RQ_EAGAIN)
+                report_silent_load(n->store, o);
         if (r >= 0)
                 o->is_open = true;
         else if (r != RQ_EAGAIN)

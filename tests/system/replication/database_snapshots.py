@@ -2,6 +2,7 @@
 """Named databases survive joins, interrupted transfers, damage, poison entries and recoveries, and are compared."""
 
 import contextlib
+import http.client
 import json
 import os
 import random
@@ -411,7 +412,47 @@ def a_join_with_many_databases(c):
     c.check(found["databases"] == len(numbers) + 1 == found["tables"], "all are compared: %s" % found)
 
 
-TESTS = [a_join_during_writes_creates_drops_and_forks, a_transfer_is_killed_at_each_step,
+def a_silent_load_does_not_delay_a_join(c):
+    """An open load prevents the checkpoint that the new member's snapshot needs. The first round has no named database."""
+    cluster = c.cluster(3, ["-http-idle-timeout", "1h"])
+    script = b"INSERT INTO t(v) VALUES('%s');\n" % (b"loaded" * 1000) * 1000
+    for name, base in (("n4", ""), ("n5", "/databases/shop")):
+        if base:
+            c.need(ask(cluster[0], "PUT", base).status == 201, "a named database")
+            execute(cluster[0], snapshots.TABLE, base=base)
+        c.drop_log(cluster.nodes)
+        before = snapshots.last_index(led(cluster))
+        with contextlib.closing(http.client.HTTPConnection(cluster[0].host, cluster[0].http_port, timeout=LONG)) as upload:
+            upload.request("POST", base + "/db/load", script[:-100], {"Content-Length": str(len(script))})
+            wait_for("the load's first chunks", LONG, lambda: snapshots.last_index(led(cluster)) > before + 2, 0.1)
+            c.need(c.joiner(name, cluster[0]).log_says(SEEDED, LONG), "%s gets its snapshot" % name)
+            upload.send(script[-100:])
+            response = upload.getresponse()
+            text = response.read().decode()
+        c.check(response.status == 503 and "nothing was loaded" in text and "waiting for a snapshot" in text, "the load: %d %s" % (response.status, text))
+        c.check(query(cluster[0], "SELECT count(*) FROM t WHERE v LIKE 'loaded%'", base=base) == [(0,)], "no row of it is kept")
+
+
+def a_slow_load_outlasts_a_join(c):
+    """It takes longer than a silent load may, but its chunks keep coming."""
+    cluster, pieces = c.cluster(), 12
+    piece = b"INSERT INTO t(v) VALUES('%s');\n" % (b"loaded" * 1000) * 300
+    c.drop_log(cluster.nodes)
+    with contextlib.closing(http.client.HTTPConnection(cluster[0].host, cluster[0].http_port, timeout=LONG)) as upload:
+        upload.request("POST", "/db/load", 2 * piece, {"Content-Length": str(pieces * len(piece))})
+        joiner = c.joiner("n4", cluster[0])
+        for _ in range(pieces - 2):
+            time.sleep(2)
+            upload.send(piece)
+        response = upload.getresponse()
+        text = response.read().decode()
+    c.check(response.status == 200 and "error" not in text, "the load: %d %s" % (response.status, text[:200]))
+    joiner.wait_ready(LONG)
+    c.check(query(joiner, "SELECT count(*) FROM t WHERE v LIKE 'loaded%'") == [(300 * pieces,)], "the new member has its rows")
+
+
+TESTS = [a_silent_load_does_not_delay_a_join, a_slow_load_outlasts_a_join,
+         a_join_during_writes_creates_drops_and_forks, a_transfer_is_killed_at_each_step,
          a_transfer_resumes_after_broken_connections, a_changed_row_is_named_and_repaired,
          the_background_check_finds_a_deleted_directory, a_single_node_serves_its_other_databases, a_recovery_keeps_every_database,
          an_outdated_log_catches_up_with_its_databases, a_log_that_contradicts_a_database_is_not_applied,
