@@ -477,21 +477,22 @@ static int bad_sync(void *context, int fd) {
         return errno != 0 ? -1 : 0;
 }
 
-static void bad_disk_init(bad_disk *d, place *p) {
-        memset(d, 0, sizeof *d);
-        d->io = files_io_kernel;
-        d->io.context = d;
-        d->io.pwrite = bad_pwrite;
-        d->io.sync = bad_sync;
-        p->options.io = &d->io;
+static bad_disk disk; /* teardown() still uses it, to close the files */
+
+static void bad_disk_init(place *p) {
+        memset(&disk, 0, sizeof disk);
+        disk.io = files_io_kernel;
+        disk.io.context = &disk;
+        disk.io.pwrite = bad_pwrite;
+        disk.io.sync = bad_sync;
+        p->options.io = &disk.io;
 }
 
 /* Once in a while, however often it is tried: which file, and why. */
 static void test_a_failure_of_the_writer_is_told(void **state) {
         place *p = *state;
-        bad_disk disk;
         char text[4096] = "";
-        bad_disk_init(&disk, p);
+        bad_disk_init(p);
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
         int fd = memfd_create("log", MFD_CLOEXEC), before = dup(STDERR_FILENO);
@@ -515,8 +516,7 @@ static void test_a_failure_of_the_writer_is_told(void **state) {
 
 static void test_full_disk_is_a_failure_and_passes(void **state) {
         place *p = *state;
-        bad_disk disk;
-        bad_disk_init(&disk, p);
+        bad_disk_init(p);
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
         disk.write_errno = ENOSPC;
@@ -537,8 +537,7 @@ static void test_full_disk_is_a_failure_and_passes(void **state) {
 /* Nothing is lost when there is no room for a checkpoint: it is tried again. */
 static void test_checkpoint_on_a_full_disk_is_tried_again(void **state) {
         place *p = *state;
-        bad_disk disk;
-        bad_disk_init(&disk, p);
+        bad_disk_init(p);
         p->options.checkpoint_interval_ms = 1;
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
@@ -563,9 +562,8 @@ static void test_checkpoint_on_a_full_disk_is_tried_again(void **state) {
 
 static void test_failed_sync_is_final(void **state) {
         place *p = *state;
-        bad_disk disk;
         unsigned syncs;
-        bad_disk_init(&disk, p);
+        bad_disk_init(p);
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
         assert_int_equal(files_checkpoint(p->files, &p->at, true), RQ_OK);
@@ -619,10 +617,9 @@ static void wal_salts(const place *p, uint8_t ret_salts[8]) {
  * *state* is durable: a power cut would find neither. */
 static void test_wal_begins_anew_only_after_state(void **state) {
         place *p = *state;
-        bad_disk disk;
         sem_t hold;
         uint8_t before[8], now[8];
-        bad_disk_init(&disk, p);
+        bad_disk_init(p);
         p->options.checkpoint_interval_ms = 1;
         place_open(p);
         entry(p, "CREATE TABLE t(a)");
@@ -853,9 +850,8 @@ static void test_wal_stays_within_its_limit(void **state) {
 /* Also while the next try is under way: nothing has worked yet. */
 static void test_a_checkpoint_without_space_fails_until_one_works(void **state) {
         place *p = *state;
-        bad_disk disk;
         sem_t hold;
-        bad_disk_init(&disk, p);
+        bad_disk_init(p);
         assert_int_equal(sem_init(&hold, 0, 0), 0);
         p->options.checkpoint_interval_ms = 1;
         place_open(p);

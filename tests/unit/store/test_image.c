@@ -328,10 +328,11 @@ static void test_a_side_file_that_fails_ends_its_image_only(void **state) {
         };
         place *p = *state;
         RQ_CLEANUP(close_db) sqlite3 *reader = NULL;
-        side_faults f = { .io = files_io_kernel };
+        static side_faults f; /* the files use it until the teardown closes them */
         uint8_t data[16 * 4096]; /* some pages that change */
         size_t size;
         image *i;
+        f = (side_faults) { .io = files_io_kernel };
         f.io.context = &f;
         f.io.open = side_open;
         f.io.pread = side_pread;

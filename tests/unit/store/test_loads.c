@@ -506,8 +506,8 @@ static int watched_open(void *context, int folder_fd, const char *name, int flag
 static ssize_t watched_pread(void *context, int fd, void *data, size_t size, off_t offset) {
         struct stat st, staged;
         watch *w = context;
-        if (w->b->applier != NULL && fstatat(w->b->dir_fd, "db.sqlite.load", &staged, 0) == 0 && fstat(fd, &st) == 0 &&
-            st.st_ino == staged.st_ino) {
+        if (fstatat(w->b->dir_fd, "db.sqlite.load", &staged, 0) == 0 && fstat(fd, &st) == 0 &&
+            st.st_ino == staged.st_ino && w->b->applier != NULL) { /* last: the checkpoint's thread calls this, too */
                 assert_true(applier_hi(w->b->applier) == applier_lo(w->b->applier));
                 w->looks++;
         }
