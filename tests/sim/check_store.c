@@ -50,6 +50,20 @@ void check_store_applied(world *w, const sim_node *n, const record_header *heade
                 check_fate(w, n, header->index, entry, omitted);
 }
 
+/* Once an entry is left out, the leader has nobody replace a database over it, and no node stays stuck at it. */
+void check_obstacle_sent(world *w, const sim_node *n, const peer_obstacle *sent) {
+        const left_outs *decided = driver_left_out(n->driver);
+        const bool stands = sent->word == OBSTACLE_PASSED && raft_role_of(driver_raft(n->driver)) == RAFT_LEADER;
+        for (size_t i = 0; i < decided->count && stands; i++)
+                if (decided->v[i].index == sent->index)
+                        world_fail(w, "obstacles", "leader %u says that entry %lu stands, which its log leaves out",
+                                   n->number, (unsigned long) sent->index);
+        for (unsigned i = 0; i < n->store.left_out_count && sent->word == OBSTACLE_STUCK; i++)
+                if (n->store.left_out[i] == sent->index)
+                        world_fail(w, "obstacles", "node %u stays stuck at entry %lu, which its store leaves out",
+                                   n->number, (unsigned long) sent->index);
+}
+
 /* Reads and results that it had are lost: who waits for them isn't owed an answer. */
 void check_store_died(world *w, const sim_node *n) { w->nodes[n->number]->disturbed_us = w->now_us; }
 

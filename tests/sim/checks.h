@@ -7,6 +7,7 @@
 #include "base/table.h"
 #include "core/driver.h"
 #include "io/log_recover.h"
+#include "peer/peer_outcomes.h"
 #include "store.h"
 
 typedef struct world world;
@@ -82,6 +83,7 @@ void check_snapshot_done(world *w, const sim_node *n, raft_index index);
 
 /* check_store.c: stores apply what is committed, all the same. */
 void check_store_applied(world *w, const sim_node *n, const record_header *header, bool omitted);
+void check_obstacle_sent(world *w, const sim_node *n, const peer_obstacle *sent);
 void check_store_died(world *w, const sim_node *n);
 void check_set_aside(world *w, const sim_node *n);
 void check_database_offered(world *w, const sim_node *n);

@@ -2,9 +2,13 @@
 """Proves that the checkers of the simulator check: builds it with one seeded bug after the
 other (tests/sim/mutants/*.patch) and runs seeds until a checker or an assertion finds it.
 
-Each patch begins with a line that says what it breaks. The simulator has no real store, so a patch of the store names the
-unit test that must fail, as "Test: store_test_NAME". A bug that few seeds show names the first one to try, as "Seed: N". Prints one table row a mutant; ends with
-"N passed, M failed": failed is a mutant that survived, or a patch that doesn't apply any more.
+Each patch begins with a line that says what it breaks. These lines may follow:
+
+    Seed: N             the first seed to try. --write-seeds sets it to the one that found the bug
+    Options: WORDS      more options of rq-sim
+    Test: TARGET        the unit test that must fail instead, for a bug that the simulator cannot show
+
+Prints one table row a mutant; ends with "N passed, M failed": failed is a mutant that survived, or a patch that doesn't apply any more.
 """
 import argparse
 import pathlib
@@ -47,11 +51,11 @@ def verdict_of(output):
     return (crashed.group(1) if crashed else "?"), f"assertion in {where.group(where.lastindex)}" if where else "crash"
 
 
-def hunt(tree, seconds, first_seed):
+def hunt(tree, seconds, first_seed, options=()):
     """Returns (killed, seed, checker, seconds)."""
     started = time.monotonic()
     try:
-        done = run(["build/bin/rq-sim", "--seeds", f"{first_seed}-{first_seed + 100000000}", "--mode", "all", "--seconds", str(seconds), "--last", "0"], tree,
+        done = run(["build/bin/rq-sim", "--seeds", f"{first_seed}-{first_seed + 100000000}", "--mode", "all", "--seconds", str(seconds), "--last", "0", *options], tree,
                    timeout=seconds + 60)
     except subprocess.TimeoutExpired:
         return True, "?", "hangs", time.monotonic() - started
@@ -70,10 +74,21 @@ def run_test(tree, test):
     return failed is not None, failed.group(1) if failed else "", test, time.monotonic() - started
 
 
+def field(patch, name):
+    found = re.search(r"^%s: (.*)$" % name, patch.read_text().partition("\n--- ")[0], re.M)
+    return found[1] if found else ""
+
+
+def write_seed(patch, seed):
+    first, rest = re.sub(r"^Seed: \d+\n", "", patch.read_text(), count=1, flags=re.M).split("\n", 1)
+    patch.write_text(f"{first}\nSeed: {seed}\n{rest}")
+
+
 def main():
-    parser = argparse.ArgumentParser()
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=int, default=120, help="for each mutant, at most")
-    parser.add_argument("--from-seed", type=int, default=1)
+    parser.add_argument("--from-seed", type=int, help="instead of each patch's own")
+    parser.add_argument("--write-seeds", action="store_true", help="record in each patch the seed that found it")
     parser.add_argument("names", nargs="*", help="only patches whose names begin so")
     options = parser.parse_args()
 
@@ -88,7 +103,7 @@ def main():
             print(configured.stdout, output)
             print("0 passed, 1 failed")
             return 1
-        killed, seed, checker, taken = hunt(tree, 20, options.from_seed)
+        killed, seed, checker, taken = hunt(tree, 20, options.from_seed or 1)
         print(f"| (none) | {'seed ' + seed + ': ' + checker if killed else 'nothing found'} | {taken:.0f} s |", flush=True)
         if killed:
             print("0 passed, 1 failed")
@@ -97,13 +112,13 @@ def main():
             if options.names and not any(patch.name.startswith(n) for n in options.names):
                 continue
             what = patch.read_text().split("\n", 1)[0]
-            test = re.search(r"^Test: (\w+)$", patch.read_text(), re.M)
-            named_seed = re.search(r"^Seed: (\d+)$", patch.read_text(), re.M)
-            first_seed = int(named_seed[1]) if named_seed else options.from_seed
+            test, first_seed = field(patch, "Test"), options.from_seed or int(field(patch, "Seed") or 1)
             applied = run(["patch", "-p1", "--no-backup-if-mismatch", "-i", str(patch)], tree)
-            good, output = build(tree, test[1] if test else "rq-sim") if applied.returncode == 0 else (False, applied.stdout)
+            good, output = build(tree, test or "rq-sim") if applied.returncode == 0 else (False, applied.stdout)
             if good:
-                killed, seed, checker, taken = run_test(tree, test[1]) if test else hunt(tree, options.seconds, first_seed)
+                killed, seed, checker, taken = run_test(tree, test) if test else hunt(tree, options.seconds, first_seed, field(patch, "Options").split())
+                if options.write_seeds and killed and not test and seed[-1].isdigit():
+                    write_seed(patch, seed.split()[-1])
                 passed, failed = passed + killed, failed + (not killed)
                 print(f"| {patch.stem} | {what} | {checker + ', ' + seed if killed else 'SURVIVED'} | {taken:.0f} s |", flush=True)
             else:

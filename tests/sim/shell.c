@@ -238,6 +238,7 @@ rq_err peers_send_snapshot_wanted(peers *p, const peer_snapshot_wanted *wanted) 
 
 rq_err peers_send_obstacle(peers *p, const peer_obstacle *obstacle) {
         uint8_t body[PEER_OBSTACLE_BYTES];
+        check_obstacle_sent(shell_of_peers(p)->w, shell_of_peers(p)->n, obstacle);
         peer_obstacle_encode(obstacle, body);
         return send_packet(shell_of_peers(p), obstacle->to, NET_CONTROL, PACKET_OBSTACLE,
                            rq_bytes_of(body, sizeof body), NULL, 0);
