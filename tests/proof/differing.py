@@ -1,15 +1,17 @@
 """A write that comes to something else on one node: watched until that node is healed.
 
 What must hold: only that node has the wrong value, and none is read of it once it has said that it differs; it says so by
-itself, gets the database of a healthy node while the other faults go on, and then has what all have.
+itself, or with a large database when it is compared, gets the database of a healthy node while the other faults go on, and then has what all have.
 """
 
+import contextlib
+import glob
 import os
 import shutil
 import threading
 import time
 
-from cluster_nodes import Refused, execute, query, wait_for
+from cluster_nodes import Refused, ask, execute, query, wait_for
 from power import sync_folder
 from rqnode import HttpFailure
 
@@ -22,6 +24,9 @@ LEVELS = ("weak", "linearizable", "strong")
 SAID, SEEDED = "The database has diverged", "Seeded with the database of node"
 READ_SECONDS = 2.0
 PAUSE = 0.05
+# The background check uses 0.2 % of a CPU. It compares this much within a minute, and takes several for the data of an hour.
+SMALL_BYTES = 16 << 20
+COMPARE_EVERY = 15.0
 
 
 def forget_earlier_ones(node):
@@ -29,6 +34,14 @@ def forget_earlier_ones(node):
     store = os.path.join(node.data_dir, "store")
     shutil.rmtree(os.path.join(store, "aside"), ignore_errors=True)
     sync_folder(store)
+
+
+def database_bytes(node):
+    total = 0
+    for path in glob.glob(os.path.join(glob.escape(node.data_dir), "store/**/db.sqlite"), recursive=True):
+        with contextlib.suppress(FileNotFoundError):
+            total += os.path.getsize(path)
+    return total
 
 
 class Differing:
@@ -43,6 +56,7 @@ class Differing:
         self.known_after = None         # seconds from the write until it has said so
         self.over = threading.Event()   # healed, or given up
         forget_earlier_ones(victim)
+        self.needs_comparison = statement == WRITES[0] and database_bytes(victim) > SMALL_BYTES
         self.log_from = os.path.getsize(victim.log_path)
         self.begin = time.monotonic()
         # Behind another fault there may be no leader for a while. Written twice it comes to the same.
@@ -93,7 +107,11 @@ class Differing:
 
     def wait(self, seconds):
         """Whether it is healed by then."""
-        healed = self.over.wait(seconds)
+        deadline = time.monotonic() + seconds
+        while not (healed := self.over.wait(min(COMPARE_EVERY, deadline - time.monotonic()))) and time.monotonic() < deadline:
+            if self.needs_comparison and self.known_after is None:
+                with contextlib.suppress(HttpFailure):
+                    ask(self.nodes[0], "POST", "/consistency")
         self.over.set()
         self.thread.join(READ_SECONDS * len(LEVELS) * len(self.nodes))
         return healed
