@@ -6,10 +6,14 @@
 
 enum { NUMBER_BYTES = 8 };
 
+uint64_t digest_cursor_database(rq_bytes cursor) {
+        return cursor.size > 0 ? rq_get_u64(cursor.data) : DEFAULT_DATABASE;
+}
+
 rq_err digest_cursor_propose(consensus *c, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         const driver_proposal proposal = { .kind = RECORD_DIGEST, .deadline_us = deadline_us };
-        const uint64_t database = cursor.size > 0 ? rq_get_u64(cursor.data) : DEFAULT_DATABASE;
+        const uint64_t database = digest_cursor_database(cursor);
         digest_entry entry = *piece;
         entry.position = cursor.size > 0 ? rq_bytes_of(cursor.data + NUMBER_BYTES, cursor.size - NUMBER_BYTES) : cursor;
         const rq_err r = digest_entry_encode(&entry, &body);

@@ -7,6 +7,8 @@
 #include "digest_entry.h"
 #include "node/consensus.h"
 
+uint64_t digest_cursor_database(rq_bytes cursor);
+
 /* Proposes the piece at the cursor. piece->position is ignored. Errors: RQ_ENOMEM, those of driver_propose(). */
 rq_err digest_cursor_propose(consensus *c, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us);
 

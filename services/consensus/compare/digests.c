@@ -9,6 +9,7 @@
 #include "compare/digest_cursor.h"
 #include "compare/divergence.h"
 #include "consensus.pb-c.h"
+#include "database_record.h"
 #include "digest_entry.h"
 #include "log/log_fields.h"
 
@@ -36,6 +37,9 @@ struct digests {
          * began. */
         uint64_t due_us, asked_us, begun_us;
         raft_index first_index, last_index;   /* of the entries that this pass has made */
+        /* This pass ends before the databases that were created after this entry. If they came faster than the pieces,
+         * it would otherwise never end, and the older ones would not be compared again. */
+        raft_index databases_until;
         raft_index latest_index;              /* of the last piece of any kind */
         uint64_t pieces;
         bool quiet;                           /* when the last pass was through, nothing else had been written */
@@ -89,6 +93,10 @@ static void follow(digests *d, const Rq__Digest *said, rq_bytes next, uint64_t n
         d->recent[place].rows = said->rows;
         copy(&d->recent[place].from, rq_buf_bytes(&d->next));
         (void) digest_cursor_advance(&d->next, said, next);
+        if (said->database == DEFAULT_DATABASE || d->databases_until == 0)
+                d->databases_until = said->index;
+        if (digest_cursor_database(rq_buf_bytes(&d->next)) > d->databases_until)
+                d->next.size = 0;
         if (said->hash == 0 && next.size == 0)
                 d->due_us = now_us + AGAIN_US;
         d->bytes_max = next_bytes(d->bytes_max > 0 ? d->bytes_max : PIECE_BYTES_MIN, said->took_us);

@@ -3,6 +3,7 @@
 
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import random
@@ -263,6 +264,24 @@ def the_background_check_finds_a_deleted_directory(c):
     c.all_have(cluster, wanted)
 
 
+def the_background_check_returns_while_databases_are_created(c):
+    """They come faster than it compares them."""
+    def replace_database(number):
+        created.append(ask(cluster[0], "PUT", "/databases/d%d" % number).status)
+        if number >= 2:
+            ask(cluster[0], "DELETE", "/databases/d%d" % (number - 2))
+            ask(cluster[0], "POST", "/databases/d%d/purge" % (number - 2))
+        time.sleep(0.1)
+    with tempfile.TemporaryDirectory(prefix="rqtest-", dir=c.args.dir) as directory:
+        cluster = c.cluster(3, bad_writes.fragile(directory))
+        victim, numbers, created, begin = cluster.followers()[0], itertools.count(), [], time.monotonic()
+        while time.monotonic() < begin + 15:    # A pass begins every 10 s. This one has left the default database by then.
+            replace_database(next(numbers))
+        execute(cluster[0], "INSERT INTO t(v) VALUES(fragile('not %s'))" % victim.mark)
+        wait_for("the difference to be found", LONG, lambda: replace_database(next(numbers)) or "The database has diverged" in victim.log())
+    c.check(created.count(201) > 15, "more databases were created than a pass compares meanwhile: %s" % created)
+
+
 def a_single_node_serves_its_other_databases(c):
     cluster, numbers = c.filled(["a", "b"], size=1)
     node = cluster[0]
@@ -454,7 +473,8 @@ def a_slow_load_outlasts_a_join(c):
 TESTS = [a_silent_load_does_not_delay_a_join, a_slow_load_outlasts_a_join,
          a_join_during_writes_creates_drops_and_forks, a_transfer_is_killed_at_each_step,
          a_transfer_resumes_after_broken_connections, a_changed_row_is_named_and_repaired,
-         the_background_check_finds_a_deleted_directory, a_single_node_serves_its_other_databases, a_recovery_keeps_every_database,
+         the_background_check_finds_a_deleted_directory, the_background_check_returns_while_databases_are_created,
+         a_single_node_serves_its_other_databases, a_recovery_keeps_every_database,
          an_outdated_log_catches_up_with_its_databases, a_log_that_contradicts_a_database_is_not_applied,
          a_crash_after_a_recovery_that_lowers_the_clock, poison_entries_in_a_named_database,
          a_witness_cluster_seeds_its_other_node, a_join_with_many_databases]
