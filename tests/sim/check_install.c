@@ -3,7 +3,20 @@
  * held there, and gives up nothing that is committed or that fits; "done" is said when all of
  * this is on the disk. */
 #include "core/membership.h"
+#include "io/base_file.h"
+#include "shell.h"
 #include "world.h"
+
+/* The store may switch from now on, and a start after that must know where the log continues. */
+void check_install_ordered(world *w, const sim_node *n) {
+        const consensus *c = &n->shell->c;
+        base_file found = {0};
+        const rq_err r = base_file_load(c->o.io, c->o.dir_fd, &found);
+        if (r >= 0 && found.index != snapshot_receipt_base(c->receipt)->index)
+                world_fail(w, "install", "node %u has its store switch before its disk has the snapshot's base",
+                           n->number);
+        base_file_done(&found);
+}
 
 void check_snapshot_installed(world *w, const sim_node *n, const store_state *image) {
         const committed_entry *entry = checks_committed(w, image->applied);

@@ -77,6 +77,7 @@ void check_recovered(world *w, const sim_node *n, raft_term term, raft_id vote, 
 
 /* check_install.c: a snapshot is what the others had at its index; the log follows the store, and nothing that counts
  * is given up for it. */
+void check_install_ordered(world *w, const sim_node *n);
 void check_snapshot_installed(world *w, const sim_node *n, const store_state *image);
 void check_rebased(world *w, const sim_node *n, const log_recovered *log);
 void check_snapshot_done(world *w, const sim_node *n, raft_index index);

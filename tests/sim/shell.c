@@ -394,6 +394,8 @@ rq_err ipc_link_send(ipc_link *link, ipc_type type, uint64_t request_id, rq_byte
         shell *s = (shell *) (void *) link;
         if (!node_effect(s->n))
                 return RQ_OK;
+        if (type == IPC_INSTALL_COMMIT)
+                check_install_ordered(s->w, s->n);
         world_plan(s->w, arrival_us(s->w, &s->to_store_us),
                    (event) {
                            .type = EVENT_STORE_FRAME,
