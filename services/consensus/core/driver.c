@@ -397,6 +397,8 @@ static void settle_barriers(driver *d) {
         while ((ended = proposals_next_ended(d->proposals)) != NULL) {
                 if (ended->index != 0)
                         reads_barrier_ready(&d->reads, ended->seed, ended->index);
+                else if (ended->refused && ended->reason == REASON_TIMEOUT) /* the barrier's, not that of its reads */
+                        reads_refuse_barrier(&d->reads, ended->seed, &d->answers, REASON_NO_LEADER, ended->text);
                 else if (ended->refused)
                         reads_refuse_barrier(&d->reads, ended->seed, &d->answers, ended->reason, ended->text);
                 else

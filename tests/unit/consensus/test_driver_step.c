@@ -54,6 +54,19 @@ static void test_staged_writes_wait_when_leadership_goes(void **state) {
         assert_non_null(driver_next_read(c->nodes[leader].d));
 }
 
+/* The read has no deadline. A client may repeat it elsewhere only if the refusal is not a timeout. */
+static void test_a_barrier_that_no_leader_takes_is_no_timeout(void **state) {
+        cluster *c = *state;
+        const int follower = (elect(c) + 1) % 3;
+        c->refuse_forwards = RQ_ENOTLEADER;
+        assert_int_equal(read_strong(c, follower, 1), RQ_OK);
+        elapse(c, 6 * ELECTION_US);
+        const answers *list = answers_of(c, follower);
+        assert_int_equal(list->count, 1);
+        assert_int_equal(list->v[0].outcome, OUTCOME_REFUSED);
+        assert_int_equal(list->v[0].reason, REASON_NO_LEADER);
+}
+
 static uint32_t joint_entries(const cluster *c, int i) {
         uint32_t count = 0;
         const rq_buf *all = &c->nodes[i].applied;
@@ -243,6 +256,7 @@ static void test_unfetched_messages_are_bounded(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_staged_writes_wait_when_leadership_goes, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_barrier_that_no_leader_takes_is_no_timeout, setup, teardown),
                 cmocka_unit_test(test_members_change_with_their_names),
                 cmocka_unit_test(test_a_replaced_membership_is_the_old_one_again),
                 cmocka_unit_test_setup_teardown(test_a_failed_disk_answers_everything_and_hands_over, setup, teardown),
