@@ -28,7 +28,8 @@ void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bo
 bool access_copy_take(access_copy *copy, Rq__Catalog *take_message, bool is_latest) {
         const Rq__AccessCatalog *catalog = take_message->access;
         const uint64_t index = take_message->access_index, own = access_copy_index(copy);
-        if (index == own || (index < own && !is_latest) || (catalog == NULL && index != 0)) {
+        if (index == own || (index < own && !is_latest) || (catalog == NULL && index != 0) ||
+            (copy->is_damaged && access_copy_is_ahead_of(copy, index))) {
                 rq__catalog__free_unpacked(take_message, NULL);
                 return false;
         }

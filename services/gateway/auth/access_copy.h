@@ -13,7 +13,7 @@ typedef enum copy_state {
         COPY_CURRENT,
         COPY_LOADING, /* the store has announced a catalog that is not here yet */
         COPY_STALE,   /* no leader has confirmed it within -access-staleness */
-        COPY_DAMAGED, /* the store serves nothing: its data is being replaced, or is not this cluster's */
+        COPY_DAMAGED, /* the store serves nothing: its data is being replaced or replayed, or is another cluster's */
 } copy_state;
 
 typedef struct access_copy {
@@ -55,6 +55,11 @@ static inline uint64_t access_copy_enforced_index(const access_copy *copy) {
 }
 
 copy_state access_copy_state(const access_copy *copy, uint64_t now_us);
+
+/* Whether a store with this index has less than it had announced before, as after it was emptied for a repair. */
+static inline bool access_copy_is_ahead_of(const access_copy *copy, uint64_t index) {
+        return copy->is_enabled && index < copy->announced_index;
+}
 
 /* IPC_ACCESS_STATE has come. */
 void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bool is_damaged);

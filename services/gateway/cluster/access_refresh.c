@@ -206,8 +206,13 @@ rq_err access_refresh_on_state(void *gw, ipc_link *link, const ipc_frame *frame)
         if (state == NULL)
                 return RQ_EPROTO;
         (void) snprintf(copy->damage, sizeof copy->damage,
-                        "a service of this node is not available, nothing was done: %s", state->damage);
-        take_state(gw, state->index, state->enabled, state->damaged);
+                        "a service of this node is not available, nothing was done: %s",
+                        state->damaged ? state->damage : "rq-store has yet to catch up with the users in the log");
+        /* Its older catalog would revoke valid tokens, and with them queued writes that were acknowledged. */
+        if ((state->catching_up || state->damaged) && access_copy_is_ahead_of(copy, state->index))
+                take_state(gw, copy->announced_index, true, true);
+        else
+                take_state(gw, state->index, state->enabled, state->damaged);
         rq__access_state__free_unpacked(state, NULL);
         return RQ_OK;
 }

@@ -5,6 +5,8 @@ import functools
 import itertools
 import json
 import os
+import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -17,7 +19,7 @@ import cluster_net
 import rqproxy
 from access import streams
 from access.harness import ADMIN, ADMIN_PASSWORD, FILE_USERS, Caller, add_node, basic, grant, started, write_users
-from cluster_nodes import PATIENT, leader_of, wait_for
+from cluster_nodes import LAUNCHER, PATIENT, leader_of, processes, signal_all, wait_for
 
 STALENESS = 8
 READ = ["SELECT count(*) FROM t"]
@@ -254,7 +256,35 @@ def a_node_is_cut_off(c):
     c.check(not lost, f"acknowledged writes that are missing: {lost[:3]}")
 
 
-TESTS = [another_privilege_is_revoked, work_in_progress, a_denied_commit_has_its_code, idle_sockets_close, a_node_is_cut_off]
+def an_emptied_store_revokes_nothing(c):
+    """A repair begins with an empty store, which has no users until it has caught up."""
+    admin = started(c, 3, flags=["-write-queue-timeout", "1h"])
+    admin.sql("CREATE TABLE t(x)")
+    leader = leader_of(admin.nodes)
+    node = next(node for node in admin.nodes if node is not leader)
+    alice = admin.member("alice", grant("select,insert")).on(node)
+    alice.json("POST", "/db/execute?queue", [insert("queued")])
+    paused = [*processes(node, LAUNCHER), *processes(node, "rq-consensus")]
+    signal_all(paused, signal.SIGSTOP)
+    signal_all(processes(node, "rq-store"), signal.SIGKILL)
+    wait_for("the store's end", 60, lambda: not processes(node, "rq-store"))
+    shutil.rmtree(os.path.join(node.data_dir, "store"))
+    signal_all(paused[:1], signal.SIGCONT)
+    statuses = []
+
+    def read():
+        statuses.append((response := alice.request("POST", "/db/query?level=none&timeout=200ms", READ)).status)
+        return response
+    wait_for("the new store's word", 60, lambda: (response := read()).status == 401 or b"catch up with the users" in response.body)
+    signal_all(paused, signal.SIGCONT)
+    wait_for("a read", 60, lambda: outcome(read()) is True)
+    c.check(401 not in statuses, f"the token is never denied: {statuses}")
+    for _ in range(200):    # a full batch is sent at once
+        admin.on(node).json("POST", "/db/execute?queue", ["SELECT 1"])
+    c.check(wait_for("the queued write", 60, lambda: admin.rows("SELECT x FROM t")) == [("queued",)], "the queued write runs")
+
+
+TESTS = [an_emptied_store_revokes_nothing, another_privilege_is_revoked, work_in_progress, a_denied_commit_has_its_code, idle_sockets_close, a_node_is_cut_off]
 
 
 def main():
