@@ -22,6 +22,7 @@ class Members:
     def __init__(self, cluster, full):
         self.cluster, self.full = cluster, full     # full: the nodes that take requests
         self.joining = None     # the node that may not be a voter yet
+        self.outsider = None    # the one that is being removed, and still runs with its old data
         self.problems = []
 
     def settle(self):
@@ -46,7 +47,7 @@ class Members:
                 raise ValueError("%d %s" % (response.status, response.body[:200]))
             return True
         others = [other for other in self.full if other is not node]
-        self.joining = node
+        self.joining = self.outsider = node
         wait_for("the removal of " + node.node_id, PATIENCE, removed, 0.1)
         try:
             wait_for("the others drop it", 20, lambda: all(node.node_id not in voters(other) for other in others), 0.05)
@@ -58,6 +59,7 @@ class Members:
         """Prepares the start of a new machine under the same id, as docs/members.md describes it."""
         self.joining = node
         node.kill_tree()
+        self.outsider = None
         for entry in os.scandir(node.data_dir):
             if entry.is_dir(follow_symlinks=False):
                 shutil.rmtree(entry.path)

@@ -26,9 +26,11 @@ RECHECKED = 30          # tokens, in the end
 
 
 class Tokens:
-    """nodes: for the operator. servers: the nodes and the proxy, with the base URL of a database that has TABLE."""
+    """nodes: for the operator. servers: the nodes and the proxy, with the base URL of a database that has TABLE.
+    members: a Members, or None."""
 
-    def __init__(self, nodes, servers, database, seed, surprises):
+    def __init__(self, nodes, servers, database, seed, surprises, members):
+        self.members = members
         self.nodes, self.servers, self.seed, self.surprises = nodes, servers, seed, surprises
         self.rng = random.Random("%d/tokens" % seed)
         self.connections = Connections(True, surprises)
@@ -84,7 +86,9 @@ class Tokens:
         for event in self.hurried:
             event.set()
         done = self._ask("DELETE", "/" + token, headers={"Idempotency-Key": token})
-        self.revocations[token] = Revocation(begun.begin, time.monotonic(), done["index"], tuple(done["unconfirmed"]))
+        outsider = self.members and self.members.outsider       # Only members confirm a revocation.
+        unconfirmed = (*done["unconfirmed"], *([outsider.node_id] if outsider else []))
+        self.revocations[token] = Revocation(begun.begin, time.monotonic(), done["index"], unconfirmed)
         for server in self.rng.sample(self.servers, len(self.servers)):
             self._send(self.connections, server, token, "none")
 

@@ -102,7 +102,7 @@ class Trial:
         self.prepare_tenants()
         if self.args.access:
             tenant = self.tenants[-1]
-            self.tokens = tokens.Tokens(self.full, [tenant.at(server) for server in (*self.full, self.proxy) if server], tenant.name, self.args.seed, self.surprises)
+            self.tokens = tokens.Tokens(self.full, [tenant.at(server) for server in (*self.full, self.proxy) if server], tenant.name, self.args.seed, self.surprises, self.members)
         self.load = load.Load([worker for tenant in self.tenants for worker in tenant.workers if worker is not self.prober], self.args.rate)
         self.begin = time.monotonic()
         self.load.start()
