@@ -53,6 +53,10 @@ add_library(rq_consensus_test STATIC unit/consensus/client.c unit/consensus/faul
 target_include_directories(rq_consensus_test PUBLIC unit/consensus)
 target_link_libraries(rq_consensus_test PUBLIC rq_consensus_parts)
 rq_unit_tests(consensus consensus rq_consensus_test rq_test_certificates)
+foreach(name rq_clock_mono_us ipc_connector_link ipc_link_send peers_is_up peers_snapshot_connect
+             peers_snapshot_disconnect peers_send_snapshot_offer consensus_wake)
+  target_link_options(consensus_test_snapshot_out PRIVATE -Wl,--wrap=${name})
+endforeach()
 # Extensions for SQLite that test_extensions loads.
 add_library(rot13 MODULE unit/store/extension/rot13.c)
 add_library(broken MODULE unit/store/extension/rot13.c)

@@ -1,0 +1,212 @@
+/* Which snapshots a leader offers, and with which members. The drivers are real; the test stands in for the leader's
+ * store and its connections. */
+#include "driver_cluster.h"
+
+#include "consensus.pb-c.h"
+#include "snapshot/snapshot_out.h"
+
+enum { NODES = 3, RETRY_US = 3 * 1000 * 1000 };
+
+typedef struct sender {
+        cluster *cluster;
+        int leader;
+        raft_id follower;
+        consensus c;
+        log_configurations configurations; /* all that the test has proposed */
+        uint32_t open_count, close_count, offer_count;
+        uint64_t session;
+        raft_index min_index;
+        peer_snapshot_offer offer;
+        membership offered;
+} sender;
+
+static uint64_t now_us = 1;
+
+uint64_t __wrap_rq_clock_mono_us(void);
+ipc_link *__wrap_ipc_connector_link(const ipc_connector *connector);
+rq_err __wrap_ipc_link_send(ipc_link *link, ipc_type type, uint64_t request_id, rq_bytes body, rq_bytes payload);
+bool __wrap_peers_is_up(const peers *p, raft_id to);
+rq_err __wrap_peers_snapshot_connect(peers *p, raft_id to);
+void __wrap_peers_snapshot_disconnect(peers *p, raft_id to);
+rq_err __wrap_peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]);
+void __wrap_consensus_wake(consensus *c);
+
+uint64_t __wrap_rq_clock_mono_us(void) { return now_us; }
+
+ipc_link *__wrap_ipc_connector_link(const ipc_connector *connector) { return (ipc_link *) (uintptr_t) connector; }
+
+rq_err __wrap_ipc_link_send(ipc_link *link, ipc_type type, uint64_t request_id, rq_bytes body, rq_bytes payload) {
+        sender *s = (sender *) (void *) link;
+        (void) request_id;
+        (void) payload;
+        s->close_count += type == IPC_SNAPSHOT_CLOSE;
+        if (type != IPC_SNAPSHOT_OPEN)
+                return RQ_OK;
+        Rq__SnapshotOpen *open = rq__snapshot_open__unpack(NULL, body.size, body.data);
+        assert_non_null(open);
+        s->open_count++;
+        s->session = open->session;
+        s->min_index = open->min_index;
+        rq__snapshot_open__free_unpacked(open, NULL);
+        return RQ_OK;
+}
+
+bool __wrap_peers_is_up(const peers *p, raft_id to) { return ((const sender *) (const void *) p)->follower == to; }
+
+rq_err __wrap_peers_snapshot_connect(peers *p, raft_id to) { return __wrap_peers_is_up(p, to) ? RQ_OK : RQ_ENOENT; }
+
+void __wrap_peers_snapshot_disconnect(peers *p, raft_id to) { assert_true(__wrap_peers_is_up(p, to)); }
+
+rq_err __wrap_peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]) {
+        sender *s = (sender *) (void *) p;
+        s->offer_count++;
+        s->offer = *offer;
+        return membership_decode(pieces[0], &s->offered);
+}
+
+void __wrap_consensus_wake(consensus *c) { (void) c; }
+
+static int set_up(void **state) {
+        sender *s = calloc(1, sizeof *s);
+        assert_non_null(s);
+        s->cluster = cluster_new(NODES, NODES);
+        s->leader = elect(s->cluster);
+        s->follower = s->cluster->nodes[(s->leader + 1) % NODES].id;
+        s->c.driver = s->cluster->nodes[s->leader].d;
+        s->c.raft_id = s->cluster->nodes[s->leader].id;
+        s->c.store = (ipc_connector *) (void *) s;
+        s->c.peers = (peers *) (void *) s;
+        assert_int_equal(snapshot_sends_new(&s->c, &s->c.sends), RQ_OK);
+        *state = s;
+        return 0;
+}
+
+static int tear_down(void **state) {
+        sender *s = *state;
+        (void) snapshot_sends_free(s->c.sends);
+        log_configurations_done(&s->configurations);
+        cluster_free(s->cluster);
+        free(s);
+        return 0;
+}
+
+/* Commits another address for the first member, and then a write. The driver forgets all earlier members. Returns the
+ * index of the change; the write has the next one. */
+static raft_index move_first_member(sender *s, const char *address) {
+        membership members = members_upto(NODES);
+        rq_buf body = {0};
+        raft_index index = 0;
+        (void) snprintf(members.members[0].raft_addr, sizeof members.members[0].raft_addr, "%s", address);
+        assert_int_equal(driver_configure(s->c.driver, &members), RQ_OK);
+        elapse(s->cluster, HEARTBEAT_US);
+        assert_int_equal(membership_encode(driver_membership(s->c.driver, &index), &body), RQ_OK);
+        assert_int_equal(log_configurations_add(&s->configurations, index, rq_buf_bytes(&body)), RQ_OK);
+        rq_buf_done(&body);
+        assert_int_equal(propose(s->cluster, s->leader, index, "a write"), RQ_OK);
+        elapse(s->cluster, HEARTBEAT_US);
+        raft_index oldest = 0;
+        assert_null(driver_membership_at(s->c.driver, index - 1, &oldest));
+        return index;
+}
+
+/* As a start does, with the configurations that the log has by now. */
+static void start_with_store_at(sender *s, raft_index applied) {
+        log_configurations found = {0};
+        rq_buf members = {0};
+        assert_int_equal(log_configurations_copy(&s->configurations, &found), RQ_OK);
+        snapshot_sends_open(s->c.sends, &found, &members);
+        snapshot_sends_store_came(s->c.sends, applied);
+}
+
+static void follower_asks(sender *s) {
+        snapshot_sends_on_wanted(s->c.sends, &(peer_snapshot_wanted) { .from = s->follower, .to = s->c.raft_id });
+        snapshot_sends_turn(s->c.sends);
+}
+
+/* The store responds to the last request with an image, and the connection to the follower is made. */
+static void store_has_image_at(sender *s, raft_index index) {
+        uint8_t packed[128];
+        rq_uuid disk = disk_of(s->leader);
+        Rq__ImageId id = RQ__IMAGE_ID__INIT;
+        Rq__SnapshotHead head = RQ__SNAPSHOT_HEAD__INIT;
+        id.disk_id = (ProtobufCBinaryData) { .data = disk.bytes, .len = RQ_UUID_BYTES };
+        id.index = index;
+        head.session = s->session;
+        head.id = &id;
+        const ipc_frame frame = { .type = IPC_SNAPSHOT_HEAD,
+                                  .body = rq_bytes_of(packed, rq__snapshot_head__pack(&head, packed)) };
+        assert_int_equal(snapshot_sends_on_head(s->c.sends, &frame), RQ_OK);
+        snapshot_sends_on_link(s->c.sends, s->follower, true);
+}
+
+static void check_offer(const sender *s, raft_index index, raft_index configuration_index, const char *address) {
+        const rq_uuid first = disk_of(0);
+        assert_int_equal(s->offer_count, 1);
+        assert_int_equal(s->offer.index, index);
+        assert_int_equal(s->offer.configuration_index, configuration_index);
+        assert_string_equal(membership_find(&s->offered, membership_raft_id(&first))->raft_addr, address);
+}
+
+/* After a start, the store may be unable to advance until the follower has its snapshot. */
+static void an_image_from_before_the_start_has_the_members_of_its_index(void **state) {
+        sender *s = *state;
+        const raft_index first = move_first_member(s, "first:4002");
+        (void) move_first_member(s, "second:4002");
+        start_with_store_at(s, first + 1);
+        follower_asks(s);
+        store_has_image_at(s, first + 1);
+        check_offer(s, first + 1, first, "first:4002");
+}
+
+static void the_members_of_the_start_are_not_taken_for_later_images(void **state) {
+        sender *s = *state;
+        start_with_store_at(s, move_first_member(s, "first:4002"));
+        const raft_index second = move_first_member(s, "second:4002");
+        const raft_index third = move_first_member(s, "third:4002");
+        snapshot_sends_store_gone(s->c.sends);
+        snapshot_sends_store_came(s->c.sends, second + 1);
+        follower_asks(s);
+        store_has_image_at(s, second + 1);
+        assert_int_equal(s->offer_count, 0);
+
+        now_us += RETRY_US;
+        snapshot_sends_turn(s->c.sends);
+        assert_int_equal(s->open_count, 2);
+        assert_int_equal(s->min_index, third);
+        store_has_image_at(s, third);
+        check_offer(s, third, third, "third:4002");
+}
+
+static void a_database_that_differs_or_is_damaged_is_not_sent(void **state) {
+        sender *s = *state;
+        const raft_index index = move_first_member(s, "first:4002");
+        bool *const faults[] = { &s->c.store_refuted, &s->c.store_out, &s->c.store_damaged };
+        start_with_store_at(s, index);
+        for (uint32_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+                follower_asks(s);
+                assert_int_equal(s->open_count, i + 1);
+                *faults[i] = true;
+                follower_asks(s);
+                assert_int_equal(s->close_count, i + 1);
+                store_has_image_at(s, index);
+                now_us += RETRY_US;
+                follower_asks(s);
+                assert_int_equal(s->open_count, i + 1);
+                assert_int_equal(s->offer_count, 0);
+                *faults[i] = false;
+        }
+        follower_asks(s);
+        store_has_image_at(s, index);
+        check_offer(s, index, index, "first:4002");
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(an_image_from_before_the_start_has_the_members_of_its_index, set_up,
+                                                tear_down),
+                cmocka_unit_test_setup_teardown(the_members_of_the_start_are_not_taken_for_later_images, set_up,
+                                                tear_down),
+                cmocka_unit_test_setup_teardown(a_database_that_differs_or_is_damaged_is_not_sent, set_up, tear_down),
+        };
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
