@@ -42,12 +42,17 @@ class Job:
         self.background: bool = row.get("background", False)
         self.apart: bool = row.get("apart", False)
         self.is_extended = "long" in row or row.get("tier") == "long"    # --long runs it otherwise than --full
+        self.is_sample = "sample" in row
         self.outside: bool = row.get("outside", not is_suite)
         self.log = LOGS / (re.sub(r"[^\w]+", "-", self.name).strip("-") + ".log")
         self.limit = LIMIT_SECONDS
         self.process: subprocess.Popen[bytes] | None = None
         self.begun = self.took = self.cpu = 0.0
         self.verdict: Verdict | None = None
+
+    @property
+    def title(self) -> str:
+        return self.name + " (sample)" * self.is_sample
 
     def start(self, namespaces: bool, on_one_core: bool) -> None:
         self.begun = time.monotonic()

@@ -77,6 +77,7 @@ def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
         job = Job(row, command, needs, known.get((wanted.times_tier, row["name"]), as_full or times.UNKNOWN), is_suite)
         job.alone &= not wanted.is_sampled
         job.background &= wanted.is_sampled
+        job.is_sample &= wanted.is_sampled
         if wanted.tier == "long":
             job.fills, job.limit = False, LONG_LIMIT_SECONDS
         jobs.append(job)

@@ -39,7 +39,7 @@ def report(run: Run) -> int:
 
 def name_the_rest(table: dict[str, Any]) -> None:
     print("Only with --full: %s." % "; ".join(row["name"] for row in table["suite"] if row.get("tier") == "full"))
-    print("%d other suites ran in part: see `sample` in tests/suites.toml." % sum("sample" in row for row in table["suite"]))
+    print('The suites marked "(sample)" ran in part: see `sample` in tests/suites.toml.')
 
 
 def write_times(table: dict[str, Any], wanted: plan.Selection, jobs: list[Job]) -> None:

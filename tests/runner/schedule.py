@@ -67,7 +67,7 @@ class Run:
         minutes, seconds = divmod(int(time.monotonic() - self.begun), 60)
         count = "%d passed, %d failed" % verdict[:2] if job.is_suite else ""
         print("%3d:%02d  %-7s %s  %.0f s  %s  (%d to go, about %d min)" % (
-            minutes, seconds, verdict.word, job.name, job.took, count, len(self.waiting) + len(self.running), self.minutes_left()), flush=True)
+            minutes, seconds, verdict.word, job.title, job.took, count, len(self.waiting) + len(self.running), self.minutes_left()), flush=True)
         if verdict.failed:
             print("\n".join(job.failures()), flush=True)
 

@@ -48,6 +48,9 @@ def tiers():
                           ("--long --part rest", "cups, pots, vats")):
         found = ", ".join(" ".join(j.command) if j.is_suite else j.name for j in planned(words))
         expect("./check " + words, found == wanted, found)
+    for words, wanted in (("--quick", "jars (sample)"), ("", "jars (sample), cups"), ("jars", "jars"), ("--full jars", "jars")):
+        found = ", ".join(j.title for j in planned(words) if j.is_suite)
+        expect("./check %s marks exactly the suites that run in part" % words, found == wanted, found)
     for name, text in (("VAT", "needs --long"), ("cups", "without --quick"), ("pans", "no suite has")):
         expect("why %s selects nothing" % name, text in run.why_unmatched(TABLE, name), run.why_unmatched(TABLE, name))
     limit = planned("--long vats")[0].limit

@@ -4,6 +4,7 @@ Works with every server that takes the flags -bootstrap-expect and -join beside 
 however many processes one node consists of.
 """
 
+import contextlib
 import json
 import os
 import signal
@@ -248,6 +249,10 @@ def processes(node, name):
     return node.find(name)
 
 
+def service_pids(nodes):
+    return {proc.pid for node in nodes for proc in node.members()}
+
+
 def is_split(node):
     return any(node.find(s) for s in SERVICES)
 
@@ -257,6 +262,15 @@ def is_split(node):
 def dump(node, tables, level="none"):
     """Rows of all these tables, in the order of rowid."""
     return {t: query(node, 'SELECT rowid, * FROM "%s" ORDER BY rowid' % t, level) for t in tables}
+
+
+def directory_bytes(path):
+    total = 0
+    for parent, _, names in os.walk(path):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                total += os.lstat(os.path.join(parent, name)).st_size
+    return total
 
 
 def disk_free_bytes(path):

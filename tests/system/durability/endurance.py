@@ -19,7 +19,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from operating.balancers import HAProxy
-from cluster_nodes import PATIENT, Refused, ask, document, execute, query, state_of, wait_for, wait_links
+from cluster_nodes import PATIENT, Refused, ask, directory_bytes, document, execute, query, service_pids, state_of, wait_for, wait_links
 from rqnode import HOST
 from session.wal_bound import MIB, unnamed_bytes
 
@@ -108,15 +108,6 @@ def file_bytes(node, path):
         return os.path.getsize(os.path.join(node.data_dir, path))
     except FileNotFoundError:
         return 0
-
-
-def directory_bytes(path):
-    total = 0
-    for parent, _, names in os.walk(path):
-        for name in names:
-            with contextlib.suppress(FileNotFoundError):
-                total += os.lstat(os.path.join(parent, name)).st_size
-    return total
 
 
 def sql_dump(rows):
@@ -316,10 +307,6 @@ class Run:
                 self.c.check(after <= before + slack, text)
             overhead = max(s.overhead for s in last)
             self.c.check(overhead < OVERHEAD_LIMIT, "%s still uses %d MiB besides its databases and WALs" % (node.node_id, overhead // MIB))
-
-
-def service_pids(nodes):
-    return {proc.pid for node in nodes for proc in node.members()}
 
 
 def pooled_applications_behind_haproxy(c):

@@ -18,8 +18,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import Refused, ask, execute, led, query, state_of, wait_for, wait_links
-from durability.endurance import directory_bytes, service_pids
+from cluster_nodes import Refused, ask, directory_bytes, execute, led, query, service_pids, state_of, wait_for, wait_links
 
 BASE = "/databases/large"
 ROW_BYTES = 1024        # in the file, with four rows on a page
