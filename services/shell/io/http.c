@@ -288,6 +288,8 @@ static void send_locally(http_client *client, const http_request *request, http_
 
 void http_send(http_client *client, const http_request *request, http_answer *answer) {
         const size_t hosts = client->socket != NULL ? 1 : client->host_count;
+        RQ_CLEANUP(http_answer_done) http_answer refusal = {0};
+        size_t refusing_host = 0;
         *answer = (http_answer) {0};
         if (client->refusal != NULL) {
                 (void) snprintf(answer->problem, sizeof answer->problem, "%s", client->refusal);
@@ -300,8 +302,9 @@ void http_send(http_client *client, const http_request *request, http_answer *an
                     (!did_nothing(client, answer) || http_cancelled || tried >= hosts || !may_go_elsewhere(request)))
                         return;
                 if (code == RQ_HTTP_OK) {
-                        rq_buf_done(&answer->body);
-                        *answer = (http_answer) {0};
+                        http_answer_done(&refusal);
+                        refusal = RQ_TAKE(*answer, (http_answer) {0});
+                        refusing_host = client->host;
                         client->host = (client->host + 1) % hosts;
                         continue;
                 }
@@ -309,9 +312,14 @@ void http_send(http_client *client, const http_request *request, http_answer *an
                         return;
                 if (code == RQ_HTTP_NO_CONNECTION && !http_cancelled && tried >= hosts)
                         send_locally(client, request, answer);
-                if (answer->sent || http_cancelled || tried >= hosts)
+                if (answer->status != 0 || answer->sent || http_cancelled || (tried >= hosts && refusal.status == 0))
                         return;
                 (void) fprintf(stderr, "%s\n", answer->problem);
+                if (tried >= hosts)
+                        break;
                 client->host = (client->host + 1) % hosts;
         }
+        http_answer_done(answer);
+        *answer = RQ_TAKE(refusal, (http_answer) {0});
+        client->host = refusing_host;
 }

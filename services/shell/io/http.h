@@ -76,8 +76,8 @@ extern volatile sig_atomic_t http_cancelled;
 rq_err http_open(http_client *client);
 void http_close(http_client *client);
 
-/* Tries the other hosts if one can't be reached. What may have been sent isn't sent again. The answer is the
- * caller's. */
+/* Tries the other hosts if one can't be reached. What may have been sent isn't sent again. If some refuse
+ * and the others can't be reached, the answer is the last refusal. The answer is the caller's. */
 void http_send(http_client *client, const http_request *request, http_answer *answer);
 
 void http_answer_done(http_answer *answer);

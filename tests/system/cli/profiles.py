@@ -10,7 +10,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from rqnode import free_port
+from cluster_nodes import ask, wait_for
+from rqnode import HANG, free_port
 
 
 class Operator(cases.Case):
@@ -84,6 +85,18 @@ def profiles_that_people_write(c):
         c.check("s3cret" not in c.expect(2, wanted, "rqctl --profile mine whoami"), "a message shows a password")
 
 
+def a_refusal_is_not_hidden_by_nodes_that_are_down(c):
+    survivor, lost = c.started(2).nodes
+    lost.kill_tree()
+    wait_for("the survivor to have no leader", HANG,
+             lambda: ask(survivor, "POST", "/db/query?level=linearizable&timeout=1s", ["SELECT 1"]).get("X-Rq-Error") == "NO_LEADER")
+    for order in ((survivor, lost), (lost, survivor)):
+        (c.root / "mine").write_text("nodes = " + ",".join(f"http://{node.host}:{node.http_port}" for node in order))
+        for line in ("rqsql --profile mine 'CREATE TABLE t(a)'", "rqctl --profile mine backup --all now.tar"):
+            said = c.expect(1, "Connection refused", line)
+            c.check("leader not found" in said.splitlines()[-1], f"the error is the survivor's: {said}")
+
+
 def the_cluster_directory(c):
     """Its ssh command is `false`, so no machine is contacted."""
     said = c.expect(0, "rqctl --dir 'a [b]' install", "rqctl init --secure --dir 'a [b]' n1=192.0.2.1 n2=192.0.2.2")
@@ -108,4 +121,5 @@ def the_cluster_directory(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([which_profile_applies, profiles_that_people_write, the_cluster_directory], Operator, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([which_profile_applies, profiles_that_people_write, a_refusal_is_not_hidden_by_nodes_that_are_down, the_cluster_directory],
+                        Operator, cases.arguments(__doc__).parse_args()))
