@@ -332,8 +332,8 @@ static step_outcome begin(transactions *t, const Rq__Request *query, const rq_uu
 static step_outcome find_open(transactions *t, const Rq__Request *query, const rq_uuid *id, const atomic_bool *stop,
                               entry **ret, step_result *result) {
         static const char unknown[] =
-                "it has ended, or never began at this node, or the node's rq-store was restarted; it was kept only if "
-                "its commit was answered so";
+                "it has ended or timed out, began on another node, or was lost when rq-store restarted; its writes "
+                "were kept only if its commit succeeded";
         step_outcome outcome = STEP_DONE;
         (void) pthread_mutex_lock(&t->mutex);
         entry *e = find(t, id);
