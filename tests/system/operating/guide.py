@@ -43,7 +43,7 @@ class Reader:
 
     def __init__(self, c, node):
         self.c, self.node, self.address = c, node, node.address()
-        self.addresses = {"localhost:4001": self.address}
+        self.addresses = {"localhost:4001": self.address, "127.0.0.1:4001": self.address}
         self.directory = Path(node.work_dir) / "reader"
         self.directory.mkdir()
         (self.directory / ".curlrc").write_text("no-progress-meter\n")
@@ -123,6 +123,18 @@ def undo(reader):
     reader.c.check(reader.run("rqsql --database shop -list -noheader 'SELECT count(*) FROM orders'") == str(ORDERS), "undo restores the deleted rows")
 
 
+def restore_a_dropped_table(reader):
+    page = (ROOT / "docs/guide/backup-and-restore.md").read_text()
+    content = 'rqsql --database shop -list "SELECT sql FROM sqlite_schema WHERE tbl_name = \'orders\' ORDER BY 1; SELECT * FROM orders"'
+    reader.run("""rqsql --database shop 'CREATE UNIQUE INDEX prices ON orders(price, id);
+                      CREATE TRIGGER doubles AFTER INSERT ON orders BEGIN UPDATE orders SET price = 2 * price WHERE id = new.id; END'
+                  rqctl --database shop backup old.db""")
+    before = reader.run(content)
+    reader.run("rqsql --database shop 'DROP TABLE orders'")
+    reader.run(re.search(r'^    sqlite3 old.db ".dump orders" .*\n.*', page, re.M)[0])
+    reader.c.check(reader.run(content) == before and "TRIGGER" in before, "the table has its rows, its index and its trigger again")
+
+
 def ten_limits(reader):
     for _, block in blocks("docs/guide/ten-limits.md"):
         reader.run_block(block)
@@ -143,7 +155,7 @@ def the_pages_in_order(c):
     node.wait_ready()
     reader = Reader(c, node)
     write_inputs(reader.directory)
-    for page in (readme, connect_from_a_program, load_a_file, undo, ten_limits, databases):
+    for page in (readme, connect_from_a_program, load_a_file, undo, restore_a_dropped_table, ten_limits, databases):
         page(reader)
 
 
