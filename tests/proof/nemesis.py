@@ -78,6 +78,7 @@ class Nemesis:
         self.down = set()           # nodes that were killed as a whole
         self.stopped = []           # (node, begin, end): its gateway could not answer
         self.differing = []         # differing.Differing; all but the last are over
+        self.poisoned = False       # since the last recovery, a bad write may have left a node waiting for a snapshot
         self.split = is_split(cluster[0])
         self.kinds = {"kill process": 20, "kill node": 16, "kill all": 6, "kill most": 6,
                       "stop process": 12, "stop node": 8, "slow node": 8, "restart": 8, "transfer": 8}
@@ -133,6 +134,8 @@ class Nemesis:
         # Amid an upgrade, a diverged node is not repaired. And without its last old member, the cluster would raise its feature level.
         if self.differs() or self.upgrade and self.upgrade.old:
             left_out += ("differing write", "remove node", "wipe node")
+        if self.poisoned:       # If one of the two others diverged now, no majority could tell which to copy.
+            left_out += ("differing write",)
         kinds = {k: w for k, w in self.kinds.items() if k not in left_out}
         return self.rng.choices(list(kinds), list(kinds.values()))[0] if kinds else None
 
@@ -372,6 +375,7 @@ class Nemesis:
         """It ends stores, or would keep them for ever: until all have left it out, nobody goes on."""
         victim = self.victim()
         what, statement = bad_writes.draw(self.rng, victim)
+        self.poisoned = True
         bad_writes.send(self.rng.choice(self.cluster.nodes), statement, BAD_WRITE_SECONDS)
         return Fault("a write that " + what, self.cluster.nodes)
 

@@ -210,6 +210,7 @@ class Trial:
                 time.sleep(0.02)
         self.check(True, "")
         self.recovery.append(time.monotonic() - begin)
+        self.nemesis.poisoned = False
         for one in self.nemesis.differing[-1:]:
             self.check(one.over.is_set() or one.wait(HEALED_AFTER), "%s isn't healed %.0f s after all other faults have ended"
                        % (one.victim.node_id, HEALED_AFTER))
