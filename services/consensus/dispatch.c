@@ -360,8 +360,10 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
                 return RQ_EPROTO;
         divergence_on_fetch(c->divergence, &profile);
 
-        if (fetch.from > 0 && snapshot_receipt_on_fetch(c->receipt, fetch.from - 1, fetch.applied_term))
+        if (fetch.from > 0 && snapshot_receipt_on_fetch(c->receipt, fetch.from - 1, fetch.applied_term)) {
+                driver_store_gone(c->driver); /* The next APPLIED is about the snapshot, not about the old stream. */
                 return RQ_OK;
+        }
         stuck_on_fetch(c);
         c->last_fetch = fetch;
         feed_try_again(c);
