@@ -23,7 +23,17 @@ class Members:
         self.cluster, self.full = cluster, full     # full: the nodes that take requests
         self.joining = None     # the node that may not be a voter yet
         self.outsider = None    # the one that is being removed, and still runs with its old data
+        self.log_from = 0       # where the log of the joining node's new machine begins
         self.problems = []
+
+    def wait_started(self, node):
+        """A new node that cannot create its files exits with an error. Once it has started, it must outlast a full disk."""
+        def has_started():
+            with open(node.log_path, "rb") as log:
+                log.seek(self.log_from)
+                return b"All services are running" in log.read()
+        if node is self.joining:
+            wait_for("the first start of " + node.node_id, PATIENCE, has_started)
 
     def settle(self):
         """Without other faults, the last replaced node must become a voter."""
@@ -59,7 +69,7 @@ class Members:
         """Prepares the start of a new machine under the same id, as docs/members.md describes it."""
         self.joining = node
         node.kill_tree()
-        self.outsider = None
+        self.outsider, self.log_from = None, os.path.getsize(node.log_path)
         for entry in os.scandir(node.data_dir):
             if entry.is_dir(follow_symlinks=False):
                 shutil.rmtree(entry.path)

@@ -387,6 +387,8 @@ class Nemesis:
 
     def _full_disk(self):
         number = self.rng.randrange(len(self.disks.places))
+        if self.members:
+            self.members.wait_started(self.cluster[number])
         self.disks.fill(number)
         return Fault("full disk of n%d" % (number + 1), self.cluster.nodes, lambda: self.disks.free(number), [self.cluster[number]])
 

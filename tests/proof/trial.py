@@ -29,7 +29,7 @@ GOES_ON_AFTER = 3.0         # of a fault of a minority: somebody takes writes
 QUIET_EVERY = 6             # faults; then all is healed and recovery is measured
 HEALED_AFTER = 60.0         # a node whose content differs, when all other faults have ended
 SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer")      # which may come while another one lasts
-NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge")
+NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge|Closing the connection to rq-\w+: peer broke")
 # A node that gives up its files is filled again from the log or by the others, so no client would notice a sync that is missing.
 FILES_GIVEN_UP = re.compile(r"Cannot use the database(?!.*of a majority of the nodes)|joins its cluster again as a new member")
 
