@@ -123,7 +123,7 @@ static rq_err begin_folder(const log_io *io, int dir_fd, const char *dir_path, c
         (void) snprintf(f->identity.node_id, sizeof f->identity.node_id, "%s", config->node_id);
         f->unformed = config->bootstrap_expect > 1 || config->joins || config->discovers;
         r = f->unformed ? identity_store(io, dir_fd, &f->identity) : found_alone(io, dir_fd, f);
-        return r < 0 ? rq_log_error(r, "Cannot found a cluster in %s", dir_path) : RQ_OK;
+        return r < 0 ? rq_log_error(r, "Cannot create a new node in %s", dir_path) : RQ_OK;
 }
 
 static rq_err load_identity(const log_io *io, int dir_fd, const char *dir_path, const consensus_config *config,
