@@ -504,8 +504,10 @@ void shell_store_down(sim_node *n) {
 
 /* As on_fetch(). */
 bool shell_on_fetch(sim_node *n, const stream_fetch *fetch) {
-        if (snapshot_receipt_on_fetch(n->shell->c.receipt, fetch->from - 1, fetch->applied_term))
+        if (snapshot_receipt_on_fetch(n->shell->c.receipt, fetch->from - 1, fetch->applied_term)) {
+                driver_store_gone(n->driver);
                 return true;
+        }
         stuck_on_fetch(&n->shell->c);
         if (n->shell->w->tuning.compares) {
                 const peer_profile profile = { .digest = 1, .sqlite_version = "3" };
