@@ -62,6 +62,7 @@ class Fault:
         self.victims = [node.node_id for node in victims or hit]
         self.undo = undo
         self.kind = None
+        self.parts_full_nodes = False       # only the witness connects them, and it forwards no requests
         self.struck = self.begin = self.end = time.monotonic()      # the nemesis set about it; it was in effect; it was undone
 
 
@@ -72,6 +73,7 @@ class Nemesis:
     def __init__(self, cluster, full, rng, disks, clocks, keeps_log, members, upgrade):
         self.members, self.upgrade = members, upgrade
         self.cluster = cluster
+        self.full = full
         self.rng = rng
         self.disks = disks
         self.clocks = clocks
@@ -292,7 +294,9 @@ class Nemesis:
 
     def _network(self, text, pairs, hit):
         self.cluster.network.cut(pairs)
-        return Fault(text, hit, self.cluster.network.heal)
+        fault = Fault(text, hit, self.cluster.network.heal)
+        fault.parts_full_nodes = len(self.full) < len(self.cluster) and all(self.cluster[i] in self.full for pair in pairs for i in pair)
+        return fault
 
     def _isolate(self):
         i = self.cluster.index(self.victim())

@@ -179,10 +179,12 @@ class Trial:
                 self.expect(node.root.poll() is None, "during %s: the launcher of %s ended with %s"
                            % (fault.text, node.node_id, node.root.returncode))
         seconds = time.monotonic() - fault.begin
+        if fault.parts_full_nodes and (leaders := self.cluster.leaders()):      # either may lead, and the other one is cut off
+            fault.hit = [node for node in self.full if node is not leaders[-1][1]][:1]
         hit = {*fault.hit, self.nemesis.differs(), self.nemesis.joining()} - {None}
         if second or len(hit) > (len(self.cluster) - 1) // 2 or seconds < GOES_ON_AFTER:
             return
-        healthy = [n for n in self.full if n not in hit]
+        healthy = [n for n in self.full if n not in hit or fault.parts_full_nodes]
         begin, n, op = time.monotonic(), 0, None
         while time.monotonic() - begin < patience(5.0) and not (op and op.outcome == ACKED):
             op = self.probe(healthy[n % len(healthy)], "500ms" if TIMED else SERVER_TIMEOUT)
