@@ -130,6 +130,7 @@ static void store_free(void *state) {
         rq_timer_done(&s->tell);
         s->figures = statement_figures_free(s->figures);
         s->temporaries = temporaries_free(s->temporaries);
+        abandoned_done(&s->transaction_budget.abandoned);
         s->cuts = cuts_free(s->cuts);
         s->extensions = extensions_free(s->extensions);
         free(s);

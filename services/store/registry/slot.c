@@ -106,7 +106,6 @@ void slot_free(slot *s) {
         if (!slot_is_default(s))
                 (void) rq_table_remove(&s->registry->slots, s->entry.number);
         rq_buf_done(&s->pending);
-        rq_buf_done(&s->lost);
         free(s->path);
         free(s);
 }
@@ -285,10 +284,6 @@ static void on_opened(slot *s) {
         s->evict_us = 0;
         s->has_finished = s->is_working = false;
         s->was_used = true;
-        transactions_remember(s->db.transactions, rq_buf_bytes(&s->lost),
-                              "it was rolled back because a load, or a snapshot from another node, replaced the "
-                              "database");
-        rq_buf_done(&s->lost);
         const rq_err e = slot_brief_writer(s);
         if (e < 0) {
                 give_up(s, e);
@@ -320,7 +315,8 @@ static void evict_soon(slot *s, slot_event event) {
 }
 
 static void forget_replaced(slot *s) {
-        (void) transactions_list(s->db.transactions, &s->lost); /* else clients get a general message */
+        transactions_note_loss(s->db.transactions, "it was rolled back because a load, or a snapshot from another "
+                                                   "node, replaced the database");
 }
 
 void slot_retire(slot *s) {

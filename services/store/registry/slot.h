@@ -53,7 +53,6 @@ typedef struct slot {
         bool trims;               /* it gives the allocator's free memory back after closing */
         rq_err result, logged;
         const char *damage;
-        rq_buf lost;              /* the transactions that ended with the file before */
         fork_copy copy;
         database *source;         /* of the copy */
 } slot;

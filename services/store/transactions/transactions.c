@@ -17,7 +17,7 @@
 #include "sqlite/sqlite_memory.h"
 #include "transactions/spares.h"
 
-enum { ENDED_MAX = 1024 }; /* ended transactions that are remembered, so that their clients can be told why */
+enum { ENDED_MAX = 1024 }; /* transactions that a step has ended are remembered, so that later steps are told why */
 
 /* A BEGIN may wait for a leader while its client goes, whose ROLLBACK doesn't. */
 static const char before_it_began[] = "it was rolled back before it began";
@@ -114,6 +114,7 @@ transactions *transactions_free(transactions *t) {
                 free(e);
         }
         spares_done(&t->spares);
+        abandoned_done(&t->own_budget.abandoned);
         (void) pthread_mutex_destroy(&t->mutex);
         free(t);
         return NULL;
@@ -145,6 +146,10 @@ static void remember(transactions *t, const rq_uuid *id, const char *why) {
         t->unbegun += why == before_it_began;
         t->unbegun -= place->why == before_it_began;
         *place = (ended) { *id, why };
+}
+
+static void note_abandoned(const transactions *t, const entry *e, const char *why) {
+        abandoned_add(&t->limits.budget->abandoned, &e->id, why);
 }
 
 /* NULL: it isn't known. */
@@ -195,11 +200,11 @@ static void count(transactions *t, uint64_t *counter) {
         (void) pthread_mutex_unlock(&t->mutex);
 }
 
-/* Ends a transaction, for whatever reason. Nobody may be at work in it, except for the caller. */
-static void end(transactions *t, entry *e, const char *why) {
+/* Nobody may be at work in it, except for the caller. */
+static void roll_back(transactions *t, entry *e) {
         (void) pthread_mutex_lock(&t->mutex);
         take_out(t, e);
-        remember(t, &e->id, why);
+        remember(t, &e->id, rolled_back);
         (void) pthread_mutex_unlock(&t->mutex);
         keep_connection(t, e->transaction);
         free(e);
@@ -249,14 +254,21 @@ static void unlock_and_clean_up(transactions *t) {
                 (void) clean_up(t);
 }
 
-/* As end(), for one that has changed much: to roll it back takes seconds, which the loop doesn't have. */
-static void end_beside(transactions *t, entry *e, const char *why) {
+/* Ends one between its requests. If it has changed much, the rollback takes seconds, which the loop doesn't have. */
+static void abandon(transactions *t, entry *e, const char *why) {
+        const bool is_quick = open_transaction_ends_quickly(e->transaction);
         (void) pthread_mutex_lock(&t->mutex);
         take_out(t, e);
-        remember(t, &e->id, why);
-        e->next = t->leaving;
-        t->leaving = e;
-        unlock_and_clean_up(t);
+        note_abandoned(t, e, why);
+        if (!is_quick) {
+                e->next = t->leaving;
+                t->leaving = e;
+                unlock_and_clean_up(t);
+                return;
+        }
+        (void) pthread_mutex_unlock(&t->mutex);
+        keep_connection(t, e->transaction);
+        free(e);
 }
 
 /* Closing a connection with a large schema takes milliseconds, and there may be hundreds. */
@@ -294,6 +306,7 @@ static step_outcome take_place(transactions *t, entry *e, rq_bytes asker, step_r
                 e->next = t->first;
                 t->first = e;
                 t->stats.begun++;
+                abandoned_remove(&t->limits.budget->abandoned, &e->id);
         }
         (void) pthread_mutex_unlock(&t->mutex);
         if (old != NULL && !taken) {
@@ -332,13 +345,13 @@ static step_outcome begin(transactions *t, const Rq__Request *query, const rq_uu
 static step_outcome find_open(transactions *t, const Rq__Request *query, const rq_uuid *id, const atomic_bool *stop,
                               entry **ret, step_result *result) {
         static const char unknown[] =
-                "it has ended or timed out, began on another node, or was lost when rq-store restarted; its writes "
-                "were kept only if its commit succeeded";
+                "it has ended, or never began at this node, or the node's rq-store was restarted; it was kept only if "
+                "its commit was answered so";
         step_outcome outcome = STEP_DONE;
         (void) pthread_mutex_lock(&t->mutex);
         entry *e = find(t, id);
         if (e == NULL || !owner_admits(&e->owner, request_rights(query))) {
-                const char *why = why_ended(t, id);
+                const char *why = abandoned_why(&t->limits.budget->abandoned, id) ?: why_ended(t, id);
                 result->problem = why != NULL && why != before_it_began ? why : unknown;
                 outcome = STEP_MISSING;
         } else if (e->doomed && query->interactive->step != RQ__INTERACTIVE__STEP__ROLLBACK) {
@@ -405,7 +418,7 @@ static step_outcome finish(transactions *t, entry *e, const Rq__Request *query, 
         if (query->interactive->step == RQ__INTERACTIVE__STEP__COMMIT)
                 return commit(t, e, query, result);
         count(t, &t->stats.rolled_back);
-        end(t, e, rolled_back);
+        roll_back(t, e);
         result->answer = rq_bytes_text(done);
         result->status = (result_status) { .transaction = TX_ABORTED };
         return STEP_ENDED;
@@ -507,22 +520,10 @@ void transactions_note_arrival(transactions *t, const Rq__Request *query) {
         (void) pthread_mutex_unlock(&t->mutex);
 }
 
-rq_err transactions_list(transactions *t, rq_buf *ids) {
-        rq_err r = RQ_OK;
+void transactions_note_loss(transactions *t, const char *why) {
         (void) pthread_mutex_lock(&t->mutex);
-        for (const entry *e = t->first; e != NULL && r >= 0; e = e->next)
-                r = rq_buf_append(ids, e->id.bytes, RQ_UUID_BYTES);
-        (void) pthread_mutex_unlock(&t->mutex);
-        return r;
-}
-
-void transactions_remember(transactions *t, rq_bytes ids, const char *why) {
-        rq_uuid id;
-        (void) pthread_mutex_lock(&t->mutex);
-        for (size_t at = 0; at + RQ_UUID_BYTES <= ids.size; at += RQ_UUID_BYTES) {
-                memcpy(id.bytes, ids.data + at, RQ_UUID_BYTES);
-                remember(t, &id, why);
-        }
+        for (const entry *e = t->first; e != NULL; e = e->next)
+                note_abandoned(t, e, why);
         (void) pthread_mutex_unlock(&t->mutex);
 }
 
@@ -651,7 +652,7 @@ void transactions_tend(transactions *t) {
                 (void) pthread_mutex_unlock(&t->mutex);
                 if (e == NULL)
                         return;
-                (open_transaction_ends_quickly(e->transaction) ? end : end_beside)(t, e, why);
+                abandon(t, e, why);
         }
 }
 

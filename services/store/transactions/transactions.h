@@ -3,6 +3,7 @@
 #ifndef RQ_STORE_TRANSACTIONS_H
 #define RQ_STORE_TRANSACTIONS_H
 
+#include "transactions/abandoned.h"
 #include "transactions/open_transaction.h"
 
 /* What all databases of a node have open together. Begins as zeroes. */
@@ -11,6 +12,7 @@ typedef struct transaction_budget {
         atomic_uint surplus_spares, held_temporaries; /* spares.h, session_tables.h */
         atomic_bool is_shared;       /* there are named databases: each may use three quarters of count_max */
         uint32_t databases_max;      /* 0: no limit */
+        abandoned abandoned;         /* its owner calls abandoned_done() */
 } transaction_budget;
 
 typedef struct transaction_limits {
@@ -57,10 +59,8 @@ bool transactions_try(transactions *t, const Rq__Request *query, step_outcome *r
  * step of its transaction runs, unless the ROLLBACK meets a running step that has not been cancelled. */
 void transactions_note_arrival(transactions *t, const Rq__Request *query);
 
-/* Appends the ids of the open transactions. Errors: RQ_ENOMEM. */
-rq_err transactions_list(transactions *t, rq_buf *ids);
-/* Records why the listed transactions of an earlier object have ended. why: a static text for their clients. */
-void transactions_remember(transactions *t, rq_bytes ids, const char *why);
+/* Records why the open transactions will end with this object. why: a static text for their clients. */
+void transactions_note_loss(transactions *t, const char *why);
 
 /* Ends transactions that have been idle or open for too long, and closes expired spare connections. To be called about
  * each second, by one thread. It takes no time: another thread does what is large. */

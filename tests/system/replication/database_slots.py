@@ -22,13 +22,24 @@ def for_each(items, action):
         return list(pool.map(action, items))
 
 
-def crowded(c, files=None):
+def crowded(c, files=None, idle="10m"):
     """A node, and the paths of its databases."""
-    node = c.node("n1", "-transaction-idle-timeout", "10m", "-transaction-timeout", "10m", prefix=["prlimit", "--nofile=%d" % (files or c.args.files)])
+    node = c.node("n1", "-transaction-idle-timeout", idle, "-transaction-timeout", "10m", prefix=["prlimit", "--nofile=%d" % (files or c.args.files)])
     node.wait_ready(LONG)
     bases = ["/databases/d%d" % i for i in range(c.args.databases)]
     for_each(bases, lambda base: (ask(node, "PUT", base), execute(node, "CREATE TABLE t(v)", base=base)))
     return node, bases
+
+
+def crowd_out(node, base, others):
+    """Returns the directory of the database, once it is closed."""
+    directory = os.path.join(node.data_dir, "store/databases", str(json.loads(ask(node, "GET", base).body)["id"]))
+
+    def is_closed():
+        for_each(others, lambda other: query(node, "SELECT 1", "none", base=other))
+        return os.path.exists(directory + "/closed")
+    wait_for("the database to close", LONG, is_closed)
+    return directory
 
 
 def idle_databases_close_before_descriptors_run_out(c):
@@ -44,6 +55,31 @@ def idle_databases_close_before_descriptors_run_out(c):
     c.check(found == [[(2,)]] * len(bases), "all take writes and reads meanwhile")
     c.check(all(query(node, "SELECT v FROM t", "weak", "as_of=%d" % indexes[base], base=base) == [(1,)] for base in bases), "all have their history")
     c.check("too many open files" not in node.log(), "no file failed to open")
+
+
+def begin(node, base):
+    return "/db/tx/" + json.loads(ask(node, "POST", base + "/db/tx", ["SELECT count(*) FROM t"]).body)["transaction"]
+
+
+def a_timeout_is_named_after_the_database_has_closed(c):
+    node, (base, *others) = crowded(c, idle="1s")
+    path = begin(node, base)
+    crowd_out(node, base, others)
+    response = ask(node, "POST", base + path, ["SELECT 1"])
+    c.check(response.status == 404 and b"-transaction-idle-timeout" in response.body, "the reason: %r" % response.body)
+
+
+def a_load_is_named_as_the_end_of_a_transaction(c):
+    node = c.started(1)[0]
+    ask(node, "PUT", "/databases/a")
+    for base in ("", "/databases/a"):
+        execute(node, "CREATE TABLE t AS SELECT zeroblob(20000000)", base=base)    # a small file would be copied into the open one
+        path = begin(node, base)
+        with contextlib.closing(node.client()) as client:
+            loaded = client.request("POST", base + "/db/load", ask(node, "GET", base + "/db/backup").body, {"Content-Type": "application/octet-stream"})
+        c.need(loaded.status == 200, "the load succeeds")
+        response = ask(node, "POST", base + path, ["SELECT 1"])
+        c.check(response.status == 404 and b"replaced the database" in response.body, "the reason: %r" % response.body)
 
 
 def a_slow_backup_leaves_descriptors(c):
@@ -102,13 +138,7 @@ def a_change_stream_notices_damage_of_a_closed_database(c):
     index = execute(node, "INSERT INTO t VALUES(1)", params="raft_index", base=base)["raft_index"]
     target = "%s/db/changes?once&timeout=1s&from=%d" % (base, index + 1)
     c.need(ask(node, "GET", target).status == 200, "a reader has all changes")
-    directory = os.path.join(node.data_dir, "store/databases", str(json.loads(ask(node, "GET", base).body)["id"]))
-
-    def is_closed():
-        for_each(others, lambda other: query(node, "SELECT 1", "none", base=other))
-        return os.path.exists(directory + "/closed")
-    wait_for("the database to close", LONG, is_closed)
-    os.unlink(directory + "/state")
+    os.unlink(crowd_out(node, base, others) + "/state")
     ask(node, "POST", base + "/db/execute?timeout=300ms", ["INSERT INTO t VALUES(2)"])
     c.need(node.log_says("Cannot use the database"), "the next write finds the damage")
     c.check(ask(node, "GET", target).status == 503, "the reader is sent to another node")
@@ -169,7 +199,8 @@ def a_drop_ends_a_load(c):
 
 
 TESTS = [idle_databases_close_before_descriptors_run_out, a_slow_backup_leaves_descriptors, every_database_can_have_a_change_stream,
-         a_change_stream_notices_damage_of_a_closed_database, mirrors_follow_databases_that_close, a_drop_ends_a_load]
+         a_change_stream_notices_damage_of_a_closed_database, mirrors_follow_databases_that_close, a_drop_ends_a_load,
+         a_timeout_is_named_after_the_database_has_closed, a_load_is_named_as_the_end_of_a_transaction]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)

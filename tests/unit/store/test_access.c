@@ -337,9 +337,9 @@ static void test_a_transaction_belongs_to_its_user(void **state) {
         const encoded_rights other = rights_of_user("al:u2", "schema");
         assert_allowed(step_as(f->b, f->all, "insert:mine", BEGIN, "INSERT INTO mine VALUES(1, 1)"));
         assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__BEGIN, NULL), "being begun already");
-        assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__RUN, "SELECT * FROM mine"), "has ended or");
-        assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__COMMIT, NULL), "has ended or");
-        assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), "has ended or");
+        assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__RUN, "SELECT * FROM mine"), "never began");
+        assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__COMMIT, NULL), "never began");
+        assert_has(step_by(f->b, f->all, other, RQ__INTERACTIVE__STEP__ROLLBACK, NULL), "never began");
         assert_has(step_as(f->b, f->all, "insert:mine", COMMIT, NULL), "[{}]");
         assert_has(read_as(f->reader, NULL, "SELECT count(*) FROM mine"), "[[1]]");
 }
