@@ -44,6 +44,13 @@ typedef enum load_answer {
         LOAD_BAD        = 'B', /* a sentence: the file is no good, nothing was loaded */
 } load_answer;
 
+/* Why a load without new chunks is to be given up. */
+typedef enum load_silence {
+        SILENCE_DELAYS_SNAPSHOT = 0,
+        SILENCE_DELAYS_LOAD     = 1,
+        SILENCE_IS_TOO_LONG     = 2,
+} load_silence;
+
 /* The JSON of LOAD_RAN may end with one warning between these two. It is printable ASCII and needs no escapes. */
 #define LOAD_WARNING_BEGIN ",\"warnings\":[\""
 #define LOAD_WARNING_END   "\"]"

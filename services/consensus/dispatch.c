@@ -409,12 +409,13 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
                 divergence_on_switch(c->divergence, body->switched_profile);
         const uint64_t short_group = body->short_group, short_database = body->short_database;
         const uint64_t silent_group = body->silent_group, silent_database = body->silent_database;
+        const load_silence silent_cause = (load_silence) body->silent_cause;
         const uint32_t needed_mib = body->needed_mib, free_mib = body->free_mib;
         rq_arena_reset(c->arena);
         if (short_group != 0)
                 load_refusal_for_space(c, short_database, short_group, needed_mib, free_mib);
         if (silent_group != 0)
-                load_refusal_for_snapshot(c, silent_database, silent_group);
+                load_refusal_for_silence(c, silent_database, silent_group, silent_cause);
         divergence_on_marks(c->divergence, marks, mark_count);
         const rq_err r = ranges.taken != 0 ? driver_applied_ranges(c->driver, applied, &ranges) : RQ_OK;
         return r < 0 ? r : driver_applied(c->driver, applied, checkpoint);

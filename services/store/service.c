@@ -48,6 +48,9 @@ static void on_tick(void *arg) {
                 stream_report_soon(s, true);
         if (outcomes_tick(s))
                 stream_report_soon(s, true);
+        s->silent = registry_silent_load(s->registry, RQ_TAKE(s->snapshot_waits, false));
+        if (s->silent.group != 0)
+                stream_report_soon(s, true);
         horizon_tick(s->horizon);
         store_tell_access(s, NULL);
         results_tick(s->results);

@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "database_record.h"
-#include "load_chunk.h"
 #include "log/log.h"
 #include "node/databases.h"
 
@@ -34,6 +33,12 @@ void load_refusal_for_space(consensus *c, uint64_t database, uint64_t group, uin
         propose(c, database, group, why);
 }
 
-void load_refusal_for_snapshot(consensus *c, uint64_t database, uint64_t group) {
-        propose(c, database, group, "no data arrived for 15 s while a node was waiting for a snapshot: try again");
+void load_refusal_for_silence(consensus *c, uint64_t database, uint64_t group, load_silence cause) {
+        if (cause == SILENCE_DELAYS_SNAPSHOT)
+                propose(c, database, group, "no data arrived for 15 s while a node was waiting for a snapshot: try "
+                                            "again");
+        else if (raft_role_of(driver_raft(c->driver)) == RAFT_LEADER) /* a follower may only be cut off from it */
+                propose(c, database, group, cause == SILENCE_DELAYS_LOAD
+                                                    ? "no data arrived for 15 s, and another load began: try again"
+                                                    : "no data arrived for 10 minutes: try again");
 }

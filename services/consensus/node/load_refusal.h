@@ -3,11 +3,11 @@
 #ifndef RQ_CONSENSUS_LOAD_REFUSAL_H
 #define RQ_CONSENSUS_LOAD_REFUSAL_H
 
+#include "load_chunk.h"
 #include "node/consensus.h"
 
 void load_refusal_for_space(consensus *c, uint64_t database, uint64_t group, uint32_t needed_mib, uint32_t free_mib);
 
-/* The load is silent, and a snapshot waits for its end. */
-void load_refusal_for_snapshot(consensus *c, uint64_t database, uint64_t group);
+void load_refusal_for_silence(consensus *c, uint64_t database, uint64_t group, load_silence cause);
 
 #endif

@@ -237,10 +237,7 @@ bool applier_after_crash(const applier *a) { return a->obstacle.after_crash; }
 bool applier_is_loading(const applier *a) { return atomic_load(&a->loading); }
 uint64_t applier_used_bytes(const applier *a) { return atomic_load(&a->used_bytes); }
 
-uint64_t applier_silent_load(const applier *a) {
-        const uint64_t group = applier_is_loading(a) ? atomic_load(&a->load_group) : 0;
-        return rq_clock_mono_us() > atomic_load(&a->load_heard_us) + LOAD_YIELDS_US ? group : 0;
-}
+const load_watch *applier_load_watch(const applier *a) { return &a->load_watch; }
 
 uint64_t applier_running_index(const applier *a) {
         return atomic_load_explicit(&a->entry.running_index, memory_order_relaxed);
@@ -336,10 +333,7 @@ static rq_err commit(applier *a, const batch *b) {
                 const db_verify_rules rules = applier_rules_of_files(a);
                 load_staging_check(a->staging, load, a->obstacle.after_crash ? NULL : &rules);
         }
-        if (load->open && (!a->load.open || load->clock_us != a->load.clock_us)) {
-                atomic_store(&a->load_heard_us, rq_clock_mono_us()); /* first: a new group never has an old time */
-                atomic_store(&a->load_group, load->group);
-        }
+        load_watch_note(&a->load_watch, &a->load, load, rq_clock_mono_us());
         a->load = *load;
         atomic_store_explicit(&a->loading, load->open, memory_order_release);
         if (b->forks) {

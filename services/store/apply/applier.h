@@ -12,6 +12,7 @@
 #include "core/store_state.h"
 #include "execute/apply_result.h"
 #include "load/load_room.h"
+#include "load/load_watch.h"
 #include "outcome_marks.h"
 #include "storage/files.h"
 
@@ -126,7 +127,7 @@ void applier_drop_changes(applier *a);
 
 bool applier_after_crash(const applier *a);    /* the last run crashed. Any thread */
 bool applier_is_loading(const applier *a);     /* a load is open. Any thread */
-uint64_t applier_silent_load(const applier *a); /* its group, after LOAD_YIELDS_US without a chunk; or 0. Any thread */
+const load_watch *applier_load_watch(const applier *a); /* any thread */
 uint64_t applier_used_bytes(const applier *a); /* of a named database, without free pages. Any thread */
 
 const store_state *applier_state(const applier *a);

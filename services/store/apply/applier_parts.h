@@ -49,7 +49,7 @@ struct applier {
         atomic_uint forks;   /* copies of this database that aren't durable yet */
         bool holds_for_forks; /* as the files were told last */
         atomic_bool loading;
-        _Atomic uint64_t load_group, load_heard_us; /* of the open load; the time is monotonic, of its last chunk */
+        load_watch load_watch;
         _Atomic uint64_t used_bytes;
         _Atomic uint64_t forgotten_us;
         atomic_bool foreign_keys; /* for readers; set before lo reaches the entry that switches them */

@@ -118,6 +118,7 @@ static rq_err end_load(load_record *l) {
                 l->answer = LOAD_REFUSED;
                 return RQ_OK;
         }
+        load_watch_end(&l->a->load_watch);
         atomic_store_explicit(&c->may_take_long, true, memory_order_relaxed);
         atomic_store_explicit(&c->running_index, l->rec->header.index, memory_order_relaxed);
         r = load->text ? run_sql(l) : replace_database(l);

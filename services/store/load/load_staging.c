@@ -152,6 +152,7 @@ rq_err load_staging_add(load_staging *s, load_progress *p, const load_chunk *chu
                 (void) snprintf(ret_problem, LOAD_PROBLEM_BYTES, "%s", refused);
                 if (p->open && p->group == chunk->group)
                         p->open = false;
+                p->rival_count += p->open && chunk->number == 0;
                 return RQ_OK;
         }
         if (chunk->number == 0) {

@@ -29,11 +29,13 @@ typedef struct load_progress {
         uint64_t expected;        /* bytes of the whole file; 0: not known */
         bool other_pages;         /* the file's pages aren't as large as the writer's: it is converted first */
         uint32_t crc;
+        uint32_t rival_count;     /* other loads that were refused because of this one */
 } load_progress;
 
-/* A load without a chunk for so long, by the entry clock, is given up, */
+/* A load without a chunk for so long is given up, */
 #define LOAD_IDLE_US (UINT64_C(600) * 1000 * 1000)
-/* and much sooner if another one begins or a snapshot waits, since its gateway may be gone. */
+/* and much sooner if another one begins or a snapshot waits, since its gateway may be gone. Both count by the entry
+ * clock, and, since that may stand still, by the leader's monotonic clock (load_watch.h). */
 #define LOAD_YIELDS_US (UINT64_C(15) * 1000 * 1000)
 
 typedef struct load_staging load_staging;

@@ -168,8 +168,8 @@ bool registry_has_finished(const registry *r);
 /* Begins a checkpoint in each running database that has applied entries up to index which aren't durable. */
 void registry_checkpoint(registry *r, uint64_t index);
 
-/* An open load prevents its database's checkpoints. Finds one that gets no more chunks; group 0: there is none. */
-typedef struct silent_load { uint64_t database, group; } silent_load;
-silent_load registry_silent_load(const registry *r);
+/* An open load prevents its database's checkpoints. Finds one that is to be given up; group 0: there is none. */
+typedef struct silent_load { uint64_t database, group; load_silence cause; } silent_load;
+silent_load registry_silent_load(const registry *r, bool snapshot_waits);
 
 #endif

@@ -1,6 +1,8 @@
 /* Orders for the writers of all databases, including those that are opened later. */
 #include "registry/slot.h"
 
+#include "base/clock.h"
+
 typedef struct left_entry { uint64_t index; bool for_room; } left_entry;
 
 void registry_gateway(registry *r, const rq_uuid *incarnation, bool connected) {
@@ -52,11 +54,15 @@ void registry_checkpoint(registry *r, uint64_t index) {
                         apply_thread_checkpoint(s->db.writer);
 }
 
-silent_load registry_silent_load(const registry *r) {
+silent_load registry_silent_load(const registry *r, bool snapshot_waits) {
+        const uint64_t now_us = rq_clock_mono_us();
         silent_load found = {0};
         EACH_SLOT(&r->open, s)
-                if (found.group == 0 && slot_has_writer(s))
-                        found = (silent_load) { s->entry.number, applier_silent_load(s->db.applier) };
+                if (found.group == 0 && slot_has_writer(s)) {
+                        found.database = s->entry.number;
+                        found.group = load_watch_find(applier_load_watch(s->db.applier), snapshot_waits, now_us,
+                                                      &found.cause);
+                }
         return found;
 }
 

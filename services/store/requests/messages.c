@@ -142,6 +142,7 @@ void send_applied(ipc_link *link, const applied_report *report, const database_m
         message.blocked = report->routed != NULL && report->routed->blocked_count > 0;
         message.silent_group = report->silent.group;
         message.silent_database = report->silent.database;
+        message.silent_cause = report->silent.cause;
         message.short_group = shortage->group;
         message.short_database = shortage->database;
         message.needed_mib = (uint32_t) (shortage->needed >> 20) + 1; /* rounded up, so it is more than is free */

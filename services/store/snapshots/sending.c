@@ -13,7 +13,6 @@
 
 enum {
         OPEN_WAIT_US   = 60 * 1000 * 1000, /* how long the wanted index may take to get into the file */
-        LOADS_LOOK_US  = 1000 * 1000,
         LINK_BYTES_MAX = 16 * 1024 * 1024, /* if so much is queued to consensus, chunks wait in the pump */
 };
 
@@ -192,17 +191,6 @@ static const char *problem_of(outgoing *o) {
         return o->set != NULL ? set_source_problem(o->set) : o->pump != NULL ? image_pump_problem(o->pump) : NULL;
 }
 
-/* A load whose gateway is gone would delay a node's join or repair until LOAD_IDLE_US. A backup can wait. */
-static void report_silent_load(store *s, outgoing *o) {
-        const uint64_t now_us = rq_clock_mono_us();
-        if (o->link != s->consensus || now_us < o->loads_due_us)
-                return;
-        o->loads_due_us = now_us + LOADS_LOOK_US;
-        s->silent = registry_silent_load(s->registry);
-        if (s->silent.group != 0)
-                stream_report_soon(s, true);
-}
-
 static void try_open(snapshots *n, outgoing *o) {
         const bool is_set = router_is_active(n->store->router);
         if (is_set && !o->takes_parts && !o->takes_stream) {
@@ -210,8 +198,8 @@ static void try_open(snapshots *n, outgoing *o) {
                 return;
         }
         const rq_err r = is_reopening(n->store) ? RQ_EAGAIN : is_set ? open_part(n, o) : open_image(n, o);
-        if (r == RQ_EAGAIN)
-                report_silent_load(n->store, o);
+        /* A load whose gateway is gone must not delay a node's join or repair. A backup can wait. */
+        n->store->snapshot_waits |= r == RQ_EAGAIN && o->link == n->store->consensus;
         if (r >= 0)
                 o->is_open = true;
         else if (r != RQ_EAGAIN)

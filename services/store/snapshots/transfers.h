@@ -21,7 +21,6 @@ typedef struct outgoing {
         bool takes_parts, takes_stream; /* the forms of a set that the receiver understands */
         bool is_open;          /* a head was sent, and its chunks may be read */
         uint64_t give_up_us;
-        uint64_t loads_due_us; /* when to look for a silent load again */
         image_pump *pump;      /* of a store without a catalog */
         database_use use;      /* with pump */
         set_source *set;       /* of one with a catalog */

@@ -62,7 +62,8 @@ typedef struct store {
         transaction_budget transaction_budget; /* of all databases */
         bool disk_full, told_disk_full; /* the next entry can't be applied for lack of space; and consensus knows it */
         load_shortage shortage;  /* of room for a load; consensus is to be told */
-        silent_load silent;      /* that a snapshot waits for; likewise */
+        silent_load silent;      /* that is to be given up; likewise */
+        bool snapshot_waits;     /* one for another node could not begin since the last tick */
         uint64_t told_checkpoint_index;
         struct {
                 mark_table table;

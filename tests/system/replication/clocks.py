@@ -3,6 +3,8 @@
 of them with another clock.
 """
 
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -184,8 +186,36 @@ def set_back(c):
     c.check(query(cluster[0], "SELECT count(*), sum(at = 'right') FROM t", "linearizable") == [(8, 6)], "rows, or times behind it")
 
 
+def a_lost_load_while_time_stands(c):
+    """A load whose node has died yields to the next one, although the log's clock stands still."""
+    node = c.node("n1", start=False)
+    bases = ("", "/databases/a")
+    script = b"INSERT INTO t VALUES('%s');\n" % (b"x" * 1000) * 6000
+    start_with_clock(node, another_clock(c), 86400)
+    node.wait_ready(LONG)
+    ask(node, "PUT", bases[1])
+    with contextlib.ExitStack() as stack:
+        for base in bases:
+            before = execute(node, "CREATE TABLE t(v)", params="raft_index", base=base)["raft_index"]
+            upload = stack.enter_context(contextlib.closing(http.client.HTTPConnection(node.host, node.http_port, timeout=LONG)))
+            upload.request("POST", base + "/db/load", script[:-100], {"Content-Length": str(len(script))})
+            query(node, "SELECT 1", "none", "min_index=%d" % (before + 2), base=base)
+        node.kill_tree()
+    node.start()
+    node.wait_ready(LONG)
+
+    def load(base):
+        with contextlib.closing(node.client(LONG)) as client:
+            return client.request("POST", base + "/db/load", script)
+    for base in bases:
+        c.need(b"another load is under way" in load(base).body, "the lost load is still open")
+    for base in bases:
+        wait_for("a new load", LONG, lambda base=base: load(base).status == 200, 1.0)
+        c.check(query(node, "SELECT count(*) FROM t", base=base) == [(6000,)], "only its rows are kept")
+
+
 def main():
-    return cases.main([an_hour_ahead, an_hour_ahead_and_first, a_lone_voter, set_back], cases.Case, cases.arguments(__doc__).parse_args())
+    return cases.main([an_hour_ahead, an_hour_ahead_and_first, a_lone_voter, set_back, a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":

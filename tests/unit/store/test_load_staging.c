@@ -6,6 +6,7 @@
 
 #include "base/checksum.h"
 #include "load/load_staging.h"
+#include "load/load_watch.h"
 
 typedef struct bed {
         char folder[64], database[96], load[112];
@@ -134,6 +135,39 @@ static void test_one_at_a_time(void **state) {
         bed_close(&b);
 }
 
+static void add_watched(bed *b, load_watch *w, uint64_t group, uint32_t number, uint64_t now_us) {
+        const load_progress before = b->progress;
+        add(b, &(const load_chunk) { .group = group, .number = number }, "abc");
+        load_watch_note(w, &before, &b->progress, now_us);
+}
+
+static void test_silence_is_found_while_the_entry_clock_stands(void **state) {
+        load_watch w = {0};
+        load_silence cause;
+        bed b;
+        (void) state;
+        bed_open(&b);
+        uint64_t heard_us = 2 * LOAD_IDLE_US;
+        assert_int_equal(load_watch_find(&w, true, heard_us, &cause), 0);
+        add_watched(&b, &w, 7, 0, heard_us);
+        add_watched(&b, &w, 8, 0, heard_us + LOAD_YIELDS_US); /* too early */
+        assert_int_equal(load_watch_find(&w, true, heard_us + LOAD_YIELDS_US, &cause), 0);
+        assert_int_equal(load_watch_find(&w, true, heard_us + LOAD_YIELDS_US + 1, &cause), 7);
+        assert_int_equal(cause, SILENCE_DELAYS_SNAPSHOT);
+        assert_int_equal(load_watch_find(&w, false, heard_us + LOAD_IDLE_US, &cause), 0);
+        assert_int_equal(load_watch_find(&w, false, heard_us + LOAD_IDLE_US + 1, &cause), 7);
+        assert_int_equal(cause, SILENCE_IS_TOO_LONG);
+
+        add_watched(&b, &w, 8, 0, heard_us += LOAD_YIELDS_US + 1);
+        assert_int_equal(load_watch_find(&w, false, heard_us, &cause), 7);
+        assert_int_equal(cause, SILENCE_DELAYS_LOAD);
+        add_watched(&b, &w, 7, 1, heard_us); /* it goes on after all */
+        assert_int_equal(load_watch_find(&w, false, heard_us + LOAD_IDLE_US, &cause), 0);
+        load_watch_end(&w);
+        assert_int_equal(load_watch_find(&w, true, heard_us + 2 * LOAD_IDLE_US, &cause), 0);
+        bed_close(&b);
+}
+
 static void test_given_up(void **state) {
         bed b;
         (void) state;
@@ -249,6 +283,7 @@ int main(void) {
                 cmocka_unit_test(test_what_arrives_damaged),
                 cmocka_unit_test(test_a_lost_piece_ends_it),
                 cmocka_unit_test(test_one_at_a_time),
+                cmocka_unit_test(test_silence_is_found_while_the_entry_clock_stands),
                 cmocka_unit_test(test_given_up),
                 cmocka_unit_test(test_no_room),
                 cmocka_unit_test(test_undone_with_its_batch),
