@@ -12,10 +12,12 @@ PROXY = "proxy"     # the `node` of an operation that went through it
 INTENDED = ("CHECK constraint failed", "NOT NULL constraint failed")
 
 
-def outages(faults, history):
+def outages(faults, history, heard=()):
     """(node, begin, end) for each fault, given as (nodes, begin, end). A node stays faulty until it has served a later request
-    that needs the leader."""
+    that needs the leader. A witness serves none, so `heard` has (node, begin, end) of the times when a leader reported it as present."""
     served = defaultdict(list)
+    for node, begin, end in heard:
+        served[node].append((begin, end))
     for op in history:
         if op.outcome == ACKED and op.kind != CHANGES and op.level in ("", *CURRENT):
             served[op.node].append((op.begin, op.end))

@@ -457,6 +457,9 @@ class AvailabilityTest(unittest.TestCase):
         self.assertFalse(self.problems(faults))
         self.assertTrue(self.problems(faults, 22, 23))
 
+    def test_a_witness_is_faulty_until_it_is_heard(self):
+        self.assertEqual(outages([(["w"], 1, 2)], [], [("w", 1.5, 1.6), ("w", 3, 4), ("w", 8, 9)]), [("w", 1, 4)])
+
     def test_only_autocommit(self):
         self.assertFalse(self.problems([], kind=TRANSACTION, how="Hrana"))
         self.assertTrue(self.problems([], kind=TRANSACTION, how="one request"))

@@ -14,7 +14,7 @@ import security
 import tokens
 from backups import TARGET, Backups
 from check_availability import PROXY, check_availability, outages
-from cluster_nodes import dump, execute, query, wait_for
+from cluster_nodes import dump, execute, query, raft_state, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
 from history import ACKED, ADD, APPEND, FAILED, SWAP, TRANSFER, UNKNOWN, WRITE
 from members import Members
@@ -62,6 +62,7 @@ class Trial:
         self.surprises = Counter()
         self.recovery = []
         self.quiet = []             # the times at which all faults were over
+        self.heard = []             # (node, begin, end): a leader reported the witness as present
         self.findings = {}          # workload: what its checker found
         self.failures = []          # all else that is wrong
         self.remarks = []
@@ -141,6 +142,8 @@ class Trial:
         if kind is None:
             time.sleep(1.0)
             return
+        if self.args.witness:
+            self.look_for_witness()
         if self.lifecycle:
             self.lifecycle.hurry()
             time.sleep(self.rng.uniform(0, 0.03))
@@ -171,6 +174,12 @@ class Trial:
         if kind.startswith("power"):        # else the next cut finds nothing that was written since this one
             self.recover()
         time.sleep(self.rng.uniform(0, 1.0))
+
+    def look_for_witness(self):
+        begin = time.monotonic()
+        for state in filter(None, map(raft_state, self.full)):
+            if state.get("state") == "Leader" and state.get("witness", {}).get("away") is False:
+                self.heard.append((self.cluster[-1].node_id, begin, time.monotonic()))
 
     def watch(self, fault, second):
         """While a minority is away somebody takes writes; no launcher ends by itself."""
@@ -292,7 +301,7 @@ class Trial:
         faults = [([node.node_id for node in fault.hit], fault.struck, end_of(fault)) for fault in self.nemesis.faults]
         stalls = [(node.node_id, *times) for times in self.load.stalls for node in self.cluster]
         history = self.history()
-        problems, judged = check_availability(history, outages(faults, history) + stalls, min(1, (len(self.cluster) - 1) // 2))
+        problems, judged = check_availability(history, outages(faults, history, self.heard) + stalls, min(1, (len(self.cluster) - 1) // 2))
         self.findings["availability"] = problems
         self.tally.check(not problems, "availability: %d problems, first: %s" % (len(problems), "\n    ".join(problems[:5])))
         count = Counter(op.outcome for op in history if op.node == PROXY)
