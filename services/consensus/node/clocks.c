@@ -15,7 +15,7 @@ enum {
 
 /* --- who is right ----------------------------------------------------------- */
 
-void clocks_take(clocks *k, raft_id from, uint64_t their_wall_us, uint64_t now_us) {
+void clocks_take(clocks *k, raft_id from, bool is_witness, uint64_t their_wall_us, uint64_t now_us) {
         size_t place = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 if (k->said[i].id == from) {
@@ -27,6 +27,7 @@ void clocks_take(clocks *k, raft_id from, uint64_t their_wall_us, uint64_t now_u
                         place = i;
         }
         k->said[place].id = from;
+        k->said[place].is_witness = is_witness;
         k->said[place].start_us = (int64_t) (their_wall_us - now_us);
         k->said[place].heard_us = now_us;
 }
@@ -43,7 +44,7 @@ int64_t clocks_ahead_us(const clocks *k, uint64_t own_wall_us, uint64_t now_us, 
         size_t count = 0;
         bool fresh = false;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
-                if (k->said[i].id != 0 && now_us - k->said[i].heard_us < CLOCKS_KEPT_US) {
+                if (k->said[i].id != 0 && !k->said[i].is_witness && now_us - k->said[i].heard_us < CLOCKS_KEPT_US) {
                         ahead[count++] = k->said[i].start_us - own_start_us;
                         fresh = fresh || now_us - k->said[i].heard_us < CLOCKS_FRESH_US;
                 }
@@ -55,17 +56,29 @@ int64_t clocks_ahead_us(const clocks *k, uint64_t own_wall_us, uint64_t now_us, 
         return low > 0 ? low : high < 0 ? high : 0;
 }
 
+static bool is_off(int64_t difference_us) { return difference_us > CLOCKS_OFF_US || difference_us < -CLOCKS_OFF_US; }
+
+static bool witness_agrees(const clocks *k, uint64_t wall_us, uint64_t now_us) {
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+                if (k->said[i].is_witness && now_us - k->said[i].heard_us < CLOCKS_KEPT_US &&
+                    !is_off((int64_t) ((uint64_t) k->said[i].start_us + now_us - wall_us)))
+                        return true;
+        return false;
+}
+
 int64_t clocks_judge(const clocks *k, uint64_t own_wall_us, uint64_t now_us) {
         size_t count;
         const int64_t off_us = clocks_ahead_us(k, own_wall_us, now_us, &count);
-        return count >= 2 && (off_us > CLOCKS_OFF_US || off_us < -CLOCKS_OFF_US) ? off_us : 0;
+        const bool is_confirmed = count >= 2 || witness_agrees(k, own_wall_us + (uint64_t) off_us, now_us);
+        return is_off(off_us) && is_confirmed ? off_us : 0;
 }
 
 /* --- the service ------------------------------------------------------------ */
 
 void clocks_on_clock(void *arg, const peer_clock *said) {
         consensus *c = arg;
-        clocks_take(c->clocks, said->from, said->wall_us, rq_clock_mono_us());
+        const member *m = c->unformed ? NULL : members_find(c, said->from);
+        clocks_take(c->clocks, said->from, m != NULL && m->witness, said->wall_us, rq_clock_mono_us());
 }
 
 /* The time for new entries: this node's clock, corrected by what the other voters' clocks say. It
@@ -88,16 +101,19 @@ static void tell(const consensus *c, const membership *m) {
                                            .to = membership_raft_id(&m->members[i].disk_uuid),
                                            .wall_us = rq_clock_wall_us() };
                 if (clock.to != c->raft_id && peers_view_of(c->peers, clock.to, &view) && view.up &&
-                    view.protocol_minor >= PEER_MINOR_CLOCK)
+                    view.protocol_minor >= (c->o.config.witness ? PEER_MINOR_WITNESS_CLOCK : PEER_MINOR_CLOCK))
                         (void) peers_send_clock(c->peers, &clock);
         }
 }
 
+static bool is_worth_telling(uint64_t start_us, uint64_t told_us) {
+        const int64_t change_us = (int64_t) (start_us - told_us);
+        return change_us >= TOLD_OFF_US || change_us <= -TOLD_OFF_US;
+}
+
 /* Transactions over several requests take their time from this machine, before there is an entry. */
 static void tell_services(consensus *c, uint64_t right_start_us) {
-        const uint64_t told_us = c->clocks->right_start_us;
-        const int64_t change_us = (int64_t) (right_start_us - told_us);
-        if (change_us < TOLD_OFF_US && change_us > -TOLD_OFF_US)
+        if (!is_worth_telling(right_start_us, c->clocks->right_start_us))
                 return;
         c->clocks->right_start_us = right_start_us;
         c->state_dirty = true;
@@ -122,12 +138,15 @@ void clocks_on_hello(consensus *c) { c->clocks->next_us = 0; }
 
 void clocks_turn(consensus *c) {
         clocks *k = c->clocks;
-        const uint64_t now_us = rq_clock_mono_us();
+        const uint64_t now_us = rq_clock_mono_us(), start_us = rq_clock_wall_us() - now_us;
         const membership *m = c->unformed || c->stopping ? NULL : driver_membership(c->driver, NULL);
-        if (m == NULL || m->count < 2 || now_us < k->next_us || c->o.config.witness)
+        if (m == NULL || m->count < 2 || (now_us < k->next_us && !is_worth_telling(start_us, k->own_start_us)))
                 return;
+        k->own_start_us = start_us;
         k->next_us = now_us + TELL_US;
         tell(c, m);
+        if (c->o.config.witness)
+                return;
         judge(c, now_us);
         if (k->off_us == 0 || raft_role_of(driver_raft(c->driver)) != RAFT_LEADER ||
             (k->transfer_us != 0 && now_us - k->transfer_us < TRANSFER_US))
@@ -140,5 +159,5 @@ void clocks_turn(consensus *c) {
 
 uint64_t clocks_deadline_us(const consensus *c) {
         const membership *m = c->unformed || c->stopping ? NULL : driver_membership(c->driver, NULL);
-        return m != NULL && m->count > 1 && !c->o.config.witness ? c->clocks->next_us : UINT64_MAX;
+        return m != NULL && m->count > 1 ? c->clocks->next_us : UINT64_MAX;
 }

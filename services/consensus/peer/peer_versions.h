@@ -34,6 +34,7 @@ enum {
         PEER_MINOR_NAMED_HORIZON    = 9, /* for a named database, an older node counts as unreachable */
         PEER_MINOR_DATABASE_MARKS   = 9,
         PEER_MINOR_DEMOTE           = 9,
+        PEER_MINOR_WITNESS_CLOCK    = 9, /* an older node would trust it like a full node's */
 };
 
 #endif

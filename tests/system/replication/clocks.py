@@ -100,6 +100,26 @@ def an_hour_ahead(c):
     c.check(off_by(victim) < 10, "SQL's time is off in the end")
 
 
+def a_witness_decides(c):
+    """Two full nodes alone cannot tell whose clock is right."""
+    right = c.node("n1")
+    right.wait_ready(LONG)
+    execute(right, "CREATE TABLE t(id INTEGER PRIMARY KEY, at)")
+    victim = c.node("n2", "-join", right.raft_address())
+    victim.wait_ready(LONG)
+    c.node("w", "-witness", "-join", right.raft_address())
+    wait_for("three voters", LONG, lambda: [entry["voter"] for entry in json.loads(ask(right, "GET", "/nodes?ver=2").body)["nodes"]] == [True] * 3, 0.1)
+    victim.stop()
+    led([right])
+    start_with_clock(victim, another_clock(c), 3600)
+    victim.wait_ready(LONG)
+    wait_for("it says that its clock is off", LONG, lambda: re.search("The clock of this node is 3[56]", victim.log()), 0.2)
+    ask(victim, "POST", "/leader?wait=true", {"id": victim.node_id}, timeout=LONG)
+    led([right, victim])
+    c.check(off_by(victim) < 10, "SQL's time is %d s off" % off_by(victim))
+    c.check("clock of this node is" not in right.log(), "the node with the right clock thinks that it is wrong")
+
+
 def an_hour_ahead_and_first(c):
     """All machines were off, and the one whose clock is ahead is the first to lead. Its first entry has the others' time."""
     cluster = c.started(3, [])
@@ -215,7 +235,7 @@ def a_lost_load_while_time_stands(c):
 
 
 def main():
-    return cases.main([an_hour_ahead, an_hour_ahead_and_first, a_lone_voter, set_back, a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
+    return cases.main([an_hour_ahead, a_witness_decides, an_hour_ahead_and_first, a_lone_voter, set_back, a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@
 enum { SECOND = 1000000, OWN = 1000 * SECOND, NOW = 50 * SECOND };
 
 static void say(clocks *k, raft_id from, int64_t ahead_s) {
-        clocks_take(k, from, (uint64_t) (OWN + ahead_s * SECOND), NOW);
+        clocks_take(k, from, false, (uint64_t) (OWN + ahead_s * SECOND), NOW);
 }
 
 static void test_the_median_of_the_others(void **state) {
@@ -41,9 +41,10 @@ static void test_only_what_was_heard_lately(void **state) {
         say(&k, 2, 3600); /* again: one voice */
         assert_int_equal(clocks_judge(&k, OWN, NOW), 3600 * (int64_t) SECOND);
         assert_int_equal(clocks_judge(&k, OWN + CLOCKS_FRESH_US, NOW + CLOCKS_FRESH_US), 0);
-        clocks_take(&k, 2, OWN + CLOCKS_FRESH_US + 3600 * (uint64_t) SECOND, NOW + CLOCKS_FRESH_US); /* 1 is away */
+        /* 1 is away */
+        clocks_take(&k, 2, false, OWN + CLOCKS_FRESH_US + 3600 * (uint64_t) SECOND, NOW + CLOCKS_FRESH_US);
         assert_int_equal(clocks_judge(&k, OWN + CLOCKS_FRESH_US, NOW + CLOCKS_FRESH_US), 3600 * (int64_t) SECOND);
-        clocks_take(&k, 2, OWN + CLOCKS_KEPT_US + 3600 * (uint64_t) SECOND, NOW + CLOCKS_KEPT_US);
+        clocks_take(&k, 2, false, OWN + CLOCKS_KEPT_US + 3600 * (uint64_t) SECOND, NOW + CLOCKS_KEPT_US);
         assert_int_equal(clocks_judge(&k, OWN + CLOCKS_KEPT_US, NOW + CLOCKS_KEPT_US), 0);
         say(&k, 1, 0);
         assert_int_equal(clocks_judge(&k, OWN, NOW), 0);
@@ -77,10 +78,26 @@ static void test_fewer_than_two_others_change_nothing(void **state) {
         }
 }
 
+static void test_a_witness_only_confirms_the_other_full_node(void **state) {
+        static const struct { int64_t full, witness, off; } cases[] = {
+                { -3600, -3600, -3600 }, { 3600, 3596, 3600 }, { 3600, 3594, 0 }, { 3600, 0, 0 },
+                { 0, 3600, 0 },          { 3, 7, 0 },          { -60, -86400, 0 },
+        };
+        (void) state;
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+                clocks k = {0};
+                clocks_take(&k, 2, true, (uint64_t) (OWN + cases[i].witness * SECOND), NOW);
+                assert_int_equal(clocks_judge(&k, OWN, NOW), 0);
+                clocks_take(&k, 1, false, (uint64_t) (OWN + cases[i].full * SECOND), NOW);
+                assert_int_equal(clocks_judge(&k, OWN, NOW), cases[i].off * SECOND);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_the_median_of_the_others),
                                             cmocka_unit_test(test_only_what_was_heard_lately),
                                             cmocka_unit_test(test_our_clock_is_set),
+                                            cmocka_unit_test(test_a_witness_only_confirms_the_other_full_node),
                                             cmocka_unit_test(test_fewer_than_two_others_change_nothing) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
