@@ -91,11 +91,15 @@ uint64_t clocks_wall_us(const consensus *c) {
         return own_us + (uint64_t) clocks_judge(c->clocks, own_us, rq_clock_mono_us());
 }
 
-/* Read replicas don't tell theirs: one voter with two of them would have to believe them. */
+/* A joining node does, so that its clock is known when it becomes a voter. Read replicas don't: one voter with two of
+ * them would have to believe them. */
+static bool tells(const consensus *c) {
+        const member *own = members_find(c, c->raft_id);
+        return own != NULL && (own->voter || !own->stays);
+}
+
 static void tell(const consensus *c, const membership *m) {
         peers_view view;
-        if (!raft_is_voter(driver_raft(c->driver)))
-                return;
         for (uint32_t i = 0; i < m->count; i++) {
                 const peer_clock clock = { .from = c->raft_id,
                                            .to = membership_raft_id(&m->members[i].disk_uuid),
@@ -140,11 +144,14 @@ void clocks_turn(consensus *c) {
         clocks *k = c->clocks;
         const uint64_t now_us = rq_clock_mono_us(), start_us = rq_clock_wall_us() - now_us;
         const membership *m = c->unformed || c->stopping ? NULL : driver_membership(c->driver, NULL);
-        if (m == NULL || m->count < 2 || (now_us < k->next_us && !is_worth_telling(start_us, k->own_start_us)))
+        if (m == NULL || m->count < 2 ||
+            (now_us < k->next_us && k->tells == tells(c) && !is_worth_telling(start_us, k->own_start_us)))
                 return;
+        k->tells = tells(c);
         k->own_start_us = start_us;
         k->next_us = now_us + TELL_US;
-        tell(c, m);
+        if (k->tells)
+                tell(c, m);
         if (c->o.config.witness)
                 return;
         judge(c, now_us);

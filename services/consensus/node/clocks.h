@@ -21,6 +21,7 @@ typedef struct clocks {
         uint64_t right_start_us; /* for this node's services: what the right clock said when our monotonic
                                   * clock was 0. 0: ours is right */
         uint64_t own_start_us;   /* what our clock said when our monotonic clock was 0, as last told */
+        bool tells;              /* at the last look */
         uint64_t next_us, transfer_us;
 } clocks;
 

@@ -100,6 +100,21 @@ def an_hour_ahead(c):
     c.check(off_by(victim) < 10, "SQL's time is off in the end")
 
 
+def votes(node):
+    return [entry["voter"] for entry in json.loads(ask(node, "GET", "/nodes?ver=2").body)["nodes"]]
+
+
+def a_new_voters_clock_is_known(c):
+    """Otherwise a leader whose clock jumps right after a join would have nobody to compare it with."""
+    leader = c.node("n1")
+    leader.wait_ready(LONG)
+    for count in (1, 2):
+        c.node("joiner%d" % count, "-join", leader.raft_address())
+        wait_for("its promotion", LONG, lambda count=count: votes(leader) == [True] * (count + 1), 0.01)
+        clock = json.loads(ask(leader, "GET", "/status?key=store.raft.clock").body)
+        c.check(clock["compared_with"] == count, "the leader knows %d other clocks: %s" % (count, clock))
+
+
 def a_witness_decides(c):
     """Two full nodes alone cannot tell whose clock is right."""
     right = c.node("n1")
@@ -108,7 +123,7 @@ def a_witness_decides(c):
     victim = c.node("n2", "-join", right.raft_address())
     victim.wait_ready(LONG)
     c.node("w", "-witness", "-join", right.raft_address())
-    wait_for("three voters", LONG, lambda: [entry["voter"] for entry in json.loads(ask(right, "GET", "/nodes?ver=2").body)["nodes"]] == [True] * 3, 0.1)
+    wait_for("three voters", LONG, lambda: votes(right) == [True] * 3, 0.1)
     victim.stop()
     led([right])
     start_with_clock(victim, another_clock(c), 3600)
@@ -235,7 +250,7 @@ def a_lost_load_while_time_stands(c):
 
 
 def main():
-    return cases.main([an_hour_ahead, a_witness_decides, an_hour_ahead_and_first, a_lone_voter, set_back, a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
+    return cases.main([an_hour_ahead, a_new_voters_clock_is_known, a_witness_decides, an_hour_ahead_and_first, a_lone_voter, set_back, a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":
