@@ -345,7 +345,7 @@ static json_t *clock_object(const consensus *c) {
         const uint64_t own_us = rq_clock_wall_us(), now_us = rq_clock_mono_us();
         const int64_t sql_ahead_us = (int64_t) (driver_clock_us(c->driver) - clocks_wall_us(c));
         size_t others;
-        const int64_t off_us = -clocks_ahead_us(c->clocks, own_us, now_us, &others);
+        const int64_t off_us = -clocks_ahead_us(c->clocks, driver_membership(c->driver, NULL), own_us, now_us, &others);
         json_t *o = json_object();
         if (others > 0)
                 (void) json_object_set_new(o, "offset_us", json_integer(off_us));

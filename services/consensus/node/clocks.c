@@ -15,7 +15,7 @@ enum {
 
 /* --- who is right ----------------------------------------------------------- */
 
-void clocks_take(clocks *k, raft_id from, bool is_witness, uint64_t their_wall_us, uint64_t now_us) {
+void clocks_take(clocks *k, raft_id from, uint64_t their_wall_us, uint64_t now_us) {
         size_t place = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 if (k->said[i].id == from) {
@@ -27,7 +27,6 @@ void clocks_take(clocks *k, raft_id from, bool is_witness, uint64_t their_wall_u
                         place = i;
         }
         k->said[place].id = from;
-        k->said[place].is_witness = is_witness;
         k->said[place].start_us = (int64_t) (their_wall_us - now_us);
         k->said[place].heard_us = now_us;
 }
@@ -37,17 +36,32 @@ static int compare(const void *a, const void *b) {
         return (x > y) - (x < y);
 }
 
+/* A joining node's clock does, so that it is known when the node becomes a voter. That of a read replica doesn't: one
+ * voter with two of them would have to believe them. */
+static bool counts(const member *one) { return one != NULL && (one->voter || !one->stays); }
+
+/* The member whose reading is in this place. NULL: the reading doesn't count. */
+static const member *speaker(const clocks *k, size_t place, const membership *m, uint64_t now_us) {
+        if (m == NULL || k->said[place].id == 0 || now_us - k->said[place].heard_us >= CLOCKS_KEPT_US)
+                return NULL;
+        const member *one = membership_find(m, k->said[place].id);
+        return counts(one) ? one : NULL;
+}
+
 /* How far the others' clocks are ahead of ours. Of an even number both in the middle count: the nearer one. */
-int64_t clocks_ahead_us(const clocks *k, uint64_t own_wall_us, uint64_t now_us, size_t *ret_count) {
+int64_t clocks_ahead_us(const clocks *k, const membership *m, uint64_t own_wall_us, uint64_t now_us,
+                        size_t *ret_count) {
         const int64_t own_start_us = (int64_t) (own_wall_us - now_us);
         int64_t ahead[MEMBERSHIP_COUNT_MAX];
         size_t count = 0;
         bool fresh = false;
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
-                if (k->said[i].id != 0 && !k->said[i].is_witness && now_us - k->said[i].heard_us < CLOCKS_KEPT_US) {
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+                const member *one = speaker(k, i, m, now_us);
+                if (one != NULL && !one->witness) {
                         ahead[count++] = k->said[i].start_us - own_start_us;
                         fresh = fresh || now_us - k->said[i].heard_us < CLOCKS_FRESH_US;
                 }
+        }
         *ret_count = fresh ? count : 0;
         if (*ret_count == 0)
                 return 0;
@@ -58,18 +72,20 @@ int64_t clocks_ahead_us(const clocks *k, uint64_t own_wall_us, uint64_t now_us, 
 
 static bool is_off(int64_t difference_us) { return difference_us > CLOCKS_OFF_US || difference_us < -CLOCKS_OFF_US; }
 
-static bool witness_agrees(const clocks *k, uint64_t wall_us, uint64_t now_us) {
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
-                if (k->said[i].is_witness && now_us - k->said[i].heard_us < CLOCKS_KEPT_US &&
+static bool witness_agrees(const clocks *k, const membership *m, uint64_t wall_us, uint64_t now_us) {
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+                const member *one = speaker(k, i, m, now_us);
+                if (one != NULL && one->witness &&
                     !is_off((int64_t) ((uint64_t) k->said[i].start_us + now_us - wall_us)))
                         return true;
+        }
         return false;
 }
 
-int64_t clocks_judge(const clocks *k, uint64_t own_wall_us, uint64_t now_us) {
+int64_t clocks_judge(const clocks *k, const membership *m, uint64_t own_wall_us, uint64_t now_us) {
         size_t count;
-        const int64_t off_us = clocks_ahead_us(k, own_wall_us, now_us, &count);
-        const bool is_confirmed = count >= 2 || witness_agrees(k, own_wall_us + (uint64_t) off_us, now_us);
+        const int64_t off_us = clocks_ahead_us(k, m, own_wall_us, now_us, &count);
+        const bool is_confirmed = count >= 2 || witness_agrees(k, m, own_wall_us + (uint64_t) off_us, now_us);
         return is_off(off_us) && is_confirmed ? off_us : 0;
 }
 
@@ -77,8 +93,7 @@ int64_t clocks_judge(const clocks *k, uint64_t own_wall_us, uint64_t now_us) {
 
 void clocks_on_clock(void *arg, const peer_clock *said) {
         consensus *c = arg;
-        const member *m = c->unformed ? NULL : members_find(c, said->from);
-        clocks_take(c->clocks, said->from, m != NULL && m->witness, said->wall_us, rq_clock_mono_us());
+        clocks_take(c->clocks, said->from, said->wall_us, rq_clock_mono_us());
 }
 
 /* The time for new entries: this node's clock, corrected by what the other voters' clocks say. It
@@ -88,15 +103,11 @@ uint64_t clocks_wall_us(const consensus *c) {
         if (c->o.config.witness) /* its few entries go on from the time of the last one */
                 return 0;
         const uint64_t own_us = rq_clock_wall_us();
-        return own_us + (uint64_t) clocks_judge(c->clocks, own_us, rq_clock_mono_us());
+        return own_us + (uint64_t) clocks_judge(c->clocks, driver_membership(c->driver, NULL), own_us,
+                                                rq_clock_mono_us());
 }
 
-/* A joining node does, so that its clock is known when it becomes a voter. Read replicas don't: one voter with two of
- * them would have to believe them. */
-static bool tells(const consensus *c) {
-        const member *own = members_find(c, c->raft_id);
-        return own != NULL && (own->voter || !own->stays);
-}
+static bool tells(const consensus *c) { return counts(members_find(c, c->raft_id)); }
 
 static void tell(const consensus *c, const membership *m) {
         peers_view view;
@@ -123,9 +134,9 @@ static void tell_services(consensus *c, uint64_t right_start_us) {
         c->state_dirty = true;
 }
 
-static void judge(consensus *c, uint64_t now_us) {
+static void judge(consensus *c, const membership *m, uint64_t now_us) {
         const uint64_t own_us = rq_clock_wall_us();
-        const int64_t before_us = c->clocks->off_us, off_us = clocks_judge(c->clocks, own_us, now_us);
+        const int64_t before_us = c->clocks->off_us, off_us = clocks_judge(c->clocks, m, own_us, now_us);
         c->clocks->off_us = off_us;
         tell_services(c, off_us == 0 ? 0 : own_us + (uint64_t) off_us - now_us);
         if (off_us != 0 && before_us == 0)
@@ -154,7 +165,7 @@ void clocks_turn(consensus *c) {
                 tell(c, m);
         if (c->o.config.witness)
                 return;
-        judge(c, now_us);
+        judge(c, m, now_us);
         if (k->off_us == 0 || raft_role_of(driver_raft(c->driver)) != RAFT_LEADER ||
             (k->transfer_us != 0 && now_us - k->transfer_us < TRANSFER_US))
                 return;

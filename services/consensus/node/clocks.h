@@ -1,10 +1,10 @@
 /* Compares the voters' clocks (hazard 12). Entries carry the leader's clock, which is SQL's current
- * time. If a leader's clock was far ahead, that time stands still for all afterwards. So each voter
- * tells the other members its clock, at once when they are connected or it is set. A member that is more than 5 s
- * off the median of the others hands leadership over, and as long as it leads it writes their time
- * instead of its own. Two nodes can't tell which one is right: who has heard fewer than two others
- * uses its own clock, and never waits for them. A witness may have a poor clock, so that counts only
- * if it agrees with the other full node's. */
+ * time. If a leader's clock was far ahead, that time stands still for all afterwards. So each voter,
+ * and each node that will become one, tells the other members its clock, at once when they are
+ * connected or it is set. A member that is more than 5 s off the median of the others hands leadership
+ * over, and as long as it leads it writes their time instead of its own. Two nodes can't tell which
+ * one is right: who has heard fewer than two others uses its own clock, and never waits for them. A
+ * witness may have a poor clock, so that counts only if it agrees with the other full node's. */
 #ifndef RQ_CONSENSUS_CLOCKS_H
 #define RQ_CONSENSUS_CLOCKS_H
 
@@ -16,7 +16,7 @@ enum { CLOCKS_OFF_US = 5 * 1000 * 1000, CLOCKS_FRESH_US = 10 * 1000 * 1000 };
 typedef struct clocks {
         /* What each member's clock said when our monotonic clock was 0, since our wall clock may be
          * set at any time. id 0: the place is free. */
-        struct { raft_id id; int64_t start_us; uint64_t heard_us; bool is_witness; } said[MEMBERSHIP_COUNT_MAX];
+        struct { raft_id id; int64_t start_us; uint64_t heard_us; } said[MEMBERSHIP_COUNT_MAX];
         int64_t off_us;          /* how far our clock was off at the last look; 0: it was right, or nobody knew */
         uint64_t right_start_us; /* for this node's services: what the right clock said when our monotonic
                                   * clock was 0. 0: ours is right */
@@ -26,17 +26,19 @@ typedef struct clocks {
 } clocks;
 
 /* Takes a member's clock, as it was when the member sent it. */
-void clocks_take(clocks *k, raft_id from, bool is_witness, uint64_t their_wall_us, uint64_t now_us);
+void clocks_take(clocks *k, raft_id from, uint64_t their_wall_us, uint64_t now_us);
 
 /* What must be added to our clock, which says own_wall_us, to get the median of the others'. There
  * must be at least two, of which one was heard within CLOCKS_FRESH_US: where one of three members is
  * away, what it said within CLOCKS_KEPT_US still tells whose clock is right. A difference within
- * CLOCKS_OFF_US is 0. Pure. */
-int64_t clocks_judge(const clocks *k, uint64_t own_wall_us, uint64_t now_us);
+ * CLOCKS_OFF_US is 0. Only the members of m (may be NULL) count, so a machine that has joined again
+ * with another disk counts once. Pure. */
+int64_t clocks_judge(const clocks *k, const membership *m, uint64_t own_wall_us, uint64_t now_us);
 
 /* The same as it is, also where only one other was heard, and nobody can say which of the two is right. *ret_count:
  * of how many other full nodes; 0: none was heard lately. Pure. */
-int64_t clocks_ahead_us(const clocks *k, uint64_t own_wall_us, uint64_t now_us, size_t *ret_count);
+int64_t clocks_ahead_us(const clocks *k, const membership *m, uint64_t own_wall_us, uint64_t now_us,
+                        size_t *ret_count);
 
 typedef struct consensus consensus;
 struct peer_clock;

@@ -135,6 +135,24 @@ def a_witness_decides(c):
     c.check("clock of this node is" not in right.log(), "the node with the right clock thinks that it is wrong")
 
 
+def a_replaced_node_counts_once(c):
+    """A machine with a wrong clock joins again with an empty disk. Its two readings must not outvote the right clocks."""
+    leader = c.node("n1")
+    leader.wait_ready(LONG)
+    execute(leader, "CREATE TABLE t(id INTEGER PRIMARY KEY, at)")
+    c.node("n2", "-join", leader.raft_address()).wait_ready(LONG)
+    for name in ("old", "new"):
+        wrong = c.node(name, "-join", leader.raft_address(), start=False)
+        start_with_clock(wrong, another_clock(c), 3600)
+        wait_for("three voters", LONG, lambda: votes(leader) == [True] * 3, 0.1)
+        if name == "old":
+            wait_for("its removal", LONG, lambda: ask(leader, "DELETE", "/remove", {"id": "old"}).status == 200, 0.1)
+            wrong.stop()
+    off = off_by(leader)
+    c.check(off < 10, "SQL's time is %d s off" % off)
+    c.check("clock of this node is" not in leader.log(), "a node with a right clock thinks that it is wrong")
+
+
 def an_hour_ahead_and_first(c):
     """All machines were off, and the one whose clock is ahead is the first to lead. Its first entry has the others' time."""
     cluster = c.started(3, [])
@@ -250,7 +268,8 @@ def a_lost_load_while_time_stands(c):
 
 
 def main():
-    return cases.main([an_hour_ahead, a_new_voters_clock_is_known, a_witness_decides, an_hour_ahead_and_first, a_lone_voter, set_back, a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
+    return cases.main([an_hour_ahead, a_new_voters_clock_is_known, a_witness_decides, a_replaced_node_counts_once, an_hour_ahead_and_first, a_lone_voter, set_back,
+                       a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":
