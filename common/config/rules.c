@@ -255,7 +255,7 @@ static rq_err check_founding(const rq_config *c, const join_list *list, rq_buf *
         if (list->count != (size_t) expect)
                 return complain(problem,
                                 "-join names %zu node%s, -bootstrap-expect says %lld: it must name every node of the "
-                                "new cluster, this one too",
+                                "new cluster, this one too. For a node that was replaced, replace its address",
                                 list->count, list->count == 1 ? "" : "s", expect);
         /* Above one: a further node, with the founders' own flags; it joins what they have founded. */
         if (expect == 1 && !list->advertised && !list->bound)

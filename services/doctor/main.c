@@ -240,6 +240,8 @@ static bool configure(int argc, char ***argv_place, findings *f, rq_config **ret
                                       r == RQ_ECONFIG ? (const char *) problem.data : rq_err_text(r));
         if (nothing_said && is_lost)
                 finding_remedy(found, "restore the file: it defines access control for the data in /var/lib/rq");
+        else if (r == RQ_ECONFIG && argc > 1)
+                finding_remedy(found, "correct the flags or the configuration file: a node can't start with them");
         else
                 finding_remedy(found,
                                "pass rqd doctor the node's flags, its configuration file (-config FILE), or its data "

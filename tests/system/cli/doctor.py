@@ -69,6 +69,7 @@ def check_new_host(t, d, parent):
     t.check(done.returncode == 0 and "Exit codes: 0 OK" in done.stdout, "--help")
     bad = d.run("-http-adr", "x", data)
     d.expect(bad, "config", "CRITICAL", "did you mean -http-addr")
+    t.check("correct the flags or the configuration file" in str(bad), "the remedy is to correct the setting: %s" % (bad,))
     bad = d.run("-config", os.path.join(parent, "none.conf"), data)
     d.expect(bad, "config", "CRITICAL", "none.conf")
     with open(os.path.join(parent, "rq.conf"), "w") as f:
