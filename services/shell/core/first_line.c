@@ -56,17 +56,24 @@ static const char *skip_column(const char *text, const json_value *columns) {
         return longest;
 }
 
-/* Whatever separates them. */
-static bool has_names_only(const char *line, const json_value *columns) {
-        bool any = false;
+typedef struct fields { size_t names, others; } fields;
+
+/* Counts the fields that are names of columns and those that aren't, whatever separates them. */
+static fields count_fields(const char *line, const json_value *columns) {
+        fields found = {0};
         while (strchr("\r\n", *line) == NULL) {
                 const char *end = skip_column(line, columns);
-                if (end == NULL && strchr(SEPARATORS AROUND, *line) == NULL)
-                        return false;
-                any |= end != NULL;
-                line = end != NULL ? end : line + 1;
+                if (end != NULL) {
+                        found.names++;
+                        line = end;
+                } else if (strchr(SEPARATORS AROUND, *line) != NULL) {
+                        line++;
+                } else {
+                        found.others++;
+                        line += strcspn(line, SEPARATORS "\r\n");
+                }
         }
-        return any;
+        return found;
 }
 
 first_line first_line_look(const char *name, const json_value *columns) {
@@ -76,8 +83,11 @@ first_line first_line_look(const char *name, const json_value *columns) {
         first_line found = plain ? FIRST_LINE_IS_ROW : FIRST_LINE_UNKNOWN;
         const char *line = plain && fread(text, 1, LOOK_BYTES, file) > 0 ? text : "";
         for (int i = 0; i < LOOK_LINES && found == FIRST_LINE_IS_ROW && *line != '\0'; i++) {
-                if (has_names_only(line, columns))
+                const fields f = count_fields(line, columns);
+                if (f.names > 0 && f.others == 0)
                         found = i == 0 ? FIRST_LINE_IS_NAMES : FIRST_LINE_UNKNOWN;
+                else if (i == 0 && f.names > f.others)
+                        found = FIRST_LINE_UNKNOWN;
                 line += strcspn(line, "\r\n");
                 line += strspn(line, "\r\n");
         }

@@ -7,7 +7,7 @@
 #include "core/answer_tree.h"
 
 typedef enum first_line {
-        FIRST_LINE_UNKNOWN,     /* the file isn't plain text, or the names stand further down */
+        FIRST_LINE_UNKNOWN,     /* the file isn't plain text, the names stand further down, or a few are no column's */
         FIRST_LINE_IS_NAMES,    /* of the table's columns, and nothing else */
         FIRST_LINE_IS_ROW,
 } first_line;

@@ -118,6 +118,12 @@ def imports(case):
     case.check(code == 1 and out == 'label,weight\nplum,20\nfig,x\nName of the fruit,"Weight,\nin g"\nplum,20\nfig,x\n' and "line 3: " in err, "with and without the first row, which has a line end: %d %r %r" % (code, out, err))
     code, out, err = s.run("DELETE FROM t;\n.import ids.csv t\n.import late.csv t\nSELECT id, name FROM t;\n", "-m", "csv")
     case.check(code == 0 and out == "id,name\n4,x\n5,y\n", "the names of the table's own columns are no row: %d %r %r" % (code, out, err))
+    for name, text in (("renamed.csv", "id,title,price\n1,tea,4.5\n"), ("word.csv", "1,name,4.5\n")):
+        with open(os.path.join(s.folder, name), "w", encoding="utf-8") as f:
+            f.write(text)
+    code, out, err = s.run("CREATE TABLE products(id INTEGER, name TEXT, price REAL);\n.import word.csv products\n.import renamed.csv products\n")
+    out = s.run("SELECT * FROM products;\n", "-m", "csv")[1]
+    case.check(code == 1 and out == "id,name,price\n1,name,4.5\n" and "no column title" in err, "a header with one wrong name is no row either: %d %r %r" % (code, out, err))
 
 
 def programs(case):
