@@ -171,6 +171,16 @@ static rq_err skip_empty(choosing *x, backup_choice *c) {
         return check_none_hidden(x, newest.cluster);
 }
 
+/* The newest backup of the other kind may be another cluster's. A full backup without an owner may be any cluster's. */
+static void keep_to_cluster(choosing x, backup_choice *c) {
+        x.only = c->cluster;
+        if (c->base != NULL)
+                c->base = newest_base(&x, c->cluster);
+        if (c->full != NULL && c->full->meta.owner[0] != '\0' &&
+            !is_candidate(&x, c->cluster, full_backup_cluster(&c->full->meta)))
+                c->full = newest_full(&x);
+}
+
 /* --- messages --------------------------------------------------------------------------------- */
 
 /* Whether the operator may have meant another cluster. One that began after the target is no alternative. */
@@ -249,6 +259,8 @@ rq_err backup_choose(const inventory *v, const choice_request *request, backup_c
                 return r;
         if (c.cluster == NULL && request->target.kind == MOMENT_LATEST)
                 return tell_none(&x);
+        if (c.cluster != NULL)
+                keep_to_cluster(x, &c);
         /* A cluster named in a file may be left over from an earlier restore, so it doesn't silence the warning. */
         if (c.cluster != NULL && (x.only == NULL || request->is_automatic) && has_alternative(&x, c.cluster))
                 warn_of_others(&x, c.cluster, warning);

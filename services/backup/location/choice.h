@@ -16,7 +16,7 @@ typedef struct choice_request {
 /* Points into the inventory. */
 typedef struct backup_choice {
         const stored_cluster *cluster; /* NULL: none was requested, and none reaches back to the target */
-        const full_backup *full;       /* the best candidate of each kind, or NULL */
+        const full_backup *full;       /* that cluster's best candidate of each kind, or NULL */
         const chain_name *base;
         bool uses_full;
 } backup_choice;

@@ -58,15 +58,16 @@ static rq_err check_content(sqlite3 *db, const char *path, database_facts *facts
 static rq_err count_tables(sqlite3 *db, database_facts *facts, rq_buf *problem) {
         RQ_CLEANUP(finalizep) sqlite3_stmt *stmt = NULL;
         static const char sql[] = "SELECT count(*), max(CASE WHEN instr(upper(s.sql), 'REFERENCES') THEN EXISTS "
-                                  "(SELECT 1 FROM pragma_foreign_key_list(s.name)) END) FROM sqlite_schema s "
-                                  "WHERE s.type = 'table'";
+                                  "(SELECT 1 FROM pragma_foreign_key_list(s.name)) END), "
+                                  "sum(s.name NOT GLOB 'sqlite_*') FROM sqlite_schema s WHERE s.type = 'table'";
         int code = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
         if (code == SQLITE_OK)
                 code = sqlite3_step(stmt);
         if (code != SQLITE_ROW)
                 return error_of(db, code, problem);
-        facts->tables = (uint32_t) sqlite3_column_int(stmt, 0);
+        facts->has_tables = sqlite3_column_int(stmt, 0) != 0;
         facts->has_foreign_keys = sqlite3_column_int(stmt, 1) != 0;
+        facts->tables = (uint32_t) sqlite3_column_int(stmt, 2);
         return RQ_OK;
 }
 

@@ -13,7 +13,8 @@ enum { DATABASE_MISSING_BYTES = 128 };
 
 typedef struct database_facts {
         char missing[DATABASE_MISSING_BYTES]; /* of an extension: so not all could be checked; "": nothing */
-        uint32_t tables;
+        uint32_t tables;                      /* of the user */
+        bool has_tables;                      /* also of SQLite or rq */
         bool has_foreign_keys;                /* a table declares one */
 } database_facts;
 

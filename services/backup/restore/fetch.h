@@ -30,7 +30,7 @@ typedef struct fetched {
         const char *access_notice; /* of restored_access_notice() */
 } fetched;
 
-static inline bool fetched_is_empty(const fetched *f) { return f->database.tables == 0; }
+static inline bool fetched_is_empty(const fetched *f) { return !f->database.has_tables; }
 
 /* Makes the file at path (0600), or replaces it; it is durable on success, and gone on failure. stop: see
  * database_check.h. Errors: those of object_store.h, with a line in *problem that names object, cause and remedy, a NUL

@@ -144,6 +144,25 @@ def overwritten_backups_of_two_clusters(c):
     check_automatic(c, "third", old, "old", new)
 
 
+def one_cluster_is_verified(c):
+    """The old cluster has only a full backup, and the new one only a continuous backup."""
+    c.write_config(continuous=False, timestamp=True)
+    node, _ = old_cluster(c)
+    execute(node, "CREATE TABLE counted(id INTEGER PRIMARY KEY AUTOINCREMENT)")
+    back_up(c, node)
+    node.stop()
+    code, said = c.verify()
+    c.check(code == 0 and " 2 tables" in said, "sqlite_sequence is not counted: " + said)
+    c.write_config(timestamp=True)
+    time.sleep(2)    # the times of backups are compared in whole seconds
+    node = started(c, "new")
+    archive(node, write(node, "new"))
+    node.stop()
+    _, new = listed(c)
+    code, said = c.verify()
+    c.check(code == 0 and re.findall(r"^Cluster: (\S+)", said, re.MULTILINE) == [new] and "there is no full backup" in said, said)
+
+
 def retention_spares_the_old_cluster(c):
     c.write_config(continuous=False, timestamp=True)
     node, _ = old_cluster(c)
@@ -242,7 +261,7 @@ def a_backup_is_no_configuration(c):
 
 IN_ANY_STORE = [continuous_backups_of_two_clusters, overwritten_backups_of_two_clusters, retention_spares_the_old_cluster]
 CASES = [*IN_ANY_STORE, unwritten_databases_in_a_full_backup_are_no_data, unwritten_databases_in_a_continuous_backup_are_no_data,
-         output_files, a_backup_is_no_configuration]
+         one_cluster_is_verified, output_files, a_backup_is_no_configuration]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
