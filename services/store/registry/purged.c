@@ -44,3 +44,17 @@ static rq_err add_tombstone(void *arg, uint64_t number, uint64_t purged_index) {
 }
 
 rq_err registry_read_tombstones(registry *r) { return database_tombstones_visit(r->directory_fd, add_tombstone, r); }
+
+static rq_err raise_index(void *arg, uint64_t number, uint64_t purged_index) {
+        uint64_t *index = arg;
+        (void) number;
+        *index = purged_index > *index ? purged_index : *index;
+        return RQ_OK;
+}
+
+rq_err registry_discarded_index(const registry *r, uint64_t *ret_index) {
+        *ret_index = 0;
+        EACH_SLOT(&r->others, s)
+                (void) raise_index(ret_index, s->entry.number, s->gone_index);
+        return database_tombstones_visit(r->directory_fd, raise_index, ret_index);
+}

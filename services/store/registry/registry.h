@@ -154,6 +154,8 @@ void registry_summarize(const registry *r, registry_summary *ret_summary);
 /* For a full disk: begins to close the purged databases. Adds the numbers of all databases whose files must stay to
  * `kept`, as keys. Errors: RQ_ENOMEM. */
 rq_err registry_discard_purged(registry *r, rq_table *kept);
+/* An index by which the log has purged all databases whose files were given up; 0: there are none. Errors: RQ_EIO. */
+rq_err registry_discarded_index(const registry *r, uint64_t *ret_index);
 
 /* Whether a database that the durable catalog has lost may still have files open. */
 bool registry_has_orphans(const registry *r, const database_catalog *durable);

@@ -11,7 +11,8 @@ enum { PROBLEM_BYTES = 200 };
 
 struct set_source {
         set_source_options options;
-        bool has_asked, has_begun; /* for a checkpoint; with the first part */
+        uint64_t asked_index; /* of the checkpoint that it has asked for, plus one; 0: none */
+        bool has_begun;       /* with the first part */
         database_catalog catalog;
         size_t sent_entries;  /* of the catalog */
         uint64_t last_number; /* of the last image */
@@ -83,20 +84,26 @@ static rq_err open_used(set_source *s, uint64_t least_index) {
         return r;
 }
 
+/* A catalog from before a purge is of no use if this node has already given up that database's files. */
 static rq_err begin(set_source *s) {
         const set_source_options *o = &s->options;
         const database_catalog *durable = router_durable_catalog(o->router);
-        const uint64_t floor = router_floor_index(o->router);
-        if (floor < o->min_index || floor < durable->index || floor == 0) {
-                if (!s->has_asked && router_catalog(o->router)->index >= o->min_index) {
+        const uint64_t floor = router_floor_index(o->router), routed = router_catalog(o->router)->index;
+        uint64_t least;
+        rq_err r = registry_discarded_index(router_registry(o->router), &least);
+        if (r < 0)
+                return r;
+        least = least > o->min_index ? least : o->min_index;
+        if (floor < least || floor < durable->index || floor == 0) {
+                if (s->asked_index <= least && routed >= least) {
                         router_checkpoint(o->router); /* once: under writes, a target that moves is never reached */
-                        s->has_asked = true;
+                        s->asked_index = routed + 1;
                 }
                 registry_checkpoint(router_registry(o->router), durable->index);
                 return RQ_EAGAIN;
         }
         catalog_done(&s->catalog);
-        rq_err r = catalog_copy(durable, &s->catalog);
+        r = catalog_copy(durable, &s->catalog);
         if (r >= 0 && s->use.slot == NULL)
                 r = registry_use(router_registry(o->router), DEFAULT_DATABASE, &s->use);
         if (r >= 0)

@@ -3,6 +3,7 @@
 
 import contextlib
 import glob
+import http.client
 import os
 import subprocess
 import sys
@@ -14,15 +15,16 @@ from cluster_net import mounts_missing
 from cluster_nodes import led, wait_for
 from http_api.base_urls import WRITE, Base, refusal
 from http_api.lifecycle import made
+from replication import snapshots
 
 LONG, MIB = 60.0, 1 << 20
 GROW = "INSERT INTO t(v) VALUES(randomblob(%d))"
 
 
 class Case(cases.Case):
-    def on_small_disks(self, count):
+    def on_small_disks(self, count, *flags):
         for i in range(count):
-            node = self.node("n%d" % i, *(["-join", self.nodes[0].raft_address()] if i else []), start=False)
+            node = self.node("n%d" % i, *flags, *(["-join", self.nodes[0].raft_address()] if i else []), start=False)
             os.makedirs(node.data_dir, exist_ok=True)
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=192m,mode=700", "none", node.data_dir], check=True)
             node.start()
@@ -143,8 +145,29 @@ def a_crash_before_the_catalog_file_has_the_purge(c):
     c.check(3 * MIB in shop.values("SELECT length(v) FROM t"), "the stalled write is applied")
 
 
+def a_join_while_a_silent_load_keeps_the_tombstone(c):
+    """The last catalog file lists the purged database, and the load prevents a newer one."""
+    nodes = c.on_small_disks(1, *snapshots.SMALL, "-http-idle-timeout", "1h")
+    node, old, shop, loaded = nodes[0], tenant(nodes, "old", 24), tenant(nodes, "shop", 0), tenant(nodes, "loaded", 0)
+    padded, created = "DELETE FROM t WHERE 0 --" + "x" * 500000, snapshots.last_index(node)
+    wait_for("the log to be dropped", LONG, lambda: shop.execute(padded) and snapshots.first_index(node) > created, 0.05)
+    script, before = b"INSERT INTO t(v) VALUES('%s');\n" % (b"loaded" * 1000) * 1000, snapshots.last_index(node)
+    with contextlib.closing(http.client.HTTPConnection(node.host, node.http_port, timeout=LONG)) as upload:
+        upload.request("POST", loaded.prefix + "/db/load", script[:-100], {"Content-Length": str(len(script))})
+        wait_for("the load's first chunks", LONG, lambda: snapshots.last_index(node) > before + 2, 0.1)
+        stall(nodes, shop)
+        purge(c, nodes, node, old)
+        os.remove(os.path.join(node.data_dir, "filler"))
+        c.need(glob.glob(os.path.join(node.data_dir, "store", "databases", "*.purged-*")), "the purge is noted")
+        joiner = c.node("joiner", "-join", node.raft_address())
+        joiner.wait_ready(LONG)
+    c.check("Receiving a snapshot" in joiner.log() and "given up" not in node.log(), "the first snapshot succeeds")
+    recovers(c, [node, joiner], "shop")
+
+
 TESTS = [another_writer_is_stalled, the_default_writer_is_stalled_after_a_restart, its_own_writer_is_stalled_on_three_nodes,
-         three_nodes_after_a_restart, only_the_log_is_full_behind_a_proxy, a_crash_before_the_catalog_file_has_the_purge]
+         three_nodes_after_a_restart, only_the_log_is_full_behind_a_proxy, a_crash_before_the_catalog_file_has_the_purge,
+         a_join_while_a_silent_load_keeps_the_tombstone]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), lambda test: mounts_missing()))
