@@ -308,6 +308,15 @@ static void judge_refusal(node *n) {
                        reason.size > 120 ? 120 : (int) reason.size, reason.data);
 }
 
+/* The log's clock can be ahead of all machines. An unready node may not have reached those entries, and a deadline
+ * by its time would have passed on the others. */
+static void reconcile_clock(node *n) {
+        if (n->has_deadlines && n->vote.is_ready)
+                n->all->ready_clock_offset_us = n->clock_offset_us;
+        else if (n->clock_offset_us < n->all->ready_clock_offset_us)
+                n->clock_offset_us = n->all->ready_clock_offset_us;
+}
+
 static void on_readiness(node *n) {
         const rq_bytes lines = rq_buf_bytes(&n->probe.lines), reason = reason_of(&n->probe);
         const unsigned status = n->probe.status;
@@ -321,9 +330,11 @@ static void on_readiness(node *n) {
                 judge_refusal(n);
         } else if (read_identity_headers(n, lines)) {
                 n->has_vote = true;
-                if (verify(n))
+                if (verify(n)) {
+                        reconcile_clock(n);
                         report_readiness(n, rq_bytes_equal(header_value(lines, "x-rq-node"),
                                                            header_value(lines, "x-rq-leader")));
+                }
         } else if (status == 200 && !n->has_vote && !n->is_anonymous) {
                 start_request(n, PROBE_IDENTITY);
                 return;

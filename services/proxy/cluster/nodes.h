@@ -56,6 +56,7 @@ struct nodes {
         char leader_name[NODE_NAME_BYTES]; /* for older versions, whose probes don't say who leads */
         uint64_t changes;             /* of any node's state */
         uint64_t users_changes;       /* of any node's users_stamp */
+        uint64_t ready_clock_offset_us; /* of the last node that was ready; 0: none */
         uint64_t hurry_until_us;
         void (*on_probed)(void *arg); /* after each result */
         void *arg;

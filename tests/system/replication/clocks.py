@@ -3,6 +3,7 @@
 of them with another clock.
 """
 
+import concurrent.futures
 import contextlib
 import http.client
 import json
@@ -15,6 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import rqproxy
 from cluster_nodes import ask, execute, leader_of, led, query, wait_for, wait_links
 from session.transactions import Transaction
 
@@ -267,9 +269,39 @@ def a_lost_load_while_time_stands(c):
         c.check(query(node, "SELECT count(*) FROM t", base=base) == [(6000,)], "only its rows are kept")
 
 
+def a_proxy_asks_a_node_that_lacks_the_later_time(c):
+    """A write gets its deadline at the first attempt. Here only an unready node can take that."""
+    voter = c.node("n1")
+    voter.wait_ready(LONG)
+    execute(voter, "CREATE TABLE t(id INTEGER PRIMARY KEY, at)")
+    behind = c.node("n2", "-raft-non-voter", "-join", voter.raft_address())
+    behind.wait_ready(LONG)
+    behind.stop()
+    voter.stop()
+    start_with_clock(voter, another_clock(c), 3600)
+    voter.wait_ready(LONG)
+    execute(voter, "INSERT INTO t(at) VALUES('ahead')")
+    proxy = rqproxy.started(c, [voter, behind])
+    voter.stop()
+    behind.start()
+
+    def state():
+        return next(node for node in proxy.status()["nodes"] if node["url"].endswith(behind.own_address))
+    wait_for("the proxy to verify it", LONG, lambda: state()["state"] == "unready", 0.05)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        write = pool.submit(ask, proxy, "POST", "/db/execute?timeout=60s", ["INSERT INTO t(at) VALUES('proxied')"], timeout=2 * LONG)
+        wait_for("the first attempt", LONG, lambda: state()["requests"] > 0, 0.05)
+        voter.start()
+        response = write.result()
+    voter.wait_ready(LONG)
+    c.check(response.status == 200, "the write: %d %s" % (response.status, response.body))
+    c.check(query(voter, "SELECT at FROM t") == [("ahead",), ("proxied",)], "it is applied once")
+
+
 def main():
     return cases.main([an_hour_ahead, a_new_voters_clock_is_known, a_witness_decides, a_replaced_node_counts_once, an_hour_ahead_and_first, a_lone_voter, set_back,
-                       a_lost_load_while_time_stands], cases.Case, cases.arguments(__doc__).parse_args())
+                       a_lost_load_while_time_stands, a_proxy_asks_a_node_that_lacks_the_later_time],
+                      cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":
