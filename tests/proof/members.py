@@ -11,9 +11,9 @@ from rqnode import NodeError
 PATIENCE = 60.0
 
 
-def voters(node):
-    """{node id: whether it votes}, as this node knows the members."""
-    return {entry["id"]: entry["voter"] for entry in document(ask(node, "GET", "/nodes?ver=2&nonvoters&timeout=200ms"))["nodes"]}
+def listed(node):
+    """(node id, whether it votes) of the members that this node knows. An id appears twice during a replacement."""
+    return sorted((entry["id"], entry["voter"]) for entry in document(ask(node, "GET", "/nodes?ver=2&nonvoters&timeout=200ms"))["nodes"])
 
 
 class Members:
@@ -26,24 +26,28 @@ class Members:
         self.log_from = 0       # where the log of the joining node's new machine begins
         self.problems = []
 
+    def has_logged(self, text):
+        """Of the joining node's new machine."""
+        with open(self.joining.log_path, "rb") as log:
+            log.seek(self.log_from)
+            return text.encode() in log.read()
+
     def wait_started(self, node):
         """A new node that cannot create its files exits with an error. Once it has started, it must outlast a full disk."""
-        def has_started():
-            with open(node.log_path, "rb") as log:
-                log.seek(self.log_from)
-                return b"All services are running" in log.read()
         if node is self.joining:
-            wait_for("the first start of " + node.node_id, PATIENCE, has_started)
+            wait_for("the first start of " + node.node_id, PATIENCE, lambda: self.has_logged("All services are running"))
 
     def settle(self):
         """Without other faults, the last replaced node must become a voter."""
         if self.joining is None:
             return
-        everyone = {node.node_id: True for node in self.cluster}
+        everyone = sorted((node.node_id, True) for node in self.cluster)
         try:
             if self.joining in self.full:
                 self.joining.wait_ready(PATIENCE)
-            wait_for("all nodes list all as voters", PATIENCE, lambda: all(voters(node) == everyone for node in self.full), 0.05)
+            else:   # Until then, the list has the witness that was lost.
+                wait_for("the new witness to be a member", PATIENCE, lambda: self.has_logged('"%s" of cluster ' % self.joining.node_id), 0.05)
+            wait_for("all nodes list all as voters", PATIENCE, lambda: all(listed(node) == everyone for node in self.full), 0.05)
         except NodeError as e:
             self.problems.append("no voter: %s after it was replaced: %s" % (self.joining.node_id, e))
             raise
@@ -60,7 +64,7 @@ class Members:
         self.joining = self.outsider = node
         wait_for("the removal of " + node.node_id, PATIENCE, removed, 0.1)
         try:
-            wait_for("the others drop it", 20, lambda: all(node.node_id not in voters(other) for other in others), 0.05)
+            wait_for("the others drop it", 20, lambda: all(node.node_id not in dict(listed(other)) for other in others), 0.05)
         except NodeError as e:
             self.problems.append("still a member: %s after its removal was acknowledged: %s" % (node.node_id, e))
             raise
