@@ -11,9 +11,9 @@ from rqnode import NodeError
 PATIENCE = 60.0
 
 
-def listed(node):
-    """(node id, whether it votes) of the members that this node knows. An id appears twice during a replacement."""
-    return sorted((entry["id"], entry["voter"]) for entry in document(ask(node, "GET", "/nodes?ver=2&nonvoters&timeout=200ms"))["nodes"])
+def voters(node):
+    """{node id: whether it votes}, as this node knows the members."""
+    return {entry["id"]: entry["voter"] for entry in document(ask(node, "GET", "/nodes?ver=2&nonvoters&timeout=200ms"))["nodes"]}
 
 
 class Members:
@@ -41,13 +41,13 @@ class Members:
         """Without other faults, the last replaced node must become a voter."""
         if self.joining is None:
             return
-        everyone = sorted((node.node_id, True) for node in self.cluster)
+        everyone = {node.node_id: True for node in self.cluster}
         try:
             if self.joining in self.full:
                 self.joining.wait_ready(PATIENCE)
             else:   # Until then, the list has the witness that was lost.
                 wait_for("the new witness to be a member", PATIENCE, lambda: self.has_logged('"%s" of cluster ' % self.joining.node_id), 0.05)
-            wait_for("all nodes list all as voters", PATIENCE, lambda: all(listed(node) == everyone for node in self.full), 0.05)
+            wait_for("all nodes list all as voters", PATIENCE, lambda: all(voters(node) == everyone for node in self.full), 0.05)
         except NodeError as e:
             self.problems.append("no voter: %s after it was replaced: %s" % (self.joining.node_id, e))
             raise
@@ -64,7 +64,7 @@ class Members:
         self.joining = self.outsider = node
         wait_for("the removal of " + node.node_id, PATIENCE, removed, 0.1)
         try:
-            wait_for("the others drop it", 20, lambda: all(node.node_id not in dict(listed(other)) for other in others), 0.05)
+            wait_for("the others drop it", 20, lambda: all(node.node_id not in voters(other) for other in others), 0.05)
         except NodeError as e:
             self.problems.append("still a member: %s after its removal was acknowledged: %s" % (node.node_id, e))
             raise
