@@ -164,9 +164,10 @@ class Worker:
     def any_node(self):
         return self.rng.choice(self.nodes)
 
-    def may_be_joining(self, node):
+    def may_find_nothing(self, op, node):
+        """A wiped node serves reads at level none before it has the tables, or the named databases."""
         joining = self.shared.joining()
-        return joining is not None and joining.node_id == node.node_id
+        return op.level == "none" and op.expected is None and joining is not None and joining.node_id == node.node_id
 
     def make(self, workload, kind):
         rng = self.rng
@@ -200,12 +201,12 @@ class Worker:
         return op
 
     def request(self, op, node, target, statements, headers):
-        return self.connections.post(node, target, statements, headers, NORMAL.get(op.kind, ()))
+        return self.connections.post(node, target, statements, headers, (404,) if self.may_find_nothing(op, node) else NORMAL.get(op.kind, ()))
 
     def send(self, op, node, params="", headers=None, more=(), timeout=None):
         """One request, which sets the outcome. more: statements behind op's. Returns the answer if it is a success."""
         op.node = node.node_id
-        may_lack_tables = op.level == "none" and op.expected is None and self.may_be_joining(node)
+        may_lack_tables = self.may_find_nothing(op, node)
         target = "/db/query?level=" + op.level if op.level else "/db/execute?raft_index" + "&transaction" * (op.kind == TRANSFER)
         try:
             answer = self.request(op, node, "%s&timeout=%s%s" % (target, timeout or self.connections.timeout, params), [*statements(op), *more], headers)
