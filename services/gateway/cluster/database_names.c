@@ -130,24 +130,29 @@ static bool take_hint(exchange *ex, bool may_use_cache) {
         return ex->params.database_is_hint;
 }
 
-static void look_up(exchange *ex, bool locally, database_resolved *done) {
-        ex->op->on_resolved = done;
-        if (locally || (needs_no_leader(ex) && !leader_is_known(ex->gw)))
-                catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
-        else
+/* A database's number is the index of the entry that created it. A node that is behind that entry can't tell a
+ * session of that database that it is missing. */
+static void look_up(exchange *ex, bool locally, uint64_t expected, database_resolved *done) {
+        if (!locally && (!needs_no_leader(ex) || leader_is_known(ex->gw))) {
                 database_confirm(ex, done);
+                return;
+        }
+        ex->op->on_resolved = done;
+        if (ex->params.min_index < expected)
+                ex->params.min_index = expected;
+        catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
 }
 
 void database_resolve(exchange *ex, database_lookup lookup, database_resolved *done) {
         if (take_hint(ex, lookup == LOOKUP_CACHED))
                 done(ex, NULL);
         else
-                look_up(ex, lookup == LOOKUP_LOCAL, done);
+                look_up(ex, lookup == LOOKUP_LOCAL, DEFAULT_DATABASE, done);
 }
 
 void database_settle(exchange *ex, uint64_t expected, database_resolved *done) {
         if (RQ_TAKE(ex->params.database_is_hint, false) && ex->params.database != expected)
-                look_up(ex, false, done);
+                look_up(ex, false, expected, done);
         else
                 done(ex, NULL);
 }
@@ -156,5 +161,5 @@ void database_resolve_for(exchange *ex, uint64_t expected, database_resolved *do
         if (take_hint(ex, true))
                 database_settle(ex, expected, done);
         else
-                look_up(ex, false, done);
+                look_up(ex, false, expected, done);
 }

@@ -464,7 +464,26 @@ def status_describes_the_database(c):
     c.check(is_described(), "the status of a database that was closed")
 
 
-TESTS = [status_describes_the_database, every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, forgetting, own_urls]
+def a_session_at_a_node_that_is_behind(c):
+    """The node knows no leader, and lacks the entry that created the session's database."""
+    voter = c.node("n1")
+    voter.wait_ready(60)
+    behind = c.node("n2", "-raft-non-voter", "-join", voter.raft_address())
+    behind.wait_ready(60)
+    behind.stop()
+    session = create(voter, "shop").execute(WRITE, params="session")["session"]
+    voter.stop()
+    behind.start()
+    b = Base(behind, "shop")
+    wait_for("its own word", 60, lambda: b.ask("POST", "/db/query?level=none", [READ]).status == 404, 0.1)
+    response = b.ask("POST", "/db/query?level=none&timeout=200ms&session=" + session, [READ])
+    c.check(response.status == 504, "it waits for the session's database: %d %s" % (response.status, response.body))
+    voter.start()
+    behind.wait_ready(60)
+    c.check(b.ask("POST", "/db/query?level=none&session=" + session, [READ]).status == 200, "the session continues")
+
+
+TESTS = [a_session_at_a_node_that_is_behind, status_describes_the_database, every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, forgetting, own_urls]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
