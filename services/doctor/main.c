@@ -267,8 +267,8 @@ int main(int argc, char **argv) {
         if (done)
                 return FINDING_OK;
         const print_head head = {
-                .node_id = config != NULL ? rq_config_node_id(config) : "?",
-                .data_dir = config != NULL ? rq_config_data_dir(config) : "?",
+                .node_id = config != NULL ? rq_config_node_id(config) : NULL,
+                .data_dir = config != NULL ? rq_config_data_dir(config) : NULL,
         };
         if (w.json && print_json(f, &head) < 0)
                 return FINDING_UNKNOWN;

@@ -21,7 +21,9 @@ static void print_verdict(const findings *f) {
 
 void print_text(const findings *f, const print_head *head) {
         print_verdict(f);
-        (void) printf("\nnode %s, data in %s\n\n", head->node_id, head->data_dir);
+        if (head->node_id != NULL)
+                (void) printf("\nnode %s, data in %s\n", head->node_id, head->data_dir);
+        (void) printf("\n");
         for (size_t i = 0; i < f->count; i++) {
                 const finding *one = &f->list[i];
                 (void) printf("%-8s  %-20s  %s\n", finding_state_name(one->state), one->name, one->text);
@@ -59,8 +61,8 @@ rq_err print_json(const findings *f, const print_head *head) {
                         return RQ_ENOMEM;
         RQ_CLEANUP(json_decrefp)
         json_t *root = json_pack("{s:s, s:i, s:o, s:o, s:O}", "state", finding_state_name(worst), "exit_code",
-                                 (int) worst, "node", json_text(head->node_id), "data_dir", json_text(head->data_dir),
-                                 "checks", list);
+                                 (int) worst, "node", json_text(head->node_id ?: "?"), "data_dir",
+                                 json_text(head->data_dir ?: "?"), "checks", list);
         if (root == NULL || json_dumpf(root, stdout, JSON_INDENT(2)) != 0)
                 return RQ_ENOMEM;
         (void) printf("\n");

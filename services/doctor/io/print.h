@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "core/findings.h"
 
-typedef struct print_head { const char *node_id, *data_dir; } print_head;
+typedef struct print_head { const char *node_id, *data_dir; } print_head; /* NULL without a configuration */
 
 /* The first line is the verdict, as monitoring systems show it. */
 void print_text(const findings *f, const print_head *head);

@@ -70,6 +70,9 @@ def check_new_host(t, d, parent):
     bad = d.run("-http-adr", "x", data)
     d.expect(bad, "config", "CRITICAL", "did you mean -http-addr")
     t.check("correct the flags or the configuration file" in str(bad), "the remedy is to correct the setting: %s" % (bad,))
+    done = subprocess.run([d.rqd, "doctor", "-http-adr", "x", data], capture_output=True, text=True, check=False)
+    t.check("did you mean -http-addr" in done.stdout and "data in" not in done.stdout and bad["node"] == bad["data_dir"] == "?",
+            "without a configuration, the text names no node: %s" % done.stdout)
     bad = d.run("-config", os.path.join(parent, "none.conf"), data)
     d.expect(bad, "config", "CRITICAL", "none.conf")
     with open(os.path.join(parent, "rq.conf"), "w") as f:
