@@ -5,7 +5,7 @@
 
 Needs Tcl (tcl-dev) and a build of rq, whose SQLite is tried. A file that fails is run again with the unchanged release.
 If it fails there in the same way, it is reported as skipped. Root runs the tests as nobody, because they expect file
-permissions to apply. All of it takes about 20 minutes of one core."""
+permissions to apply. All of it takes about 35 minutes of one core."""
 
 import argparse
 import concurrent.futures

@@ -80,6 +80,7 @@ struct db_reader {
         request_settings settings;
 
         uint64_t schema_index; /* the schema in memory is that of this index, or a later one */
+        bool is_skewed;        /* a refused or explained statement may have changed SQLite's estimates (hazard 7) */
         bool trying;
         uint64_t try_until_us;
 };
@@ -655,8 +656,9 @@ static bool begin_snapshot(db_reader *r) { return sqlite3_step(r->snapshot) == S
 /* Reads statistics anew. SQLite itself notices that the schema has changed, but not that ANALYZE
  * has written new statistics, nor that foreign keys were switched. */
 static void renew_statistics(db_reader *r) {
-        if (r->trying || applier_schema_index(r->applier) <= r->schema_index)
+        if (r->trying || (applier_schema_index(r->applier) <= r->schema_index && !r->is_skewed))
                 return;
+        r->is_skewed = false;
         (void) sqlite3_exec(r->db, "PRAGMA writable_schema=RESET", NULL, NULL, NULL);
         follow_foreign_keys(r);
 }
@@ -720,6 +722,7 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
                 outcome = run_in_snapshot(r);
         }
         (void) sqlite3_reset(r->snapshot);
+        r->is_skewed |= statements_take_skewed(r->statements);
         leave_session(r);
         sqlite_memory_read_end();
         crash_reading(NULL);
@@ -759,7 +762,7 @@ bool db_reader_try(db_reader *r, const Rq__Request *query, size_t bytes_max, uin
         uint64_t schema_index = applier_schema_index(r->applier), index;
         /* If the schema has changed, it must be read again, and every statement be prepared again.
          * That is for a thread that has the time. */
-        if (schema_index > r->schema_index || !is_small(query) ||
+        if (schema_index > r->schema_index || r->is_skewed || !is_small(query) ||
             !statements_is_trusted(r->statements, sql_of(query->statements[0]), schema_index))
                 return false;
         session_notes notes = {0};

@@ -127,8 +127,11 @@ static void undo_steps(open_transaction *t) {
                 (void) sqlite3_exec(t->context.db, "ROLLBACK", NULL, NULL, NULL);
         (void) request_run_end(&t->run, false);
         t->suspect |= t->run.error < 0; /* it may still have temporary tables or settings */
-        if (t->schema_changed)
+        const bool skewed = statements_take_skewed(t->context.statements); /* hazard 7 */
+        if (t->schema_changed || skewed)
                 statements_forget(t->context.statements);
+        if (skewed)
+                entry_reload_schema(&t->context);
         t->schema_changed = false;
         entry_rolled_back(&t->context);
         t->entry.size = 0;
