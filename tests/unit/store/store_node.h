@@ -436,15 +436,22 @@ static inline void node_nothing(void *arg, ipc_link *link) {
         (void) link;
 }
 
+/* The store asks for a horizon when a read has waited for a slow write. Without a response, the read waits on. */
+static inline rq_err node_on_horizon(void *arg, ipc_link *link, const ipc_frame *frame) {
+        (void) arg, (void) link, (void) frame;
+        return RQ_OK;
+}
+
 static inline void node_connect_consensus(node *n) {
         static const ipc_rule rules[] = {
                 { IPC_FETCH, IPC_STORE, 256, 0, node_on_fetch },
                 { IPC_APPLIED, IPC_STORE, 8192, 0, node_on_applied },
                 { IPC_DATABASES_FULL, IPC_STORE, 256, 0, node_on_full },
                 { IPC_STUCK, IPC_STORE, 256, 0, node_on_stuck },
+                { IPC_HORIZON, IPC_STORE, 256, 0, node_on_horizon },
         };
         const ipc_handlers handlers = {
-                .rules = rules, .rule_count = 4, .on_up = node_nothing, .on_down = node_nothing, .arg = n
+                .rules = rules, .rule_count = 5, .on_up = node_nothing, .on_down = node_nothing, .arg = n
         };
         const ipc_identity self = { .role = IPC_CONSENSUS, .incarnation = rq_uuid_random() };
         assert_int_equal(ipc_connect(n->loop, n->run_dir_fd, IPC_SOCKET_STORE, &self, &handlers, &n->consensus), RQ_OK);
