@@ -223,7 +223,9 @@ bool wal_index_try_position(wal_index *w, wal_position *ret_position) {
 }
 
 /* Searches the hash table of one region (section 2.3), whose first frame follows `before`. The writer may be adding
- * later frames to it. */
+ * later frames to it. It may also be clearing it, if the WAL has restarted since the caller chose the frames. The
+ * caller then discards the result (pin.h), so ThreadSanitizer need not report that race. */
+__attribute__((no_sanitize("thread")))
 static uint32_t find_in_region(const uint8_t *region, uint32_t before, uint32_t page, uint32_t after, uint32_t last) {
         const uint32_t capacity = before == 0 ? FRAMES_FIRST : FRAMES_MORE;
         const uint16_t *hashes = (const uint16_t *) (const void *) (region + HASHES_OFFSET);
