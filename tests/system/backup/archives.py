@@ -16,6 +16,7 @@ import sys
 import tarfile
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -321,6 +322,24 @@ def stalled(node, parameters=""):
         yield connection.getresponse()
 
 
+@contextlib.contextmanager
+def slow_download(node, parameters=""):
+    """Yields a future of the body, which arrives at 256 KiB/s until the block ends. A client that pauses for 30 s is cut off."""
+    hurry = threading.Event()
+
+    def read(response):
+        data = bytearray()
+        while not hurry.wait(1):
+            data += response.read(256 << 10)
+        return data + response.read()
+
+    with stalled(node, parameters) as response, ThreadPoolExecutor(1) as pool:
+        try:
+            yield pool.submit(read, response)
+        finally:
+            hurry.set()
+
+
 def later_changes_stay_out_of_a_slow_download(c):
     """With more than 256 databases, some of those that are written must close meanwhile."""
     node = c.cluster(1, continuous=False, verify=False)[0]
@@ -330,8 +349,7 @@ def later_changes_stay_out_of_a_slow_download(c):
         create(node, name)
     pad(node, "default", STALLING_MB + len(written) // 2)
     large, wanted = ask(node, "GET", "/db/backup").body, rows_of(node)
-    with stalled(node) as plain, stalled(node, "?vacuum") as vacuumed:
-        received = {plain: bytearray(), vacuumed: bytearray()}
+    with slow_download(node) as plain, slow_download(node, "?vacuum") as vacuumed:
         change(node, "DELETE", "/databases/purged")
         change(node, "POST", "/databases/purged/purge")
         change(node, "PUT", "/databases/purged")
@@ -340,13 +358,11 @@ def later_changes_stay_out_of_a_slow_download(c):
             document(client.request("POST", "/databases/replaced/db/load", large))
         for name in ("default", "replaced", *written):
             execute(node, "DELETE FROM t", base=base(name))
-            for response, data in received.items():  # a client that takes nothing is cut off
-                data += response.read(256 << 10)
         change(node, "POST", "/snapshot")
-        for response, data in received.items():
-            manifest, rows = unpack(data + response.read())
-            c.check(rows == wanted, f"these differ: {[name for name in wanted if rows.get(name) != wanted[name]]}")
-            c.check(all(d["foreign_keys"] for d in manifest["databases"]), "the settings are of the same point in time")
+    for download in (plain, vacuumed):
+        manifest, rows = unpack(download.result())
+        c.check(rows == wanted, f"these differ: {[name for name in wanted if rows.get(name) != wanted[name]]}")
+        c.check(all(d["foreign_keys"] for d in manifest["databases"]), "the settings are of the same point in time")
     with contextlib.ExitStack() as stack:
         statuses = [stack.enter_context(stalled(node)).status for _ in range(4)]
         c.check(statuses == [200] * 3 + [503], f"three downloads may run at a time: {statuses}")
