@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "server/http_encoding.h"
 #include "server/http_requests.h"
@@ -315,6 +316,7 @@ static void parse_pending(http_conn *conn) {
 void conn_sent(http_conn *conn, size_t bytes) {
         conn->server->metrics->result_bytes_sent += bytes;
         if (transport_queued(&conn->transport) > 0) {
+                conn->has_progressed |= bytes > 0;
                 if (bytes > 0 || !conn->deadline.set)
                         server_set_deadline(conn->server, conn, silence_allowed_us(conn));
         } else if (conn->state == CONN_WAIT && conn->answer != ANSWER_DONE) {
@@ -334,6 +336,18 @@ static bool send_queued(http_conn *conn) {
         }
         conn_sent(conn, sent);
         return true;
+}
+
+/* Linux reports a socket as writable only when a third of its buffer is free, which can be more than 1 MiB. A slow
+ * client takes minutes to read that much, and would count as silent meanwhile. */
+void conn_retry_send(http_conn *conn) {
+        const http_handlers *handlers = &conn->server->handlers;
+        if (conn->state == CONN_DEAD || transport_queued(&conn->transport) == 0)
+                return;
+        server_dirty(conn->server, conn);
+        if (RQ_TAKE(conn->has_progressed, false) && conn->answer == ANSWER_STREAMING && conn->told &&
+            handlers->on_progress != NULL)
+                handlers->on_progress(handlers->arg, conn);
 }
 
 static void close_answered(http_conn *conn) {

@@ -49,6 +49,14 @@ static void set_tick(http_server *server) {
         rq_timer_set(&server->tick, HTTP_TICK_MS * 1000);
 }
 
+static void retry_sends(http_server *server) {
+        if (server->now_ns < server->retry_send_ns)
+                return;
+        server->retry_send_ns = server->now_ns + HTTP_RETRY_SEND_MS * UINT64_C(1000000);
+        for (rq_list *at = server->conns.next; at != &server->conns; at = at->next)
+                conn_retry_send(RQ_LIST_ENTRY(at, http_conn, node));
+}
+
 static void on_tick(void *arg) {
         http_server *server = arg;
         wheel_entry *entry;
@@ -56,6 +64,7 @@ static void on_tick(void *arg) {
         server->now_ns = rq_clock_mono_ns();
         while ((entry = wheel_expired(&server->deadlines, server->now_ns / 1000)) != NULL)
                 conn_expired(RQ_LIST_ENTRY(entry, http_conn, deadline));
+        retry_sends(server);
         set_tick(server);
 }
 

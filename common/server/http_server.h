@@ -24,6 +24,8 @@ typedef struct http_handlers {
         void (*on_complete)(void *arg, http_conn *conn);             /* the body was received; not after an answer */
         void (*on_drained)(void *arg, http_conn *conn);              /* only little of the answer is still queued */
         void (*on_gone)(void *arg, http_conn *conn);                 /* no answer can be given any more */
+        /* The client has read some of a streamed answer, and more is queued. At most once a second. May be NULL. */
+        void (*on_progress)(void *arg, http_conn *conn);
         /* The answer to a request for which http_conn_watch() was called begins; status 0: the client has gone
          * before. NULL: nobody asks. */
         void (*on_answer)(void *arg, http_conn *conn, unsigned status);

@@ -31,6 +31,7 @@ enum {
         HTTP_GZIP_BYTES_MIN    = 2048,        /* smaller answers aren't compressed */
         HTTP_DEFLATERS_MAX     = 64,          /* answers that are compressed at a time, with 270 KiB each */
         HTTP_TICK_MS           = 100,
+        HTTP_RETRY_SEND_MS     = 1000,
         HTTP_ACCEPT_AGAIN_MS   = 100, /* the pause when the system had no room for a connection */
         HTTP_STOP_GRACE_US     = 100000, /* how long an idle connection outlives the stop */
 };
@@ -113,6 +114,7 @@ struct http_conn {
         bool probed;             /* the probe was sent, and nothing has come since */
         bool any_size, throttled; /* the body has no limit; it isn't read for now */
         bool opened;             /* it can speak: there is no handshake, or it is over */
+        bool has_progressed;     /* the kernel has taken output since the last conn_retry_send() */
         bool held, released;     /* released: nothing was parsed since the release */
 };
 
@@ -136,6 +138,7 @@ struct http_server {
         wheel deadlines;
         rq_timer tick;
         bool tick_set;
+        uint64_t retry_send_ns;  /* when queued output is next offered to the kernel */
 
         struct http_listener {
                 http_socket socket;
@@ -159,6 +162,7 @@ void conn_free(http_conn *conn);
 void conn_lost(http_conn *conn);                    /* the connection is lost; it is freed at the end of the turn */
 void conn_service(http_conn *conn);                 /* the work at the end of a turn: parse what waits, send, close */
 void conn_expired(http_conn *conn);
+void conn_retry_send(http_conn *conn);
 void conn_close_when_idle(http_conn *conn);
 void conn_set_idle(http_conn *conn, bool idle);
 void conn_become_idle(http_conn *conn);             /* the request and its answer are over */

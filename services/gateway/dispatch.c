@@ -552,6 +552,13 @@ static void on_drained(void *arg, http_conn *conn) {
                 backend_on_drained(ex);
 }
 
+static void on_progress(void *arg, http_conn *conn) {
+        const exchange *ex = http_conn_data(conn);
+        (void) arg;
+        if (ex != NULL && ex->endpoint->functions->drained == NULL)
+                backend_on_progress(ex);
+}
+
 static void on_gone(void *arg, http_conn *conn) {
         exchange *ex = http_conn_data(conn);
         (void) arg;
@@ -570,6 +577,7 @@ const http_handlers gateway_http_handlers = {
         .on_body = on_body,
         .on_complete = on_complete,
         .on_drained = on_drained,
+        .on_progress = on_progress,
         .on_gone = on_gone,
         .on_answer = audit_on_answer,
 };

@@ -691,6 +691,12 @@ void backend_give_credit(exchange *ex) {
 
 void backend_on_drained(exchange *ex) { backend_give_credit(ex); }
 
+/* Real credit follows only when the client has read nearly all that is queued, which the store may not wait for. */
+void backend_on_progress(const exchange *ex) {
+        if (ex->state == EX_STREAMING)
+                backend_send_credit(ex, 0);
+}
+
 /* Sends a request to the log that its first words had made a read. The store has seen that it holds
  * a write, and has run nothing of it. */
 static void move_to_log(exchange *ex) {

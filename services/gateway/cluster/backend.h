@@ -53,6 +53,7 @@ void backend_send_credit(const exchange *ex, uint64_t bytes);
 
 /* What the client's connection brings. */
 void backend_on_drained(exchange *ex);
+void backend_on_progress(const exchange *ex);
 void backend_on_gone(exchange *ex);
 
 /* An administrator wants its end. false: it goes on, since it may be in the log already, or isn't here. */

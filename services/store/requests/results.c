@@ -116,7 +116,6 @@ static void pump(results *r, flow *f) {
                 }
                 f->at += size;
                 f->credit -= size;
-                f->moved_us = rq_clock_mono_us();
                 r->stats.sent_bytes += size;
         }
         if (last)
@@ -213,6 +212,7 @@ void results_credit(results *r, request *req, uint64_t bytes) {
         flow *f = RQ_LIST_ENTRY(req, flow, base);
         if (__builtin_add_overflow(f->credit, bytes, &f->credit))
                 f->credit = UINT64_MAX;
+        f->moved_us = rq_clock_mono_us();
         pump(r, f);
 }
 
