@@ -46,7 +46,7 @@ def hunt(tree, patch, args):
 
 
 def apply(tree, patch, *options):
-    return run(["patch", "-p1", "--force", "--no-backup-if-mismatch", *options, "-i", patch], tree)
+    return run(["patch", "-p1", "--force", "--fuzz=0", "--no-backup-if-mismatch", *options, "-i", patch], tree)
 
 
 def main():
