@@ -9,6 +9,7 @@ import os
 import random
 import sqlite3
 import sys
+from contextlib import closing
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -55,7 +56,14 @@ def statement(rng, in_transaction):
     return rng.choice(TEMPORARY if rng.random() < 0.3 else choices)
 
 
-class ByStream:
+class Session:
+    """The way by which statements reach a node."""
+
+    def close(self):
+        """Nothing: only session URLs must be closed, since a node refuses more than 1,000."""
+
+
+class ByStream(Session):
     """A connection of libSQL's clients; sometimes several statements in one request."""
 
     def __init__(self, node):
@@ -66,27 +74,29 @@ class ByStream:
         return [None if "result" not in a else [[plain(v) for v in row] for row in a["result"]["rows"]] for a in said[:len(statements)]]
 
 
-class ByRequests:
+class ByRequests(Session):
     """/db/request?session."""
 
     def __init__(self, node):
         self.client, self.session = node.client(), ""
 
     def run(self, *statements):
-        answer = self.client.request("POST", "/db/request?session=" + self.session, json.dumps(statements))
-        if answer.status != 200:
-            raise ValueError("%d %r" % (answer.status, answer.body))
-        document = json.loads(answer.body)
+        document = accepted(self.client.request("POST", "/db/request?session=" + self.session, json.dumps(statements)))
         self.session = document["session"]
         return results(document)
 
 
-class ByUrl:
+class ByUrl(Session):
     """All below one URL: the protocols take turns, and each has a new connection for each request."""
 
     def __init__(self, node):
         self.node, self.count = node, 0
-        self.url = json.loads(node.client().request("POST", "/session").body)["path"]
+        self.url = accepted(node.client().request("POST", "/session"))["path"]
+
+    def close(self):
+        answer = self.node.client().request("DELETE", self.url.rstrip("/"))
+        if answer.status not in (200, 204):
+            raise ValueError("%d %r" % (answer.status, answer.body))
 
     def run(self, *statements):
         self.count += 1
@@ -128,6 +138,12 @@ class ByName(ByRequests):
         return [self.one(sql) for sql in statements]
 
 
+def accepted(answer):
+    if answer.status != 200:
+        raise ValueError("%d %r" % (answer.status, answer.body))
+    return json.loads(answer.body)
+
+
 def results(document):
     return [None if "error" in r else r.get("values", []) for r in document["results"]]
 
@@ -145,12 +161,17 @@ def by_sqlite(db, sql):
 
 def walk(c, node, kind, seed, length, verbose):
     """Returns whether all was equal."""
-    rng, db = random.Random(seed), sqlite3.connect(":memory:", isolation_level=None)
-    session = kind(node)
-    for sql in ("DROP VIEW IF EXISTS numbers", *("DROP TABLE IF EXISTS " + t for t in ("seen", "late", "c", "p", "extra")), *SCHEMA):
-        session.run(sql)
-        by_sqlite(db, sql)
-    session = kind(node)    # it has counted other changes until here
+    db = sqlite3.connect(":memory:", isolation_level=None)
+    with closing(kind(node)) as session:
+        for sql in ("DROP VIEW IF EXISTS numbers", *("DROP TABLE IF EXISTS " + t for t in ("seen", "late", "c", "p", "extra")), *SCHEMA):
+            session.run(sql)
+            by_sqlite(db, sql)
+    with closing(kind(node)) as session:    # the first has counted other changes
+        return compare(c, session, db, seed, length, verbose)
+
+
+def compare(c, session, db, seed, length, verbose):
+    rng, kind = random.Random(seed), type(session)
     start = db.total_changes
     told = []
     while len(told) < length:
