@@ -77,7 +77,6 @@ class DataPage {
       return;
     }
     if (signal.aborted) return;
-    historyOfNode().then((kept) => (this.noHistory.hidden = kept?.on !== false));
     const tables = tablesOf("data"), table = tables.find((t) => t.name === (name || before?.name)) ?? (name === "" ? tables[0] : undefined);
     const isSame = table?.name === before?.name && table?.sql === before?.sql, hadFocus = this.place.contains(document.activeElement) || this.panel.element.contains(document.activeElement);
     const column = isSame ? this.grid?.at.column ?? 0 : 0;
@@ -103,6 +102,7 @@ class DataPage {
     this.filters.follow(table, this.view.filters);
     this.showPast(isSame && this.timeline.isOpen);
     await this.load(FIRST, { row: 0, column }, hadFocus);
+    this.noHistory.hidden = (await historyOfNode())?.on !== false; // last, because each request delays the rows
   }
 
   /** Another view of the same table. @param {Partial<import("./view.js").View>} part */
@@ -169,8 +169,9 @@ class DataPage {
   load(place, at = { row: 0, column: this.grid?.at.column ?? 0 }, takesFocus = false) {
     const table = this.shownTable, { view } = this, begin = performance.now();
     return this.read(async (signal) => {
+      const rows = readPage(table, view, place, signal);
       const advice = adviceOn(table, view, signal).then((told) => signal.aborted || this.advise(told), () => {});
-      let page = await readPage(table, view, place, signal);
+      let page = await rows;
       // The first page is a full one, and a page whose rows are gone gives way to it.
       if (place.row !== null && (page.rows.length === 0 || (place.backward && !page.hasMore))) page = await readPage(table, view, place = FIRST, signal);
       signal.throwIfAborted();
