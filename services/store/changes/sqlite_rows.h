@@ -27,6 +27,10 @@ void rq_sqlite_clear_hook(sqlite3 *db, int (*wants_row)(void *arg));
 /* Whether the transaction has written to a virtual table (packaging/sqlite/20-writes-virtual.patch). */
 int rq_sqlite_writes_virtual(sqlite3 *db);
 
+/* Whether a statement that has failed, and hasn't been reset, is meant to keep its changes: by OR FAIL, ON CONFLICT
+ * FAIL or RAISE(FAIL) (packaging/sqlite/25-ended-by-fail.patch). */
+int rq_sqlite_ended_by_fail(sqlite3_stmt *stmt);
+
 /* Both only inside the pre-update hook. */
 void rq_sqlite_changed_table(sqlite3 *db, const void *ret_id[3], int *ret_flags);
 const char *rq_sqlite_changed_column(sqlite3 *db, int i, int *ret_flags);

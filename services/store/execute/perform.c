@@ -25,6 +25,7 @@ typedef struct step_result {
         int extended_code;   /* for the client, if it refines code */
         const char *problem; /* text for the client; NULL: none */
         bool against_rules;  /* ours: nothing of it stays, whatever SQLite would keep */
+        bool aborted;        /* SQLite has failed it, and means to keep nothing of it */
         bool keeps;          /* though it failed, what it did before that stays (OR FAIL) */
         bool rows_begun;
         bool inserted;
@@ -361,9 +362,11 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         r->again_alone = r->ended && !r->alone;
         judge_by_our_rules(r, st, result);
         /* Only for a constraint does OR FAIL keep what came before. Whatever else ends a statement undoes all of it, by
-         * the unit's savepoint: SQLite may have kept no journal for an end that it took for impossible. */
+         * our savepoint: SQLite keeps no journal for an end that it takes for impossible, such as a wrong type in a
+         * STRICT table, or a foreign key that a cascade leaves violated. */
+        result->aborted = c->level >= SQL_RULES_0_5 && !done && !st->readonly && !rq_sqlite_ended_by_fail(st->stmt);
         result->keeps = result->code == SQLITE_CONSTRAINT && c->level >= SQL_RULES_0_2 && !result->against_rules &&
-                        !unit_misses_keys(c);
+                        !result->aborted && !unit_misses_keys(c);
         /* A key that is missed undoes the statement, OR FAIL or not, and is what SQLite names then. */
         if ((result->problem == NULL || result->code == SQLITE_CONSTRAINT) && own_unit && unit_misses_keys(c)) {
                 if (st->changes_rows && c->level >= SQL_RULES_0_3)
@@ -423,7 +426,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         c->analyzed |= st->analyzes;
         statements_release(c->statements, st);
         if (in_open && runs)
-                unit_end_statement(r, !result.against_rules);
+                unit_end_statement(r, !result.against_rules && !result.aborted);
         if (own_unit && runs && !unit_end(r, !failed || result.keeps) && !failed) {
                 if (r->error < 0 || r->again_alone)
                         return run_next_of(r, true);

@@ -92,8 +92,8 @@ void unit_undo_to_savepoint(request_run *r, uint32_t number) {
                 entry_reload_schema(r->c);
 }
 
-/* Set around each statement of a transaction that the request has begun. SQLite undoes what fails by its own rules;
- * this savepoint undoes what fails by ours. The entry's context has its SAVEPOINT and RELEASE prepared. */
+/* Set around each statement of a transaction that the request has begun. It undoes what fails by our rules, and what
+ * SQLite has kept no journal for. The entry's context has its SAVEPOINT and RELEASE prepared. */
 enum { SAVEPOINT_OF_STATEMENT = 0 };
 
 void unit_begin_statement(request_run *r) { (void) control(r, r->c->begin_statement); }

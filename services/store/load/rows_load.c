@@ -157,12 +157,9 @@ static bool has_column(const rows_load *l, const char *name) {
                SQLITE_OK;
 }
 
-/* Before version 0.4 a view was taken for a missing table, which then could not be created. */
-static bool is_view(rows_load *l) {
-        static const char sql[] = "SELECT 1 FROM main.sqlite_schema WHERE type = 'view' AND name = ? COLLATE NOCASE";
+/* Whether the query returns a row. Its parameter is the table's name. */
+static bool schema_has(rows_load *l, const char *sql) {
         sqlite3_stmt *stmt = NULL;
-        if (l->c->level < SQL_RULES_0_4)
-                return false;
         int code = sqlite3_prepare_v2(l->c->db, sql, -1, &stmt, NULL);
         if (code == SQLITE_OK)
                 code = sqlite3_bind_text(stmt, 1, l->table, -1, SQLITE_STATIC);
@@ -172,6 +169,16 @@ static bool is_view(rows_load *l) {
                 judge(l, code, sqlite3_errstr(code));
         (void) sqlite3_finalize(stmt);
         return code == SQLITE_ROW;
+}
+
+/* Before version 0.4 a view was taken for a missing table, which then could not be created. */
+static bool is_view(rows_load *l) {
+        return l->c->level >= SQL_RULES_0_4 &&
+               schema_has(l, "SELECT 1 FROM main.sqlite_schema WHERE type = 'view' AND name = ? COLLATE NOCASE");
+}
+
+static bool has_triggers(rows_load *l) {
+        return schema_has(l, "SELECT 1 FROM main.sqlite_schema WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE");
 }
 
 static void make_table(rows_load *l, const uint8_t *types) {
@@ -708,7 +715,7 @@ static bool insert(rows_load *l, cursor *r) {
                                     "it would be random",
                                     (unsigned long long) l->line);
         } else {
-                keeps = !vector_guard_cancel(&c->vectors);
+                keeps = !vector_guard_cancel(&c->vectors) && c->level < SQL_RULES_0_5;
                 code = sqlite3_extended_errcode(c->db);
                 const bool exhausted = c->functions.budget_exhausted,
                            all_gone = sqlite3_get_autocommit(c->db) != 0; /* the rows before, too */
@@ -732,7 +739,8 @@ static bool run_own(rows_load *l, sqlite3_stmt *stmt) {
         return code == SQLITE_OK;
 }
 
-/* SQLite undoes a row that breaks a constraint. A row with a wrong vector needs a savepoint to be skipped. */
+/* A row that breaks a constraint is never written. One with a wrong vector, or whose trigger fails, needs a savepoint
+ * to be skipped. */
 static void insert_in_savepoint(rows_load *l, cursor *r) {
         if (!run_own(l, l->c->savepoint))
                 return;
@@ -748,9 +756,10 @@ static void run_rows(rows_load *l) {
         l->text.size = 0;
         l->read_at = LOAD_ROWS_MAGIC_BYTES;
         l->has_vectors = vector_guard_is_needed(&l->c->vectors);
+        const bool needs_savepoints = l->skips && (l->has_vectors || (l->c->level >= SQL_RULES_0_5 && has_triggers(l)));
         while (load_goes_on(l->problem) && next_record(l, &used, &kind, &r) && kind != LOAD_ROWS_TABLE) {
                 l->line = take(&r, 8);
-                if (kind == LOAD_ROWS_ROW && l->has_vectors && l->skips) {
+                if (kind == LOAD_ROWS_ROW && needs_savepoints) {
                         insert_in_savepoint(l, &r);
                 } else if (kind == LOAD_ROWS_ROW) {
                         (void) insert(l, &r);

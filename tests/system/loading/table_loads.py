@@ -161,6 +161,17 @@ def missing_keys_take_defaults(c):
     c.check([row[0] for row in shown] == [{"type": "null"}, {"type": "null", "missing": True}], f"the preview: {shown}")
 
 
+def a_skipped_row_leaves_nothing(c):
+    """Also if a trigger fails after the row was written."""
+    node = started(c)
+    execute(node, "CREATE TABLE item(id INTEGER PRIMARY KEY, amount)", "CREATE TABLE log(amount INT) STRICT",
+            "CREATE TRIGGER logged AFTER INSERT ON Item BEGIN INSERT INTO log VALUES(new.amount); SELECT RAISE(FAIL, 'negative') WHERE new.amount < 0; END")
+    body = load(c, node, "item", '[{"id":1,"amount":5},{"id":2,"amount":"many"},{"id":3,"amount":-1},{"id":4,"amount":6}]', "&on-error=skip")
+    c.check('"rows_affected":2' in body and "cannot store TEXT" in body and "negative" in body, f"two rows are skipped: {body}")
+    expect(c, node, "SELECT id FROM item", [(1,), (4,)])
+    expect(c, node, "SELECT amount FROM log", [(5,), (6,)])
+
+
 def a_new_table_is_in_the_change_stream(c):
     node = started(c)
     ask(node, "PUT", "/db/changes")
@@ -173,7 +184,7 @@ def a_new_table_is_in_the_change_stream(c):
     c.check([event["op"] for event in events] == ["SCHEMA", "INSERT"], f"the events: {events}")
 
 
-TESTS = [virtual_tables_and_views, values_that_a_table_would_not_store, numbers_with_commas, missing_keys_take_defaults, a_new_table_is_in_the_change_stream]
+TESTS = [virtual_tables_and_views, values_that_a_table_would_not_store, numbers_with_commas, missing_keys_take_defaults, a_skipped_row_leaves_nothing, a_new_table_is_in_the_change_stream]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -22,6 +22,8 @@ ROOT = os.path.join(HERE, "../../..")
 REQUESTS = 60           # of one seed
 ROWID_MAX = 2 ** 63 - 1     # behind it SQLite gives new rows ids at random, up to half of it
 SCHEMA = "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE name NOT LIKE 'sqlite_stat%' ORDER BY type, name"
+WRITES = ("INSERT", "REPLACE", "UPDATE", "DELETE")
+UNFORESEEN = ("cannot store ", "datatype mismatch", "FOREIGN KEY constraint failed")
 
 
 class RandomIds(Exception):
@@ -81,13 +83,24 @@ class Plain:
                 answer.changes, answer.last_id, answer.open = changes, last_id, is_open != 0
         raise NodeError("plain SQLite has ended by %r" % sql)
 
+    def run_in_transaction(self, sql):
+        """SQLite may have no journal to undo a statement that fails with an UNFORESEEN error. A node undoes it."""
+        self.run("SAVEPOINT statement")
+        answer = self.run(sql)
+        if answer.open:
+            if (answer.error or "").startswith(UNFORESEEN):
+                self.run("ROLLBACK TO statement")
+            self.run("RELEASE statement")
+        return answer
+
     def request(self, statements, whole):
         """As a node does it: without `whole` each stands for itself, and what is left open is rolled back."""
         answers = []
         if whole:
             self.run("BEGIN")
         for sql in statements:
-            answers.append(self.run(sql))
+            in_transaction = answers and answers[-1].open
+            answers.append(self.run_in_transaction(sql) if in_transaction and sql.startswith(WRITES) else self.run(sql))
             if whole and answers[-1].error:
                 break
         if whole and not answers[-1].error and self.run("COMMIT").open or whole and answers[-1].error or answers[-1].open and not whole:

@@ -27,6 +27,7 @@ AGGREGATES = ("count(*)", "count(%s)", "count(DISTINCT %s)", "sum(%s)", "total(%
               "json_group_array(%s)", "sum(%s) FILTER (WHERE %s)")
 WINDOWS = ("row_number()", "rank()", "dense_rank()", "lag(%s)", "lead(%s, 2, 'none')", "first_value(%s)", "sum(%s)", "count(%s)", "ntile(3)", "nth_value(%s, 2)")
 FRAMES = ("", "ROWS BETWEEN 1 PRECEDING AND CURRENT ROW", "ROWS UNBOUNDED PRECEDING", "GROUPS 1 PRECEDING", "RANGE BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING EXCLUDE TIES")
+STRICT_TYPES = ("INT", "REAL", "TEXT", "ANY", "ANY")
 CONFLICTS = ("", "", "", "", "OR IGNORE", "OR REPLACE", "OR FAIL", "OR ABORT", "OR ROLLBACK")
 ACTIONS = ("", "ON DELETE CASCADE", "ON DELETE SET NULL ON UPDATE CASCADE", "ON DELETE RESTRICT", "DEFERRABLE INITIALLY DEFERRED", "ON UPDATE SET DEFAULT")
 
@@ -163,15 +164,15 @@ class Script:
         self.number += 1
         return "%s %d" % (self.pick(NAMES), self.number)
 
-    def column_definition(self, name, others):
-        text = "%s %s" % (quoted(name), self.pick(TYPES))
+    def column_definition(self, name, others, types=TYPES):
+        text = "%s %s" % (quoted(name), self.pick(types))
         text += self.maybe(0.15, " NOT NULL%s" % self.maybe(0.5, " ON CONFLICT %s" % self.pick(("IGNORE", "FAIL", "REPLACE", "ROLLBACK"))))
         text += self.maybe(0.25, " DEFAULT %s" % self.pick(("0", "'new'", "NULL", "(1 + 1)", "(upper('d'))", "-1.5", "x'00'")))
         text += self.maybe(0.1, " UNIQUE%s" % self.maybe(0.4, " ON CONFLICT %s" % self.pick(("IGNORE", "FAIL", "REPLACE"))))
         text += self.maybe(0.1, " CHECK (%s IS NOT 7)" % quoted(name))
         text += self.maybe(0.15, " COLLATE %s" % self.pick(("NOCASE", "RTRIM", "BINARY")))
         if others and self.chance.random() < 0.15:
-            text = "%s %s AS (%s) %s" % (quoted(name), self.pick(TYPES), self.value([quoted(o) for o in others], 1), self.pick(("STORED", "VIRTUAL")))
+            text = "%s %s AS (%s) %s" % (quoted(name), self.pick(types), self.value([quoted(o) for o in others], 1), self.pick(("STORED", "VIRTUAL")))
         return text
 
     def create_table(self, name=None):
@@ -180,12 +181,14 @@ class Script:
         key = self.pick(("", "id INTEGER PRIMARY KEY", "id INTEGER PRIMARY KEY", "id INTEGER PRIMARY KEY AUTOINCREMENT", "id TEXT PRIMARY KEY"))
         if key:
             parts.append(key)
-        parts += [self.column_definition(column, columns[:i]) for i, column in enumerate(columns)]
+        strict = self.chance.random() < 0.1
+        parts += [self.column_definition(column, columns[:i], STRICT_TYPES if strict else TYPES) for i, column in enumerate(columns)]
         if self.tables and self.chance.random() < 0.3:
             parent = self.table()
             parts.append("FOREIGN KEY (%s) REFERENCES %s%s %s" % (quoted(columns[0]), quoted(parent.name), self.maybe(0.5, "(%s)" % self.column(parent)), self.pick(ACTIONS)))
         without = " WITHOUT ROWID" if "PRIMARY KEY" in key and "AUTO" not in key and self.chance.random() < 0.2 else ""
-        return "CREATE TABLE %s(%s)%s" % (quoted(name or self.new_name()), ", ".join(parts), without)
+        options = ",".join(filter(None, (without, " STRICT" * strict)))
+        return "CREATE TABLE %s(%s)%s" % (quoted(name or self.new_name()), ", ".join(parts), options)
 
     def create_index(self):
         table = self.table()
