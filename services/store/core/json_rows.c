@@ -404,6 +404,11 @@ static rq_err byte_array_append(json_writer *w, rq_buf *to, rq_bytes bytes) {
         return r < 0 ? r : rq_buf_append_text(to, "]");
 }
 
+bool json_cell_blob_is_base64(const json_writer *w) {
+        return w->options.typed ||
+               (!w->failed && w->columns[w->next_cell].kind != JSON_COLUMN_TEXTUAL && !w->options.blob_array);
+}
+
 void json_cell_blob(json_writer *w, rq_bytes value) {
         if (w->options.typed) {
                 TYPED_CELL(w, typed_blob(to, value));

@@ -63,6 +63,7 @@ void json_cell_integer(json_writer *w, int64_t value);
 void json_cell_real(json_writer *w, double value);
 void json_cell_text(json_writer *w, rq_bytes value);
 void json_cell_blob(json_writer *w, rq_bytes value);
+bool json_cell_blob_is_base64(const json_writer *w); /* of the next cell */
 void json_rows_end(json_writer *w, uint64_t elapsed_ns);
 /* Ends the rows of a statement that failed on the way: "error" follows what was written, in the
  * same object. */

@@ -78,11 +78,13 @@ static int rows_begin(sqlite3_stmt *stmt, json_writer *w, bool qualify, bool has
 }
 
 /* Counts a large cell to the read that it belongs to, until its row was sent, since one value can
- * be in many columns. It counts twice its JSON, since buffers grow in steps. */
-static bool claim(rq_bytes value, size_t *claimed) {
+ * be in many columns. It counts twice its JSON, since buffers grow in steps. Base64 counts no more
+ * than text, so that every value that version 0.4 returned stays within the limit. */
+static bool claim(rq_bytes value, bool is_base64, size_t *claimed) {
         if (value.size < LARGE_CELL_BYTES)
                 return true;
-        size_t bytes = 2 * json_text_room(value);
+        const size_t as_text = json_text_room(value), as_base64 = value.size + value.size / 3;
+        const size_t bytes = 2 * (is_base64 && as_base64 < as_text ? as_base64 : as_text);
         if (!sqlite_memory_claim(bytes))
                 return false;
         *claimed += bytes;
@@ -104,7 +106,7 @@ static bool write_cell(sqlite3_stmt *stmt, json_writer *w, int i, size_t *claime
                 if (text == NULL)
                         return false;
                 rq_bytes value = rq_bytes_of(text, (size_t) sqlite3_column_bytes(stmt, i));
-                if (!claim(value, claimed))
+                if (!claim(value, false, claimed))
                         return false;
                 json_cell_text(w, value);
                 return true;
@@ -115,7 +117,7 @@ static bool write_cell(sqlite3_stmt *stmt, json_writer *w, int i, size_t *claime
                 if (blob == NULL && size > 0)
                         return false;
                 rq_bytes value = rq_bytes_of(blob, (size_t) size);
-                if (!claim(value, claimed))
+                if (!claim(value, json_cell_blob_is_base64(w), claimed))
                         return false;
                 json_cell_blob(w, value);
                 return true;

@@ -314,6 +314,21 @@ static void test_one_read_has_its_limit(void **state) {
         (void) db_reader_free(r);
 }
 
+/* As text, each of these bytes would take six. */
+static void test_a_blob_counts_as_base64(void **state) {
+        bench *b = *state;
+        apply(b, "CREATE TABLE film (id INTEGER PRIMARY KEY, content BLOB)");
+        apply(b, "INSERT INTO film VALUES (1, zeroblob(3000000)), (2, zeroblob(6000000))");
+        db_reader *r = reader_of(b);
+        sqlite_memory_reads_max(64 * MIB, 16 * MIB);
+        run(r, "SELECT content FROM film WHERE id = ?", 1);
+        assert_null(strstr(json_of(r), "error"));
+        run(r, "SELECT content FROM film WHERE id = ?", 2);
+        assert_non_null(strstr(json_of(r), ONE_MET));
+        sqlite_memory_reads_max(INT64_MAX, INT64_MAX);
+        (void) db_reader_free(r);
+}
+
 /* --- the pool ------------------------------------------------------------------------ */
 
 typedef struct pooled {
@@ -535,6 +550,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_lengthy_functions_are_not_tried, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_large_answers_and_values_are_not_tried, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_one_read_has_its_limit, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_blob_counts_as_base64, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_idle_connections_share_a_limit_and_expire, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_the_pool_lends_an_idle_connection, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_job_runs_on_its_own_database, setup, teardown),
