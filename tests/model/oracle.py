@@ -100,6 +100,16 @@ def overlaps(a, b):
     return bool(a and b) and a[0] < b[1] and b[0] < a[1]
 
 
+def undone_ranges(since, positions):
+    """What each later state has undone. To undo the undo of a repetition is to repeat the requests at `positions`."""
+    effects, ranges = {}, []
+    for position, state in enumerate(since[1:], positions[1] + 1) if positions else ():
+        reverted = sum(effect for at, effect in effects.items() if state.undone and state.undone[0] < at <= state.undone[1])
+        effects[position] = 1 if overlaps(state.undone, positions) else (reverted < 0) - (reverted > 0)
+        ranges.append(positions if effects[position] > 0 else state.undone)
+    return [since[0].undone, *ranges] if positions else [state.undone for state in since]
+
+
 def claim(version, columns):
     """The value of a unique or foreign key, folded as far as any collation in use does. None if it claims nothing."""
     if version is None or (columns and any(version[c] is None for c in columns)):
@@ -152,18 +162,18 @@ class Plan:
         return ends[0].keys() != ends[1].keys() or any(row[c] != ends[1][s][c] for s, row in ends[0].items() for c in row.keys() & ends[1][s].keys())
 
     def rows_of(self, serial, table):
-        def versions(states):
+        def versions(states, ranges):
             found, last = [], False
-            for state in states:
+            for state, undone in zip(states, ranges, strict=True):
                 old = state.tables.get(serial)
                 if old is not last:
                     rows = old.rows if old else {}
                     if old and list(old.columns) != list(table.columns):
                         rows = {s: {c: row.get(c, table.defaults[c]) for c in table.columns} for s, row in rows.items()}
-                    found.append((rows, state.undone))
+                    found.append((rows, undone))
                 last = old
             return found
-        path, since = versions(self.path), versions(self.since)
+        path, since = versions(self.path, [None] * len(self.path)), versions(self.since, undone_ranges(self.since, self.positions))
         every = sorted({s for rows, _ in path + since for s in rows})
         added = table.columns.keys() - self.since[0].tables.get(serial, table).columns.keys()
         return [Row(table, s, distinct(rows.get(s) for rows, _ in path), [(rows.get(s), undone) for rows, undone in since], self.positions, added) for s in every]
