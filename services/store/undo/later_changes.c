@@ -11,6 +11,7 @@ enum {
         FACT_DESTINATION,          /* of two content identities: rows that were updated from one to the other */
         FACT_ARRIVED,              /* of a content identity and a rowid: how a row got there later (arrival) */
         FACT_OVERWRITTEN_TWICE,    /* of a row identity: columns of FACT_OVERWRITTEN that one undo does not clear */
+        FACT_BROUGHT_BACK,         /* of a key, 1: another undo has restored the row that the patch would restore */
 };
 
 typedef enum arrival { ARRIVED_BY_OTHERS = 1, ARRIVED_BY_PATCH = 2 } arrival;
@@ -23,7 +24,7 @@ typedef struct related_entry { uint64_t index; int effect; } related_entry;
 struct later_changes {
         const catalog *now;
         change_origin origin;
-        uint8_t *filter;   /* a Bloom filter of the identities and parent keys in the patch */
+        uint8_t *filter;   /* a Bloom filter of the identities, contents and parent keys in the patch */
         uint64_t filter_mask;
         facts facts;
         rq_table queued;   /* the keys in `pending` */
@@ -31,18 +32,20 @@ struct later_changes {
         rq_buf related;    /* related_entry */
         related_entry entry; /* of the last change */
         bool is_undo;      /* that entry is an undo */
+        bool has_rules;    /* the plan may use the facts of version 0.5 */
         bool undoes_undo;  /* the patch contains one */
         rq_err error;
 };
 
-later_changes *later_changes_new(const catalog *now, const change_origin *origin, uint64_t patch_rows) {
+later_changes *later_changes_new(const catalog *now, const change_origin *origin, uint64_t patch_rows, bool has_rules) {
         later_changes *l = calloc(1, sizeof *l);
         uint64_t bits = FILTER_BITS_MIN;
         while (bits < FILTER_BITS_MAX && bits / FILTER_BITS_PER_ROW < patch_rows)
                 bits *= 2;
         if (l == NULL)
                 return NULL;
-        *l = (later_changes) { .now = now, .origin = *origin, .filter = calloc(bits / 8, 1), .filter_mask = bits - 1 };
+        *l = (later_changes) { .now = now, .origin = *origin, .filter = calloc(bits / 8, 1), .filter_mask = bits - 1,
+                               .has_rules = has_rules };
         return l->filter != NULL ? l : later_changes_free(l);
 }
 
@@ -76,6 +79,16 @@ static bool is_watched(const later_changes *l, uint64_t hash) {
         return hash != 0;
 }
 
+static uint64_t image_of(const row_change *c, const row_image *row) {
+        return row_content_hash(c->layout, row->cells) >> 1 | 1;
+}
+
+/* Of an insert or a delete: the row with its values. Other rows may have had its key. */
+static uint64_t whole_row_of(const row_change *c) {
+        const row_image *row = c->from.cells != NULL ? &c->from : &c->to;
+        return rq_hash_mix(row->identity, image_of(c, row));
+}
+
 static bool is_of_undo(const change_item *item) { return item->origin.last != 0 && item->origin.branch == 0; }
 
 void later_changes_watch(later_changes *l, const change_item *item, const row_change *c) {
@@ -83,6 +96,8 @@ void later_changes_watch(later_changes *l, const change_item *item, const row_ch
         l->undoes_undo |= is_of_undo(item);
         watch(l, c->from.identity);
         watch(l, c->to.identity);
+        if (c->from.cells == NULL || c->to.cells == NULL)
+                watch(l, whole_row_of(c));
         for (uint32_t i = 0; t->is_linked && i < l->now->link_count; i++) {
                 const catalog_link *link = &l->now->links[i];
                 for (int of_child = 0; of_child < 2; of_child++) {
@@ -123,10 +138,6 @@ static bool decrement(later_changes *l, unsigned kind, uint64_t hash) {
         if (count > 0)
                 set(l, kind, hash, count - 1);
         return count > 0;
-}
-
-static uint64_t image_of(const row_change *c, const row_image *row) {
-        return row_content_hash(c->layout, row->cells) >> 1 | 1;
 }
 
 /* --- rows ---------------------------------------------------------------------------------------- */
@@ -189,6 +200,17 @@ static void row_is_updated(later_changes *l, const row_change *c) {
         set(l, FACT_OVERWRITTEN_TWICE, row, l->is_undo ? twice & ~columns : twice | (once & columns));
 }
 
+/* The patch must not restore a row again that another undo has restored, and that a write has removed since. */
+static void follow_restored_key(later_changes *l, const row_change *c) {
+        if (c->from.has_key && decrement(l, FACT_BROUGHT_BACK, c->from.identity) && !l->is_undo)
+                set(l, FACT_RESTORED, c->from.identity, 1);
+        if (c->from.cells != NULL || !c->to.has_key || !l->is_undo || l->entry.effect != 0 ||
+            !is_watched(l, whole_row_of(c)))
+                return;
+        set(l, FACT_BROUGHT_BACK, c->to.identity, 1);
+        (void) decrement(l, FACT_RESTORED, c->to.identity);
+}
+
 static void add_row(later_changes *l, const row_change *c) {
         const bool is_update = c->from.cells != NULL && c->to.cells != NULL;
         if (!is_update || c->from.identity != c->to.identity) {
@@ -196,6 +218,8 @@ static void add_row(later_changes *l, const row_change *c) {
                         row_leaves(l, c);
                 if (is_watched(l, c->to.identity))
                         row_arrives(l, c);
+                if (l->has_rules && l->undoes_undo)
+                        follow_restored_key(l, c);
         } else if (is_watched(l, c->from.identity)) {
                 row_is_updated(l, c);
         }
@@ -257,6 +281,9 @@ static void count_step(later_changes *l, const row_change *c) {
         const row_change step = l->entry.effect > 0 ? *c : row_change_inverse(c);
         const bool is_update = c->from.cells != NULL && c->to.cells != NULL;
         if (!is_watched(l, c->from.identity) && !is_watched(l, c->to.identity))
+                return;
+        /* The entry may also undo requests outside the patch, whose rows had the same keys. */
+        if (!is_update && l->origin.branch == 0 && !is_watched(l, whole_row_of(c)))
                 return;
         for (uint32_t i = 0; i < (is_update ? c->layout->table->column_count : 1); i++) {
                 if (is_update && !row_change_writes(c, i))

@@ -7,8 +7,9 @@
 
 typedef struct later_changes later_changes;
 
-/* origin: what the patch is. patch_rows: how many row changes it has. The catalog is borrowed. NULL: out of memory. */
-later_changes *later_changes_new(const catalog *now, const change_origin *origin, uint64_t patch_rows);
+/* origin: what the patch is. patch_rows: how many row changes it has. has_rules: as in planner_request. The catalog is
+ * borrowed. NULL: out of memory. */
+later_changes *later_changes_new(const catalog *now, const change_origin *origin, uint64_t patch_rows, bool has_rules);
 later_changes *later_changes_free(later_changes *l);
 
 /* First, each change of the patch. */

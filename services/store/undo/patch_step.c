@@ -156,6 +156,8 @@ static bool find_source(step *s) {
         const catalog_table *owner = s->schema->owner;
         const bool removes = c->to.cells == NULL && !patch_is_branch(s->p) &&
                              (owner == NULL || !patch_subject_of(s->p, owner)->is_exact);
+        /* Equal rows were both deleted and changed. The changed one may be this one, so it must be named. */
+        const bool may_be_changed = s->p->has_rules && removes && !c->from.has_key && fact(s, FACT_MOVED, &c->from) > 0;
         if (use_fact(s, FACT_LEFT_OUT, &c->from)) {
                 leave_row(s, FACT_LEFT_OUT, true);
         } else if (use_fact(s, FACT_GONE, &c->from)) {
@@ -169,7 +171,7 @@ static bool find_source(step *s) {
                         set_fact(s, FACT_REPORT, &c->from, 0);
                 }
                 return false;
-        } else if (use_fact(s, FACT_DELETED, &c->from)) {
+        } else if (!may_be_changed && use_fact(s, FACT_DELETED, &c->from)) {
                 /* Of several equal rows, nobody knows which one was deleted. */
                 if (!removes || (!c->from.has_key && exists_unchanged(s, &c->from)))
                         leave_row_for(s, FACT_GONE, "deleted since");
@@ -228,7 +230,7 @@ static void take_insert(step *s) {
         } else if (is_frozen(s)) {
                 (void) snprintf(s->why, sizeof s->why, FROZEN_TEXT);
                 leave_insert(s);
-        } else if (!row->has_key && use_fact(s, FACT_RESTORED, row)) {
+        } else if (use_fact(s, FACT_RESTORED, row)) {
                 leave_row_for(s, FACT_MISSING, "another undo has restored an equal row since");
         } else if (!patch_links_allow(s->p, s->change, NULL, s->why)) {
                 leave_insert(s);

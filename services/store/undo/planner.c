@@ -399,7 +399,7 @@ static void end_survey(planner *p, rq_buf *out) {
                 note(p, lineage_resolve(p->lineage, &p->now, p->filter));
         if (p->failure != PLANNER_WORKING)
                 return;
-        p->later = later_changes_new(&p->now, &p->origin, p->patch_rows);
+        p->later = later_changes_new(&p->now, &p->origin, p->patch_rows, p->request.has_rules);
         if (p->later == NULL) {
                 note(p, RQ_ENOMEM);
                 return;

@@ -59,6 +59,18 @@ static const scenario scenarios[] = {
         { "a row without a key that two undos would restore", {
                 "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)", "UNDO 1", "UNDO 2", "UNDO 3", "UNDO 2", "UNDO 4",
                 "LEFT restored an equal row", "SELECT * FROM t => 1" } },
+        { "a row that another undo has restored, and that a write has deleted since", {
+                JARS, "DELETE FROM jar", "UNDO 1", "UNDO 2", "UNDO 1 2", "DELETE FROM jar WHERE price = 1", "UNDO 3",
+                "LEFT [\"jar\",\"'a'\",\"another undo has restored", "SELECT * FROM jar => b|2 c|3" } },
+        { "an earlier undo has also deleted other rows with the same keys", {
+                "CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES(9, 'stays')",
+                "INSERT INTO t VALUES(1, 'first')", "UNDO 1", "INSERT INTO t VALUES(2, 'second')", "UNDO 3",
+                "INSERT INTO t VALUES(1, 'third')", "UNDO 4 5", "UNDO 5 6", "UNDO 1 3", "LEFT",
+                "SELECT * FROM t => 9|stays" } },
+        { "of two equal rows without a key, one was deleted and one changed", {
+                LOG, "INSERT INTO log VALUES('z', 3)", "INSERT INTO log VALUES('z', 3)", "UNDO 1",
+                "UPDATE log SET n = 4 WHERE what = 'z'", "UNDO 2", "LEFT changed since",
+                "SELECT * FROM log WHERE what = 'z' => z|4" } },
         { "a row that is left out does not stay halfway", {
                 JARS, "INSERT INTO jar VALUES('d', 1); UPDATE jar SET price = 9; ALTER TABLE jar ADD note",
                 "UPDATE jar SET note = 'mine' WHERE label = 'd'", "UNDO 1", "LEFT [\"jar\",\"'d'\"",
