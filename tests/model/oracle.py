@@ -187,16 +187,21 @@ class Plan:
 
     def mark_doubts(self):
         rewritten = set()       # Rows that were updated without a visible change.
+        cleared = set()         # Those whose last update was such an undo: it has reverted a change and its reversal.
         for a, b in pairwise(self.since):
             rewritten |= b.retouched
             for serial, table in b.tables.items() if b.touched else ():
-                rewritten |= {s for s in b.touched & table.rows.keys() if table.rows[s] == a.tables[serial].rows.get(s)}
+                unchanged = {s for s in b.touched & table.rows.keys() if table.rows[s] == a.tables[serial].rows.get(s)}
+                rewritten |= unchanged
+                cleared = (cleared - (b.touched & table.rows.keys())) | (unchanged if b.undone else set())
         for serial, rows in self.rows.items():
             if self.present.tables[serial].kind == "rtree" and (self.only or any(len(distinct(row.since)) > 1 for row in rows)):
                 self.unfollowed.add(serial)
             for row in rows:
                 row.doubt |= row.changed and None in row.path[1:-1] and len(distinct(row.since)) > 1
                 row.repeated |= any(row.serial in state.touched and overlaps(state.undone, self.positions) for state in self.since[1:])
+                if row.changed and row.serial in cleared and row.target is None and row.now == row.base:
+                    row.best, row.conflict = None, False
                 if not self.selects(serial):
                     row.best, row.doubt, row.conflict = row.now, False, row.changed
                 elif row.changed and (serial in self.unfollowed or row.serial in rewritten or self.repeated):

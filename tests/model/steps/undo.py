@@ -65,8 +65,11 @@ def require_cause(plan, named):
     written = plan.changed_rows() + [row for rows in plan.rows.values() for row in rows if row.serial in by_undo]
     undisturbed = plan.is_clean() and all(version == row.base for row in written for version in row.since)
     # A renamed table is named if a new one has its former name.
-    succeeded = [plan.names_of(serial) for serial in plan.written if any(table.name in plan.names_of(serial) and s not in plan.path[0].tables for s, table in plan.present.tables.items() if s != serial)]
-    if any(not any(row[0] in names for names in succeeded) for row in named) and undisturbed and not any(state.migrated or state.tables.keys() != plan.path[0].tables.keys() for state in plan.path[1:]):
+    excused = [plan.names_of(serial) for serial in plan.written if any(table.name in plan.names_of(serial) and s not in plan.path[0].tables for s, table in plan.present.tables.items() if s != serial)]
+    # The model has only the net effect of an undo, which may have inserted and deleted rows of a table that is gone now.
+    if any(state.undone for state in plan.path[1:]):
+        excused += [plan.names_of(serial) for serial in plan.path[-1].tables.keys() - plan.present.tables.keys()]
+    if any(not any(row[0] in names for names in excused) for row in named) and undisturbed and not any(state.migrated or state.tables.keys() != plan.path[0].tables.keys() for state in plan.path[1:]):
         raise Fault("undo: names a row without cause", str(named))
 
 
