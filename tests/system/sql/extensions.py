@@ -297,7 +297,7 @@ def restored_without_it(c):
     c.check(done.returncode == 0 and "rot13" in done.stdout and "-extensions-path" in done.stdout, "rqd restore: %s" % done)
     node.start()
     c.check(node.log_says("uses the function rot13"), "the journal says what is missing")
-    state = json.loads(ask(node, "GET", "/status?key=store").body)["state"]
+    state = wait_for("the gateway reaches the store", 30, lambda: json.loads(ask(node, "GET", "/status?key=store").body).get("state"))
     c.check(state.startswith("stopped: cannot apply entry"), "no write goes on: %s" % state)
     c.check(node.stop() == 0, "it stops")
     node.command[-1:-1] = ["-extensions-path", c.rot13()]
