@@ -29,8 +29,8 @@ class Model:
         self.foreign_keys = foreign_keys
         self.db = content.opened(image)
         self.db.execute("PRAGMA foreign_keys = %d" % foreign_keys)
-        self.moves = []
-        self.db.create_function("moved", 3, lambda *move: self.moves.append(move))
+        self.moves = moves = []
+        self.db.create_function("moved", 3, lambda *move: moves.append(move))       # A function that refers to self is never collected.
         state, places = origin or (State({}, set(), None, {}), {})
         self.places = dict(places)      # {table serial: {locator's value: row serial}}. A copy: several branches may share one origin.
         self.timeline = [state]

@@ -141,4 +141,9 @@ def branch_step(rng, trial):
 @generator(2, needs="branches")
 def same_write_on_both_sides(rng, trial):
     last = next((step for step in reversed(trial.steps) if step["do"] == "branch-write" and step.get("in", DEFAULT) == trial.name), None)
-    return {"do": "write", "sql": last["sql"]} if last and trial.branch and not trial.branch.applied and not trial.branch.migrated else None
+    if not last or not trial.branch or trial.branch.applied or trial.branch.migrated:
+        return None
+    # REPLACE skips delete triggers, so it would damage a full-text index that the branch didn't have.
+    if any(sql.startswith("REPLACE") for sql in last["sql"]) and "index" in content.kinds_of_tables(trial.model.db).values():
+        return None
+    return {"do": "write", "sql": last["sql"]}
