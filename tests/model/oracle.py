@@ -133,10 +133,11 @@ class Plan:
     """path: the states from the target to the base. since: from the base to the present.
 
     positions: the range of the timeline that an undo reverts; None for a branch. only: serials of the selected tables.
+    earlier: the states before the path.
     """
 
-    def __init__(self, path, since, positions=None, only=None):
-        self.path, self.since, self.present, self.positions = path, since, since[-1], positions
+    def __init__(self, path, since, positions=None, only=None, earlier=()):
+        self.path, self.since, self.present, self.positions, self.earlier = path, since, since[-1], positions, earlier
         # Tables whose migrations need not be followed: the operation may be refused, or name the table as a whole.
         self.unfollowed = {serial for state in since[1:] for serial, followed in state.migrated.items() if not followed}
         if positions:
@@ -245,8 +246,10 @@ class Plan:
                            or any(None in self.parents(serial, row, column, value, parent_serial) for value, in claims(row.path[:-1], (column,)) - {None})):
                 doubted.append(row)
             # The model has only the net effect of an undo, whose steps may have passed through any parent.
-            if row.changed and parent and any(state.undone for state in self.path[1:]) and any(other.doubt for other in self.rows[parent_serial]):
-                doubted.append(row)
+            if row.changed and parent and any(state.undone for state in self.path[1:]):
+                former = {claim({0: state.tables[serial].rows.get(row.serial, {}).get(column)}, (0,)) for state in self.earlier if serial in state.tables}
+                if any(other.doubt for other in self.rows[parent_serial]) or any(contested[parent_serial, parent.key].get(value) for value in former):
+                    doubted.append(row)
             if len(claims(row.since, (column,))) > 1 or (moves and (row.doubt or row.conflict)):
                 needed |= claims(row.path + row.since, (column,))
             elif not moves and parent and row.now and row.now[column] is not None and None in self.parents(serial, row, column, row.now[column], parent_serial):

@@ -20,7 +20,7 @@ Result = namedtuple("Result", "refusal named omitted", defaults=[(), ()])
 
 def make_plan(trial, first, last, only=None):
     timeline = trial.model.timeline
-    return Plan(timeline[first.begin:last.end + 1], timeline[last.end:], (first.begin, last.end), only)
+    return Plan(timeline[first.begin:last.end + 1], timeline[last.end:], (first.begin, last.end), only, timeline[:first.begin])
 
 
 def reason_to_refuse(trial, node, plan, first, last):
