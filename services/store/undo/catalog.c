@@ -4,10 +4,11 @@
 #include <strings.h>
 
 #include "base/checksum.h"
+#include "base/sql_scan.h"
 
 /* Result columns of the pragmas. */
 enum { TABLE_NAME = 1, TABLE_TYPE = 2, TABLE_WITHOUT_ROWID = 4 };
-enum { COLUMN_NAME = 1, COLUMN_TYPE = 2, COLUMN_KEY = 5, COLUMN_HIDDEN = 6 };
+enum { COLUMN_NAME = 1, COLUMN_TYPE = 2, COLUMN_DEFAULT = 4, COLUMN_KEY = 5, COLUMN_HIDDEN = 6 };
 enum { INDEX_NAME = 1, INDEX_ORIGIN = 3 };
 enum { INDEXED_COLUMN = 1, INDEXED_COLLATION = 4, INDEXED_IS_KEY = 5 };
 enum { LINK_SEQUENCE = 1, LINK_PARENT = 2, LINK_FROM = 3, LINK_TO = 4 };
@@ -83,6 +84,16 @@ static catalog_affinity affinity_of(const char *type) {
         return AFFINITY_NUMERIC;
 }
 
+static bool is_literal(const char *text) {
+        const rq_bytes sql = rq_bytes_text(text);
+        const size_t quote = text[0] == 'x' || text[0] == 'X' ? 1 : 0, digits = strspn(text, "+-");
+        if (text[quote] == '\'')
+                return sql_scan_skip_quoted(sql, quote) == sql.size;
+        if (digits <= 1 && strspn(text + digits, "0123456789.") > 0)
+                return digits + strspn(text + digits, "0123456789.") == sql.size;
+        return sql_word_is(sql, "NULL") || sql_word_is(sql, "TRUE") || sql_word_is(sql, "FALSE");
+}
+
 static int read_column(reader *r, sqlite3_stmt *row) {
         catalog_table *t = r->table;
         catalog_column *columns = grown(t->columns, t->column_count, sizeof *columns);
@@ -95,6 +106,10 @@ static int read_column(reader *r, sqlite3_stmt *row) {
                                      .affinity = affinity_of(text_of(row, COLUMN_TYPE)),
                                      .generated = sqlite3_column_int(row, COLUMN_HIDDEN) != 0 };
         t->rowid_is_key |= column->in_key && t->has_rowid; /* unless the key turns out to have an index */
+        const char *value = sqlite3_column_type(row, COLUMN_DEFAULT) != SQLITE_NULL ? text_of(row, COLUMN_DEFAULT)
+                                                                                    : "NULL";
+        if (is_literal(value) && (column->default_literal = strdup(value)) == NULL)
+                return SQLITE_NOMEM;
         if (column->name == NULL || (column->in_key && rq_buf_append(&r->key_positions, &key, sizeof key) < 0))
                 return SQLITE_NOMEM;
         return SQLITE_OK;
@@ -234,6 +249,7 @@ void catalog_clear(catalog *c) {
                 for (uint32_t k = 0; k < c->tables[i].column_count; k++) {
                         free(c->tables[i].columns[k].name);
                         free(c->tables[i].columns[k].key_collation);
+                        free(c->tables[i].columns[k].default_literal);
                 }
                 free(c->tables[i].columns);
                 free(c->tables[i].name);

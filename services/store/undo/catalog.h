@@ -17,6 +17,7 @@ typedef struct catalog_column {
         char *name;
         catalog_affinity affinity;
         char *key_collation; /* of the primary key's index, or NULL */
+        char *default_literal; /* its default as SQL, or NULL if that is not a literal */
         bool in_key, generated;
 } catalog_column;
 

@@ -23,7 +23,7 @@ typedef enum fact_kind {
         /* By row identity: */
         FACT_OVERWRITTEN = 8, /* those of FACT_WRITTEN whose update is still in effect, whatever value it left */
         FACT_RESTORED    = 9, /* how many rows without a key other undos have added, if the patch is itself an undo.
-                               * With a key and PLAN_RULES, 1: a write has removed the row that they added */
+                               * With a key and PLAN_RULES, 1: the row that they added may have been removed */
         /* By table: */
         FACT_TABLE       = 10, /* table_state bits */
         FACT_PRIVATE     = 64, /* from here on, kinds never appear in a plan */

@@ -200,15 +200,16 @@ static void row_is_updated(later_changes *l, const row_change *c) {
         set(l, FACT_OVERWRITTEN_TWICE, row, l->is_undo ? twice & ~columns : twice | (once & columns));
 }
 
-/* The patch must not restore a row again that another undo has restored, and that a write has removed since. */
+/* The patch must not restore a row again that another undo has restored, and that a write has removed since. A rebuild
+ * may have removed it without a record. */
 static void follow_restored_key(later_changes *l, const row_change *c) {
-        if (c->from.has_key && decrement(l, FACT_BROUGHT_BACK, c->from.identity) && !l->is_undo)
-                set(l, FACT_RESTORED, c->from.identity, 1);
+        if (c->from.has_key && decrement(l, FACT_BROUGHT_BACK, c->from.identity))
+                set(l, FACT_RESTORED, c->from.identity, !l->is_undo);
         if (c->from.cells != NULL || !c->to.has_key || !l->is_undo || l->entry.effect != 0 ||
             !is_watched(l, whole_row_of(c)))
                 return;
         set(l, FACT_BROUGHT_BACK, c->to.identity, 1);
-        (void) decrement(l, FACT_RESTORED, c->to.identity);
+        set(l, FACT_RESTORED, c->to.identity, c->layout->converts);
 }
 
 static void add_row(later_changes *l, const row_change *c) {

@@ -121,9 +121,21 @@ static void count_done(const step *s) {
         s->p->outcome->done += s->schema->owner == NULL;
 }
 
+/* Whether this row without a key lacks columns that were added since, and that nobody has given a value. Rows that
+ * were inserted since may differ from it only there. */
+static bool has_defaults(const step *s, const row_image *row) {
+        uint64_t added = 0;
+        if (row->has_key || !s->p->has_rules || s->change->layout->converts)
+                return false;
+        for (uint32_t i = 0; i < s->schema->column_count; i++)
+                if (!s->schema->columns[i].generated && row->cells[i].kind == VALUE_ABSENT)
+                        added |= fact_column_bit(i);
+        return added != 0 && (fact(s, FACT_WRITTEN, row) & added) == 0 && fact(s, FACT_FILLED, row) == 0;
+}
+
 /* True: it is the current row of the table. */
 static bool find(const step *s, const row_image *row) {
-        const int code = patch_table_find(s->table, row);
+        const int code = patch_table_find(s->table, row, has_defaults(s, row));
         if (code != SQLITE_ROW && code != SQLITE_NOTFOUND)
                 patch_check_sqlite(s->p, code);
         return code == SQLITE_ROW;
@@ -267,6 +279,8 @@ static void take_delete(step *s) {
                 s->subject->has_new_rows = true;
                 if (may_return && !must_go)
                         mark_written(s, ~content);
+                if (row->has_key) /* the restored row was there, so the patch may put it back */
+                        set_fact(s, FACT_RESTORED, row, 0);
                 patch_links_record(s->p, s->change, STEP_DONE, NULL);
                 return;
         } else if (patch_continues(s->p)) {
@@ -378,6 +392,8 @@ static void update_found_row(step *s) {
                 set_fact(s, FACT_REPORT, &c->from, report(s, is_reported(s)));
         if (blocked != 0)
                 set_fact(s, FACT_BLOCKED, &c->from, fact(s, FACT_BLOCKED, &c->from) | blocked);
+        if (has_defaults(s, &c->to) && !has_defaults(s, &c->from))
+                set_fact(s, FACT_FILLED, &c->to, 1);
         if (c->from.identity != c->to.identity)
                 arrive(s, c->from.has_key ? &c->from : NULL, &c->to);
         patch_links_record(s->p, c, STEP_DONE, s->conflicts);

@@ -6,7 +6,9 @@ enum { INDEX_ROWS_MAX = 8 * 1000 * 1000 }; /* 384 MiB. Rows beyond that are not 
 
 typedef struct index_entry { int64_t rowid; size_t older; } index_entry;
 
-typedef enum statement { BY_KEY, BY_ROWID, SCAN, INSERT, INSERT_AT, DELETE, UPDATE, SET_ROWID, STATEMENTS } statement;
+typedef enum statement {
+        BY_KEY, BY_ROWID, HAS_DEFAULTS, SCAN, INSERT, INSERT_AT, DELETE, UPDATE, SET_ROWID, STATEMENTS
+} statement;
 
 /* Column i is result column i and parameter i + 1. The rowid follows, and then the values that locate the row. */
 struct patch_table {
@@ -88,6 +90,15 @@ static void put_select(const patch_table *t, sqlite3_str *sql) {
         sqlite3_str_appendf(sql, " FROM main.\"%w\"", t->table->name);
 }
 
+static void put_defaults(const patch_table *t, sqlite3_str *sql) {
+        for (uint32_t i = 0; i < t->table->column_count; i++) {
+                const catalog_column *c = &t->table->columns[i];
+                /* Without the plus sign, IS TRUE would accept any number other than 0. */
+                if (c->default_literal != NULL && row_layout_lacks(&t->layout, i))
+                        sqlite3_str_appendf(sql, " AND \"%w\" COLLATE BINARY IS +(%s)", c->name, c->default_literal);
+        }
+}
+
 static void put_insert(const patch_table *t, bool with_rowid, sqlite3_str *sql) {
         sqlite3_str_appendf(sql, "INSERT OR ABORT INTO main.\"%w\"", t->table->name);
         for (int is_values = 0; is_values < 2; is_values++) {
@@ -128,6 +139,8 @@ static int prepare(patch_table *t, statement which) {
                 sqlite3_str_appendf(sql, "SELECT %s FROM main.\"%w\" ORDER BY 1", t->table->rowid_name, t->table->name);
         else if (which == BY_KEY || which == BY_ROWID)
                 put_select(t, sql);
+        else if (which == HAS_DEFAULTS)
+                sqlite3_str_appendf(sql, "SELECT 1 FROM main.\"%w\"", t->table->name);
         else if (which == INSERT || which == INSERT_AT)
                 put_insert(t, which == INSERT_AT, sql);
         else if (which == DELETE)
@@ -138,6 +151,8 @@ static int prepare(patch_table *t, statement which) {
                 put_where(t, t->key == NULL, sql);
         if (which == SET_ROWID)
                 sqlite3_str_appendf(sql, " AND %s = ?1", t->table->rowid_name);
+        if (which == HAS_DEFAULTS)
+                put_defaults(t, sql);
         char *text = sqlite3_str_finish(sql);
         const int code = text == NULL ? SQLITE_NOMEM
                                       : sqlite3_prepare_v3(t->functions->db, text, -1, SQLITE_PREPARE_PERSISTENT,
@@ -197,8 +212,7 @@ void patch_table_release(patch_table *t) {
         t->cursor = NULL;
 }
 
-static int move_cursor(patch_table *t) {
-        const statement which = t->key != NULL ? BY_KEY : BY_ROWID;
+static int move_cursor(patch_table *t, statement which) {
         int code = prepare(t, which);
         if (code == SQLITE_OK)
                 code = bind_where(t, which);
@@ -207,8 +221,12 @@ static int move_cursor(patch_table *t) {
 }
 
 /* SQL's comparison only narrows the search: it takes 'a' for 'A', or 1 for 1.0. */
-static int look_up(patch_table *t, const row_image *row) {
-        int code = move_cursor(t);
+static int look_up(patch_table *t, const row_image *row, bool needs_defaults) {
+        int code = SQLITE_ROW;
+        if (needs_defaults && (code = move_cursor(t, HAS_DEFAULTS)) == SQLITE_ROW)
+                patch_table_release(t);
+        if (code == SQLITE_ROW)
+                code = move_cursor(t, row->has_key ? BY_KEY : BY_ROWID);
         for (uint32_t i = 0; code == SQLITE_ROW && i < t->table->column_count; i++)
                 if ((row->has_key ? t->table->columns[i].in_key : row_has_value(t->table, row->cells, i)) &&
                     !patch_table_has(t, i, &row->cells[i]))
@@ -243,7 +261,7 @@ static int complete_index(patch_table *t) {
         t->index->is_complete = true;
         while (code == SQLITE_OK && (code = sqlite3_step(scan)) == SQLITE_ROW) {
                 t->rowid = sqlite3_column_int64(scan, 0);
-                code = move_cursor(t);
+                code = move_cursor(t, BY_ROWID);
                 for (uint32_t i = 0; code == SQLITE_ROW && i < t->table->column_count; i++)
                         t->scanned[i] = read_cell(t->cursor, i);
                 if (code == SQLITE_ROW)
@@ -254,34 +272,47 @@ static int complete_index(patch_table *t) {
         return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
-/* Entries that no longer match are dropped, so that many equal rows take linear time. */
-static int look_in_index(patch_table *t, const row_image *row) {
+/* Entries that no longer match are dropped, so that many equal rows take linear time. With needs_defaults they are set
+ * aside instead, for a search without it. */
+static int look_in_index(patch_table *t, const row_image *row, uint64_t hash, bool needs_defaults) {
         int code = SQLITE_NOTFOUND;
         size_t position;
-        while (code == SQLITE_NOTFOUND && (position = (size_t) rq_table_get(&t->index->newest, row->identity)) != 0) {
-                const index_entry *entry = (const index_entry *) (const void *) t->index->entries.data + position - 1;
+        while (code == SQLITE_NOTFOUND && (position = (size_t) rq_table_get(&t->index->newest, hash)) != 0) {
+                index_entry *entry = (index_entry *) (void *) t->index->entries.data + position - 1;
                 t->rowid = entry->rowid;
-                code = look_up(t, row);
-                if (code == SQLITE_NOTFOUND && set_newest(t->index, row->identity, entry->older) != SQLITE_OK)
+                code = look_up(t, row, needs_defaults);
+                if (code == SQLITE_NOTFOUND && set_newest(t->index, hash, entry->older) != SQLITE_OK)
+                        code = SQLITE_NOMEM;
+                if (code != SQLITE_NOTFOUND || !needs_defaults)
+                        continue;
+                entry->older = (size_t) rq_table_get(&t->index->newest, ~hash);
+                if (set_newest(t->index, ~hash, position) != SQLITE_OK)
                         code = SQLITE_NOMEM;
         }
         return code;
 }
 
-int patch_table_find(patch_table *t, const row_image *row) {
-        t->key = row->has_key ? row->cells : NULL;
-        if (row->has_key)
-                return look_up(t, row);
-        if (t->table->rowid_name == NULL)
-                return SQLITE_NOTFOUND;
+static int find_by_content(patch_table *t, const row_image *row, bool needs_defaults) {
         t->rowid = row->rowid;
-        int code = look_up(t, row);
+        int code = look_up(t, row, needs_defaults);
         if (code == SQLITE_NOTFOUND)
-                code = look_in_index(t, row);
+                code = look_in_index(t, row, row->identity, needs_defaults);
+        if (code == SQLITE_NOTFOUND && !needs_defaults)
+                code = look_in_index(t, row, ~row->identity, false);
         if (code != SQLITE_NOTFOUND || t->index->is_complete)
                 return code;
         code = complete_index(t);
-        return code == SQLITE_OK ? look_in_index(t, row) : code;
+        return code == SQLITE_OK ? look_in_index(t, row, row->identity, needs_defaults) : code;
+}
+
+int patch_table_find(patch_table *t, const row_image *row, bool prefers_defaults) {
+        t->key = row->has_key ? row->cells : NULL;
+        if (row->has_key)
+                return look_up(t, row, false);
+        if (t->table->rowid_name == NULL)
+                return SQLITE_NOTFOUND;
+        const int code = prefers_defaults ? find_by_content(t, row, true) : SQLITE_NOTFOUND;
+        return code == SQLITE_NOTFOUND ? find_by_content(t, row, false) : code;
 }
 
 /* --- writing --------------------------------------------------------------------------------------- */

@@ -9,7 +9,7 @@
 
 /* Finds the rows of a table by content, where a row without a key is no longer at its recorded rowid. {0} is empty. */
 typedef struct content_index {
-        rq_table newest; /* by content hash: the position of an entry, plus 1 */
+        rq_table newest; /* by content hash: the position of an entry, plus 1. By its complement: entries set aside */
         rq_buf entries;
         bool is_complete;
 } content_index;
@@ -28,8 +28,9 @@ const row_layout *patch_table_layout(const patch_table *t);
  * effect. */
 
 /* Makes the row with this identity the current row. SQLITE_NOTFOUND: there is none. SQLITE_ROW: until
- * patch_table_release() or the next write, patch_table_has() may be called. */
-int patch_table_find(patch_table *t, const row_image *row);
+ * patch_table_release() or the next write, patch_table_has() may be called. prefers_defaults: of equal rows without
+ * a key, it is one that has the defaults of the columns that were added since, if there is such a row. */
+int patch_table_find(patch_table *t, const row_image *row, bool prefers_defaults);
 bool patch_table_has(const patch_table *t, uint32_t column, const change_cell *value);
 void patch_table_release(patch_table *t);
 

@@ -40,6 +40,13 @@ void row_layout_done(row_layout *layout) {
         *layout = (row_layout) {0};
 }
 
+bool row_layout_lacks(const row_layout *layout, uint32_t column) {
+        for (uint32_t i = 0; i < layout->count; i++)
+                if (layout->positions[i] == (int) column)
+                        return false;
+        return !layout->table->columns[column].generated;
+}
+
 /* --- values ------------------------------------------------------------------------------ */
 
 bool row_has_value(const catalog_table *t, const change_cell *cells, uint32_t column) {

@@ -50,6 +50,9 @@ static inline row_change row_change_inverse(const row_change *c) { return (row_c
 /* For the change that was read last: whether it gives this recorded column a value. inverse: if it is undone. */
 bool row_layout_gives_value(const row_layout *layout, change_kind kind, bool inverse, uint32_t recorded_column);
 
+/* Whether the table has gained this column since the changes were recorded. Generated columns don't count. */
+bool row_layout_lacks(const row_layout *layout, uint32_t column);
+
 /* Whether the cell is a recorded value of a column that can be written. */
 bool row_has_value(const catalog_table *t, const change_cell *cells, uint32_t column);
 /* Whether an update gives such a column another value. */

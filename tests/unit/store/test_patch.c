@@ -71,6 +71,31 @@ static const scenario scenarios[] = {
                 LOG, "INSERT INTO log VALUES('z', 3)", "INSERT INTO log VALUES('z', 3)", "UNDO 1",
                 "UPDATE log SET n = 4 WHERE what = 'z'", "UNDO 2", "LEFT changed since",
                 "SELECT * FROM log WHERE what = 'z' => z|4" } },
+        { "a row that another undo has restored, and that a rebuild has dropped since", {
+                JARS, "DELETE FROM jar", "UNDO 1", "UNDO 2", "UNDO 1",
+                "CREATE TABLE new_t(label TEXT PRIMARY KEY, price); "
+                "INSERT INTO new_t SELECT * FROM jar WHERE price > 1; DROP TABLE jar; ALTER TABLE new_t RENAME TO jar",
+                "UNDO 3",
+                "LEFT [\"jar\",\"'a'\",\"another undo has restored", "SELECT * FROM jar => b|2 c|3" } },
+        { "rows that another undo has restored are deleted and restored after a rebuild", {
+                JARS, "DELETE FROM jar", "UNDO 1", "DELETE FROM jar", "UNDO 3",
+                REBUILD("jar", "label TEXT PRIMARY KEY, price", "*"), "UNDO 1 2", "LEFT",
+                "SELECT * FROM jar ORDER BY 1 => a|1 b|2 c|3" } },
+        { "a newer row without a key has the rowid, and differs only in an added column", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)", "DELETE FROM t",
+                "ALTER TABLE t ADD b; INSERT INTO t VALUES(1, 'mine')", "UNDO 1 2", "LEFT",
+                "SELECT * FROM t => 1|mine" } },
+        { "the same with defaults, for rows that an undo has restored", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1), (1), (1)", "DELETE FROM t",
+                "ALTER TABLE t ADD b TEXT COLLATE NOCASE DEFAULT 'it''s'; ALTER TABLE t ADD c TEXT DEFAULT -5; "
+                "ALTER TABLE t ADD d DEFAULT TRUE; ALTER TABLE t ADD e DEFAULT word",
+                "INSERT INTO t(a, b) VALUES(1, 'IT''S'); INSERT INTO t(a, c) VALUES(1, 5); "
+                "INSERT INTO t(a, d) VALUES(1, 2)", "UNDO 2", "UNDO 1", "LEFT",
+                "SELECT b, c, d FROM t => IT'S|-5|1 it's|5|1 it's|-5|2" } },
+        { "a row without a key whose added column was filled, next to an equal one", {
+                "CREATE TABLE t(a); INSERT INTO t VALUES(1)", "UPDATE t SET a = 2; UPDATE t SET a = 3",
+                "ALTER TABLE t ADD b; UPDATE t SET b = 'filled'; INSERT INTO t VALUES(2, NULL)", "UNDO 1", "LEFT",
+                "SELECT a, quote(b) FROM t => 1|'filled' 2|NULL" } },
         { "a row that is left out does not stay halfway", {
                 JARS, "INSERT INTO jar VALUES('d', 1); UPDATE jar SET price = 9; ALTER TABLE jar ADD note",
                 "UPDATE jar SET note = 'mine' WHERE label = 'd'", "UNDO 1", "LEFT [\"jar\",\"'d'\"",
