@@ -149,6 +149,15 @@ static bool show_drops(control *c, const json_value *schema) {
         return any;
 }
 
+static void show_loads(control *c, const json_value *schema) {
+        for (const json_value *s = schema != NULL ? schema->first : NULL; s != NULL; s = s->next) {
+                const json_value *table = json_member(s, "reloaded");
+                if (table != NULL && table->text.size == 0)
+                        (void) fprintf(c->s.out, "Request %llu has loaded another database, so only later requests can "
+                                                 "be undone.\n", number_of(s, "index"));
+        }
+}
+
 /* True: the period begins before the oldest change that the node has, and ret_time is when that was. */
 static bool is_incomplete(const json_value *root, char ret_time[static TIME_BYTES]) {
         put_time(number_of(root, "oldest_timestamp"), ret_time);
@@ -290,6 +299,8 @@ void control_history(control *c, int count, char **words) {
                                is_partial        ? "since then"
                                : c->from != NULL ? "in this time"
                                                  : "in the last hour: --from -5h looks further back");
+        if (c->s.style.form != ROWS_JSON)
+                show_loads(c, json_member(root, "schema"));
         if (c->s.style.form != ROWS_JSON && (show_drops(c, json_member(root, "schema")) || rows.size > 0))
                 session_advise(&c->s, session_notes(&c->s),
                                "rqctl undo REQUEST previews the undo, and asks for confirmation.\n");

@@ -157,6 +157,8 @@ def what_cannot_be(c):
     execute(node, "INSERT INTO t(x) VALUES(7)")
     answer = undo(node, "POST", from_=first, to=newest(node))
     c.check(answer.status == 409 and b"another database" in answer.body, "nothing before a load: %d %r" % (answer.status, answer.body))
+    listed = rqctl(c, node, "history")[1]
+    c.check("Request %s has loaded another database" % answer.body.split(b"at index ")[1].split()[0].decode() in listed, "the history names the load: %r" % listed)
     since = json.loads(undo(node, from_=time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3600))).body)
     c.check(since["requests"] == 0, "none is of the future: %s" % since)
 
