@@ -101,7 +101,7 @@ class Model:
         if record and migrates:
             self.record_migration()
         elif record:
-            self.record_write()
+            self.record_write(sql)
         return rows
 
     def watchers(self):
@@ -131,8 +131,9 @@ class Model:
         self.places[serial] = {place: places.get(place) or next(serials) for place in scanned}
         return table._replace(rows={self.places[serial][place]: row for place, row in scanned.items()})
 
-    def record_write(self):
+    def record_write(self, sql):
         tables, touched, retouched = dict(self.tables), set(), set()
+        changes, = self.db.execute("SELECT changes()").fetchone()
         for serial, table in self.tables.items():
             moves = [move[1:] for move in self.moves if move[0] == serial]
             if not moves and table.kind == "table":
@@ -144,6 +145,9 @@ class Model:
                     places[new] = row
                     (retouched if row in touched else touched).add(row)
             written = self.with_rows(serial, table, places)
+            # A virtual table has no triggers to tell which of its rows were updated to the values that they had.
+            if table.kind != "table" and sql.startswith("UPDATE %s " % quoted(table.name)) and changes > len(written.rows.keys() - table.rows.keys()):
+                retouched |= written.rows.keys() & table.rows.keys()
             tables[serial] = table if written.rows == table.rows else written
         self.timeline.append(State(tables, touched, None, {}, retouched))
 

@@ -186,6 +186,11 @@ class Plan:
         """Serials of the rows that an undo on the path has changed and changed back."""
         return {serial for state in self.path[1:] if state.undone for serial in state.touched}
 
+    def hidden_claims(self, serial, row, columns):
+        """The values that a row may have had during an undo on the path: its steps pass through earlier versions."""
+        earlier = (state.tables[serial].rows.get(row.serial) for state in self.earlier if serial in state.tables)
+        return claims((v for v in earlier if v and v.keys() >= set(columns)), columns) - {None} if any(state.undone for state in self.path[1:]) else set()
+
     def mark_doubts(self):
         rewritten = set()       # Rows that were updated without a visible change.
         cleared = set()         # Those whose last update was such an undo: it has reverted a change and its reversal.
@@ -246,10 +251,9 @@ class Plan:
                            or any(None in self.parents(serial, row, column, value, parent_serial) for value, in claims(row.path[:-1], (column,)) - {None})):
                 doubted.append(row)
             # The model has only the net effect of an undo, whose steps may have passed through any parent.
-            if row.changed and parent and any(state.undone for state in self.path[1:]):
-                former = {claim({0: state.tables[serial].rows.get(row.serial, {}).get(column)}, (0,)) for state in self.earlier if serial in state.tables}
-                if any(other.doubt for other in self.rows[parent_serial]) or any(contested[parent_serial, parent.key].get(value) for value in former):
-                    doubted.append(row)
+            if row.changed and parent and any(state.undone for state in self.path[1:]) and (
+                    any(other.doubt for other in self.rows[parent_serial]) or any(map(contested[parent_serial, parent.key].get, self.hidden_claims(serial, row, (column,))))):
+                doubted.append(row)
             if len(claims(row.since, (column,))) > 1 or (moves and (row.doubt or row.conflict)):
                 needed |= claims(row.path + row.since, (column,))
             elif not moves and parent and row.now and row.now[column] is not None and None in self.parents(serial, row, column, row.now[column], parent_serial):

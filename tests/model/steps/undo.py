@@ -44,7 +44,8 @@ def require_named(plan, outcome, named):
     if len(named) >= LISTED_AT_MOST:
         return True
     for serial in plan.lost:
-        if not listed_for(serial):
+        # A table that was renamed to its name can't be told from a rebuild.
+        if not any(listed_for(other) for other in {serial, *plan.present.tables} if plan.names_of(other) & plan.names_of(serial)):
             raise Fault("undo: a dropped table is not named", "%s; named: %s" % (sorted(plan.names_of(serial)), named))
     for serial, rows in incomplete.items():
         texts = listed_for(serial)
@@ -52,7 +53,7 @@ def require_named(plan, outcome, named):
         for row in (row for row in rows if not row.repeated and (row.conflict or not plan.repeated)):
             if None in (row.target, row.base) and any((other.target, other.base) == (row.base, row.target) and {row.serial, other.serial} & outcome[serial].keys() for other in rows):
                 continue        # The requests replaced a row with an identical one, which is no change.
-            keys = {claim(version, row.table.key) for version in row.path + row.since} - {None}
+            keys = {claim(version, row.table.key) for version in row.path + row.since} - {None} | plan.hidden_claims(serial, row, row.table.key)
             by_key = not row.keyless and serial not in plan.unfollowed and not plan.ambiguous
             if not any(not by_key or any(all(mentions(text, part) for part in key) for key in keys) for text in texts):
                 raise Fault("undo: a row is left out and not named", "%s; named: %s" % (row.describe(), named))
