@@ -25,9 +25,11 @@ bool facts_set(facts *f, uint64_t key, uint64_t value) {
         return f->error >= 0;
 }
 
-uint64_t fact_step(const row_change *c, uint32_t column) {
+uint64_t fact_step(const row_change *c, uint32_t column, bool has_rules) {
         if (c->from.cells == NULL)
                 return fact_key(FACT_DONE, rq_hash_mix(c->to.identity, row_content_hash(c->layout, c->to.cells)));
+        if (c->to.cells == NULL && has_rules)
+                return fact_key(FACT_DONE, rq_hash_mix(~c->from.identity, row_content_hash(c->layout, c->from.cells)));
         if (c->to.cells == NULL)
                 return fact_key(FACT_DONE, c->from.identity);
         const uint64_t hash = row_cell_hash(rq_hash_mix(c->from.identity, column), &c->from.cells[column]);

@@ -61,7 +61,8 @@ bool facts_set(facts *f, uint64_t key, uint64_t value);
 /* Wide tables share bits, which can only leave out more rows than necessary or skip a cross-check. */
 static inline uint64_t fact_column_bit(uint32_t column) { return UINT64_C(1) << column % 62; }
 
-/* The key of FACT_DONE for an insert, a delete, or one column of an update. */
-uint64_t fact_step(const row_change *c, uint32_t column);
+/* The key of FACT_DONE for an insert, a delete, or one column of an update. Only with PLAN_RULES do the deletes of
+ * different rows with one key differ. */
+uint64_t fact_step(const row_change *c, uint32_t column, bool has_rules);
 
 #endif

@@ -289,7 +289,7 @@ static void count_step(later_changes *l, const row_change *c) {
         for (uint32_t i = 0; i < (is_update ? c->layout->table->column_count : 1); i++) {
                 if (is_update && !row_change_writes(c, i))
                         continue;
-                const uint64_t key = fact_step(&step, i), count = facts_get(&l->facts, key);
+                const uint64_t key = fact_step(&step, i, l->has_rules), count = facts_get(&l->facts, key);
                 publish(l, key, l->entry.effect > 0 ? count + 1 : count - (count > 0));
         }
 }

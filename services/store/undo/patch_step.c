@@ -404,7 +404,8 @@ static void take_update(step *s) {
         const row_change *c = s->change;
         bool any_wanted = false, any_repeated = false;
         for (uint32_t i = 0; i < s->schema->column_count; i++) {
-                const bool writes = row_change_writes(c, i), is_repeated = writes && decrement(s->p, fact_step(c, i));
+                const bool writes = row_change_writes(c, i),
+                           is_repeated = writes && decrement(s->p, fact_step(c, i, s->p->has_rules));
                 s->wanted[i] = writes && !is_repeated;
                 s->conflicts[i] = false;
                 any_wanted |= s->wanted[i];
@@ -430,7 +431,7 @@ void patch_step_take(patch *p, patch_table *table, const row_change *change) {
                    .conflicts = subject->updated + 2 * (size_t) schema->column_count };
         if (change->from.cells != NULL && change->to.cells != NULL)
                 take_update(&s);
-        else if (decrement(p, fact_step(change, 0)))
+        else if (decrement(p, fact_step(change, 0, p->has_rules)))
                 skip_repeated(&s);
         else if (change->from.cells == NULL)
                 take_insert(&s);

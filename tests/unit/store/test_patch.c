@@ -67,6 +67,14 @@ static const scenario scenarios[] = {
                 "INSERT INTO t VALUES(1, 'first')", "UNDO 1", "INSERT INTO t VALUES(2, 'second')", "UNDO 3",
                 "INSERT INTO t VALUES(1, 'third')", "UNDO 4 5", "UNDO 5 6", "UNDO 1 3", "LEFT",
                 "SELECT * FROM t => 9|stays" } },
+        { "an earlier undo has deleted another row of the patch with the same key", {
+                "CREATE TABLE t(id INTEGER PRIMARY KEY, a)", "INSERT INTO t VALUES(1, 'first')", "UNDO 1",
+                "INSERT INTO t VALUES(1, 'second')", "DELETE FROM t", "UNDO 1 3", "UNDO 2 4", "LEFT",
+                "SELECT count(*) FROM t WHERE a = 'second' => 0" } },
+        { "a row of a full-text table that was updated to the values that it had", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('right')", "UPDATE f SET a = 'wrong'",
+                "UPDATE f SET a = 'wrong'", "UNDO 1", "LEFT [\"f\",\"1\",\"changed since",
+                "SELECT * FROM f => wrong" } },
         { "of two equal rows without a key, one was deleted and one changed", {
                 LOG, "INSERT INTO log VALUES('z', 3)", "INSERT INTO log VALUES('z', 3)", "UNDO 1",
                 "UPDATE log SET n = 4 WHERE what = 'z'", "UNDO 2", "LEFT changed since",
