@@ -28,7 +28,7 @@ bool facts_set(facts *f, uint64_t key, uint64_t value) {
 uint64_t fact_step(const row_change *c, uint32_t column, bool has_rules) {
         if (c->from.cells == NULL)
                 return fact_key(FACT_DONE, rq_hash_mix(c->to.identity, row_content_hash(c->layout, c->to.cells)));
-        if (c->to.cells == NULL && has_rules)
+        if (c->to.cells == NULL && c->from.has_key && has_rules)
                 return fact_key(FACT_DONE, rq_hash_mix(~c->from.identity, row_content_hash(c->layout, c->from.cells)));
         if (c->to.cells == NULL)
                 return fact_key(FACT_DONE, c->from.identity);

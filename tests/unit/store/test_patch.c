@@ -71,6 +71,9 @@ static const scenario scenarios[] = {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, a)", "INSERT INTO t VALUES(1, 'first')", "UNDO 1",
                 "INSERT INTO t VALUES(1, 'second')", "DELETE FROM t", "UNDO 1 3", "UNDO 2 4", "LEFT",
                 "SELECT count(*) FROM t WHERE a = 'second' => 0" } },
+        { "a repeated undo names the row without a key that the first one skipped", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1), (2)", "UPDATE t SET a = 3 WHERE a = 2", "UNDO 1",
+                "UNDO 1", "LEFT [\"t\",\"2\",\"changed since", "SELECT * FROM t => 3" } },
         { "a row of a full-text table that was updated to the values that it had", {
                 "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('right')", "UPDATE f SET a = 'wrong'",
                 "UPDATE f SET a = 'wrong'", "UNDO 1", "LEFT [\"f\",\"1\",\"changed since",
