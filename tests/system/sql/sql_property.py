@@ -22,8 +22,8 @@ ROOT = os.path.join(HERE, "../../..")
 REQUESTS = 60           # of one seed
 ROWID_MAX = 2 ** 63 - 1     # behind it SQLite gives new rows ids at random, up to half of it
 SCHEMA = "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE name NOT LIKE 'sqlite_stat%' ORDER BY type, name"
-WRITES = ("INSERT", "REPLACE", "UPDATE", "DELETE")
-UNFORESEEN = ("cannot store ", "datatype mismatch", "FOREIGN KEY constraint failed")
+WRITES = ("INSERT", "REPLACE", "UPDATE", "DELETE", "ALTER")
+UNFORESEEN = ("cannot store ", "datatype mismatch", "FOREIGN KEY constraint failed", "error in ")
 
 
 class RandomIds(Exception):

@@ -26,6 +26,10 @@ static const failure failures[] = {
         { "CREATE TABLE t(a TEXT PRIMARY KEY); CREATE TABLE child(a REAL REFERENCES t ON DELETE CASCADE);"
           "INSERT INTO t VALUES('1e2'), ('100.0'); INSERT INTO child VALUES(100)",
           "DELETE FROM t WHERE 1", "FOREIGN KEY", "100.0,1e2", "" },
+        /* SQLite finds the broken trigger after it has changed the table's definition. */
+        { "CREATE TABLE t(a, b); INSERT INTO t VALUES(1, 2);"
+          "CREATE TRIGGER r AFTER UPDATE ON t BEGIN SELECT new.a; END",
+          "ALTER TABLE t DROP a", "error in trigger", "1", "1" },
         { UNIQUE, "INSERT INTO t VALUES(1), (1)", "UNIQUE", "", "" },
         { UNIQUE, "INSERT OR FAIL INTO t VALUES(1), (1)", "UNIQUE", "1", "1" },
         { UNIQUE, "INSERT OR FAIL INTO t VALUES(1), (1) RETURNING a", "UNIQUE", "1", "1" },
