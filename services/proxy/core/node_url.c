@@ -34,6 +34,8 @@ static const char *read_host(rq_bytes *text, char host[static RQ_HOST_BYTES_MAX]
         *text = rq_bytes_of(text->data + size, text->size - size);
         if (is_v6 && !take_start(text, "]"))
                 return "the closing bracket is missing";
+        if (strchr(host, '%') != NULL && strchr(host, ':') == NULL) /* only an IPv6 address has a zone */
+                return "the host name has an invalid character";
         if (!is_v6 && text->size > 1 && has(rq_bytes_of(text->data + 1, text->size - 1), ":"))
                 return "an IPv6 address needs brackets, as in [::1]:4001";
         return size == 0 ? "the host is missing" : NULL;

@@ -154,9 +154,11 @@ static void test_urls(void **state) {
         static const char *const good[][2] = {
                 { "DB1", "http://db1:4001" }, { " db1:80/ ", "http://db1:80" }, { "HTTPS://db1/", "https://db1:443" },
                 { "http://[::1]:4001", "http://[::1]:4001" }, { "rq_0.rq", "http://rq_0.rq:4001" },
+                { "[fe80::1%eth0]", "http://[fe80::1%eth0]:4001" },
         };
         static const char *const bad[] = { "", ":4001", "libsql://db1", "http://u:p@db1", "db1/db/execute", "db1?a",
-                                           "db1:0", "db1:65536", "db1:", "::1", "[::1", "d\r\nb", "unix:/run/rq" };
+                                           "db1:0", "db1:65536", "db1:", "::1", "[::1", "d\r\nb", "unix:/run/rq",
+                                           "[db1%]" };
         node_url url, source;
         (void) state;
         for (size_t i = 0; i < COUNT(good); i++) {
