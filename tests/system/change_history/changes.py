@@ -143,7 +143,7 @@ def content(run, computed_again=False):
         skipped = json_dependent(sql) if computed_again else ()
         names = [c for c, hidden in run("SELECT name, hidden FROM pragma_table_xinfo('%s') WHERE hidden != 2" % name.replace("'", "''"))
                  if hidden != 3 or c.lower() not in skipped]
-        rowid = "" if sql.upper().rstrip().endswith("WITHOUT ROWID") else "_rowid_, "
+        rowid = "" if "WITHOUT ROWID" in sql.rpartition(")")[2].upper() else "_rowid_, "
         rows = run("SELECT %s%s FROM %s ORDER BY 1, 2" % (rowid, ", ".join("hex(quote(%s))" % quoted(c) for c in names), quoted(name)))
         found.append((name, [tuple(row) for row in rows]))
     return found
