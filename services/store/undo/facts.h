@@ -26,8 +26,17 @@ typedef enum fact_kind {
                                * With a key and PLAN_RULES, 1: the row that they added may have been removed */
         /* By table: */
         FACT_TABLE       = 10, /* table_state bits */
+        /* By row_place(), with PLAN_RULES: */
+        FACT_PLACE       = 11, /* where the row is that the patch expects at this rowid: PLACE_* */
         FACT_PRIVATE     = 64, /* from here on, kinds never appear in a plan */
 } fact_kind;
+
+enum {
+        PLACE_RECORDED = 0, /* no other row has come to this rowid */
+        PLACE_UNKNOWN  = 1,
+        PLACE_CHANGED  = 2, /* as PLACE_RECORDED, but a later update gave the row another identity */
+        PLACE_ROWID    = 3, /* plus the rowid that the patch has given it. Never in a plan */
+};
 
 typedef enum index_state {
         INDEX_UNRELATED = 1, /* it was created since, or its changes are not in the patch */

@@ -11,6 +11,7 @@ enum {
         FACT_DESTINATION,          /* of two content identities: rows that were updated from one to the other */
         FACT_ARRIVED,              /* of a content identity and a rowid: how a row got there later (arrival) */
         FACT_OVERWRITTEN_TWICE,    /* of a row identity: columns of FACT_OVERWRITTEN that one undo does not clear */
+        FACT_FILLED,               /* of a place: the added columns that were updated in the row there */
         FACT_BROUGHT_BACK,         /* of a key, 1: another undo has restored the row that the patch would restore */
 };
 
@@ -24,7 +25,7 @@ typedef struct related_entry { uint64_t index; int effect; } related_entry;
 struct later_changes {
         const catalog *now;
         change_origin origin;
-        uint8_t *filter;   /* a Bloom filter of the identities, contents and parent keys in the patch */
+        uint8_t *filter;   /* a Bloom filter of the identities, contents, places and parent keys in the patch */
         uint64_t filter_mask;
         facts facts;
         rq_table queued;   /* the keys in `pending` */
@@ -34,6 +35,7 @@ struct later_changes {
         bool is_undo;      /* that entry is an undo */
         bool has_rules;    /* the plan may use the facts of version 0.5 */
         bool undoes_undo;  /* the patch contains one */
+        bool watches_places;
         rq_err error;
 };
 
@@ -89,6 +91,13 @@ static uint64_t whole_row_of(const row_change *c) {
         return rq_hash_mix(row->identity, image_of(c, row));
 }
 
+static void watch_place(later_changes *l, const row_layout *layout, const row_image *row) {
+        if (!l->has_rules || !row_needs_place(layout, row))
+                return;
+        l->watches_places = true;
+        watch(l, row_place(layout, row->rowid));
+}
+
 static bool is_of_undo(const change_item *item) { return item->origin.last != 0 && item->origin.branch == 0; }
 
 void later_changes_watch(later_changes *l, const change_item *item, const row_change *c) {
@@ -98,6 +107,8 @@ void later_changes_watch(later_changes *l, const change_item *item, const row_ch
         watch(l, c->to.identity);
         if (c->from.cells == NULL || c->to.cells == NULL)
                 watch(l, whole_row_of(c));
+        watch_place(l, c->layout, &c->from);
+        watch_place(l, c->layout, &c->to);
         for (uint32_t i = 0; t->is_linked && i < l->now->link_count; i++) {
                 const catalog_link *link = &l->now->links[i];
                 for (int of_child = 0; of_child < 2; of_child++) {
@@ -186,13 +197,18 @@ static void row_arrives(later_changes *l, const row_change *c) {
                 set(l, FACT_RESTORED, row, get(l, FACT_RESTORED, row) + 1);
 }
 
+static uint64_t updated_columns(const row_change *c) {
+        uint64_t columns = 0;
+        for (uint32_t i = 0; i < c->layout->table->column_count; i++)
+                columns |= row_change_writes(c, i) ? fact_column_bit(i) : 0;
+        return columns;
+}
+
 /* An undo takes back one update of a column. The count stops at two; beyond that, the values decide. */
 static void row_is_updated(later_changes *l, const row_change *c) {
         const uint64_t row = c->from.identity, once = get(l, FACT_OVERWRITTEN, row),
                        twice = get(l, FACT_OVERWRITTEN_TWICE, row);
-        uint64_t columns = 0;
-        for (uint32_t i = 0; i < c->layout->table->column_count; i++)
-                columns |= row_change_writes(c, i) ? fact_column_bit(i) : 0;
+        const uint64_t columns = updated_columns(c);
         set(l, FACT_WRITTEN, row, get(l, FACT_WRITTEN, row) | columns);
         if (l->entry.effect != 0)
                 return;
@@ -212,8 +228,31 @@ static void follow_restored_key(later_changes *l, const row_change *c) {
         set(l, FACT_RESTORED, c->to.identity, c->layout->converts);
 }
 
+static void follow_place(later_changes *l, const row_change *c) {
+        const uint64_t place = row_place(c->layout, c->to.rowid);
+        if (c->to.cells == NULL || !is_watched(l, place))
+                return;
+        if (c->from.cells == NULL || c->from.rowid != c->to.rowid) {
+                set(l, FACT_PLACE, place, PLACE_UNKNOWN);
+                return;
+        }
+        if (!row_needs_place(c->layout, &c->to))
+                return;
+        const uint64_t row = c->to.identity, filled = get(l, FACT_FILLED, place);
+        if (c->from.identity == row) {
+                set(l, FACT_FILLED, place, filled | updated_columns(c));
+                return;
+        }
+        if (get(l, FACT_PLACE, place) == PLACE_RECORDED)
+                set(l, FACT_PLACE, place, PLACE_CHANGED);
+        if (is_watched(l, row)) /* it may have been filled while it had an identity that isn't watched */
+                set(l, FACT_WRITTEN, row, get(l, FACT_WRITTEN, row) | filled);
+}
+
 static void add_row(later_changes *l, const row_change *c) {
         const bool is_update = c->from.cells != NULL && c->to.cells != NULL;
+        if (l->watches_places)
+                follow_place(l, c);
         if (!is_update || c->from.identity != c->to.identity) {
                 if (is_watched(l, c->from.identity))
                         row_leaves(l, c);

@@ -13,7 +13,9 @@ enum {
         FACT_GONE,                    /* how many were deleted by later writes */
         FACT_REPORT,                  /* the report that names such a row */
         FACT_BLOCKED,                 /* the columns with a conflict (fact_column_bit) */
-        FACT_FILLED,                  /* 1: the patch has given this content to a row with values in added columns */
+        FACT_IN_DOUBT,                /* 1: a step was not made, so a row with this identity may belong to that step */
+        /* By what a search for a row without a key asks for, during one attempt: */
+        FACT_CANDIDATES,              /* the result of patch_table_compare() */
         /* By row content, during one attempt: */
         FACT_NOT_REMOVED,             /* a step was to delete it: 1 if it was gone, else 2 + its new report */
         /* By parent key, during one attempt: */

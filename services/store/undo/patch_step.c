@@ -2,9 +2,12 @@
 
 #include <stdio.h>
 
+#include "undo/patch_equal.h"
 #include "undo/patch_links.h"
 
-#define FROZEN_TEXT "one of its changes conflicts with a later write"
+#define FROZEN_TEXT    "one of its changes conflicts with a later write"
+#define CONVERTED_TEXT "a migration has changed the row with this key: it may be another row"
+#define AMBIGUOUS_TEXT "several rows have these values, and differ only in columns that were added since"
 
 typedef struct step {
         patch *p;
@@ -14,6 +17,8 @@ typedef struct step {
         patch_subject *subject;
         char why[UNDO_WHY_BYTES];
         bool *wanted, *conflicts; /* of an update, by column */
+        bool is_ambiguous;        /* of the row that find_source() has found */
+        bool is_made;
 } step;
 
 static uint64_t fact(const step *s, unsigned kind, const row_image *row) {
@@ -121,21 +126,8 @@ static void count_done(const step *s) {
         s->p->outcome->done += s->schema->owner == NULL;
 }
 
-/* Whether this row without a key lacks columns that were added since, and that nobody has given a value. Rows that
- * were inserted since may differ from it only there. */
-static bool has_defaults(const step *s, const row_image *row) {
-        uint64_t added = 0;
-        if (row->has_key || !s->p->has_rules || s->change->layout->converts)
-                return false;
-        for (uint32_t i = 0; i < s->schema->column_count; i++)
-                if (!s->schema->columns[i].generated && row->cells[i].kind == VALUE_ABSENT)
-                        added |= fact_column_bit(i);
-        return added != 0 && (fact(s, FACT_WRITTEN, row) & added) == 0 && fact(s, FACT_FILLED, row) == 0;
-}
-
-/* True: it is the current row of the table. */
-static bool find(const step *s, const row_image *row) {
-        const int code = patch_table_find(s->table, row, has_defaults(s, row));
+/* code: of a search. True: the row is the current one of the table. */
+static bool is_found(const step *s, int code) {
         if (code != SQLITE_ROW && code != SQLITE_NOTFOUND)
                 patch_check_sqlite(s->p, code);
         return code == SQLITE_ROW;
@@ -149,7 +141,7 @@ static bool has_all_values(const step *s, const row_image *row) {
 }
 
 static bool exists_unchanged(const step *s, const row_image *row) {
-        const bool exists = find(s, row) && has_all_values(s, row);
+        const bool exists = is_found(s, patch_equal_find(s->p, s->table, row, NULL)) && has_all_values(s, row);
         patch_table_release(s->table);
         return exists;
 }
@@ -170,6 +162,8 @@ static bool find_source(step *s) {
                              (owner == NULL || !patch_subject_of(s->p, owner)->is_exact);
         /* Equal rows were both deleted and changed. The changed one may be this one, so it must be named. */
         const bool may_be_changed = s->p->has_rules && removes && !c->from.has_key && fact(s, FACT_MOVED, &c->from) > 0;
+        if (!is_frozen(s) && is_found(s, patch_equal_find_untouched(s->p, s->table, &c->from)))
+                return true;
         if (use_fact(s, FACT_LEFT_OUT, &c->from)) {
                 leave_row(s, FACT_LEFT_OUT, true);
         } else if (use_fact(s, FACT_GONE, &c->from)) {
@@ -191,7 +185,7 @@ static bool find_source(step *s) {
                 leave_row_for(s, FACT_LEFT_OUT, c->from.has_key ? "its key was changed since" : "changed since");
         } else if (is_frozen(s)) {
                 leave_row_for(s, FACT_LEFT_OUT, FROZEN_TEXT);
-        } else if (!find(s, &c->from)) {
+        } else if (!is_found(s, patch_equal_find(s->p, s->table, &c->from, &s->is_ambiguous))) {
                 leave_row_for(s, FACT_LEFT_OUT,
                               c->from.has_key ? "it is no longer in the table" : "no row has these values any more");
         } else {
@@ -251,6 +245,7 @@ static void take_insert(step *s) {
                 s->subject->has_new_rows = true;
                 s->subject->has_moved_rows |= moved;
                 arrive(s, NULL, row);
+                s->is_made = true;
                 patch_links_record(s->p, s->change, STEP_DONE, NULL);
         } else if (patch_continues(s->p)) {
                 leave_insert(s);
@@ -263,15 +258,18 @@ static void take_delete(step *s) {
                 return;
         bool is_unchanged = has_all_values(s, row) &&
                             (!row->has_key || (fact(s, FACT_BLOCKED, row) | fact(s, FACT_OVERWRITTEN, row)) == 0);
-        for (uint32_t i = 0; i < s->schema->column_count; i++) /* columns that were added since */
-                is_unchanged &= s->schema->columns[i].generated || row->cells[i].kind != VALUE_ABSENT ||
+        for (uint32_t i = 0; i < s->schema->column_count; i++)
+                is_unchanged &= !row_lacks_value(s->schema, row->cells, i) ||
                                 (fact(s, FACT_WRITTEN, row) & fact_column_bit(i)) == 0;
         patch_table_release(s->table);
         const bool may_return = s->subject->has_deletes && !patch_is_branch(s->p), was_reported = is_reported(s),
-                   must_go = is_unchanged && s->change->layout->rechecks; /* even if it can't be put back */
+                   must_go = is_unchanged && !s->is_ambiguous &&
+                             s->change->layout->rechecks; /* even if it can't be put back */
         const uint64_t content = may_return ? content_of(s, row) : 0;
         if (!is_unchanged) {
                 leave_row_for(s, FACT_LEFT_OUT, "changed since");
+        } else if (s->is_ambiguous) {
+                leave_row_for(s, FACT_LEFT_OUT, AMBIGUOUS_TEXT);
         } else if (may_return && patch_fact(s->p, FACT_IRREPLACEABLE, content) != 0) {
                 leave_row_for(s, FACT_LEFT_OUT, FROZEN_TEXT);
         } else if (patch_links_allow(s->p, s->change, NULL, s->why) && succeeds(s, patch_table_delete(s->table))) {
@@ -281,6 +279,7 @@ static void take_delete(step *s) {
                         mark_written(s, ~content);
                 if (row->has_key) /* the restored row was there, so the patch may put it back */
                         set_fact(s, FACT_RESTORED, row, 0);
+                s->is_made = true;
                 patch_links_record(s->p, s->change, STEP_DONE, NULL);
                 return;
         } else if (patch_continues(s->p)) {
@@ -392,12 +391,11 @@ static void update_found_row(step *s) {
                 set_fact(s, FACT_REPORT, &c->from, report(s, is_reported(s)));
         if (blocked != 0)
                 set_fact(s, FACT_BLOCKED, &c->from, fact(s, FACT_BLOCKED, &c->from) | blocked);
-        if (has_defaults(s, &c->to) && !has_defaults(s, &c->from))
-                set_fact(s, FACT_FILLED, &c->to, 1);
         if (c->from.identity != c->to.identity)
                 arrive(s, c->from.has_key ? &c->from : NULL, &c->to);
         patch_links_record(s->p, c, STEP_DONE, s->conflicts);
         follow_rowid(s, s->p->outcome->done != done);
+        s->is_made = true;
 }
 
 static void take_update(step *s) {
@@ -414,12 +412,12 @@ static void take_update(step *s) {
         if (any_repeated && !any_wanted) {
                 skip_repeated(s);
         } else if ((any_wanted || changes_rowid(s)) && find_source(s)) {
-                if (is_same_row(s)) {
+                if (!s->is_ambiguous && is_same_row(s)) {
                         update_found_row(s);
                         return;
                 }
                 patch_table_release(s->table);
-                leave_row_for(s, FACT_LEFT_OUT, "a migration has changed the row with this key: it may be another row");
+                leave_row_for(s, FACT_LEFT_OUT, s->is_ambiguous ? AMBIGUOUS_TEXT : CONVERTED_TEXT);
         }
 }
 
@@ -437,4 +435,5 @@ void patch_step_take(patch *p, patch_table *table, const row_change *change) {
                 take_insert(&s);
         else
                 take_delete(&s);
+        patch_equal_record(p, table, change, s.is_made);
 }

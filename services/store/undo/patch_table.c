@@ -19,6 +19,8 @@ struct patch_table {
         sqlite3_stmt *statements[STATEMENTS];
         bool *inserted, *updated;  /* the columns that INSERT and UPDATE were prepared for */
         change_cell *scanned;
+        const change_cell *sought; /* during a search. All rows of a layout lack the same columns */
+        bool has_scanned;          /* for patch_table_compare() */
         /* The current row. */
         sqlite3_stmt *cursor;
         const change_cell *key;    /* locates it; NULL: the rowid does */
@@ -94,7 +96,7 @@ static void put_defaults(const patch_table *t, sqlite3_str *sql) {
         for (uint32_t i = 0; i < t->table->column_count; i++) {
                 const catalog_column *c = &t->table->columns[i];
                 /* Without the plus sign, IS TRUE would accept any number other than 0. */
-                if (c->default_literal != NULL && row_layout_lacks(&t->layout, i))
+                if (c->default_literal != NULL && row_lacks_value(t->table, t->sought, i))
                         sqlite3_str_appendf(sql, " AND \"%w\" COLLATE BINARY IS +(%s)", c->name, c->default_literal);
         }
 }
@@ -207,6 +209,17 @@ bool patch_table_has(const patch_table *t, uint32_t column, const change_cell *v
         return row_cells_match(&now, value);
 }
 
+uint64_t patch_table_hash(const patch_table *t) {
+        uint64_t hash = 0;
+        for (uint32_t i = 0; i < t->table->column_count; i++) {
+                const change_cell now = read_cell(t->cursor, i);
+                hash = row_cell_hash(hash, &now);
+        }
+        return hash >> 1 | (CANDIDATES_DIFFER + 1);
+}
+
+int64_t patch_table_rowid(const patch_table *t) { return t->rowid; }
+
 void patch_table_release(patch_table *t) {
         (void) sqlite3_reset(t->cursor);
         t->cursor = NULL;
@@ -223,6 +236,7 @@ static int move_cursor(patch_table *t, statement which) {
 /* SQL's comparison only narrows the search: it takes 'a' for 'A', or 1 for 1.0. */
 static int look_up(patch_table *t, const row_image *row, bool needs_defaults) {
         int code = SQLITE_ROW;
+        t->sought = row->cells;
         if (needs_defaults && (code = move_cursor(t, HAS_DEFAULTS)) == SQLITE_ROW)
                 patch_table_release(t);
         if (code == SQLITE_ROW)
@@ -305,14 +319,45 @@ static int find_by_content(patch_table *t, const row_image *row, bool needs_defa
         return code == SQLITE_OK ? look_in_index(t, row, row->identity, needs_defaults) : code;
 }
 
-int patch_table_find(patch_table *t, const row_image *row, bool prefers_defaults) {
+int patch_table_find(patch_table *t, const row_image *row, bool needs_defaults) {
         t->key = row->has_key ? row->cells : NULL;
         if (row->has_key)
                 return look_up(t, row, false);
-        if (t->table->rowid_name == NULL)
-                return SQLITE_NOTFOUND;
-        const int code = prefers_defaults ? find_by_content(t, row, true) : SQLITE_NOTFOUND;
-        return code == SQLITE_NOTFOUND ? find_by_content(t, row, false) : code;
+        return t->table->rowid_name != NULL ? find_by_content(t, row, needs_defaults) : SQLITE_NOTFOUND;
+}
+
+int patch_table_find_at(patch_table *t, const row_image *row, int64_t rowid) {
+        t->key = NULL;
+        t->rowid = rowid;
+        return look_up(t, row, false);
+}
+
+static int compare_entries(patch_table *t, const row_image *row, uint64_t hash, bool needs_defaults, uint64_t *common) {
+        const index_entry *entries = (const index_entry *) (const void *) t->index->entries.data;
+        size_t position = (size_t) rq_table_get(&t->index->newest, hash);
+        for (; position != 0 && *common != CANDIDATES_DIFFER; position = entries[position - 1].older) {
+                t->rowid = entries[position - 1].rowid;
+                const int code = look_up(t, row, needs_defaults);
+                if (code == SQLITE_NOTFOUND)
+                        continue;
+                if (code != SQLITE_ROW)
+                        return code;
+                const uint64_t values = patch_table_hash(t);
+                *common = *common == CANDIDATES_NONE || *common == values ? values : CANDIDATES_DIFFER;
+                patch_table_release(t);
+        }
+        return SQLITE_OK;
+}
+
+int patch_table_compare(patch_table *t, const row_image *row, bool needs_defaults, uint64_t *ret_common) {
+        t->key = NULL;
+        /* Searches with the columns of another layout may have dropped entries that match this one. */
+        int code = t->index->is_complete && t->has_scanned ? SQLITE_OK : complete_index(t);
+        t->has_scanned = true;
+        *ret_common = CANDIDATES_NONE;
+        if (code == SQLITE_OK)
+                code = compare_entries(t, row, row->identity, needs_defaults, ret_common);
+        return code == SQLITE_OK && !needs_defaults ? compare_entries(t, row, ~row->identity, false, ret_common) : code;
 }
 
 /* --- writing --------------------------------------------------------------------------------------- */

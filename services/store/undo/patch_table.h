@@ -28,11 +28,24 @@ const row_layout *patch_table_layout(const patch_table *t);
  * effect. */
 
 /* Makes the row with this identity the current row. SQLITE_NOTFOUND: there is none. SQLITE_ROW: until
- * patch_table_release() or the next write, patch_table_has() may be called. prefers_defaults: of equal rows without
- * a key, it is one that has the defaults of the columns that were added since, if there is such a row. */
-int patch_table_find(patch_table *t, const row_image *row, bool prefers_defaults);
+ * patch_table_release() or the next write, patch_table_has() and patch_table_hash() may be called. needs_defaults: a
+ * row without a key must also have the defaults of the columns that were added since, where these are literals. */
+int patch_table_find(patch_table *t, const row_image *row, bool needs_defaults);
+/* Likewise for a row without a key, but only at this rowid. */
+int patch_table_find_at(patch_table *t, const row_image *row, int64_t rowid);
 bool patch_table_has(const patch_table *t, uint32_t column, const change_cell *value);
 void patch_table_release(patch_table *t);
+
+enum { CANDIDATES_NONE = 0, CANDIDATES_DIFFER = 1 };
+
+/* Of all values of the current row. It is below 2^63, and above CANDIDATES_DIFFER. */
+uint64_t patch_table_hash(const patch_table *t);
+/* Compares all rows that patch_table_find() may choose for a row without a key. *ret_common: their common hash, or one
+ * of CANDIDATES_*. No row is current afterwards. */
+int patch_table_compare(patch_table *t, const row_image *row, bool needs_defaults, uint64_t *ret_common);
+
+/* Of the row without a key that was found or written last. */
+int64_t patch_table_rowid(const patch_table *t);
 
 /* Prefers the recorded rowid. *ret_moved: that was taken. */
 int patch_table_insert(patch_table *t, const row_image *row, bool *ret_moved);

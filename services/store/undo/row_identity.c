@@ -40,17 +40,14 @@ void row_layout_done(row_layout *layout) {
         *layout = (row_layout) {0};
 }
 
-bool row_layout_lacks(const row_layout *layout, uint32_t column) {
-        for (uint32_t i = 0; i < layout->count; i++)
-                if (layout->positions[i] == (int) column)
-                        return false;
-        return !layout->table->columns[column].generated;
-}
-
 /* --- values ------------------------------------------------------------------------------ */
 
 bool row_has_value(const catalog_table *t, const change_cell *cells, uint32_t column) {
         return !t->columns[column].generated && cells[column].kind != VALUE_ABSENT;
+}
+
+bool row_lacks_value(const catalog_table *t, const change_cell *cells, uint32_t column) {
+        return !t->columns[column].generated && cells[column].kind == VALUE_ABSENT;
 }
 
 static uint64_t bits_of(double real) {
@@ -127,6 +124,19 @@ uint64_t row_content_hash(const row_layout *layout, const change_cell *cells) {
                 if (layout->stable[i] && !layout->table->columns[i].generated)
                         hash = row_cell_hash(hash, &cells[i]);
         return hash;
+}
+
+bool row_needs_place(const row_layout *layout, const row_image *row) {
+        if (row->cells == NULL || row->has_key || layout->converts || layout->table->rowid_name == NULL)
+                return false;
+        for (uint32_t i = 0; i < layout->table->column_count; i++)
+                if (!layout->stable[i] && !layout->table->columns[i].generated)
+                        return true;
+        return false;
+}
+
+uint64_t row_place(const row_layout *layout, int64_t rowid) {
+        return rq_hash_mix(rq_hash_mix(layout->table->hash, UINT64_MAX), (uint64_t) rowid);
 }
 
 static row_image identify(const row_layout *layout, const change_cell *recorded, change_cell *cells, int64_t rowid) {

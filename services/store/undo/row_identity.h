@@ -50,11 +50,10 @@ static inline row_change row_change_inverse(const row_change *c) { return (row_c
 /* For the change that was read last: whether it gives this recorded column a value. inverse: if it is undone. */
 bool row_layout_gives_value(const row_layout *layout, change_kind kind, bool inverse, uint32_t recorded_column);
 
-/* Whether the table has gained this column since the changes were recorded. Generated columns don't count. */
-bool row_layout_lacks(const row_layout *layout, uint32_t column);
-
 /* Whether the cell is a recorded value of a column that can be written. */
 bool row_has_value(const catalog_table *t, const change_cell *cells, uint32_t column);
+/* Whether the table has gained such a column since the cells were recorded. */
+bool row_lacks_value(const catalog_table *t, const change_cell *cells, uint32_t column);
 /* Whether an update gives such a column another value. */
 bool row_change_writes(const row_change *c, uint32_t column);
 bool row_cells_match(const change_cell *a, const change_cell *b);
@@ -62,6 +61,12 @@ bool row_cells_match(const change_cell *a, const change_cell *b);
 uint64_t row_cell_hash(uint64_t hash, const change_cell *cell);
 /* Over the stable columns. */
 uint64_t row_content_hash(const row_layout *layout, const change_cell *cells);
+
+/* Whether rows that differ in an added column may have this row's identity, so that its rowid matters. After a rebuild
+ * it means nothing. */
+bool row_needs_place(const row_layout *layout, const row_image *row);
+/* The hash of a rowid of the table. */
+uint64_t row_place(const row_layout *layout, int64_t rowid);
 
 /* The parent key that a row of the link's child refers to, or that a row of its parent has. Equal for a child and its
  * parent. 0: there is none, or no row. */

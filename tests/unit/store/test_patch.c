@@ -1,9 +1,8 @@
 /* Undo after other writes and migrations: plans are made and executed on one store. */
-#include "undo_bench.h"
+#include "patch_bench.h"
 
 #include "changes/change_walk.h"
 #include "seed.h"
-#include "undo/planner.h"
 
 enum { STEPS_MAX = 14 };
 
@@ -107,6 +106,43 @@ static const scenario scenarios[] = {
                 "CREATE TABLE t(a); INSERT INTO t VALUES(1)", "UPDATE t SET a = 2; UPDATE t SET a = 3",
                 "ALTER TABLE t ADD b; UPDATE t SET b = 'filled'; INSERT INTO t VALUES(2, NULL)", "UNDO 1", "LEFT",
                 "SELECT a, quote(b) FROM t => 1|'filled' 2|NULL" } },
+        { "a row without a key is restored next to a newer one whose added column was updated", {
+                "CREATE TABLE t(a); INSERT INTO t VALUES(1)", "UPDATE t SET a = 2; DELETE FROM t",
+                "ALTER TABLE t ADD b; INSERT INTO t VALUES(2, 'new'); UPDATE t SET b = 'mine'", "UNDO 1", "LEFT",
+                "SELECT a, quote(b) FROM t ORDER BY 1 => 1|NULL 2|'mine'" } },
+        { "the same if the added column's default is an expression", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)", "DELETE FROM t",
+                "ALTER TABLE t ADD b DEFAULT (1 + 1); INSERT INTO t VALUES(1, 'mine')", "UNDO 1 2", "LEFT",
+                "SELECT * FROM t => 1|mine" } },
+        { "rows that the mistake has made equal keep the values of their added column", {
+                "CREATE TABLE t(a); INSERT INTO t VALUES(1), (2), (3)", "UPDATE t SET a = 0",
+                "ALTER TABLE t ADD b; UPDATE t SET b = rowid; INSERT INTO t VALUES(0, 4)", "UNDO 1", "LEFT",
+                "SELECT * FROM t => 1|1 2|2 3|3 0|4" } },
+        { "another undo has restored a row without a key, which nothing tells from a newer one", {
+                "CREATE TABLE t(a); INSERT INTO t VALUES(1)", "UPDATE t SET a = 2", "DELETE FROM t",
+                "ALTER TABLE t ADD b; INSERT INTO t VALUES(2, 'new'); UPDATE t SET b = 'mine'", "UNDO 2", "UNDO 1",
+                "LEFT differ only in columns that were added", "SELECT a, quote(b) FROM t => 2|'mine' 2|NULL",
+                "UPDATE t SET b = 'mine'", "UNDO 1", "LEFT", "SELECT * FROM t ORDER BY 1 => 1|mine 2|mine" } },
+        { "the same for an inserted row, and a default that is no literal", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)", "DELETE FROM t",
+                "ALTER TABLE t ADD b DEFAULT 1e3; INSERT INTO t VALUES(1, 'mine')", "UNDO 2", "UNDO 1",
+                "LEFT differ only in columns that were added", "SELECT b || '' FROM t => mine 1000.0" } },
+        { "rows without a key have exchanged their rowids", {
+                "CREATE TABLE t(a); INSERT INTO t VALUES(1), (2)", "UPDATE t SET a = 0",
+                "ALTER TABLE t ADD b; UPDATE t SET b = rowid; UPDATE t SET rowid = 3 WHERE b = 1; "
+                "UPDATE t SET rowid = rowid - 1", "UNDO 1", "LEFT differ only in columns that were added",
+                "SELECT * FROM t => 0|2 0|1" } },
+        { "one of the rows that the mistake has made equal was deleted, by its added column", {
+                "CREATE TABLE t(a); INSERT INTO t VALUES(1), (2)", "UPDATE t SET a = 0",
+                "ALTER TABLE t ADD b; UPDATE t SET b = rowid; DELETE FROM t WHERE b = 1", "UNDO 1",
+                "LEFT deleted since", "SELECT * FROM t => 2|2" } },
+        { "a row without a key was inserted and updated by mistake, and its added column was filled", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1); UPDATE t SET a = 2",
+                "ALTER TABLE t ADD b; UPDATE t SET b = 'mine'", "UNDO 1", "LEFT [\"t\",",
+                "SELECT * FROM t => 2|mine" } },
+        { "its added column was filled between an update and the undo of that update", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)", "UPDATE t SET a = 2", "ALTER TABLE t ADD b",
+                "UPDATE t SET b = 'mine'", "UNDO 2", "UNDO 1", "LEFT changed since", "SELECT * FROM t => 1|mine" } },
         { "a row that is left out does not stay halfway", {
                 JARS, "INSERT INTO jar VALUES('d', 1); UPDATE jar SET price = 9; ALTER TABLE jar ADD note",
                 "UPDATE jar SET note = 'mine' WHERE label = 'd'", "UNDO 1", "LEFT [\"jar\",\"'d'\"",
@@ -260,38 +296,6 @@ static const scenario scenarios[] = {
                 "SELECT id, rtreecheck('r') FROM r => 2|ok" } },
 };
 /* NOLINTEND(bugprone-suspicious-missing-comma) */
-
-static rq_buf make_plan(bench *b, uint64_t first, uint64_t last, const char *table) {
-        const rq_bytes name = rq_bytes_text(table);
-        const change_filter filter = { .tables = &name, .table_count = name.size > 0, .bytes_max = 4096 };
-        planner *p = planner_new(&(planner_request) { .files = b->files, .database = applier_changes(b->applier),
-                                                      .first = first, .last = last,
-                                                      .has_rules = b->feature_level >= SQL_RULES_0_5 });
-        planner_state state = PLANNER_WORKING;
-        rq_buf plan = {0}, part = {0};
-        assert_int_equal(rq_buf_append(&plan, LOAD_PLAN_MAGIC, LOAD_CHANGES_MAGIC_BYTES), RQ_OK);
-        while (state < PLANNER_FINISHED) {
-                part.size = 0;
-                state = planner_step(p, &filter, state == PLANNER_CAUGHT_UP, &part);
-                assert_int_equal(rq_buf_append_bytes(&plan, rq_buf_bytes(&part)), RQ_OK);
-        }
-        assert_int_equal(state, PLANNER_FINISHED);
-        rq_buf_done(&part);
-        (void) planner_free(p);
-        return plan;
-}
-
-static char *respond(bench *b) {
-        assert_int_equal(run_queued(b, 0), RQ_OK);
-        return answers(b);
-}
-
-static char *undo(bench *b, uint64_t first, uint64_t last, const char *table) {
-        rq_buf plan = make_plan(b, first, last, table);
-        load(b, &plan);
-        rq_buf_done(&plan);
-        return respond(b);
-}
 
 static int put_row(void *arg, int count, char **values, char **names) {
         (void) names;
