@@ -129,6 +129,16 @@ def holder(table, rows, value):
     return next((serial for serial, row in rows.items() if row[table.key[0]] == value), None)
 
 
+def replacements(states):
+    """Serials of the first state's tables that were renamed to the name of a dropped one, as the copy in a rebuild is."""
+    dropped, found = set(), set()
+    for a, b in pairwise(states):
+        dropped |= {table.name for serial, table in a.tables.items() if serial not in b.tables}
+        found |= {serial for serial in states[0].tables.keys() & a.tables.keys() & b.tables.keys()
+                  if b.tables[serial].name != a.tables[serial].name and b.tables[serial].name in dropped}
+    return found
+
+
 class Plan:
     """path: the states from the target to the base. since: from the base to the present.
 
@@ -145,6 +155,7 @@ class Plan:
             # The requests created it and it has taken the name of another table, or it is an R*Tree that they created.
             self.unfollowed |= {serial for serial, table in path[-1].tables.items() if serial not in path[0].tables
                                 and (table.kind == "rtree" or any(old.name in self.names_of(serial) and s != serial for state in path for s, old in state.tables.items()))}
+        self.unfollowed |= replacements(path + since[1:] if positions else since)
         self.only = only
         self.repeated = any(overlaps(state.undone, positions) for state in since[1:])
         self.rows = {serial: self.rows_of(serial, table) for serial, table in self.present.tables.items()}
