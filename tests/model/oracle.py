@@ -32,16 +32,19 @@ class Row:
 
     def decide(self, since, positions):
         last, writers, existence_by_undo = self.base or next(v for v in reversed(self.path) if v), {}, None
+        reverted = {}                   # The values that earlier undos of the same requests have left.
         for (before, _), (after, undone) in pairwise(since):
             self.repeated |= before != after and overlaps(undone, positions)
             if (before is None) != (after is None):
                 existence_by_undo = bool(undone)
             if after is not None:
                 writers.update((c, undone) for c in after if after[c] != last[c])
+                reverted.update((c, after[c]) for c in after if after[c] != last[c] and overlaps(undone, positions))
                 last = after
         # A value that was changed and changed back is no conflict, but a change is never reverted twice.
         origin = next(filter(None, self.since), None)
         self.kept = {c for c, undone in writers.items() if not (overlaps(undone, positions) or (origin and last[c] == origin[c] and (undone or (self.base and not self.repeated))))}
+        self.kept -= {c for c, value in reverted.items() if writers[c] and last[c] == value}      # An undo has taken back the write in between.
         if positions and self.base and not any(undone and before != after for (before, _), (after, undone) in pairwise(since)):
             self.overwritten = self.kept
         there_and_back = self.target and self.base and any(self.target[c] == self.base[c] != version[c] for version in filter(None, self.path) for c in self.kept)
