@@ -7,14 +7,14 @@
 
 enum { ROWIDS = 4, VALUES = 3, MISTAKES_MAX = 4, LATER_MAX = 6, SQL_BYTES = 128 };
 
-/* A label is a serial number times LABEL_STEP, plus the row's old value or IS_NEWER. */
-enum { LABEL_STEP = 10, IS_NEWER = 9, LABELS = LABEL_STEP * (ROWIDS + LATER_MAX + 1), NO_ROW = -1 };
+/* A label is a serial number times LABEL_STEP, plus the row's old value, or who has inserted it. */
+enum { LABEL_STEP = 10, BY_MISTAKE = 8, BY_LATER_WRITE = 9, LABELS = LABEL_STEP * (ROWIDS + LATER_MAX), NO_ROW = -1 };
 
 typedef struct history {
         bench *bench;
         rq_rng rng;
         sqlite3_str *script;
-        int old_values[ROWIDS + 1]; /* by rowid, until the column is added: a value, IS_NEWER or NO_ROW */
+        int old_values[ROWIDS + 1]; /* by rowid, until the column is added: a value, BY_MISTAKE or NO_ROW */
         int serial;
 } history;
 
@@ -51,7 +51,7 @@ static bool revert(history *h, uint64_t first, uint64_t last) {
 static uint64_t make_mistake(history *h) {
         const int rowid = 1 + below(h, ROWIDS), value = below(h, VALUES), kind = below(h, 3);
         if (h->old_values[rowid] == NO_ROW) {
-                h->old_values[rowid] = IS_NEWER;
+                h->old_values[rowid] = BY_MISTAKE;
                 return execute(h, "INSERT INTO t(rowid, a) VALUES(%d, %d)", rowid, value);
         }
         if (kind == 0) {
@@ -75,7 +75,7 @@ static void write_later(history *h) {
                 } else if (kind == 3) {
                         (void) execute(h, "UPDATE OR IGNORE t SET rowid = %d WHERE a = %d", rowid, value);
                 } else if (kind == 4) {
-                        (void) execute(h, "INSERT INTO t VALUES(%d, %d)", value, new_label(h, IS_NEWER));
+                        (void) execute(h, "INSERT INTO t VALUES(%d, %d)", value, new_label(h, BY_LATER_WRITE));
                 } else {
                         const uint64_t index = requests[below(h, i)];
                         (void) revert(h, index, index);
@@ -116,15 +116,18 @@ static int check_history(history *h) {
                                        rowid);
         write_later(h);
         read_values(h, before);
-        /* In two undos, newest first, a row may stay between the two. It must then be named. */
+        /* In two undos, newest first, a row may stay between the two. It must then be named, unless the mistake
+         * has inserted it in place of an identical row, which is no change. */
         const int split = below(h, 2) == 0 ? below(h, count) : 0;
         bool is_complete = revert(h, mistakes[split], mistakes[count - 1]);
         if (split > 0)
                 is_complete &= revert(h, mistakes[0], mistakes[split - 1]);
         read_values(h, after);
         for (int label = 0; label < LABELS; label++) {
-                const bool may_be_between = split > 0 && !is_complete && after[label] != NO_ROW;
-                if (after[label] != before[label] && after[label] != label % LABEL_STEP && !may_be_between)
+                const int origin = label % LABEL_STEP;
+                const bool may_be_between = split > 0 && after[label] != NO_ROW && origin != BY_LATER_WRITE &&
+                                            (!is_complete || origin == BY_MISTAKE);
+                if (after[label] != before[label] && after[label] != origin && !may_be_between)
                         fail_msg("row %d had %d, and has %d:\n%s", label, before[label], after[label],
                                  sqlite3_str_value(h->script));
                 reverted += after[label] != before[label];
