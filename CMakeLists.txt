@@ -1,7 +1,7 @@
 # Options, warnings, sanitizer presets, and the folders; nothing else.
 cmake_minimum_required(VERSION 3.25)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "As in the packages: -O3 only takes longer to compile")
-set(RQ_VERSION 0.5.0 CACHE STRING "Version of programs and packages")
+set(RQ_VERSION 0.6.0 CACHE STRING "Version of programs and packages")
 project(rq VERSION ${RQ_VERSION} LANGUAGES C)
 include(GNUInstallDirs)
 

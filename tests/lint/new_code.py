@@ -24,7 +24,7 @@ import node_tools
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BASE = "90f0cd721d16dc98c91b212c6ddd6a431eedec0e"  # release 0.3
-LATEST_RELEASE = "3315c63f5d6023ed5d06132652115f0633b8d65b"  # 0.4
+LATEST_RELEASE = "ead696f25a8c7f63a848876c044b957de981ca57"  # 0.5
 CLANG_TIDY = "clang-tidy-14"
 
 

@@ -56,6 +56,8 @@ static uint64_t next_clock_us(driver *d) {
 /* The feature level that a record is stamped with. Barriers and the members' own records mean the
  * same at every level. */
 static uint32_t level_of(const driver *d, uint8_t kind, rq_bytes body) {
+        if (kind == RECORD_CATALOG && d->feature_level >= CATALOG_RULES_0_6)
+                return CATALOG_RULES_0_6;
         if (kind == RECORD_CATALOG && record_uses_access(kind, body))
                 return ACCESS_LEVEL;
         if (kind == RECORD_CATALOG && d->feature_level >= CATALOG_RULES_0_5)

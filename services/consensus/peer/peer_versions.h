@@ -1,6 +1,6 @@
 /* The versions of the protocol between nodes. Compare a peer's minor only with these names.
  *
- * Releases 0.1 to 0.4 have the minors 3, 6, 7 and 8. docs/internals/wire.md describes the messages. */
+ * Releases 0.1 to 0.5 have the minors 3, 6, 7, 8 and 9. docs/internals/wire.md describes the messages. */
 #ifndef RQ_CONSENSUS_PEER_VERSIONS_H
 #define RQ_CONSENSUS_PEER_VERSIONS_H
 
@@ -9,7 +9,7 @@
 enum {
         PEER_VERSION        = 1,
         PEER_PROTOCOL_MINOR = 9, /* of this build; an older receiver can ignore what a minor adds */
-        PEER_FEATURE_LEVEL  = 6, /* for additions that all members must know before they are used: feature_levels.h */
+        PEER_FEATURE_LEVEL  = RECORD_FEATURE_LEVEL, /* for additions that all members must know before they are used */
 };
 
 /* The minor that introduced each feature. */

@@ -64,7 +64,7 @@ static void take_record(client *c, const record_header *header, rq_bytes body, u
         /* A log begins with who its members are, which a store passes by. */
         rq_assert(header->index != 1 || header->kind == RECORD_CONFIGURATION);
         const bool is_write = header->kind == RECORD_SQL || header->kind == RECORD_ABORT_GROUP;
-        rq_assert(header->feature_level == (is_write ? SQL_RULES_0_5 : 1) &&
+        rq_assert(header->feature_level == (is_write ? RECORD_FEATURE_LEVEL : 1) &&
                   header->flags == (is_write ? RECORD_CRITICAL : 0));
         c->noops += header->kind == RECORD_NOOP;
         c->barriers += header->kind == RECORD_BARRIER;
