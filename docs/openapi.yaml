@@ -534,6 +534,29 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessExport'}}
         default: {$ref: '#/components/responses/AccessRefused'}
+  /access/diff:
+    post:
+      operationId: diffAccess
+      summary: List the rights that an import would add and remove. Changes nothing
+      security: [{basic: [access]}, {token: [access]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/AccessExport'}}
+      responses:
+        '200':
+          description: The differences
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [added, removed]
+                properties:
+                  added: {type: array, items: {type: string}}
+                  removed: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/AccessRefused'}
   /access/import:
     post:
       operationId: importAccess
@@ -875,7 +898,7 @@ paths:
               additionalProperties: false
               required: [public_key, role]
               properties:
-                public_key: {type: string, description: 'PEM, or 32 bytes in base64url'}
+                public_key: {type: string, description: 'PEM, or 32 bytes in base64url. Further PEM blocks become the keys NAME.2, NAME.3 and so on'}
                 role: {$ref: '#/components/schemas/AccessName'}
                 claims: {type: array, items: {type: string, minLength: 1, maxLength: 255}, description: Unregistered claims that its JWTs may have}
       responses:
@@ -3262,7 +3285,9 @@ components:
         warnings:
           type: array
           items: {type: string}
-          description: A role did not have a revoked privilege, or still has it; a new user's name is also in the -auth file; or what to do after a restore
+          description: A role did not have a revoked privilege, or still has it; a new user's name is also in the -auth file; what became of further public keys; or what to do after a restore
+        added: {type: array, items: {type: string}, description: 'After an import, or a restore that replaces users: the new rights, as text'}
+        removed: {type: array, items: {type: string}, description: 'Likewise, the rights that are gone'}
     Grant:
       type: object
       additionalProperties: false
@@ -3371,6 +3396,7 @@ components:
         dropped: {type: string, format: date-time}
         expires: {type: string, format: date-time, description: When it is deleted for good}
         owner: {$ref: '#/components/schemas/Token', description: Only in the response that creates it}
+        warnings: {type: array, items: {type: string}, description: 'After a creation, fork or undrop: which grants apply to it'}
     Databases:
       type: object
       required: [databases, dropped]

@@ -17,7 +17,7 @@ _rqctl() {
   history) mapfile -t COMPREPLY < <(compgen -W 'forget off on' -- "$cur") ;;
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
   node) mapfile -t COMPREPLY < <(compgen -W 'add demote drain promote rebuild remove undrain' -- "$cur") ;;
-  access) mapfile -t COMPREPLY < <(compgen -W 'check disable enable export import status' -- "$cur") ;;
+  access) mapfile -t COMPREPLY < <(compgen -W 'check diff disable enable export import status' -- "$cur") ;;
   role) mapfile -t COMPREPLY < <(compgen -W 'create drop list' -- "$cur") ;;
   user) mapfile -t COMPREPLY < <(compgen -W 'create drop hash-password list password roles' -- "$cur") ;;
   token) mapfile -t COMPREPLY < <(compgen -W 'create list revoke' -- "$cur") ;;

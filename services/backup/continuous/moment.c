@@ -11,6 +11,7 @@
 #include "image_stream.h"
 #include "objects/sealed.h"
 #include "record.h"
+#include "restore/restored_access.h"
 #include "restored_extensions.h"
 
 /* The results of the attempts with later base copies. */
@@ -221,8 +222,9 @@ static rq_err write_newest_access(restoring *x, uint64_t *last_index) {
                 .index = x->index + 1, .term = x->term, .clock_us = x->clock_us + 1,
                 .database_id = x->facts.database_id,
         };
+        x->target->notices->size = 0; /* of an attempt with another base copy */
         rq_err r = newest_access_find(&source, &x->base, &x->facts.database_id, &x->catalog, &body, &x->access,
-                                      x->problem);
+                                      x->target->notices, x->problem);
         if (r < 0 || body.size == 0)
                 return r;
         record_header_encode(head, &header, rq_buf_bytes(&body));
@@ -321,6 +323,8 @@ static rq_err restore_from_base(restoring *x, const char *data_dir, attempts *a)
                 r = check_base(x, a);
         if (r >= 0)
                 r = write_extensions(x);
+        if (r >= 0 && x->target->notices != NULL && !x->target->newest_access)
+                r = restored_access_omitted(&x->catalog, x->target->check.database, x->target->notices);
         return r < 0 ? r : folder_maker_finish(&x->maker, x->problem);
 }
 

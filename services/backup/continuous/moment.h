@@ -17,6 +17,7 @@ typedef struct moment_target {
         uint64_t index;      /* the last entry */
         uint64_t time_us;    /* Unix time; entries with a later clock are left out */
         bool newest_access;  /* one more entry adopts the backup's newest access catalog, if that differs */
+        rq_buf *notices;     /* receives lines about grants; may be NULL without newest_access */
         const char *cluster; /* its ID, or one of its chains; NULL: that of the newest base copy before the moment */
         base_check_options check; /* unless it verifies, an earlier base copy replaces a damaged one */
         bool accepts_damage; /* if no base copy is sound, the newest is used: the caller checks the result */

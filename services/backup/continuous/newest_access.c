@@ -2,6 +2,7 @@
 
 #include "base/cleanup.h"
 #include "continuous/base_catalog.h"
+#include "continuous/purged_grants.h"
 #include "objects/sealed.h"
 
 typedef struct search {
@@ -19,12 +20,16 @@ static void search_done(search *s) {
         base_catalog_done(&s->reading);
 }
 
-rq_err newest_access_follow(database_catalog *c, rq_bytes records) {
+static void access_releasep(access_catalog **a) { *a = access_catalog_release(*a); }
+
+/* purged: may be NULL. */
+static rq_err follow(database_catalog *c, rq_bytes records, purged_grants *purged) {
         rq_err r = RQ_OK;
         for (size_t at = 0; r >= 0 && at < records.size; at += record_peek_bytes(records.data + at)) {
                 record_header header;
                 catalog_outcome outcome;
                 bool has_expired;
+                RQ_CLEANUP(access_releasep) access_catalog *before = access_catalog_share(c->access);
                 r = record_header_decode(records.data + at, &header);
                 if (r < 0)
                         break;
@@ -36,9 +41,13 @@ rq_err newest_access_follow(database_catalog *c, rq_bytes records) {
                         r = catalog_apply(c, &header, catalog_purge_of_all(), &outcome);
                 c->index = header.index;
                 c->term = header.term;
+                if (r >= 0 && purged != NULL)
+                        purged_grants_observe(purged, before, c);
         }
         return r;
 }
+
+rq_err newest_access_follow(database_catalog *c, rq_bytes records) { return follow(c, records, NULL); }
 
 /* Damage after the restored point in time must not prevent the restore. A store that fails may work at the next try. */
 static rq_err pass_over(search *s, rq_err r, const rq_buf *cause) {
@@ -99,12 +108,13 @@ static rq_err read_base(search *s, const chain_name *name, database_catalog *ret
 
 /* --- the log after it ------------------------------------------------------------------------- */
 
-static rq_err follow_log(search *s, const char *chain, database_catalog *c) {
+/* With purged, it ends as soon as all their purges have been seen. */
+static rq_err follow_log(search *s, const char *chain, database_catalog *c, purged_grants *purged) {
         RQ_CLEANUP(rq_buf_done) rq_buf names = {0}, records = {0}, cause = {0};
         size_t count;
         rq_err r = chain_list_segments(s->source, chain, c->index, &names, s->problem);
         const chain_name *segments = chain_names_of(&names, &count);
-        for (size_t i = 0; r >= 0 && i < count; i++) {
+        for (size_t i = 0; r >= 0 && i < count && (purged == NULL || purged->unseen_count > 0); i++) {
                 const chain_position at = { *s->database_id, c->index, c->term };
                 if (segments[i].last <= c->index)
                         continue;
@@ -113,7 +123,7 @@ static rq_err follow_log(search *s, const char *chain, database_catalog *c) {
                             : chain_read_segment(s->source, &segments[i], &at, &records, &cause, s->problem);
                 if (r < 0)
                         return pass_over(s, r, &cause);
-                r = newest_access_follow(c, rq_buf_bytes(&records));
+                r = follow(c, rq_buf_bytes(&records), purged);
         }
         return r;
 }
@@ -132,17 +142,20 @@ static rq_err find_newest(search *s, const database_catalog *restored, database_
                         break;
                 r = read_base(s, name, c, &is_usable);
                 if (r >= 0 && is_usable)
-                        return follow_log(s, name->chain, c);
+                        return follow_log(s, name->chain, c, NULL);
         }
         if (r >= 0)
                 r = catalog_copy(restored, c);
-        return r < 0 ? r : follow_log(s, s->base->chain, c);
+        return r < 0 ? r : follow_log(s, s->base->chain, c, NULL);
 }
 
 static rq_err pack_adoption(const database_catalog *newest, rq_buf *body) {
         RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
         Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        RQ_CLEANUP(catalog_done) database_catalog decoded = {0};
         rq_err r = catalog_encode(newest, &file);
+        if (r >= 0) /* the node would refuse the entry, and keep revoked rights */
+                r = catalog_decode(rq_buf_bytes(&file), &decoded);
         change.operation = RQ__CATALOG_CHANGE__OPERATION__RESTORE_ACCESS;
         change.later = (ProtobufCBinaryData) { file.size, file.data };
         if (r >= 0)
@@ -154,20 +167,43 @@ static rq_err pack_adoption(const database_catalog *newest, rq_buf *body) {
 
 static bool is_enabled(const Rq__AccessCatalog *access) { return access != NULL && access->enabled; }
 
+/* If *newest lacks databases that the restore brings back, replaces it by a catalog that has them and their grants. */
+static rq_err add_purged(search *s, const database_catalog *restored, database_catalog *newest, rq_buf *notices) {
+        RQ_CLEANUP(purged_grants_done) purged_grants purged = {0};
+        RQ_CLEANUP(catalog_done) database_catalog walked = {0}, merged = {0};
+        rq_err r = purged_grants_init(&purged, restored, newest);
+        if (r < 0 || purged.count == 0)
+                return r;
+        r = catalog_copy(restored, &walked);
+        if (r >= 0)
+                r = follow_log(s, s->base->chain, &walked, &purged);
+        if (r >= 0)
+                r = purged_grants_merge(&purged, &merged, notices);
+        if (r < 0)
+                return r;
+        catalog_done(newest);
+        *newest = RQ_TAKE(merged, (database_catalog) {0});
+        return RQ_OK;
+}
+
 rq_err newest_access_find(const chain_source *source, const chain_name *base, const rq_uuid *database_id,
-                          const database_catalog *restored, rq_buf *body, access_report *ret_report, rq_buf *problem) {
+                          const database_catalog *restored, rq_buf *body, access_report *ret_report, rq_buf *notices,
+                          rq_buf *problem) {
         RQ_CLEANUP(search_done) search s = { source, base, database_id, problem, .is_incomplete = false };
         RQ_CLEANUP(catalog_done) database_catalog newest = {0};
-        const rq_err r = find_newest(&s, restored, &newest);
+        rq_err r = find_newest(&s, restored, &newest);
+        access_report report = { .was_enabled = is_enabled(access_catalog_content(restored->access)),
+                                 .index = newest.index, .is_incomplete = s.is_incomplete };
+        if (r >= 0)
+                r = add_purged(&s, restored, &newest, notices);
         if (r < 0)
                 return r;
         const database_catalog *taken = newest.access != NULL ? &newest : restored;
         const Rq__AccessCatalog *access = access_catalog_content(taken->access);
-        *ret_report = (access_report) {
-                .was_enabled = is_enabled(access_catalog_content(restored->access)), .is_enabled = is_enabled(access),
-                .users = access != NULL ? access->n_users : 0, .tokens = access != NULL ? access->n_tokens : 0,
-                .index = newest.index, .is_incomplete = s.is_incomplete,
-        };
+        report.is_enabled = is_enabled(access);
+        report.users = access != NULL ? access->n_users : 0;
+        report.tokens = access != NULL ? access->n_tokens : 0;
+        *ret_report = report;
         return access_catalog_hash(taken->access) != access_catalog_hash(restored->access) ? pack_adoption(taken, body)
                                                                                            : RQ_OK;
 }

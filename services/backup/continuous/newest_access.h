@@ -19,8 +19,10 @@ rq_err newest_access_follow(database_catalog *c, rq_bytes records);
 
 /* restored: the catalog at the restored point in time, which was reached from `base`. If the backup has a newer access
  * catalog, appends the body of the RECORD_CATALOG that adopts it. What cannot be read is passed over, and reported.
+ * notices gets lines about the grants on databases that were purged later.
  * Errors: RQ_ENOMEM, those of object_list() and object_get() but for a missing or damaged object. */
 rq_err newest_access_find(const chain_source *source, const chain_name *base, const rq_uuid *database_id,
-                          const database_catalog *restored, rq_buf *body, access_report *ret_report, rq_buf *problem);
+                          const database_catalog *restored, rq_buf *body, access_report *ret_report, rq_buf *notices,
+                          rq_buf *problem);
 
 #endif

@@ -23,6 +23,7 @@
 #include "restore/proof.h"
 #include "restore/replacement.h"
 #include "restore/restore_time.h"
+#include "restore/restored_access.h"
 
 /* The full backup to restore or verify. */
 typedef struct full_source {
@@ -83,6 +84,19 @@ static void say_settings(const archive_database *d) {
                               d->history == SETTING_ON ? "on" : "off");
 }
 
+static void say_lines(const rq_buf *lines) {
+        if (lines->size > 0)
+                (void) fwrite(lines->data, 1, lines->size, stdout);
+}
+
+static void say_omitted_grants(const archive *a, const char *database) {
+        RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf notices = {0};
+        if (a->access.size > 0 && catalog_decode(rq_buf_bytes(&a->access), &catalog) >= 0 &&
+            restored_access_omitted(&catalog, database, &notices) >= 0)
+                say_lines(&notices);
+}
+
 /* A new file beside what is to be made, so that there is the room for it. */
 static rq_err make_part(const char *beside, size_t size, char part[static PATH_MAX], rq_buf *problem) {
         if (snprintf(part, PATH_MAX, "%.*s.part-%ld-XXXXXX", (int) size, beside, (long) getpid()) >= PATH_MAX)
@@ -113,9 +127,11 @@ static rq_err keep_chosen(const char *part, const char *wanted, rq_buf *problem)
         r = to_fd < 0 ? rq_err_from_errno(errno) : archive_extract(fd, chosen, to_fd);
         if (r >= 0 && fsync(to_fd) < 0)
                 r = rq_err_from_errno(errno);
-        if (r >= 0)
-                say_settings(chosen);
-        return r;
+        if (r < 0)
+                return r;
+        say_settings(chosen);
+        say_omitted_grants(&all, chosen->name);
+        return RQ_OK;
 }
 
 static rq_err make_file(const full_source *source, const restore_options *o, rq_buf *problem) {
@@ -254,6 +270,7 @@ static rq_err make_moment(const restore_options *o, const fetch_source *source, 
                       utc_text(found.clock_us, when), found.ends_early ? ": this is the end of the backup" : "");
         say_contents(found.base.chain, &found.names, o->database);
         say_access(&found.access);
+        say_lines(target->notices);
         if (found.skipped_damage)
                 warn("a base backup has a damaged database, so the log is replayed from an earlier one");
         if (found.ends_early && target->time_us > found.clock_us)
@@ -349,7 +366,7 @@ static rq_err verify_choice(const job *j, const inventory *all, const backup_cho
 }
 
 static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_buf *problem) {
-        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0}, notices = {0};
         const choice_request request = { .cluster = j->o->cluster, .target = target, .scratch = j->scratch };
         backup_choice choice;
         /* A continuous restore needs no access to the parent directory, and a full one reports the error itself. */
@@ -365,6 +382,7 @@ static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_
                 return run_full(j, choice.full->key, problem);
         target.cluster = choice.cluster != NULL ? choice.cluster->id : NULL;
         target.newest_access = j->data_dir != NULL || j->o->all;
+        target.notices = &notices;
         target.accepts_damage = j->data_dir == NULL;
         target.check.database = j->o->database;
         return make_moment(j->o, &j->source, &target, j->data_dir, problem);

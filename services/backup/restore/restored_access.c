@@ -1,6 +1,8 @@
 #include "restore/restored_access.h"
 
 #include "access_archive.h"
+#include "access_text.h"
+#include "base/cleanup.h"
 
 bool restored_access_fill(restored_access *r, const archive *a) {
         static char author[] = "restore of a backup";
@@ -25,4 +27,19 @@ const char *restored_access_notice(const archive *a) {
                                 "is now disabled: run the node with -auth, then rqctl access enable and rqctl access "
                                 "import"
                               : NULL;
+}
+
+rq_err restored_access_omitted(const database_catalog *c, const char *database, rq_buf *notices) {
+        RQ_CLEANUP(rq_buf_done) rq_buf roles = {0};
+        const bool is_default = database == NULL || strcmp(database, DEFAULT_DATABASE_NAME) == 0;
+        const catalog_entry *e = is_default ? NULL : catalog_find_live(c, database);
+        if (!is_default && e == NULL)
+                return RQ_OK;
+        const rq_err r =
+                access_text_roles(access_catalog_content(c->access), is_default ? DEFAULT_DATABASE : e->number, &roles);
+        if (r < 0 || roles.size == 0)
+                return r;
+        return rq_buf_printf(notices, "These roles had grants on the database, which are not in the file: %s. A load "
+                             "keeps the grants of its target, so a new database needs rqctl grant\n",
+                             (const char *) roles.data);
 }

@@ -115,10 +115,13 @@ void body_read_roles(access_order *o, const json_t *object, Rq__AccessOperation 
 
 /* --- keys ------------------------------------------------------------------------------ */
 
-static bool read_pem(const char *text, uint8_t ret_key[static ACCESS_PUBLIC_KEY_BYTES]) {
+#define PEM_BEGIN "-----BEGIN"
+#define NOT_A_KEY "\"public_key\" must be an Ed25519 public key, as PEM or as 32 bytes in base64url"
+
+static bool read_pem(const char *text, size_t length, uint8_t ret_key[static ACCESS_PUBLIC_KEY_BYTES]) {
         static char no_passphrase[] = "";
         size_t size = ACCESS_PUBLIC_KEY_BYTES;
-        BIO *source = BIO_new_mem_buf(text, -1);
+        BIO *source = BIO_new_mem_buf(text, (int) length);
         EVP_PKEY *key = source != NULL ? PEM_read_bio_PUBKEY(source, NULL, NULL, no_passphrase) : NULL;
         const bool is_read = key != NULL && EVP_PKEY_id(key) == EVP_PKEY_ED25519 &&
                              EVP_PKEY_get_raw_public_key(key, ret_key, &size) == 1;
@@ -136,19 +139,39 @@ static bool read_raw(const char *text, uint8_t ret_key[static ACCESS_PUBLIC_KEY_
                size == ACCESS_PUBLIC_KEY_BYTES;
 }
 
+/* Returns the size of the distinct keys. Each block is parsed alone, because OpenSSL skips those it has no use for. */
+static size_t read_pem_blocks(access_order *o, const char *block, uint8_t *keys) {
+        size_t size = 0;
+        for (size_t place = 1; block != NULL && !access_order_failed(o); place++) {
+                const char *next = strstr(block + 1, PEM_BEGIN);
+                size_t equal = 0;
+                if (place > ACCESS_KEYS_MAX)
+                        access_order_complain(o, "a cluster has at most %d JWT keys", ACCESS_KEYS_MAX);
+                else if (!read_pem(block, next != NULL ? (size_t) (next - block) : strlen(block), keys + size))
+                        access_order_complain(o, NOT_A_KEY ", but its PEM block %zu is not one", place);
+                while (equal < size && !access_order_failed(o) &&
+                       memcmp(keys + equal, keys + size, ACCESS_PUBLIC_KEY_BYTES) != 0)
+                        equal += ACCESS_PUBLIC_KEY_BYTES;
+                size += equal == size ? ACCESS_PUBLIC_KEY_BYTES : 0;
+                block = next;
+        }
+        return size;
+}
+
 void body_read_key(access_order *o, const json_t *object, Rq__AccessOperation *op) {
         const char *text = json_string_value(json_object_get(object, "public_key"));
-        uint8_t *key = access_order_alloc(o, ACCESS_PUBLIC_KEY_BYTES);
+        uint8_t *keys = access_order_alloc(o, (size_t) ACCESS_KEYS_MAX * ACCESS_PUBLIC_KEY_BYTES);
         char **role = access_order_alloc(o, sizeof(char *));
-        if (key == NULL || role == NULL)
+        if (keys == NULL || role == NULL)
                 return;
+        op->public_key = (ProtobufCBinaryData) { .len = ACCESS_PUBLIC_KEY_BYTES, .data = keys };
         if (text != NULL && strstr(text, "PRIVATE KEY") != NULL)
                 access_order_complain(o, "\"public_key\" is a private key: extract the public one with openssl pkey "
                                       "-pubout");
-        else if (text == NULL || !(strstr(text, "-----BEGIN") != NULL ? read_pem(text, key) : read_raw(text, key)))
-                access_order_complain(o, "\"public_key\" must be an Ed25519 public key, as PEM or as 32 bytes in "
-                                      "base64url");
-        op->public_key = (ProtobufCBinaryData) { .len = ACCESS_PUBLIC_KEY_BYTES, .data = key };
+        else if (text != NULL && strstr(text, PEM_BEGIN) != NULL)
+                op->public_key.len = read_pem_blocks(o, strstr(text, PEM_BEGIN), keys);
+        else if (text == NULL || !read_raw(text, keys))
+                access_order_complain(o, NOT_A_KEY);
         *role = access_order_text(o, body_text(o, object, "role", true));
         body_check_name(o, "role", *role);
         op->roles = role;

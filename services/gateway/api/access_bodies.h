@@ -21,7 +21,8 @@ const json_t *body_array(access_order *o, const json_t *object, const char *memb
 /* The member "expires", as microseconds since 1970; 0: never. */
 uint64_t body_expiry(access_order *o, const json_t *object);
 
-/* Each fills op from the members "roles"; "public_key", "role", "claims" and "revoked". */
+/* Each fills op from the members "roles"; "public_key", "role", "claims" and "revoked". A PEM text
+ * may have several keys: op->public_key then has all of them, one after the other. */
 void body_read_roles(access_order *o, const json_t *object, Rq__AccessOperation *op);
 void body_read_key(access_order *o, const json_t *object, Rq__AccessOperation *op);
 

@@ -4,8 +4,10 @@
  */
 #include <stdio.h>
 
+#include "api/access_diff.h"
 #include "api/access_documents.h"
 #include "api/access_import.h"
+#include "api/access_keys.h"
 #include "api/access_members.h"
 #include "api/access_request.h"
 #include "api/access_restore.h"
@@ -272,12 +274,17 @@ static void revoke_token(exchange *ex, const char *id) {
         propose_plain(ex, id);
 }
 
+/* The member is absent if there are none. */
+static void warn(job *j, json_t *take_warnings) {
+        if (take_warnings == NULL || json_array_size(take_warnings) > 0)
+                j->response = document_set(j->response, "warnings", take_warnings);
+        else
+                json_decref(take_warnings);
+}
+
 static void on_keys_known(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
-        access_order *o = job_of(ex)->order;
         (void) databases;
-        for (size_t i = 0; i < access->n_keys; i++)
-                body_check_key_differs(o, o->change.operations[0], access->keys[i]->name,
-                                       access->keys[i]->public_key.data);
+        warn(job_of(ex), access_keys_plan(job_of(ex)->order, access));
         propose(ex);
 }
 
@@ -287,9 +294,15 @@ static void create_key(exchange *ex, const char *name) {
         load(ex, on_keys_known);
 }
 
+static void drop_key(exchange *ex, const char *name) {
+        warn(job_of(ex), access_keys_not_covered(ex->gw->access_copy.catalog, name));
+        propose_plain(ex, name);
+}
+
 static void revoke_jwt(exchange *ex, const char *name) {
         static const char *const members[] = { "jti", NULL };
-        const job *j = job_of(ex);
+        job *j = job_of(ex);
+        warn(j, access_keys_not_covered(ex->gw->access_copy.catalog, name));
         Rq__AccessOperation *op = add(ex, name, members);
         op->jtis = access_order_alloc(j->order, sizeof(char *));
         if (op->jtis != NULL)
@@ -299,9 +312,38 @@ static void revoke_jwt(exchange *ex, const char *name) {
 
 /* --- imports and restores -------------------------------------------------------------- */
 
+/* Begins the response with what the order adds and removes. */
+static access_outcome describe_effect(exchange *ex, const Rq__AccessCatalog *access,
+                                      const database_catalog *databases) {
+        job *j = job_of(ex);
+        access_outcome outcome = {0};
+        if (access_order_failed(j->order))
+                return outcome;
+        json_decref(j->response);
+        j->response = access_diff(access, databases, &j->order->change, (uint16_t) ex->gw->node.feature_level,
+                                  &outcome);
+        return outcome;
+}
+
+static void on_diff_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        job *j = job_of(ex);
+        access_import_plan(j->order, j->body, access, databases);
+        const access_outcome outcome = describe_effect(ex, access, databases);
+        if (outcome.error != ERROR_NONE)
+                access_order_complain(j->order, "%s", outcome.text);
+        if (!refuses(ex))
+                access_request_respond(ex, 200, 0, RQ_TAKE(j->response, NULL));
+}
+
+static void diff(exchange *ex, const char *name) {
+        (void) name;
+        load(ex, on_diff_loaded);
+}
+
 static void on_import_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         access_order *o = job_of(ex)->order;
         access_import_plan(o, job_of(ex)->body, access, databases);
+        (void) describe_effect(ex, access, databases); /* the log decides whether it is refused */
         if (o->change.n_operations == 0 && !access_order_failed(o))
                 confirm(ex, access->index);
         else
@@ -315,7 +357,10 @@ static void import(exchange *ex, const char *name) {
 
 static void on_restore_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         job *j = job_of(ex);
-        j->response = document_set(j->response, "warnings", access_restore_plan(j->order, j->body, access, databases));
+        json_t *warnings = access_restore_plan(j->order, j->body, access, databases);
+        if (access->n_roles > 0 || access->n_users > 0) /* otherwise everything is added, as the client has asked */
+                (void) describe_effect(ex, access, databases);
+        j->response = document_set(j->response, "warnings", warnings);
         propose(ex);
 }
 
@@ -340,7 +385,8 @@ static const action actions[] = {
         { METHOD_DELETE, "tokens",   "token", "",       ACCESS_KIND(REVOKE_TOKEN), REMOVES, revoke_token },
         { METHOD_PUT,    "jwt-keys", "key",   "",       ACCESS_KIND(CREATE_KEY),   CREATES, create_key },
         { METHOD_POST,   "jwt-keys", "key",   "revoke", ACCESS_KIND(REVOKE_JWT),   REMOVES, revoke_jwt },
-        { METHOD_DELETE, "jwt-keys", "key",   "",       ACCESS_KIND(DROP_KEY),     REMOVES, propose_plain },
+        { METHOD_DELETE, "jwt-keys", "key",   "",       ACCESS_KIND(DROP_KEY),     REMOVES, drop_key },
+        { METHOD_POST,   "diff",     NULL,    "",       ACCESS_KIND(NONE),         ADDS,    diff },
         { METHOD_POST,   "import",   NULL,    "",       ACCESS_KIND(NONE),         REMOVES, import },
         { METHOD_POST,   "restore",  NULL,    "",       ACCESS_KIND(RESTORE),      REMOVES, restore },
 };

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "access_text.h"
 #include "api/access_documents.h"
 
 /* Returns the items of a list by name. All three lists are required, so that an omission deletes nothing. */
@@ -46,6 +47,40 @@ static void plan_roles(access_order *o, json_t *roles, const Rq__AccessCatalog *
                         op->table = access_order_text(o, g->table);
                         op->privileges = g->privileges;
                 }
+        }
+}
+
+/* Whether the role has a grant on a dropped database with the name of this live one, but none on the live one. */
+static bool has_only_namesake(const Rq__AccessRole *role, const catalog_entry *live,
+                              const database_catalog *databases) {
+        for (size_t i = 0; i < role->n_grants; i++) {
+                const catalog_entry *e = catalog_find(databases, role->grants[i]->database);
+                if (e != NULL && e->state == DATABASE_DROPPED && strcmp(e->name, live->name) == 0)
+                        return !access_role_reaches(role, live->number);
+        }
+        return false;
+}
+
+/* An export names databases, and a name may since have passed to another tenant. The evidence is a role that the
+ * document doesn't know. Without such a role, the database was probably just recreated. */
+static void check_reused_names(access_order *o, const json_t *roles, const Rq__AccessCatalog *access,
+                               const database_catalog *databases) {
+        for (size_t i = 0; i < o->change.n_operations && !access_order_failed(o); i++) {
+                const Rq__AccessOperation *op = o->change.operations[i];
+                const catalog_entry *live =
+                        op->kind == ACCESS_KIND(GRANT) ? catalog_find_live(databases, op->database) : NULL;
+                const Rq__AccessRole *role = access_find_role(access, rq_bytes_text(op->name));
+                if (live == NULL || live->took_name_index == 0 || role == NULL ||
+                    !has_only_namesake(role, live, databases))
+                        continue;
+                o->place[0] = '\0';
+                for (size_t k = 0; k < access->n_roles; k++)
+                        if (access_role_reaches(access->roles[k], live->number) &&
+                            json_object_get(roles, access->roles[k]->name) == NULL)
+                                access_order_complain(o, "role \"%s\" had a grant on an earlier database \"%s\", "
+                                                      "but the present one belongs to role \"%s\". Remove that "
+                                                      "grant from the file, or first give it with rqctl grant",
+                                                      role->name, live->name, access->roles[k]->name);
         }
 }
 
@@ -120,6 +155,8 @@ static void plan_keys(access_order *o, json_t *keys, const Rq__AccessCatalog *ac
                 key->kind = ACCESS_KIND(CREATE_KEY);
                 key->name = access_order_text(o, enter(o, "key", at, members));
                 body_read_key(o, json_object_iter_value(at), key);
+                if (key->public_key.len > ACCESS_PUBLIC_KEY_BYTES)
+                        access_order_complain(o, "\"public_key\" has several keys: give each an item of its own");
                 if (access_order_failed(o))
                         return;
                 for (const Rq__AccessOperation *other = listed; other < key; other++)
@@ -140,11 +177,13 @@ void access_import_plan(access_order *o, const json_t *document, const Rq__Acces
         if (access_order_failed(o))
                 return;
         plan_roles(o, roles, access, databases);
+        check_reused_names(o, roles, access, databases);
         plan_users(o, users, access);
         plan_keys(o, keys, access);
         for (size_t i = 0; i < access->n_roles; i++)
                 if (json_object_get(roles, access->roles[i]->name) == NULL)
                         (void) access_order_add(o, ACCESS_KIND(DROP_ROLE), access->roles[i]->name);
+        o->place[0] = '\0';
         o->change.conditional = true;
         o->change.expected_index = access->index;
 }

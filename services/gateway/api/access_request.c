@@ -11,7 +11,7 @@
 void access_request_refuse_path(exchange *ex) {
         api_refuse(ex, 404, ERROR_NOT_FOUND,
                    "no such path for this method. Below /access are me, roles, users, tokens, jwt-keys, check, export, "
-                   "import and restore");
+                   "diff, import and restore");
 }
 
 /* Moves "/PART" from the front of *rest. False: it is empty, or doesn't fit. */

@@ -1,6 +1,7 @@
 #include "api/access_restore.h"
 
 #include "access_archive.h"
+#include "access_text.h"
 #include "api/access_documents.h"
 #include "base/base64.h"
 #include "base/cleanup.h"
@@ -27,9 +28,8 @@ static void read_body(access_order *o, const json_t *body, database_catalog *ret
 
 static bool has_grant_on(const Rq__AccessCatalog *c, uint64_t database) {
         for (size_t i = 0; i < c->n_roles; i++)
-                for (size_t k = 0; k < c->roles[i]->n_grants; k++)
-                        if (c->roles[i]->grants[k]->database == database)
-                                return true;
+                if (access_role_reaches(c->roles[i], database))
+                        return true;
         return false;
 }
 

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "access_text.h"
 #include "api/access_bodies.h"
 #include "api/access_documents.h"
 #include "base/cleanup.h"
@@ -53,6 +54,35 @@ static json_t *describe(const catalog_entry *e) {
         return object;
 }
 
+/* Returns the caller's array, with this sentence and the roles added if any has a grant in the database. */
+static json_t *warn_of_roles(json_t *take_warnings, const exchange *ex, uint64_t database, const char *sentence) {
+        RQ_CLEANUP(rq_buf_done) rq_buf roles = {0};
+        if (access_text_roles(ex->gw->access_copy.catalog, database, &roles) < 0)
+                return document_append(take_warnings, NULL);
+        return roles.size == 0 ? take_warnings
+                               : document_append(take_warnings, json_sprintf("%s: %s", sentence, (char *) roles.data));
+}
+
+/* Grants belong to a database, not to its name or content. Says where that matters. */
+static json_t *with_warnings(json_t *take_object, exchange *ex, const Rq__CatalogResult *result) {
+        const Rq__CatalogChange__Operation asked = lifecycle_order_of(ex)->operation;
+        const bool is_new = asked == OPERATION(CREATE) || asked == OPERATION(FORK);
+        if (!ex->gw->access_copy.is_enabled || result->repeated)
+                return take_object;
+        json_auto_t *warnings = json_array();
+        if (asked == OPERATION(FORK))
+                warnings = warn_of_roles(warnings, ex, lifecycle_source_of(ex),
+                                         "these roles have grants on the source, but not on the fork");
+        if (asked == OPERATION(UNDROP))
+                warnings = warn_of_roles(warnings, ex, result->database->number,
+                                         "the grants of these roles on the database apply again");
+        if (is_new && result->database->took_name_index != 0)
+                warnings = document_append(warnings, json_string("grants on the dropped database of this name do not "
+                                                                 "apply to the new one: rqctl access check lists any"));
+        return warnings != NULL && json_array_size(warnings) == 0
+                       ? take_object : document_set(take_object, "warnings", json_incref(warnings));
+}
+
 static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
         const Rq__CatalogEntry *m = result->database;
         if (result->purged_number != 0)
@@ -64,7 +94,7 @@ static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
                             .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
                             .expires_us = m->expires_us, .size_limit = m->size_limit, .bytes = m->bytes };
         (void) snprintf(e.name, sizeof e.name, "%s", m->name);
-        return describe(&e);
+        return with_warnings(describe(&e), ex, result);
 }
 
 static void respond(exchange *ex, unsigned status, uint64_t index, json_t *take_document) {

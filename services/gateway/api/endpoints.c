@@ -128,6 +128,8 @@
             ANY_USER,                    ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(access_check,            "/access/check",         EXACT,  GET,                          \
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
+        ROW(access_change,           "/access/diff",          EXACT,  POST,                         \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
         ROW(access_change,           "/access/import",        EXACT,  POST,                         \
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
         ROW(access_change,           "/access/restore",       EXACT,  POST,                         \

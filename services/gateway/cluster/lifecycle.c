@@ -306,6 +306,8 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
                 propose(ex);
 }
 
+uint64_t lifecycle_source_of(exchange *ex) { return job_of(ex)->source; }
+
 const lifecycle_order *lifecycle_order_of(exchange *ex) { return &job_of(ex)->order; }
 
 void lifecycle_gone(exchange *ex) {

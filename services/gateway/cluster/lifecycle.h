@@ -21,6 +21,8 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
 
 /* For done: the order, borrowed. */
 const lifecycle_order *lifecycle_order_of(exchange *ex);
+/* For done, after a fork: the number of its source. */
+uint64_t lifecycle_source_of(exchange *ex);
 
 /* For endpoint_functions.gone. */
 void lifecycle_gone(exchange *ex);

@@ -1,4 +1,4 @@
-/* rqctl access enable|disable|status|check|export|import, and whoami */
+/* rqctl access enable|disable|status|check|export|diff|import, and whoami */
 #include "base/cleanup.h"
 #include "control/reply.h"
 
@@ -77,6 +77,15 @@ void control_access_export(control *c, int count, char **words) {
         (void) count, (void) words;
         if (reply_fetch(c, "GET", "access/export?pretty", "", &r))
                 (void) fwrite(r.json.data, 1, r.json.size, c->s.out);
+}
+
+void control_access_diff(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        (void) count;
+        if (body_read_file(c, words[1], &text) && reply_ask(c, "POST", "access/diff", (const char *) text.data, &r) &&
+            !reply_show_changes(c, &r))
+                control_done(c, "An import would change nothing.");
 }
 
 void control_access_import(control *c, int count, char **words) {

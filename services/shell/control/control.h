@@ -100,6 +100,7 @@ void control_access_disable(control *c, int count, char **words);
 void control_access_status(control *c, int count, char **words);
 void control_access_check(control *c, int count, char **words);
 void control_access_export(control *c, int count, char **words);
+void control_access_diff(control *c, int count, char **words);
 void control_access_import(control *c, int count, char **words);
 void control_whoami(control *c, int count, char **words);
 /* roles.c. first: an object with "permissions" and "grants"; those after it are shown, too. */

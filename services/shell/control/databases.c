@@ -101,7 +101,7 @@ void control_database_list(control *c, int count, char **words) {
         table_show(c, "[\"name\",\"id\",\"state\",\"size\",\"limit\",\"expires\"]", rq_buf_bytes(&rows));
 }
 
-static void report_url(control *c, const char *verb, const char *name) {
+static void report_url(control *c, const char *verb, const char *name, const reply *r) {
         char place[HTTP_PLACE_BYTES];
         http_client created = c->s.http;
         (void) database_choice_read(rq_bytes_text(name), &created.database);
@@ -109,12 +109,14 @@ static void report_url(control *c, const char *verb, const char *name) {
                 control_done(c, "%s the database %s.", verb, name);
         else
                 control_done(c, "%s the database %s: %s/", verb, name, http_place(&created, place, sizeof place));
+        reply_show_warnings(c, r);
 }
 
-static void report_owner(control *c, const char *name, const json_value *token) {
+static void report_owner(control *c, const char *name, const reply *r) {
+        const json_value *token = json_member(r->root, "owner");
         const rq_bytes id = document_text(token, "id"), secret = document_text(token, "token"),
                        expires = document_text(token, "expires");
-        report_url(c, "Created", name);
+        report_url(c, "Created", name, r);
         control_done(c, "Created the user and role %s, with all privileges in this database only.", c->access.owner);
         control_done(c, "Token %.*s (expires: %.*s). It is shown only once:", TEXT_OF(id),
                      TEXT_OF(expires.size > 0 ? expires : rq_bytes_text("never")));
@@ -135,9 +137,9 @@ void control_database_create(control *c, int count, char **words) {
         }
         const bool describes = change(c, "PUT", words[1], "", (const char *) body.data, &r);
         if (describes && owner == NULL)
-                report_url(c, "Created", words[1]);
+                report_url(c, "Created", words[1], &r);
         else if (describes)
-                report_owner(c, words[1], json_member(r.root, "owner"));
+                report_owner(c, words[1], &r);
         if (owner != NULL && reply_may_have_lost_token(c, &r))
                 session_error(&c->s, "the database, its user and a token are created together or not at all. If rqctl "
                               "database list shows %s, get a new token with rqctl token create %s --expires never, and "
@@ -158,7 +160,7 @@ void control_database_fork(control *c, int count, char **words) {
         (void) snprintf(action, sizeof action, "/fork/%s?timeout=%.32s%s%s", fork.name,
                         c->s.timeout != NULL ? c->s.timeout : "24h", c->as_of != NULL ? "&" : "", c->s.http.view);
         if (change(c, "POST", words[1], action, body, &r))
-                report_url(c, "Created", fork.name);
+                report_url(c, "Created", fork.name, &r);
 }
 
 void control_database_limit(control *c, int count, char **words) {
@@ -192,7 +194,7 @@ void control_database_undrop(control *c, int count, char **words) {
         char body[BODY_BYTES];
         (void) count;
         if (change(c, "POST", words[1], "/undrop", id_body(c, body), &r))
-                report_url(c, "Restored", words[1]);
+                report_url(c, "Restored", words[1], &r);
 }
 
 void control_database_purge(control *c, int count, char **words) {

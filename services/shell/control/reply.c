@@ -64,6 +64,24 @@ bool reply_ask_named(control *c, const char *method, const char *collection, con
         return reply_ask(c, method, path, body, r);
 }
 
+bool reply_show_changes(control *c, const reply *r) {
+        const json_value *removed = document_first(r->root, "removed"), *added = document_first(r->root, "added");
+        for (const json_value *line = removed; line != NULL; line = line->next)
+                control_done(c, "- %.*s", TEXT_OF(line->text));
+        for (const json_value *line = added; line != NULL; line = line->next)
+                control_done(c, "+ %.*s", TEXT_OF(line->text));
+        return removed != NULL || added != NULL;
+}
+
+void reply_show_warnings(control *c, const reply *r) {
+        (void) fflush(c->s.out);
+        for (const json_value *w = document_first(r->root, "warnings"); w != NULL; w = w->next) {
+                (void) fputs("Warning: ", stderr);
+                text_put_shown(stderr, w->text, false);
+                (void) fputc('\n', stderr);
+        }
+}
+
 void reply_report(control *c, const reply *r, const char *format, ...) {
         RQ_CLEANUP(rq_freep) char *text = NULL;
         RQ_CLEANUP(rq_buf_done) rq_buf silent = {0};
@@ -75,13 +93,9 @@ void reply_report(control *c, const reply *r, const char *format, ...) {
                 text = NULL;
         va_end(args);
         if (c->s.style.form != ROWS_JSON) {
+                (void) reply_show_changes(c, r);
                 control_done(c, "%s", text != NULL ? text : "Done.");
-                (void) fflush(c->s.out);
-                for (const json_value *w = document_first(r->root, "warnings"); w != NULL; w = w->next) {
-                        (void) fputs("Warning: ", stderr);
-                        text_put_shown(stderr, w->text, false);
-                        (void) fputc('\n', stderr);
-                }
+                reply_show_warnings(c, r);
         }
         const json_value *first = document_first(r->root, "unconfirmed");
         for (const json_value *node = first; node != NULL; node = node->next)

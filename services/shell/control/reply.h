@@ -22,8 +22,12 @@ bool reply_ask(control *c, const char *method, const char *path, const char *bod
 bool reply_ask_named(control *c, const char *method, const char *collection, const char *name, const char *action,
                      const char *body, reply *r);
 
-/* Ends a change of access control: prints the text unless JSON was printed, then the node's warnings. Fails if a member
- * has not confirmed the change. Does nothing after an error. */
+/* Prints the rights that the response lists as added and removed. Returns whether there are any. */
+bool reply_show_changes(control *c, const reply *r);
+void reply_show_warnings(control *c, const reply *r);
+
+/* Ends a change of access control: prints the changes, the text and the warnings, unless JSON was printed. Fails if a
+ * member has not confirmed the change. Does nothing after an error. */
 void reply_report(control *c, const reply *r, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* Whether a request that creates a token may have succeeded, although the token has not reached the output. */

@@ -64,7 +64,7 @@ DOORS = [
     ("embedded_info", "GET", "/info", None, ANYBODY), ("embedded_export", "GET", "/export/1", None, ANYBODY),
     ("access_me", "GET", "/access/me", None, ANYBODY), ("access_check", "GET", "/access/check", None, "access"),
     *[("access_read", "GET", "/access" + path, None, "access") for path in ("", "/users", "/export")],
-    *[("access_change", method, "/access" + path, b"{", "access") for method, path in (("PUT", ""), ("POST", "/import"), ("POST", "/tokens"))],
+    *[("access_change", method, "/access" + path, b"{", "access") for method, path in (("PUT", ""), ("POST", "/diff"), ("POST", "/import"), ("POST", "/tokens"))],
     ("requests", "DELETE", "/requests/1", None, "all"), ("database_change", "DELETE", "/databases/absent", None, "all"),
     ("load", "POST", "/db/load?fmt=csv&table=t", b"x\n1\n", "load"), ("load", "POST", "/db/load?fmt=json&table=t", b'[{"x":1}]', "load"),
 ]

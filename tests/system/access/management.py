@@ -12,7 +12,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from access.harness import ADMIN, FILE_USERS, Caller, add_node, basic, bearer, grant, started, write_users
+from access.harness import ADMIN, FILE_USERS, Caller, add_node, basic, bearer, grant, started, tool, write_users
 from cluster_nodes import processes, signal_all, wait_for
 
 PASSWORD = "correct horse: battery é"
@@ -257,6 +257,61 @@ def export_and_import(c):
     c.check(admin.json("GET", "/access/export") == expected and not is_admitted(alice), "into an empty catalog, without credentials")
 
 
+def an_import_names_its_changes(c):
+    admin = started(c)
+    former = admin.using(bearer(admin.json("PUT", "/databases/portal", {"owner": "former"})["owner"]["token"]))
+    export = admin.json("GET", "/access/export")
+    c.check(admin.json("POST", "/access/diff", export) == {"added": [], "removed": []}, "an export equals the catalog")
+    c.check(admin.json("POST", "/databases/portal/fork/copy")["warnings"] == ["these roles have grants on the source, but not on the fork: former"], "fork")
+    admin.json("DELETE", "/databases/portal")
+    said = tool(c, admin.node, "rqctl", "database", "undrop", "portal")
+    c.check("apply again: former" in said.stderr, said)
+    admin.json("DELETE", "/databases/portal")
+    created = admin.json("PUT", "/databases/portal", {"owner": "current"})
+    c.check("dropped database of this name" in created["warnings"][0], created)
+    for path in ("/access/diff", "/access/import"):
+        refused(c, admin, 400, "INVALID_REQUEST", 'earlier database "portal", but the present one belongs to role "current"', "POST", path, export)
+
+    # After a purge, nothing tells the two databases apart.
+    admin.json("POST", "/databases/portal/purge")
+    export["roles"][0].update(permissions=["ui"], grants=[grant("select,insert", "portal"), grant("update", table="t")])
+    expected = {"added": ['role "former": the permission ui', 'role "former": update on the table "t" of the database "default"',
+                          'role "former": select, insert on the database "portal"'],
+                "removed": ['role "current"', 'role "current": select, insert, update, delete, schema, past, branch, backup, load on the database "portal"',
+                            'user "current"', 'user "current": the role "current"', 'user "current": the token ' + created["owner"]["id"]]}
+    lines = ["- " + line for line in expected["removed"]] + ["+ " + line for line in expected["added"]]
+    c.check(admin.json("POST", "/access/diff", export) == expected, admin.json("POST", "/access/diff", export))
+    for words, status in ((("access", "diff", "-"), 403), (("--yes", "access", "import", "-"), 200)):
+        said = tool(c, admin.node, "rqctl", *words, stdin=json.dumps(export))
+        c.check(said.returncode == 0 and said.stdout.splitlines()[:len(lines)] == lines, said)
+        c.check(former.within("portal").request("GET", "/db/query?q=SELECT+1&level=linearizable").status == status, words)
+    export["roles"][0]["grants"] = [grant("select", "missing")]
+    refused(c, admin, 400, "INVALID_REQUEST", 'no database "missing"', "POST", "/access/diff", export)
+
+
+def a_key_file_with_several_keys(c):
+    admin = started(c)
+    admin.role("app")
+    old, new, newer = (key_pair()[1] for _ in range(3))
+
+    def keys():
+        return {key["name"]: key["public_key"] for key in admin.json("GET", "/access/jwt-keys")["jwt_keys"]}
+
+    for second in (key_pair("ed448")[1], new[:-30]):
+        refused(c, admin, 400, "INVALID_REQUEST", "PEM block 2", "PUT", "/access/jwt-keys/web", {"public_key": old + second, "role": "app"})
+    for _ in range(2):
+        said = admin.json("PUT", "/access/jwt-keys/web", {"public_key": old + "# next\n" + new + old, "role": "app"}, {"Idempotency-Key": "k"})
+        c.check(keys() == {"web": raw_key(old), "web.2": raw_key(new)} and '"web.2"' in said["warnings"][0], said)
+    said = admin.json("PUT", "/access/jwt-keys/next", {"public_key": new + newer, "role": "app"})
+    c.check(keys()["next"] == raw_key(newer) and 'already registered as "web.2"' in said["warnings"][0], said)
+    refused(c, admin, 400, "INVALID_REQUEST", "has the same", "PUT", "/access/jwt-keys/again", {"public_key": old + new, "role": "app"})
+    for said in (admin.json("POST", "/access/jwt-keys/web/revoke", {"jti": "x"}), admin.json("DELETE", "/access/jwt-keys/web")):
+        c.check(said["warnings"] == ['this does not apply to the JWTs of the key "web.2"'], said)
+    export = admin.json("GET", "/access/export")
+    export["jwt_keys"][0]["public_key"] = newer + old
+    refused(c, admin, 400, "INVALID_REQUEST", "several keys", "POST", "/access/import", export)
+
+
 def members(c):
     admin = started(c, 3, enable=False)
     n1, n2, n3 = admin.nodes
@@ -304,9 +359,12 @@ def without_a_users_file(c):
     mine = anybody.json("GET", "/access/me")
     c.check((mine["user"], mine["enabled"]) == (None, False) and "all" in mine["permissions"], mine)
     c.check(anybody.json("GET", "/access") == {"enabled": False, "index": 0, "roles": 0, "users": 0, "tokens": 0, "jwt_keys": 0}, "an empty catalog")
+    said = anybody.json("POST", "/access/import", {"format": 1, "roles": [{"name": "app"}], "users": [], "jwt_keys": []})
+    c.check((said["added"], said["removed"]) == (['role "app"'], []), said)
 
 
-TESTS = (objects, bad_requests, limits, retries, revocations_and_problems, export_and_import, members, without_a_users_file)
+TESTS = (objects, bad_requests, limits, retries, revocations_and_problems, export_and_import, an_import_names_its_changes,
+         a_key_file_with_several_keys, members, without_a_users_file)
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -156,6 +156,28 @@ def a_restore_takes_the_newest_catalog(c):
     check_node(c, copy, kept, revoked, rows=3)
 
 
+def a_purged_database_gets_its_grants_back(c):
+    admin = backed_up(c)
+    admin.json("PUT", "/access")
+    admin.json("PUT", "/databases/shop")
+    kept, revoked, shared, reused = (admin.member(name, grant("select", "shop")) for name in ("kept", "revoked", "shared", "reused"))
+    point = admin.within("shop").sql("CREATE TABLE t(x)", params="raft_index")["raft_index"]
+    admin.json("POST", "/access/roles/revoked/revoke", grant("select", "shop"))
+    admin.json("DELETE", "/databases/shop")
+    admin.json("POST", "/databases/shop/purge")
+    admin.user("newcomer", "shared")
+    admin.json("PUT", "/databases/shop")
+    last = admin.json("POST", "/access/roles/reused/grant", grant("select", "shop"))["index"]
+    wait_for("the log", LONG, lambda: c.stored_index() >= last)
+    copy, said = restored(c, "point", "--to-index", str(point))
+    found = [status_of(member.on(copy).within("shop")) for member in (kept, revoked, shared, reused)]
+    c.check(found == [200, 403, 403, 403], f"only the grant that nobody has revoked or inherited returns: {found}")
+    for text in ('Restored the grant of role "kept"', 'not restore the grant of role "shared"', 'not restore the grant of role "reused"'):
+        c.check(text + ', which a later purge deleted: select on the database "shop"' in said and '"revoked"' not in said, said)
+    code, said = c.command("--to", os.path.join(copy.work_dir, "shop.db"), "--database", "shop", "--to-index", str(point))
+    c.check(code == 0 and "not in the file: kept, reused, revoked, shared" in said, said)
+
+
 def secrets_of(node):
     """Each hash in the node's access catalog, in the encodings that a leak would have."""
     client = sockets.connected(node, "gateway")
@@ -239,6 +261,8 @@ def an_archive_moves_users_to_a_new_cluster(c):
     check_node(c, node, late, kept)
     rqctl(c, admin, "--json", "load", "--all", redirected, "--access", "replace", says="later revocations", env={"RQSQL_TOKEN": root.token})
     check_node(c, node, kept, late)
+    revoke(admin, kept)
+    rqctl(c, admin, *load, "--access", "replace", says='+ user "kept": the token ' + kept.token_id)
     wait_for("the journal", LONG, lambda: 'by "root": replace all roles' in node.log())
 
 
@@ -365,7 +389,7 @@ def why_not(test):
     return None
 
 
-TESTS = [the_catalog_survives_kills_snapshots_damage_and_recovery, a_restore_takes_the_newest_catalog,
+TESTS = [the_catalog_survives_kills_snapshots_damage_and_recovery, a_restore_takes_the_newest_catalog, a_purged_database_gets_its_grants_back,
          no_download_has_a_hash, an_archive_moves_users_to_a_new_cluster, automatic_full_backups_have_the_users,
          an_archive_of_a_past_state_has_the_newest_users, an_older_member_prevents_enabling, an_older_node_never_serves_protected_data]
 

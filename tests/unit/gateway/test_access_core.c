@@ -224,6 +224,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/databases", RQ_MAY_QUERY }, { "/databases/x", RQ_MAY_QUERY }, { "/v1/namespaces/x", RQ_MAY_ALL },
                 { "/access", RQ_MAY_ACCESS }, { "/access/check", RQ_MAY_ACCESS }, { "/access/import", RQ_MAY_ACCESS },
                 { "/access/restore", RQ_MAY_ACCESS },
+                { "/access/diff", RQ_MAY_ACCESS },
                 { "/access/users", RQ_MAY_ACCESS }, { "/access/me", ROUTE_ANY_USER },
                 { "/console/rights", RQ_MAY_UI },
         };

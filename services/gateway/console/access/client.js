@@ -10,7 +10,7 @@ import { json } from "../base/api.js";
  * One request that changes something. done: the message for its success.
  * @typedef {{method: string, path: string[], body?: object, done: string}} Change
  * token: the secret of a new token. unconfirmed: the nodes that may not have applied the change yet.
- * @typedef {{token?: string, unconfirmed?: string[]}} Outcome
+ * @typedef {{token?: string, unconfirmed?: string[], warnings?: string[]}} Outcome
  * Sends a change and shows its outcome. Rejects if it fails. Attempts with the same key take effect once.
  * @typedef {(change: Change, key?: string) => Promise<void>} Submit
  */

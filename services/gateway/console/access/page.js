@@ -84,9 +84,10 @@ class AccessPage {
       this.read(); // a change without a response may have been applied
       throw error;
     }
-    const { token, unconfirmed = [] } = outcome, warning = ` Not confirmed by ${unconfirmed.join(", ")}, which may briefly serve reads with the old rights.`;
+    const { token, unconfirmed = [], warnings = [] } = outcome, notes = warnings.map((text) => `Warning: ${text}.`);
+    if (unconfirmed.length > 0) notes.push(`Not confirmed by ${unconfirmed.join(", ")}, which may briefly serve reads with the old rights.`);
     if (token) this.secrets.prepend(secretBox(change.done, token));
-    else this.say(change.done + (unconfirmed.length > 0 ? warning : ""), unconfirmed.length > 0);
+    else this.say([change.done, ...notes].join(" "), notes.length > 0);
     // The button that opened the form is drawn again, so the focus can't return to it.
     this.read().then(() => (token ? this.secrets.querySelector("input") : this.message)?.focus());
   }
