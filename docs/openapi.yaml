@@ -2218,6 +2218,52 @@ paths:
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /clock/reset:
+    post:
+      operationId: resetClock
+      summary: Set the cluster's clock to the leader's time, also backward
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The index of its log entry
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Some member runs a version before 0.6'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /clock/confirm:
+    post:
+      operationId: confirmClock
+      summary: Let the jumps of the cluster's clock count as time that has passed
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The index of its log entry
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Some member runs a version before 0.6'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /reap:
     post:
       operationId: reap

@@ -54,6 +54,17 @@ static void restore_user(restoring *x, const Rq__AccessUser *user) {
         perform(x, KIND(CREATE_USER), user->name, &op);
 }
 
+/* The entry clock may be wrong, so a token that it calls expired is kept like any other, until its deletion is due. */
+static bool is_kept(const restoring *x, const Rq__AccessToken *token) {
+        const record_header *header = x->draft->header;
+        if (token->expires_us == 0)
+                return true;
+        if (header->feature_level < CATALOG_RULES_0_6 || token->created_us == 0)
+                return token->expires_us > header->clock_us;
+        return token->expires_us > token->created_us &&
+               access_token_due_us(token, &x->databases->clock) > header->clock_us;
+}
+
 static void restore_token(restoring *x, const Rq__AccessToken *token) {
         Rq__AccessOperation op = RQ__ACCESS_OPERATION__INIT;
         op.user = token->user;
@@ -61,7 +72,7 @@ static void restore_token(restoring *x, const Rq__AccessToken *token) {
         op.comment = token->comment;
         op.expires_us = token->expires_us;
         op.created_us = token->created_us;
-        if (token->expires_us == 0 || token->expires_us > x->draft->header->clock_us)
+        if (is_kept(x, token))
                 perform(x, KIND(CREATE_TOKEN), token->id, &op);
 }
 

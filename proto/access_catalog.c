@@ -273,13 +273,15 @@ static bool prune_grants(access_draft *d, const database_catalog *a, const datab
 }
 
 static bool is_due(const access_draft *d, const access_item *token) {
-        return access_token_due_us(token) != 0 && access_token_due_us(token) <= d->header->clock_us;
+        const uint64_t due_us = access_token_due_us(token, d->clock);
+        return due_us != 0 && due_us <= d->header->clock_us;
 }
 
 rq_err access_catalog_tidy(access_catalog **a, const database_catalog *databases, const record_header *header) {
         RQ_CLEANUP(draft_done) access_draft d = {0};
         draft_begin(&d, access_catalog_content(*a), header);
         const size_t count = d.lists[LIST_TOKENS].count;
+        d.clock = &databases->clock;
         draft_sweep(&d, LIST_TOKENS, is_due);
         const bool has_pruned = prune_grants(&d, databases, databases);
         return has_pruned || d.failed || d.lists[LIST_TOKENS].count < count ? draft_commit(&d, a) : RQ_OK;

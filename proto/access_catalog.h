@@ -5,6 +5,7 @@
 #define RQ_PROTO_ACCESS_CATALOG_H
 
 #include "access.h"
+#include "base/steady_clock.h"
 #include "error_code.h"
 #include "record.h"
 
@@ -21,7 +22,7 @@ uint64_t access_catalog_index(const access_catalog *a);
 /* Of the whole content, for the comparison of nodes. */
 uint64_t access_catalog_hash(const access_catalog *a);
 /* The entry clock from which access_catalog_tidy() removes a token; 0: never. */
-uint64_t access_catalog_due_us(const access_catalog *a);
+uint64_t access_catalog_due_us(const access_catalog *a, const steady_clock *clock);
 
 /* Copies a message. Errors: RQ_ECORRUPT (a list isn't sorted, or a name is invalid), RQ_ENOMEM. */
 rq_err access_catalog_from(const Rq__AccessCatalog *message, access_catalog **ret_catalog);

@@ -15,7 +15,7 @@ enum { ITEM_FRAME_BYTES = 4 }; /* at most, for its tag and length */
 struct access_catalog {
         Rq__AccessCatalog content;
         atomic_uint references;
-        uint64_t hash, due_us;
+        uint64_t hash;
 };
 
 /* --- items ------------------------------------------------------------------------------------ */
@@ -268,8 +268,9 @@ size_t draft_measure(access_draft *d) {
         return total;
 }
 
-uint64_t access_token_due_us(const Rq__AccessToken *token) {
-        const uint64_t at_us = token->expires_us + ACCESS_EXPIRED_KEEP_S * UINT64_C(1000000);
+uint64_t access_token_due_us(const Rq__AccessToken *token, const steady_clock *clock) {
+        const uint64_t at_us = steady_clock_due_us(clock, token->created_us,
+                                                   token->expires_us + ACCESS_EXPIRED_KEEP_S * UINT64_C(1000000));
         return token->expires_us != 0 ? (at_us + HOUR_US - 1) / HOUR_US * HOUR_US : 0;
 }
 
@@ -286,11 +287,6 @@ rq_err draft_commit(access_draft *d, access_catalog **a) {
         for (size_t k = 0; k < LIST_COUNT; k++)
                 for (size_t i = 0; i < d->lists[k].count; i++)
                         made->hash = rq_hash_mix(made->hash, head_of(d->lists[k].items[i])->crc);
-        for (size_t i = 0; i < made->content.n_tokens; i++) {
-                const uint64_t at_us = access_token_due_us(made->content.tokens[i]);
-                if (at_us != 0 && (made->due_us == 0 || at_us < made->due_us))
-                        made->due_us = at_us;
-        }
         memset(d->lists, 0, sizeof d->lists);
         (void) access_catalog_release(RQ_TAKE(*a, made));
         return RQ_OK;
@@ -344,4 +340,13 @@ access_catalog *access_catalog_release(access_catalog *a) {
 const Rq__AccessCatalog *access_catalog_content(const access_catalog *a) { return a != NULL ? &a->content : NULL; }
 uint64_t access_catalog_index(const access_catalog *a) { return a != NULL ? a->content.index : 0; }
 uint64_t access_catalog_hash(const access_catalog *a) { return a != NULL ? a->hash : 0; }
-uint64_t access_catalog_due_us(const access_catalog *a) { return a != NULL ? a->due_us : 0; }
+
+uint64_t access_catalog_due_us(const access_catalog *a, const steady_clock *clock) {
+        uint64_t due_us = 0;
+        for (size_t i = 0; a != NULL && i < a->content.n_tokens; i++) {
+                const uint64_t at_us = access_token_due_us(a->content.tokens[i], clock);
+                if (at_us != 0 && (due_us == 0 || at_us < due_us))
+                        due_us = at_us;
+        }
+        return due_us;
+}

@@ -19,6 +19,7 @@ typedef struct item_list {
 typedef struct access_draft {
         const Rq__AccessCatalog *before; /* may be NULL */
         const record_header *header;
+        const steady_clock *clock;       /* only while expired tokens are removed */
         item_list lists[LIST_COUNT];
         bool enabled, failed;
         bool was_populated;              /* some earlier catalog had a role or user */
@@ -58,7 +59,7 @@ void draft_insert_grant(access_draft *d, Rq__AccessRole *role, size_t position, 
 void draft_sweep_grants(Rq__AccessRole *role);
 
 /* When a token is removed; 0: never. It is a full hour, so that expiry changes the catalog once an hour at most. */
-uint64_t access_token_due_us(const Rq__AccessToken *token);
+uint64_t access_token_due_us(const Rq__AccessToken *token, const steady_clock *clock);
 int access_grant_compare(const Rq__AccessGrant *a, const Rq__AccessGrant *b);
 
 /* Runs one operation. position: its place in the change. */

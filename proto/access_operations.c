@@ -240,8 +240,11 @@ static void create_user(const operation *op) {
                 set_roles(op);
 }
 
+/* The entry clock may be far ahead of the clocks by which gateways check tokens. */
 static bool check_expiry(const operation *op, uint64_t *ret_expires_us) {
-        const uint64_t clock_us = op->draft->header->clock_us, lifetime_s = op->asked->lifetime_s;
+        const record_header *header = op->draft->header;
+        const uint64_t clock_us = header->feature_level >= CATALOG_RULES_0_6 ? created_us(op) : header->clock_us,
+                       lifetime_s = op->asked->lifetime_s;
         *ret_expires_us = lifetime_s == 0                     ? op->asked->expires_us
                           : lifetime_s > TIME_US_MAX / 1000000 ? UINT64_MAX
                                                               : clock_us + lifetime_s * 1000000;

@@ -61,13 +61,18 @@ static bool is_named(const catalog_entry *e, const char *name, uint64_t number) 
         return (number == 0 || e->number == number) && strcmp(e->name, name) == 0;
 }
 
+/* Entries below CATALOG_RULES_0_6 noted only their clock. */
+static bool is_dropped_before(const catalog_entry *a, const catalog_entry *b) {
+        return a->dropped_index != b->dropped_index ? a->dropped_index < b->dropped_index
+                                                    : a->dropped_us < b->dropped_us;
+}
+
 /* number 0: any. Of several dropped ones, the one that was dropped last. */
 static catalog_entry *find(const database_catalog *c, database_state state, const char *name, uint64_t number) {
         catalog_entry *found = NULL;
         for (size_t i = 0; i < c->count; i++) {
                 catalog_entry *e = &c->entries[i];
-                if (e->state == state && is_named(e, name, number) &&
-                    (found == NULL || e->dropped_us >= found->dropped_us))
+                if (e->state == state && is_named(e, name, number) && (found == NULL || !is_dropped_before(e, found)))
                         found = e;
         }
         return found;
@@ -85,31 +90,57 @@ bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind) {
 
 /* --- expiry ----------------------------------------------------------------------------------- */
 
-static void note_expiry(database_catalog *c) {
-        c->expires_us = 0;
+static uint64_t kept_since_us(const catalog_entry *e) {
+        return e->state == DATABASE_DROPPED ? e->dropped_us : e->created_us;
+}
+
+uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock) {
+        return e->expires_us != 0 ? steady_clock_due_us(clock, kept_since_us(e), e->expires_us) : 0;
+}
+
+void catalog_update_due(database_catalog *c) {
+        c->due_us = access_catalog_due_us(c->access, &c->clock);
         for (size_t i = 0; i < c->count; i++) {
-                const uint64_t at_us = c->entries[i].expires_us;
-                if (at_us != 0 && (c->expires_us == 0 || at_us < c->expires_us))
-                        c->expires_us = at_us;
+                const uint64_t at_us = catalog_entry_due_us(&c->entries[i], &c->clock);
+                if (at_us != 0 && (c->due_us == 0 || at_us < c->due_us))
+                        c->due_us = at_us;
         }
 }
 
-bool catalog_expire(database_catalog *c, uint64_t clock_us) {
-        size_t kept = 0;
-        if (!catalog_is_due(c, clock_us))
-                return false;
+/* A database that was dropped at a date that is now in the future gets its whole period from now on. */
+static void redate(catalog_entry *e, uint64_t now_us) {
+        const uint64_t since_us = kept_since_us(e);
+        if (e->expires_us == 0 || since_us <= now_us)
+                return;
+        e->expires_us -= since_us - now_us;
+        *(e->state == DATABASE_DROPPED ? &e->dropped_us : &e->created_us) = now_us;
+}
+
+static void set_clock(database_catalog *c, const record_header *header, uint64_t from_us) {
+        steady_clock_step(&c->clock, from_us, header->clock_us);
+        if (header->clock_us <= from_us)
+                c->clock_reset_term = header->term;
         for (size_t i = 0; i < c->count; i++)
-                if (c->entries[i].expires_us == 0 || c->entries[i].expires_us > clock_us)
-                        c->entries[kept++] = c->entries[i];
-        c->count = kept;
-        note_expiry(c);
-        return true;
+                redate(&c->entries[i], header->clock_us);
+        catalog_update_due(c);
 }
 
 rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed) {
-        const uint64_t due_us = access_catalog_due_us(c->access);
-        *ret_changed = catalog_expire(c, header->clock_us) || (due_us != 0 && header->clock_us >= due_us);
-        return *ret_changed && c->access != NULL ? access_catalog_tidy(&c->access, c, header) : RQ_OK;
+        size_t kept = 0;
+        if (record_clock_set_from_us(header) != 0)
+                set_clock(c, header, record_clock_set_from_us(header));
+        *ret_changed = c->due_us != 0 && header->clock_us >= c->due_us;
+        if (!*ret_changed)
+                return RQ_OK;
+        for (size_t i = 0; i < c->count; i++) {
+                const uint64_t due_us = catalog_entry_due_us(&c->entries[i], &c->clock);
+                if (due_us == 0 || due_us > header->clock_us)
+                        c->entries[kept++] = c->entries[i];
+        }
+        c->count = kept;
+        const rq_err r = c->access != NULL ? access_catalog_tidy(&c->access, c, header) : RQ_OK;
+        catalog_update_due(c);
+        return r;
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
@@ -152,8 +183,12 @@ static uint64_t request_of(const change *ch) {
         return rq_keyed_hash(&key, rq_bytes_text(asked->name)).low | 1;
 }
 
+static uint64_t cluster_time_us(const change *ch) {
+        return ch->header->clock_us - (uint64_t) ch->catalog->clock.lag_us;
+}
+
 static bool has_expired(const change *ch, const catalog_receipt *receipt) {
-        return receipt->clock_us + CATALOG_RECEIPT_S * UINT64_C(1000000) <= ch->header->clock_us;
+        return receipt->clock_us + CATALOG_RECEIPT_S * UINT64_C(1000000) <= cluster_time_us(ch);
 }
 
 static bool has_receipt(const change *ch) {
@@ -186,7 +221,7 @@ static rq_err update_receipts(const change *ch) {
         if (receipts == NULL)
                 return RQ_ENOMEM;
         c->receipts = receipts;
-        receipts[c->receipt_count++] = (catalog_receipt) { request, ch->outcome->number, ch->header->clock_us };
+        receipts[c->receipt_count++] = (catalog_receipt) { request, ch->outcome->number, cluster_time_us(ch) };
         return RQ_OK;
 }
 
@@ -271,6 +306,7 @@ static void drop(const change *ch) {
                 return;
         e->state = DATABASE_DROPPED;
         e->dropped_us = ch->header->clock_us;
+        e->dropped_index = ch->header->feature_level >= CATALOG_RULES_0_6 ? ch->header->index : 0;
         e->expires_us = expiry_of(ch);
         e->drop_key = ch->asked->key;
 }
@@ -280,7 +316,7 @@ static void make_live(const change *ch, database_state from) {
         if (e == NULL || (from == DATABASE_DROPPED && !admit(ch)))
                 return;
         e->state = DATABASE_LIVE;
-        e->dropped_us = e->expires_us = 0;
+        e->dropped_us = e->dropped_index = e->expires_us = 0;
 }
 
 static void set_limit(const change *ch) {
@@ -421,6 +457,8 @@ static rq_err dispatch(const change *ch) {
         database_catalog *c = ch->catalog;
         const Rq__CatalogChange *asked = ch->asked;
         const size_t count = c->count;
+        if (record_clock_set_from_us(ch->header) != 0) /* catalog_advance() has done it */
+                return RQ_OK;
         if (access_rights_are_stale(access_catalog_content(c->access),
                                     rq_bytes_of(asked->principal.data, asked->principal.len))) {
                 refuse(ch, ERROR_STALE_RIGHTS, ACCESS_STALE_TEXT);
@@ -428,6 +466,11 @@ static rq_err dispatch(const change *ch) {
         }
         if (asked->operation == RQ__CATALOG_CHANGE__OPERATION__RESTORE_ACCESS)
                 return restore_access(ch);
+        if (asked->operation == RQ__CATALOG_CHANGE__OPERATION__CONFIRM_CLOCK &&
+            ch->header->feature_level >= CLOCK_LEVEL) {
+                c->clock.count = 0;
+                return RQ_OK;
+        }
         if (asked->access == NULL) {
                 perform(ch);
                 return c->count < count && c->access != NULL ? access_catalog_tidy(&c->access, c, ch->header) : RQ_OK;
@@ -463,10 +506,26 @@ bool catalog_record_forgets(const database_catalog *c, const record_header *head
         return forgets && (c->access == NULL || !access_rights_are_stale(access_catalog_content(c->access), principal));
 }
 
+enum { OPERATION_FIELD = 2 };
+
 rq_bytes catalog_purge_of_all(void) {
-        enum { OPERATION_FIELD = 2 };
         static const uint8_t body[] = { OPERATION_FIELD << 3 | WIRE_VARINT, RQ__CATALOG_CHANGE__OPERATION__PURGE };
         return rq_bytes_of(body, sizeof body);
+}
+
+rq_bytes catalog_set_clock(void) {
+        static const uint8_t body[] = { OPERATION_FIELD << 3 | WIRE_VARINT, RQ__CATALOG_CHANGE__OPERATION__SET_CLOCK };
+        return rq_bytes_of(body, sizeof body);
+}
+
+Rq__CatalogChange__Operation catalog_operation_of(rq_bytes body) {
+        uint32_t field;
+        uint64_t number = 0;
+        rq_bytes bytes;
+        for (size_t at = 0; at < body.size && wire_get_field(body, &at, &field, &number, &bytes);)
+                if (field == OPERATION_FIELD)
+                        return (Rq__CatalogChange__Operation) number;
+        return RQ__CATALOG_CHANGE__OPERATION__NONE;
 }
 
 static rq_err reserve_one(database_catalog *c) {
@@ -513,7 +572,7 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
         rq__catalog_change__free_unpacked(asked, &allocator);
         if (r < 0)
                 return r;
-        note_expiry(c);
+        catalog_update_due(c);
         if (outcome.error != ERROR_NONE)
                 outcome.number = 0;
         outcome.hash = rq_hash_mix(rq_hash_mix(outcome.number, c->count), outcome.error == ERROR_NONE);

@@ -4,6 +4,7 @@
 #define RQ_PROTO_CATALOG_H
 
 #include "access_catalog.h"
+#include "base/steady_clock.h"
 #include "catalog.pb-c.h"
 #include "database_record.h"
 #include "error_code.h"
@@ -30,7 +31,7 @@ typedef struct catalog_entry {
         database_state state;
         bool foreign_keys, is_fork, is_namespace;
         uint64_t source, created_us, dropped_us, expires_us, size_limit, create_key, drop_key;
-        uint64_t lost_name_index, took_name_index;
+        uint64_t lost_name_index, took_name_index, dropped_index;
         uint64_t durable_index, bytes; /* the owner's: catalog_apply() neither reads nor changes them */
 } catalog_entry;
 
@@ -42,10 +43,12 @@ typedef struct database_catalog {
         uint64_t index, term;   /* the owner's */
         catalog_entry *entries; /* by rising number */
         size_t count, capacity;
-        uint64_t expires_us;    /* the earliest of the entries; 0: none expires */
+        uint64_t due_us;        /* the entry clock at which the next database or token is deleted; 0: none is */
         access_catalog *access; /* NULL: the cluster has never had one */
         catalog_receipt *receipts; /* in log order */
         size_t receipt_count;
+        steady_clock clock;
+        uint64_t clock_reset_term; /* as in Catalog */
 } database_catalog;
 
 void catalog_done(database_catalog *c);
@@ -61,14 +64,13 @@ catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
 /* Whether a RECORD_DATABASE with this inner kind is applied. entry may be NULL. */
 bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind);
 
-/* Removes the databases that have expired by this entry clock. True: there were some. */
-static inline bool catalog_is_due(const database_catalog *c, uint64_t clock_us) {
-        return c->expires_us != 0 && clock_us >= c->expires_us;
-}
-bool catalog_expire(database_catalog *c, uint64_t clock_us);
+/* The entry clock at which a dropped or staged database is deleted, unless the clock jumps again. 0: never. */
+uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock);
+void catalog_update_due(database_catalog *c);
 
-/* Removes all that has expired: databases, their grants, and tokens. To be called for every record of the log, whatever
- * its kind, before anything else is done with it. Errors: RQ_ENOMEM; the catalog must not be used any more. */
+/* Follows the record's clock, and removes all that has expired: databases, their grants, and tokens. To be called for
+ * every record of the log, whatever its kind, before anything else is done with it. *ret_changed: something was
+ * removed. Errors: RQ_ENOMEM; the catalog must not be used any more. */
 rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed);
 
 typedef struct catalog_outcome {
@@ -90,6 +92,11 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
 bool catalog_record_forgets(const database_catalog *c, const record_header *header, const uint8_t *body);
 rq_bytes catalog_purge_of_all(void);
 
+/* The operation in the body of a RECORD_CATALOG, without unpacking it. NONE: it has none, or is malformed. */
+Rq__CatalogChange__Operation catalog_operation_of(rq_bytes body);
+/* The body with which the leader logs a jump. */
+rq_bytes catalog_set_clock(void);
+
 /* Each appends a message: CatalogResult; Catalog, of all entries or, with a name, of the live one with that name. That
  * is without the access catalog, which catalog_pack_query() adds if the query asks for it. Errors: RQ_ENOMEM. */
 rq_err catalog_pack_result(const database_catalog *c, const catalog_outcome *outcome, rq_buf *out);
@@ -99,7 +106,7 @@ rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *que
 rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog);
 
 /* The file: 0 magic "RQCATLG\0", 8 u32 version, 12 u32 CRC-32C of the rest, 16 a Catalog with its access catalog
- * and receipts. The version is 2 with an access catalog, otherwise 1. Errors: as above. */
+ * and receipts. The version is 3 with a clock, 2 with an access catalog, otherwise 1. Errors: as above. */
 rq_err catalog_encode(const database_catalog *c, rq_buf *out);
 rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog);
 

@@ -7,8 +7,9 @@
 
 #include "base/checksum.h"
 
-/* Release 0.4 would ignore an access catalog and serve the data to everybody, so it must refuse such a file. */
-enum { VERSION_PLAIN = 1, VERSION_WITH_ACCESS = 2 };
+/* Release 0.4 would ignore an access catalog and serve the data to everybody, so it must refuse such a file. Likewise,
+ * release 0.5 would ignore the jumps of the clock, and delete what they protect. */
+enum { VERSION_PLAIN = 1, VERSION_WITH_ACCESS = 2, VERSION_WITH_CLOCK = 3 };
 enum { VERSION_AT = 8, CRC_AT = 12, HEAD_BYTES = 16 };
 static const uint8_t magic[8] = "RQCATLG";
 
@@ -34,6 +35,7 @@ static Rq__CatalogEntry message_of(catalog_entry *e) {
         m.is_namespace = e->is_namespace;
         m.lost_name_index = e->lost_name_index;
         m.took_name_index = e->took_name_index;
+        m.dropped_index = e->dropped_index;
         return m;
 }
 
@@ -107,6 +109,18 @@ static rq_err append_receipt(const catalog_receipt *receipt, rq_buf *out) {
         return append_message(&part.base, out);
 }
 
+static bool has_clock(const database_catalog *c) {
+        return c->clock.lag_us != 0 || c->clock.count > 0 || c->clock_reset_term != 0;
+}
+
+static rq_err append_clock(const database_catalog *c, rq_buf *out) {
+        uint8_t clock[STEADY_CLOCK_BYTES_MAX];
+        Rq__Catalog part = RQ__CATALOG__INIT;
+        part.clock = (ProtobufCBinaryData) { .data = clock, .len = steady_clock_encode(&c->clock, clock).size };
+        part.clock_reset_term = c->clock_reset_term;
+        return append_message(&part.base, out);
+}
+
 rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *query, rq_buf *out) {
         const uint64_t index = access_catalog_index(c->access);
         const rq_err r = catalog_pack(c, query->no_databases ? "" : query->name[0] != '\0' ? query->name : NULL, out);
@@ -126,11 +140,9 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
                 .expires_us = m->expires_us, .size_limit = m->size_limit, .create_key = m->create_key,
                 .drop_key = m->drop_key, .durable_index = m->durable_index, .bytes = m->bytes,
                 .is_namespace = m->is_namespace, .lost_name_index = m->lost_name_index,
-                .took_name_index = m->took_name_index,
+                .took_name_index = m->took_name_index, .dropped_index = m->dropped_index,
         };
         memcpy(e->name, m->name, strlen(m->name) + 1);
-        if (e->expires_us != 0 && (c->expires_us == 0 || e->expires_us < c->expires_us))
-                c->expires_us = e->expires_us;
         return RQ_OK;
 }
 
@@ -143,8 +155,11 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
                 .index = m->index, .term = m->term,
                 .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
                 .receipts = calloc(m->n_receipts + 1, sizeof(catalog_receipt)), .receipt_count = m->n_receipts,
+                .clock_reset_term = m->clock_reset_term,
         };
         rq_err r = c.entries != NULL && c.receipts != NULL ? RQ_OK : RQ_ENOMEM;
+        if (r >= 0 && !steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &c.clock))
+                r = RQ_ECORRUPT;
         for (size_t i = 0; i < m->n_receipts && r >= 0; i++) {
                 const Rq__CatalogReceipt *receipt = m->receipts[i];
                 c.receipts[i] = (catalog_receipt) { receipt->request, receipt->number, receipt->clock_us };
@@ -155,11 +170,13 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
                 r = m->access->index > 0 && m->access->index <= m->index ? access_catalog_from(m->access, &c.access)
                                                                          : RQ_ECORRUPT;
         rq__catalog__free_unpacked(m, NULL);
-        if (r >= 0)
-                *ret_catalog = c;
-        else
+        if (r < 0) {
                 catalog_done(&c);
-        return r;
+                return r;
+        }
+        catalog_update_due(&c);
+        *ret_catalog = c;
+        return RQ_OK;
 }
 
 rq_err catalog_unpack(rq_bytes bytes, database_catalog *ret_catalog) { return unpack(bytes, false, ret_catalog); }
@@ -168,7 +185,8 @@ rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
         uint8_t head[HEAD_BYTES] = {0};
         const size_t start = out->size;
         memcpy(head, magic, sizeof magic);
-        rq_put_u32(head + VERSION_AT, c->access != NULL ? VERSION_WITH_ACCESS : VERSION_PLAIN);
+        rq_put_u32(head + VERSION_AT,
+                   has_clock(c) ? VERSION_WITH_CLOCK : c->access != NULL ? VERSION_WITH_ACCESS : VERSION_PLAIN);
         rq_err r = rq_buf_append(out, head, sizeof head);
         if (r >= 0)
                 r = catalog_pack(c, NULL, out);
@@ -176,6 +194,8 @@ rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
                 r = append_access(c, 0, true, out);
         for (size_t i = 0; i < c->receipt_count && r >= 0; i++)
                 r = append_receipt(&c->receipts[i], out);
+        if (r >= 0 && has_clock(c))
+                r = append_clock(c, out);
         if (r >= 0)
                 rq_put_u32(out->data + start + CRC_AT,
                            rq_crc32c(0, out->data + start + HEAD_BYTES, out->size - start - HEAD_BYTES));
@@ -189,7 +209,16 @@ rq_err catalog_decode(rq_bytes bytes, database_catalog *ret_catalog) {
         if (rq_get_u32(bytes.data + CRC_AT) != rq_crc32c(0, rest.data, rest.size))
                 return RQ_ECORRUPT;
         const uint32_t version = rq_get_u32(bytes.data + VERSION_AT);
-        if (version != VERSION_PLAIN && version != VERSION_WITH_ACCESS)
+        if (version < VERSION_PLAIN || version > VERSION_WITH_CLOCK)
                 return RQ_EVERSION;
-        return unpack(rest, true, ret_catalog);
+        database_catalog c;
+        const rq_err r = unpack(rest, true, &c);
+        if (r < 0)
+                return r;
+        if (has_clock(&c) != (version == VERSION_WITH_CLOCK)) { /* the checksum doesn't cover the version */
+                catalog_done(&c);
+                return RQ_ECORRUPT;
+        }
+        *ret_catalog = c;
+        return RQ_OK;
 }

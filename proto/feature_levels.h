@@ -20,6 +20,7 @@ enum {
         ACCESS_LEVEL           = 6, /* there may be an access catalog, and entries with rights (access_record.h) */
         NAMED_HORIZON_LEVEL    = 6, /* every leader reports the read horizon of named databases */
         DEMOTE_LEVEL           = 6, /* a voter can become a read replica */
+        CLOCK_LEVEL            = 7, /* the entry clock jumps or falls only at an entry that sets it (steady_clock.h) */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */
@@ -29,7 +30,7 @@ enum {
         SQL_RULES_0_5          = 6,
         SQL_RULES_0_6          = 7,
         CATALOG_RULES_0_5      = 6, /* the catalog keeps receipts, and notes namespaces and reused names */
-        CATALOG_RULES_0_6      = 7,
+        CATALOG_RULES_0_6      = 7, /* it orders drops by log position, and dates tokens by their creator's clock */
 };
 
 #endif

@@ -4,27 +4,27 @@
 
 enum { HEADER_CRC_AT = 100, BODY_CRC_AT = 96, CHUNK_LAST = 1 };
 
-uint32_t record_kind_level(record_kind kind) {
-        switch (kind) {
-        case RECORD_NOOP:
-        case RECORD_SQL:
-        case RECORD_BARRIER:
-        case RECORD_LOAD_CHUNK:
-        case RECORD_ABORT_GROUP:
-        case RECORD_SESSION:
-        case RECORD_DIGEST:
-        case RECORD_CONFIGURATION:
-        case RECORD_CHANGES:
-                return 1;
-        case RECORD_CONTROL:
-                return 3;
-        case RECORD_SEALED:
-                return 4;
-        case RECORD_CATALOG:
-        case RECORD_DATABASE:
-                return DATABASES_LEVEL;
-        }
-        return UINT32_MAX;
+/* A new kind has the feature level of the build that brings it. */
+static const record_kind_info kinds[] = {
+        /*                         level            rules_level        critical proposers */
+        [RECORD_NOOP]          = { BASE_LEVEL,      0,                 false,   PROPOSED_BY_LEADER },
+        [RECORD_SQL]           = { BASE_LEVEL,      SQL_RULES_0_2,     true,    PROPOSED_BY_CLIENTS },
+        [RECORD_BARRIER]       = { BASE_LEVEL,      0,                 false,   PROPOSED_BY_MEMBERS },
+        [RECORD_LOAD_CHUNK]    = { BASE_LEVEL,      SQL_RULES_0_2,     true,    PROPOSED_BY_CLIENTS },
+        [RECORD_ABORT_GROUP]   = { BASE_LEVEL,      SQL_RULES_0_2,     true,    PROPOSED_BY_CLIENTS },
+        [RECORD_CONTROL]       = { LEAVE_OUT_LEVEL, 0,                 true,    PROPOSED_BY_LEADER },
+        [RECORD_SESSION]       = { BASE_LEVEL,      0,                 false,   PROPOSED_BY_LEADER },
+        [RECORD_DIGEST]        = { BASE_LEVEL,      0,                 false,   PROPOSED_BY_MEMBERS },
+        [RECORD_CONFIGURATION] = { BASE_LEVEL,      0,                 false,   PROPOSED_BY_LEADER },
+        [RECORD_CHANGES]       = { BASE_LEVEL,      0,                 false,   PROPOSED_BY_LEADER },
+        [RECORD_SEALED]        = { WITNESS_LEVEL,   0,                 false,   PROPOSED_BY_LEADER },
+        [RECORD_CATALOG]       = { DATABASES_LEVEL, CATALOG_RULES_0_5, true,    PROPOSED_BY_CLIENTS },
+        [RECORD_DATABASE]      = { DATABASES_LEVEL, 0,                 true,    PROPOSED_BY_CLIENTS },
+};
+
+const record_kind_info *record_kind_info_of(uint32_t kind) {
+        static const record_kind_info unknown = { UINT32_MAX, 0, true, PROPOSED_BY_LEADER };
+        return kind < sizeof kinds / sizeof kinds[0] && kinds[kind].level != 0 ? &kinds[kind] : &unknown;
 }
 
 void record_header_encode(uint8_t out[static RECORD_HEADER_BYTES], record_header *header, rq_bytes body) {

@@ -15,10 +15,10 @@
  * All little-endian. Flag bits (also of a chunk) that this build doesn't know are
  * RQ_EVERSION: what they change can't be guessed.
  *
- * The feature level says which build can read the record, and by which rules its SQL
- * is run. It is that of the record's kind, record_kind_level(); for SQL and loads it is
- * the highest SQL_RULES_* level that all members know. A higher one would stop every node that
- * isn't upgraded yet. */
+ * The feature level says which build can read the record, and by which rules it is applied: see record_kind_info.
+ * A level that some member lacks would stop that member.
+ *
+ * A record that sets the entry clock has the previous clock in place of the chunk group. */
 #ifndef RQ_PROTO_RECORD_H
 #define RQ_PROTO_RECORD_H
 
@@ -60,7 +60,7 @@ typedef struct record_header {
         uint8_t kind, flags;
         uint32_t feature_level;
         uint64_t index, term;
-        uint64_t clock_us; /* strictly rising along the log, but for a recovery: max(last + 1, wall) */
+        uint64_t clock_us; /* max(last + 1, wall), except after a recovery, and where a record sets the clock */
         uint64_t seed;     /* of random() in this entry */
         uint64_t step_budget;
         rq_uuid database_id;
@@ -70,9 +70,27 @@ typedef struct record_header {
         uint32_t body_crc;
 } record_header;
 
-/* The feature level of records of this kind; of an unknown kind UINT32_MAX. A
- * new kind has the level of the build that brings it. */
-uint32_t record_kind_level(record_kind kind);
+typedef enum record_proposers {
+        PROPOSED_BY_LEADER,  /* only the leader appends it, if anybody does */
+        PROPOSED_BY_MEMBERS, /* a follower may also forward it */
+        PROPOSED_BY_CLIENTS, /* other services may also propose it */
+} record_proposers;
+
+/* One row of the table in record.c. What a body needs in addition is in services/consensus/membership/features.c. */
+typedef struct record_kind_info {
+        uint32_t level;       /* the lowest feature level that may get it; of an unknown kind UINT32_MAX */
+        uint32_t rules_level; /* from this level on, it carries the cluster's level, whose rules apply; 0: never */
+        bool critical;        /* it has RECORD_CRITICAL */
+        record_proposers proposers;
+} record_kind_info;
+
+const record_kind_info *record_kind_info_of(uint32_t kind); /* never NULL */
+static inline uint32_t record_kind_level(record_kind kind) { return record_kind_info_of(kind)->level; }
+
+/* Of a record that sets the entry clock: the clock of the entry before. 0: it is another record. */
+static inline uint64_t record_clock_set_from_us(const record_header *h) {
+        return h->kind == RECORD_CATALOG && h->feature_level >= CLOCK_LEVEL ? h->chunk_group : 0;
+}
 
 /* Of an encoded record that has been checked before, without decoding it again. */
 static inline record_kind record_peek_kind(const uint8_t *record) { return (record_kind) record[10]; }

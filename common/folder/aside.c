@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/steady_clock.h"
 
 enum { PATH_BYTES = 300 };
 
@@ -109,7 +109,12 @@ static bool is_to_go(DIR *place, const char *name, const rq_aside_limit *limit) 
             fstatat(dirfd(place), name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
                 return false;
         const uint64_t moved_us = (uint64_t) st.st_ctim.tv_sec * 1000000 + (uint64_t) st.st_ctim.tv_nsec / 1000;
-        return moved_us < limit->forgotten_us || (limit->time_us > 0 && moved_us + limit->time_us < rq_clock_wall_us());
+        if (moved_us < limit->forgotten_us)
+                return true;
+        /* A file that is long overdue may have been moved while the clock was behind. Its period begins again. */
+        if (steady_clock_is_jump(moved_us, limit->cutoff_us))
+                return utimensat(dirfd(place), name, (struct timespec[]) { st.st_atim, st.st_mtim }, 0) < 0;
+        return moved_us < limit->cutoff_us;
 }
 
 /* Directories stay, so that the one that was moved keeps the time of its move. */
@@ -125,7 +130,7 @@ static void delete_files(int parent_fd, const char *name, int depth, unsigned *c
 
 unsigned rq_aside_delete(int folder_fd, const rq_aside_limit *limit) {
         enum { DEPTH_MAX = 4 };
-        const bool any = limit->forgotten_us > 0 || limit->time_us > 0;
+        const bool any = limit->forgotten_us > 0 || limit->cutoff_us > 0;
         RQ_CLEANUP(close_dirp) DIR *all = any ? open_dir(folder_fd, RQ_ASIDE_NAME) : NULL;
         unsigned count = 0;
         for (const struct dirent *one; all != NULL && (one = readdir(all)) != NULL;) {

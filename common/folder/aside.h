@@ -36,10 +36,10 @@ rq_err rq_aside_sync(int folder_fd);
 /* Everything is there. Makes that durable and gives it its number. ret_place: "aside/3". */
 rq_err rq_aside_end(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]);
 
-/* Which files are to go: those that were set aside before a moment, or longer ago than a time. */
+/* Which files are to go: those that were set aside before either date. */
 typedef struct rq_aside_limit {
         uint64_t forgotten_us; /* by the machine's clock; 0: there is none */
-        uint64_t time_us;      /* 0: no age is too old */
+        uint64_t cutoff_us;    /* from steady_clock_cutoff_us(); 0: no age is too old */
         const char *spared;    /* files of this name stay; NULL: none does */
 } rq_aside_limit;
 

@@ -72,7 +72,6 @@ void dispatch_say_goodbye(consensus *c) {
 
 /* Answers that a request was refused: nothing has happened, and this is why. */
 static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err err) {
-        char why[400];
         answer a = { .to = { .request_id = request_id },
                      .outcome = OUTCOME_REFUSED,
                      .reason = REASON_OTHER,
@@ -115,12 +114,6 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
                 a.reason = REASON_DATABASE_FULL;
                 a.text = SIZE_LIMIT_EXCEEDED_TEXT;
                 break;
-        /* Some member doesn't know such entries yet; a gateway keeps queued writes until all
-         * members do. */
-        case RQ_EVERSION:
-                feature_level_say_why(c, why, sizeof why);
-                a.text = why;
-                break;
         case RQ_EBUSY:
                 a.text = safety_refusal(c);
                 break;
@@ -140,6 +133,17 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
         default:
                 break;
         }
+        c->counts.refused++;
+        replies_send_one(link, &a);
+        return RQ_OK;
+}
+
+/* A gateway keeps queued writes until all members know the feature. */
+static rq_err refuse_feature(consensus *c, ipc_link *link, uint64_t request_id, const feature *lacked) {
+        char why[400];
+        const answer a = { .to = { .request_id = request_id }, .outcome = OUTCOME_REFUSED, .reason = REASON_OTHER,
+                           .text = why };
+        feature_level_say_why(c, lacked, why, sizeof why);
         c->counts.refused++;
         replies_send_one(link, &a);
         return RQ_OK;
@@ -171,10 +175,11 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
         /* The result comes from this node's store: without space it would come late, or never. */
         if (r >= 0 && (c->store_full || log_lacks_space(c)) && !write_frees_space(proposal.kind, frame->payload))
                 r = RQ_ENOSPC;
-        if (r >= 0)
-                r = feature_level_admit(c, proposal.kind, frame->payload);
-        if (r >= 0 && database != DEFAULT_DATABASE)
-                r = feature_level_admit(c, RECORD_DATABASE, (rq_bytes) {0});
+        feature lacked;
+        if (r >= 0 && (!feature_level_admits(c, proposal.kind, frame->payload, &lacked) ||
+                       (database != DEFAULT_DATABASE &&
+                        !feature_level_admits(c, RECORD_DATABASE, (rq_bytes) {0}, &lacked))))
+                return refuse_feature(c, link, frame->request_id, &lacked);
         if (r >= 0 && database != DEFAULT_DATABASE && databases_is_too_full(c, database, proposal.kind, frame->payload))
                 r = RQ_EACCES;
         if (r >= 0)
@@ -405,6 +410,7 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (c->store_damaged)
                 checkpoint = snapshot_receipt_limit_checkpoint(c->receipt, checkpoint);
         purge_on_store(c, body->history, body->forgotten_us);
+        clocks_on_store(c, rq_bytes_of(body->clock.data, body->clock.len));
         if (body->switched_profile != 0)
                 divergence_on_switch(c->divergence, body->switched_profile);
         const uint64_t short_group = body->short_group, short_database = body->short_database;

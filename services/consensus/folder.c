@@ -61,11 +61,10 @@ static rq_err restore_log(consensus *c, const founding *f) {
         return r < 0 ? r : driver_restored(c->driver);
 }
 
-/* The time from which the entry clock goes on. After a recovery it begins anew, so that it can be
- * set back when clocks were far ahead (hazard 12). */
+/* The time from which the entry clock goes on. A recovery sets it back if it is ahead (hazard 12). */
 static uint64_t entry_clock_us(const founding *f) {
         const bool recovered = !rq_uuid_is_zero(&f->cluster.previous_id) && f->cluster.index == f->log.last_index;
-        return recovered ? 0 : f->log.clock_us;
+        return recovered && f->log.clock_us > rq_clock_wall_us() ? 0 : f->log.clock_us;
 }
 
 static rq_err make_driver(consensus *c, const founding *f) {
@@ -140,7 +139,8 @@ static void say_what_was_found(const consensus *c, const founding *f) {
         if (clock_us > now_us + CLOCK_BACK_US && !c->o.config.witness)
                 rq_log_event(LOG_WARNING, RQ_MSG_CLOCK_OFF,
                              "The clock is %" PRIu64 " s behind the last entry of the log: times in new "
-                             "entries hardly advance until it has caught up",
+                             "entries hardly advance until it has caught up. If this clock is right, run rqctl clock "
+                             "reset",
                              (clock_us - now_us) / 1000000);
 }
 

@@ -108,8 +108,9 @@ static rq_err on_forward(void *arg, const driver_forward *forward) {
         consensus *c = arg;
         /* A stopping node takes no proposal: the next leader does. */
         rq_err r = c->unformed || c->stopping || c->left_behind || c->o.config.witness ? RQ_ENOTLEADER : RQ_OK;
-        if (r >= 0)
-                r = feature_level_admit(c, forward->kind, forward->body);
+        feature lacked;
+        if (r >= 0 && !feature_level_admits(c, forward->kind, forward->body, &lacked))
+                r = record_kind_level(forward->kind) == UINT32_MAX ? RQ_EINVAL : RQ_EVERSION;
         if (r >= 0)
                 r = write_check(c, database_record_inner_kind(forward->kind, forward->body), forward->body);
         if (r >= 0)
@@ -435,9 +436,12 @@ void members_send(consensus *c) {
         while (driver_next_message(c->driver, &message))
                 (void) peers_send(c->peers, &message);
         while (driver_next_forward(c->driver, &forward)) {
-                if (is_witness(c, forward.to) || peers_send_forward(c->peers, &forward) < 0)
+                const bool is_known = feature_level_may_forward(c, &forward);
+                if (is_witness(c, forward.to) || (is_known && peers_send_forward(c->peers, &forward) < 0))
                         break;
                 driver_forward_sent(c->driver, &forward);
+                if (!is_known)
+                        driver_forward_refused(c->driver, forward.to, forward.term, forward.seed, RQ_EVERSION);
         }
         const membership *m = driver_membership(c->driver, NULL);
         if (raft_role_of(driver_raft(c->driver)) == RAFT_LEADER && m != NULL)

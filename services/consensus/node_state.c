@@ -16,6 +16,8 @@ struct told {
         bool makes_backups; /* and rq-backup */
         uint64_t log_clock_us;      /* the clock of the last entry when it was sampled */
         int64_t log_clock_start_us; /* as in NodeState */
+        int64_t lag_us;             /* as gateways know it */
+        raft_index fallen_index;    /* the clock of this entry is below the sample; 0: none is known */
 };
 
 enum { LOG_CLOCK_SAMPLE_US = 1000 * 1000, LOG_CLOCK_ERROR_US = 100 * 1000 };
@@ -53,12 +55,25 @@ static rq_uuid weak_store(const consensus *c) {
         return may ? *ipc_link_incarnation(store) : (rq_uuid) {0};
 }
 
+/* The log's clock falls before the store has reported the lag that makes up for that. Cluster time must not fall in
+ * between, because deadlines that were taken from it would have passed. */
+static bool awaits_lag(consensus *c, uint64_t clock_us) {
+        struct told *told = c->told;
+        if (clock_us >= told->log_clock_us || c->clocks->steady.lag_us != told->lag_us) {
+                told->fallen_index = 0;
+                return false;
+        }
+        if (told->fallen_index == 0)
+                told->fallen_index = raft_trail_of(driver_raft(c->driver))->last;
+        return driver_stream(c->driver)->applied < told->fallen_index;
+}
+
 /* Gateways compute deadlines by the clock of the log, which may be ahead of this machine's. A sample is taken after
- * each second of that clock, and when a recovery has set it back. Returns whether gateways must be told. */
+ * each second of that clock, and when it was set back. Returns whether gateways must be told. */
 static bool sample_log_clock(consensus *c) {
         struct told *told = c->told;
         const uint64_t clock_us = driver_clock_us(c->driver);
-        if (clock_us - told->log_clock_us < LOG_CLOCK_SAMPLE_US)
+        if (awaits_lag(c, clock_us) || clock_us - told->log_clock_us < LOG_CLOCK_SAMPLE_US)
                 return false;
         const int64_t start_us = (int64_t) (clock_us - rq_clock_mono_us());
         told->log_clock_us = clock_us;
@@ -76,7 +91,7 @@ bool node_state_has_changed(consensus *c) {
 }
 
 void node_state_send(consensus *c, ipc_link *link) {
-        uint8_t packed[2048];
+        uint8_t packed[2048], clock[STEADY_CLOCK_BYTES_MAX];
         const raft *r = driver_raft(c->driver);
         Rq__NodeState body = RQ__NODE_STATE__INIT;
         body.node_id = c->identity.node_id;
@@ -99,6 +114,9 @@ void node_state_send(consensus *c, ipc_link *link) {
         body.clock_start_us = c->clocks->right_start_us;
         (void) sample_log_clock(c);
         body.log_clock_start_us = c->told->log_clock_start_us;
+        body.clock = (ProtobufCBinaryData) { .data = clock,
+                                             .len = steady_clock_encode(&c->clocks->steady, clock).size };
+        c->told->lag_us = c->clocks->steady.lag_us;
         if (!rq_uuid_is_zero(&c->identity.database_id))
                 body.database_id = (ProtobufCBinaryData) { .data = c->identity.database_id.bytes,
                                                            .len = RQ_UUID_BYTES };

@@ -10,6 +10,7 @@
 #include "folder/aside.h"
 #include "io/identity.h"
 #include "log/log.h"
+#include "node/clocks.h"
 #include "shipping.h"
 #include "storage.h"
 
@@ -109,13 +110,15 @@ static bool waits_no_more(const consensus *c, uint64_t now_us) {
         const uint64_t time_us = c->o.config.history_us;
         return membership_witness(driver_membership(c->driver, NULL)) == NULL &&
                now_us - p->began_us >= (time_us < AWAY_US ? time_us : AWAY_US) &&
-               (is_news(p, &p->done) || (p->history && age_us(p) >= time_us));
+               (is_news(p, &p->done) ||
+                (p->history && (p->done.wall_us <= clocks_cutoff_us(c, time_us) || now_us - p->began_us >= time_us)));
 }
 
 /* What was set aside may be the only copy, until this node follows a leader and has a database that fits. */
 static bool delete_aside(const consensus *c) {
         const raft *r = driver_raft(c->driver);
-        const rq_aside_limit limit = { .forgotten_us = c->purge->forgotten_us, .time_us = time_us_of(c) };
+        const rq_aside_limit limit = { .forgotten_us = c->purge->forgotten_us,
+                                       .cutoff_us = time_us_of(c) > 0 ? clocks_cutoff_us(c, time_us_of(c)) : 0 };
         const bool is_well = raft_leader_of(r) != 0 && raft_commit_is_known(r) && !c->removed &&
                              (c->o.config.witness || driver_stream(c->driver)->state == STREAM_OPEN);
         if (!is_well)

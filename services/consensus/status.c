@@ -351,6 +351,11 @@ static json_t *clock_object(const consensus *c) {
                 (void) json_object_set_new(o, "offset_us", json_integer(off_us));
         (void) json_object_set_new(o, "compared_with", number(others));
         (void) json_object_set_new(o, "sql_ahead_us", json_integer(sql_ahead_us > 0 ? sql_ahead_us : 0));
+        json_t *jumps = json_array();
+        for (const steady_jump *j = c->clocks->steady.jumps; j < c->clocks->steady.jumps + c->clocks->steady.count; j++)
+                (void) json_array_append_new(jumps, json_pack("{s:I,s:I}", "from_us", (json_int_t) j->from_us, "to_us",
+                                                              (json_int_t) j->to_us));
+        (void) json_object_set_new(o, "jumps", jumps);
         return o;
 }
 

@@ -93,6 +93,7 @@ static database_options options_of_database(store *s) {
                              .changes_bytes_max = s->config.changes_bytes_max,
                              .history_changes_bytes_max = s->config.history_changes_bytes_max,
                              .history_share = &s->named_history.budget.share,
+                             .history_cutoff_us = &s->named_history.cutoff_us,
                              .new_keeps_history = true },
                 .transactions = limits,
         };

@@ -466,6 +466,8 @@ void driver_turn(driver *d, uint64_t now_us, uint64_t wall_us, driver_plan *ret_
         ask_for_barrier(d);
         ask_for_lost(d);
         driver_append_staged(d);
+        if (driver_clock_needs_entry(d))
+                driver_append_barrier(d);
         step_reads(d, READ_WEAK);
         step_reads(d, READ_LINEARIZABLE);
         settle_rounds(d); /* the reads of a lone voter are ready at once */

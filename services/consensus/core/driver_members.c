@@ -233,7 +233,7 @@ rq_err driver_forwarded(driver *d, const driver_forward *forward) {
         /* Hazard 23: a proposal that slept in a buffer must not be appended in another term. */
         if (d->stopping || !driver_can_append(d) || forward->term != raft_term_of(d->raft))
                 return RQ_ENOTLEADER;
-        if (!driver_takes(forward->kind) && forward->kind != RECORD_BARRIER && forward->kind != RECORD_DIGEST)
+        if (record_kind_info_of(forward->kind)->proposers == PROPOSED_BY_LEADER)
                 return RQ_EINVAL;
         if (forward->body.size > RECORD_BODY_BYTES_MAX)
                 return RQ_ETOOBIG;
@@ -254,6 +254,7 @@ void driver_forward_refused(driver *d, raft_id from, raft_term term, uint64_t se
                 { RQ_ENOSPC, REASON_DISK_FULL, "the leader's disk has no room for it" },
                 { RQ_ETOOBIG, REASON_INVALID, "the request is larger than a log entry may be" },
                 { RQ_EINVAL, REASON_INVALID, "a request of a kind that the leader doesn't know" },
+                { RQ_EVERSION, REASON_OTHER, "some member runs an older version, which lacks this feature" },
                 { RQ_EIO, REASON_NO_LEADER, "the disk of the leader's log has failed" },
                 { RQ_EBUSY, REASON_OTHER, "a full node is away or behind, and the witness has no room for the write" },
         };
@@ -280,8 +281,10 @@ rq_err driver_transfer(driver *d, raft_id to) {
 }
 
 void driver_append_barrier(driver *d) {
+        if (!driver_can_append(d) || !driver_has_room(d, 0))
+                return;
         const staged s = { .from = d->id, .seed = driver_new_seed(d), .kind = RECORD_BARRIER };
-        if (driver_can_append(d) && driver_has_room(d, 0) && driver_stage(d, &s, (rq_bytes) {0}) >= 0)
+        if (driver_stage(d, &s, (rq_bytes) {0}) >= 0)
                 driver_append_staged(d);
 }
 

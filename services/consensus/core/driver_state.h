@@ -15,7 +15,7 @@ enum {
         DRIVER_WAIT_ELECTIONS  = 3,    /* how many election timeouts something waits for a leader */
         DRIVER_WITNESS_WAITS   = 10,   /* so many times longer while a witness leads: it completes the next leader */
         DRIVER_RETRY_US        = 1000, /* between two tries of something that failed for lack of memory */
-        DRIVER_STAGED_MAX      = DRIVER_PENDING_COUNT_MAX + 2,
+        DRIVER_STAGED_MAX      = DRIVER_PENDING_COUNT_MAX + 3,
 };
 
 /* What is to become an entry in this turn. The bodies are in `entries`. */
@@ -110,6 +110,8 @@ void driver_note_control(driver *d, raft_index index);
 /* Sets the time, which never goes back. */
 void driver_set_now(driver *d, uint64_t now_us);
 
+/* Whether the log has been idle for so long that the time would soon look like a jump, or already does. */
+bool driver_clock_needs_entry(const driver *d);
 /* Whether proposals can go to this node's log now. */
 bool driver_can_append(const driver *d);
 /* Whether one more body of so many bytes fits the limit on uncommitted entries. */

@@ -3,16 +3,14 @@
 
 #include "access_record.h"
 #include "base/assert.h"
+#include "catalog.h"
 #include "core/driver_state.h"
 #include "database_record.h"
 #include "load_chunk.h"
 #include "raft/raft_check.h"
 #include "session_notes.h"
 
-bool driver_takes(uint8_t kind) {
-        return kind == RECORD_SQL || kind == RECORD_LOAD_CHUNK || kind == RECORD_ABORT_GROUP ||
-               kind == RECORD_CATALOG || kind == RECORD_DATABASE;
-}
+bool driver_takes(uint8_t kind) { return record_kind_info_of(kind)->proposers == PROPOSED_BY_CLIENTS; }
 
 void driver_set_now(driver *d, uint64_t now_us) {
         if (now_us > d->now_us)
@@ -46,42 +44,49 @@ static rq_err make_room(driver *d, uint32_t runs) {
         return r < 0 ? r : driver_make_room_for_runs(d, runs + RAFT_RUNS_PER_STEP);
 }
 
-/* The clock of the next entry. It rises strictly, even if the wall clock is set back (hazard 12). */
-static uint64_t next_clock_us(driver *d) {
-        uint64_t wall_us = d->wall_us + (d->now_us - d->turn_us);
-        d->clock_us = wall_us > d->clock_us ? wall_us : d->clock_us + 1;
-        return d->clock_us;
+static uint64_t wall_now_us(const driver *d) { return d->wall_us + (d->now_us - d->turn_us); }
+
+/* Whether all members understand a record that sets the clock, and there is a clock to continue. */
+static bool logs_jumps(const driver *d) { return d->feature_level >= CLOCK_LEVEL && d->clock_us != 0; }
+
+static bool clock_has_jumped(const driver *d) {
+        return logs_jumps(d) && steady_clock_is_jump(d->clock_us, wall_now_us(d));
 }
 
-/* The feature level that a record is stamped with. Barriers and the members' own records mean the
- * same at every level. */
+/* The clock of the next entry. It neither falls nor jumps, whatever the wall clock does (hazard 12). */
+static uint64_t next_clock_us(const driver *d) {
+        return wall_now_us(d) > d->clock_us && !clock_has_jumped(d) ? wall_now_us(d) : d->clock_us + 1;
+}
+
+static uint32_t higher(uint32_t a, uint32_t b) { return a > b ? a : b; }
+
+/* The feature level that a record is stamped with. */
 static uint32_t level_of(const driver *d, uint8_t kind, rq_bytes body) {
-        if (kind == RECORD_CATALOG && d->feature_level >= CATALOG_RULES_0_6)
-                return CATALOG_RULES_0_6;
-        if (kind == RECORD_CATALOG && record_uses_access(kind, body))
-                return ACCESS_LEVEL;
-        if (kind == RECORD_CATALOG && d->feature_level >= CATALOG_RULES_0_5)
-                return CATALOG_RULES_0_5;
-        const uint32_t least = kind == RECORD_SQL && session_is_of(body) ? SESSIONS_LEVEL : record_kind_level(kind);
-        const uint8_t inner = database_record_inner_kind(kind, body);
-        const bool is_sql = inner == RECORD_SQL || inner == RECORD_LOAD_CHUNK || inner == RECORD_ABORT_GROUP;
-        if (!is_sql || d->feature_level < SQL_RULES_0_2 || d->feature_level < least)
-                return least;
-        return d->feature_level < RECORD_FEATURE_LEVEL ? d->feature_level : RECORD_FEATURE_LEVEL;
+        const uint32_t rules_level = record_kind_info_of(database_record_inner_kind(kind, body))->rules_level;
+        const uint32_t least = kind == RECORD_CATALOG && record_uses_access(kind, body) ? ACCESS_LEVEL
+                               : kind == RECORD_SQL && session_is_of(body)              ? SESSIONS_LEVEL
+                                                                                        : record_kind_level(kind);
+        rq_assert(d->feature_level <= RECORD_FEATURE_LEVEL && least <= RECORD_FEATURE_LEVEL);
+        return rules_level != 0 && d->feature_level >= rules_level ? higher(least, d->feature_level) : least;
 }
 
 static record_header header_of(driver *d, uint8_t kind, rq_bytes body, raft_index index, raft_term term,
                                uint64_t seed) {
-        return (record_header) {
+        const bool sets_clock = kind == RECORD_CATALOG && logs_jumps(d) &&
+                                catalog_operation_of(body) == RQ__CATALOG_CHANGE__OPERATION__SET_CLOCK;
+        const record_header header = {
                 .kind = kind,
-                .flags = driver_takes(kind) || kind == RECORD_CONTROL ? RECORD_CRITICAL : 0,
+                .flags = record_kind_info_of(kind)->critical ? RECORD_CRITICAL : 0,
                 .feature_level = level_of(d, kind, body),
                 .index = index,
                 .term = term,
-                .clock_us = next_clock_us(d),
+                .clock_us = sets_clock ? wall_now_us(d) : next_clock_us(d),
                 .seed = seed,
                 .database_id = d->database_id,
+                .chunk_group = sets_clock ? d->clock_us : 0, /* record_clock_set_from_us() */
         };
+        d->clock_us = header.clock_us;
+        return header;
 }
 
 static void take_messages(driver *d) {
@@ -195,7 +200,7 @@ uint64_t driver_new_seed(driver *d) {
         return seed;
 }
 
-rq_err driver_stage(driver *d, const staged *what, rq_bytes body) {
+static rq_err stage(driver *d, const staged *what, rq_bytes body) {
         uint32_t place = entries_staged(d->entries);
         if (place == DRIVER_STAGED_MAX)
                 return RQ_EFULL;
@@ -205,6 +210,21 @@ rq_err driver_stage(driver *d, const staged *what, rq_bytes body) {
         d->staged[place] = *what;
         d->staged_bytes += RECORD_HEADER_BYTES + body.size;
         return RQ_OK;
+}
+
+/* A jump is logged first, so that the entries after it have the new time. */
+rq_err driver_stage(driver *d, const staged *what, rq_bytes body) {
+        if (entries_staged(d->entries) == 0 && clock_has_jumped(d)) {
+                const staged jump = { .from = d->id, .seed = driver_new_seed(d), .kind = RECORD_CATALOG };
+                const rq_err r = stage(d, &jump, catalog_set_clock());
+                if (r < 0)
+                        return r;
+        }
+        return stage(d, what, body);
+}
+
+bool driver_clock_needs_entry(const driver *d) {
+        return logs_jumps(d) && wall_now_us(d) > d->clock_us + STEADY_JUMP_US / 2;
 }
 
 /* Copies what tells the pieces of a load apart into the record's header, where it can be read

@@ -8,21 +8,12 @@
  * enough to refuse what all others know. If it is an older build, it stops at such an entry when it
  * comes back, and says so.
  *
- * Level 1: SQL. Level 2: loads, several clients' writes in one entry, transactions of a request's
- * own (BEGIN, SAVEPOINT). Level 3: SQL by the rules of version 0.2 (SQL_RULES_0_2),
- * transactions of several requests. Level 4: SQL by the rules of version 0.3 (SQL_RULES_0_3), notes of
- * sessions, vectors and ALTER COLUMN ... TO. Level 5: SQL, loads and undo by the rules of version 0.4
- * (SQL_RULES_0_4), switches of foreign keys, and chunks of loads that say who used their key. Level 6: SQL by the
- * rules of version 0.5 (SQL_RULES_0_5), and access control. */
+ * proto/feature_levels.h lists the levels, and features.h says which one an entry needs. */
 #ifndef RQ_CONSENSUS_FEATURE_LEVEL_H
 #define RQ_CONSENSUS_FEATURE_LEVEL_H
 
+#include "membership/features.h"
 #include "node/consensus.h"
-
-/* The level that an entry of this kind (record_kind) with this body needs. It may be higher than
- * necessary for SQL that only mentions BEGIN, as a trigger does. Allocates from arena, which the
- * caller resets. */
-uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena);
 
 /* Tells the driver the lowest level that any member has said, this node included
  * (driver_feature_level()). To be called when the members have changed, or when one of them has
@@ -33,10 +24,14 @@ void feature_level_update(consensus *c);
  * never met counts as old: it could not read the entry, and its vote would be missing. */
 const member *feature_level_lacks_witness(const consensus *c, const membership *m);
 
-/* Whether such an entry may be proposed now. Errors: RQ_EVERSION. */
-rq_err feature_level_admit(const consensus *c, uint8_t kind, rq_bytes body);
+/* Whether such an entry may be proposed now. If not, *ret_lacked is what some member lacks. */
+bool feature_level_admits(const consensus *c, uint8_t kind, rq_bytes body, feature *ret_lacked);
 
-/* Names the members that are in the way, for an answer. */
-void feature_level_say_why(const consensus *c, char *text, size_t size);
+/* Whether the leader knows what the proposal needs. This node may have admitted it before it met that leader, and a
+ * leader of release 0.5 admits everything once all members have level 6. */
+bool feature_level_may_forward(const consensus *c, const driver_forward *forward);
+
+/* Names the feature and the member that lacks it, for a refusal. */
+void feature_level_say_why(const consensus *c, const feature *lacked, char *text, size_t size);
 
 #endif

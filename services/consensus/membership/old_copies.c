@@ -134,11 +134,11 @@ void old_copies_keep_promises(const consensus *c) {
 
 /* --- what members say of themselves ------------------------------------------ */
 
-/* A downgraded member must not take the cluster below ACCESS_LEVEL again: that would block revocations, and let nodes
- * join that enforce no grants. Its own store stops instead. */
+/* From ACCESS_LEVEL on, a downgraded member must not lower the cluster's level again: that would block revocations,
+ * and let nodes join that cannot read the log. Its own store stops instead. */
 static bool is_new_level(const consensus *c, const rq_uuid *disk_uuid, uint32_t level) {
-        const uint32_t known = old_copies_level_of(c, disk_uuid);
-        if (level < ACCESS_LEVEL && known >= ACCESS_LEVEL && driver_feature_level(c->driver) >= ACCESS_LEVEL)
+        const uint32_t known = old_copies_level_of(c, disk_uuid), of_cluster = driver_feature_level(c->driver);
+        if (of_cluster >= ACCESS_LEVEL && known >= ACCESS_LEVEL && level < known && level < of_cluster)
                 return false;
         return level != 0 && level != known;
 }

@@ -11,6 +11,7 @@ enum {
         TELL_US     = 2 * 1000 * 1000,
         TRANSFER_US = 30 * 1000 * 1000, /* from one offer of leadership to the next */
         TOLD_OFF_US = 1000 * 1000, /* what clocks drift, and messages take, isn't worth telling */
+        STEADY_OFF_US = 60 * 1000 * 1000, /* nor is so small a change of steady_clock.start_us */
 };
 
 /* --- who is right ----------------------------------------------------------- */
@@ -147,6 +148,22 @@ static void judge(consensus *c, const membership *m, uint64_t now_us) {
                              (off_us < 0 ? -off_us : off_us) / 1000000, off_us < 0 ? "ahead of" : "behind");
         else if (off_us == 0 && before_us != 0)
                 rq_log_notice("The clock of this node agrees with those of the others again");
+}
+
+void clocks_on_store(consensus *c, rq_bytes steady) {
+        steady_clock *known = &c->clocks->steady, now;
+        if (!steady_clock_decode(steady, &now) || (now.lag_us == known->lag_us && now.count == known->count &&
+                                                   llabs(now.start_us - known->start_us) < STEADY_OFF_US))
+                return;
+        *known = now;
+        c->state_dirty = true;
+        consensus_wake(c);
+}
+
+/* A witness has no store, and so knows no jumps. */
+uint64_t clocks_cutoff_us(const consensus *c, uint64_t period_us) {
+        return c->o.config.witness ? steady_clock_cutoff_at(&c->clocks->steady, rq_clock_wall_us(), period_us)
+                                   : steady_clock_cutoff_us(&c->clocks->steady, period_us);
 }
 
 void clocks_on_hello(consensus *c) { c->clocks->next_us = 0; }

@@ -8,6 +8,7 @@
 #ifndef RQ_CONSENSUS_CLOCKS_H
 #define RQ_CONSENSUS_CLOCKS_H
 
+#include "base/steady_clock.h"
 #include "core/membership.h"
 
 enum { CLOCKS_OFF_US = 5 * 1000 * 1000, CLOCKS_FRESH_US = 10 * 1000 * 1000 };
@@ -23,6 +24,7 @@ typedef struct clocks {
         uint64_t own_start_us;   /* what our clock said when our monotonic clock was 0, as last told */
         bool tells;              /* at the last look */
         uint64_t next_us, transfer_us;
+        steady_clock steady;     /* as the store has reported it */
 } clocks;
 
 /* Takes a member's clock, as it was when the member sent it. */
@@ -44,6 +46,9 @@ typedef struct consensus consensus;
 struct peer_clock;
 void clocks_on_clock(void *arg, const struct peer_clock *said); /* a callback of c->peers */
 void clocks_on_hello(consensus *c);              /* a member may be there that doesn't know our clock yet */
+void clocks_on_store(consensus *c, rq_bytes steady); /* Applied.clock */
+/* What is dated before this is older than the period. 0: nothing is. */
+uint64_t clocks_cutoff_us(const consensus *c, uint64_t period_us);
 void clocks_turn(consensus *c);
 uint64_t clocks_deadline_us(const consensus *c); /* UINT64_MAX: none */
 uint64_t clocks_wall_us(const consensus *c);     /* the time for new entries */

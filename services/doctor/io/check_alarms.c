@@ -12,6 +12,7 @@ static const struct { const char *alarm, *check; } names[] = {
         { "old_copy", "running" },            { "two_clusters", "running" },
         { "backups_late", "backup" },         { "backup_unproven", "backup" },
         { "backup_failed", "backup" },        { "clock_off", "clock" },
+        { "clock_jumped", "clock" },
         { "sql_time_stands", "clock" },       { "no_leader", "cluster" },
         { "service_down", NULL },             { "not_ready", NULL },
         { "disk_low", NULL },                 { "certificate_expires", NULL },

@@ -117,6 +117,25 @@ static int sql_time_stands(const alarm_facts *f, char text[static ALARM_TEXT_BYT
         return f->consensus == NULL ? UNKNOWN : of_clock(ahead_us);
 }
 
+/* Shorter jumps are everyday outages, and are only logged. */
+static int clock_jumped(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        enum { DAY_S = 24 * 3600 };
+        const json_t *jumps = json_find(f->consensus, "raft.clock.jumps");
+        char by[32];
+        for (size_t i = 0; i < json_array_size(jumps); i++) {
+                const json_t *jump = json_array_get(jumps, i);
+                const int64_t from_s = json_integer_value(json_object_get(jump, "from_us")) / 1000000,
+                              to_s = json_integer_value(json_object_get(jump, "to_us")) / 1000000;
+                if (to_s - from_s < DAY_S || f->now_s < to_s - DAY_S / 2 || f->now_s > to_s + DAY_S)
+                        continue;
+                (void) snprintf(text, ALARM_TEXT_BYTES, "the cluster's clock has jumped %s ahead: tokens, dropped "
+                                "databases, history and backups are not deleted for that time",
+                                duration(to_s - from_s, by));
+                return RQ_HEALTH_WARNING;
+        }
+        return f->consensus == NULL ? UNKNOWN : RQ_HEALTH_OK;
+}
+
 static int backups_late(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
         const json_t *flag = json_find(f->consensus, "alarms.backups_late"),
                      *since = json_find(f->consensus, "raft.backups.seconds_since"),
@@ -389,8 +408,10 @@ static const row rows[] = {
         { "clock_off", "the clock is wrong", "enable time synchronization: timedatectl set-ntp true",
                                            .judge = clock_off },
         { "sql_time_stands", "the current time in SQL is ahead and frozen",
-          "it resumes when the clocks catch up; for a faster fix, see \"Resetting SQL's time\" in the manual",
-          .judge = sql_time_stands, .of_cluster = true },
+          "if the nodes' clocks are right, run rqctl clock reset", .judge = sql_time_stands, .of_cluster = true },
+        { "clock_jumped", "the cluster's clock has jumped ahead, so deletions by age are deferred",
+          "if the date is right, run rqctl clock confirm; otherwise correct it, and run rqctl clock reset",
+          .judge = clock_jumped, .of_cluster = true },
         { "backups_late", "no automatic backup for twice the backup interval",
           "see journalctl -t rq-backup -p warning on the node responsible for backups", .judge = backups_late,
           .of_cluster = true },

@@ -42,7 +42,7 @@ static json_t *describe_default(void) {
         return json_pack("{s:s,s:i,s:s}", "name", DEFAULT_DATABASE_NAME, "id", 0, "state", "live");
 }
 
-static json_t *describe(const catalog_entry *e) {
+static json_t *describe(const exchange *ex, const catalog_entry *e) {
         const char *state = e->state == DATABASE_LIVE ? "live" : e->state == DATABASE_DROPPED ? "dropped" : "staged";
         json_t *object = json_pack("{s:s,s:I,s:s,s:I,s:I}", "name", e->name, "id", (json_int_t) e->number, "state",
                                    state, "bytes", (json_int_t) e->bytes, "size_limit", (json_int_t) e->size_limit);
@@ -50,7 +50,7 @@ static json_t *describe(const catalog_entry *e) {
         if (e->is_fork)
                 (void) json_object_set_new(object, "forked_from", json_integer((json_int_t) e->source));
         put_time(object, "dropped", e->dropped_us);
-        put_time(object, "expires", e->expires_us);
+        put_time(object, "expires", catalog_entry_due_us(e, &ex->gw->node.clock));
         return object;
 }
 
@@ -94,7 +94,7 @@ static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
                             .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
                             .expires_us = m->expires_us, .size_limit = m->size_limit, .bytes = m->bytes };
         (void) snprintf(e.name, sizeof e.name, "%s", m->name);
-        return with_warnings(describe(&e), ex, result);
+        return with_warnings(describe(ex, &e), ex, result);
 }
 
 static void respond(exchange *ex, unsigned status, uint64_t index, json_t *take_document) {
@@ -152,7 +152,7 @@ static bool is_visible(const exchange *ex, uint64_t number, const char *name) {
 /* The size depends on every table. */
 static json_t *describe_for(const exchange *ex, const catalog_entry *e) {
         const database_rights *r = ex->identity != NULL ? identity_rights(ex->identity, e->number, e->name) : NULL;
-        json_t *object = describe(e);
+        json_t *object = describe(ex, e);
         if (ex->identity != NULL && (r == NULL || (r->now.database & PRIVILEGE_SELECT) == 0))
                 (void) json_object_del(object, "bytes");
         return object;

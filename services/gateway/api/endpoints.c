@@ -160,6 +160,10 @@
             MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     JSON, BODY_NONE, NOTHING)         \
         ROW(stepdown,                "/leader",               EXACT,  POST,                         \
             MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     JSON, 4096,      NOTHING)         \
+        ROW(clock_reset,             "/clock/reset",          EXACT,  POST,                         \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(clock_confirm,           "/clock/confirm",        EXACT,  POST,                         \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
         ROW(drain,                   "/drain",                EXACT,  GET | POST | DELETE,          \
             MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     TEXT, BODY_NONE, STORE)           \
         ROW(comparison,              "/consistency",          EXACT,  GET,                          \

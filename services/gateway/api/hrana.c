@@ -494,7 +494,7 @@ static void on_known(void *arg, const call_result *result) {
 
 static void look_back(exchange *ex) {
         RQ_CLEANUP(rq_buf_done) rq_buf statements = {0};
-        const rq_err r = hrana_memory_question(&pipeline_of(ex)->memory, &statements);
+        const rq_err r = hrana_memory_question(&pipeline_of(ex)->memory, ex->gw->node.clock.lag_us, &statements);
         const call c = { .kind = CALL_REQUEST, .may_be_read = true, .typed = true, .reads_records = true,
                          .statements = rq_buf_bytes(&statements) };
         if (r < 0)

@@ -10,11 +10,21 @@
 
 enum { CLOCK_SKEW_US = 60 * 1000 * 1000 }; /* allowed between the node that told the time and this one */
 
-uint64_t idempotency_clock_us(const gateway *gw) {
+/* An estimate of the clock that the next log entry gets. */
+static uint64_t entry_clock_us(const gateway *gw) {
         const node_view *node = &gw->node;
         const uint64_t mono_us = rq_clock_mono_us(), log_us = mono_us + (uint64_t) node->log_clock_start_us,
                        own_us = node->clock_start_us != 0 ? node->clock_start_us + mono_us : rq_clock_wall_us();
         return log_us > own_us ? log_us : own_us;
+}
+
+uint64_t idempotency_clock_us(const gateway *gw) { return entry_clock_us(gw) - (uint64_t) gw->node.clock.lag_us; }
+
+/* A deadline that is too late only keeps its record longer. So one that was taken from a date is accepted too, although
+ * cluster time lags behind the date by all jumps. */
+static uint64_t latest_deadline_us(const gateway *gw) {
+        return (gw->node.clock.lag_us > 0 ? entry_clock_us(gw) : idempotency_clock_us(gw)) + KEPT_ANSWER_US +
+               CLOCK_SKEW_US;
 }
 
 bool idempotency_has_deadlines(const gateway *gw) { return gw->node.feature_level >= SQL_RULES_0_4; }
@@ -53,8 +63,7 @@ const char *idempotency_begin(exchange *ex) {
         if (request->idempotency_key.size == 0)
                 return NULL;
         op->has_deadline = request->deadline.size > 0;
-        if (op->has_deadline &&
-            (deadline_us == 0 || deadline_us > idempotency_clock_us(ex->gw) + KEPT_ANSWER_US + CLOCK_SKEW_US))
+        if (op->has_deadline && (deadline_us == 0 || deadline_us > latest_deadline_us(ex->gw)))
                 return "X-Rq-Deadline must be a time in microseconds, at most 24 hours after X-Rq-Clock of /readyz";
         op->key_deadline_us = op->has_deadline ? deadline_us : derive_deadline_us(ex);
         op->key_use.user = ex->identity != NULL ? ex->identity->owner : access_key_user(ex->gw->access, ex->conn);

@@ -6,7 +6,7 @@
 
 #include "cluster/operation.h"
 
-/* Cluster time: an estimate of the clock that the next log entry gets. */
+/* Cluster time: an estimate of the next log entry's, which neither jumps nor falls (base/steady_clock.h). */
 uint64_t idempotency_clock_us(const gateway *gw);
 /* Whether all members enforce deadlines and fences. */
 bool idempotency_has_deadlines(const gateway *gw);

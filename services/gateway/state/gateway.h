@@ -9,6 +9,7 @@
 #include "auth/access.h"
 #include "base/bytes.h"
 #include "base/rng.h"
+#include "base/steady_clock.h"
 #include "core/consistency.h"
 #include "core/metrics.h"
 #include "server/wheel.h"
@@ -59,6 +60,7 @@ typedef struct node_view {
         uint32_t feature_level;       /* what all members understand in the log */
         uint64_t clock_start_us;      /* for steps of transactions */
         int64_t log_clock_start_us;   /* the clock of the log, minus the monotonic clock */
+        steady_clock clock;
         rq_uuid database_id;          /* zero: not known */
         rq_uuid weak_store;           /* the store that answers weak reads by itself; zero: none does */
         uint8_t disk_uuid[RQ_UUID_BYTES];

@@ -77,6 +77,10 @@ void control_promote(control *c, int count, char **words);
 void control_transfer(control *c, int count, char **words);
 void control_drain(control *c, int count, char **words);
 void control_undrain(control *c, int count, char **words);
+/* clock.c */
+void control_clock(control *c, int count, char **words);
+void control_clock_reset(control *c, int count, char **words);
+void control_clock_confirm(control *c, int count, char **words);
 /* consistency.c */
 void control_consistency(control *c, int count, char **words);
 /* requests.c */

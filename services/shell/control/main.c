@@ -60,6 +60,12 @@ static const control_task all[] = {
           .question = "Stop this machine's node, and copy its data again from the other nodes? The old data is kept.",
           .no_json = "its only result is the exit status" },
         { "leader transfer", "[NODE]", "transfer leadership to another node", .run = control_transfer, .most = 1 },
+        { "clock", "", "show whether the cluster's clock has jumped, or is ahead", .run = control_clock },
+        { "clock reset", "", "set the cluster's clock back to the leader's time", .run = control_clock_reset,
+          .question = "Set the cluster's clock to the leader's time? The nodes' clocks must be right." },
+        { "clock confirm", "", "let jumps of the clock count as time that has passed", .run = control_clock_confirm,
+          .question = "Is the date right? Tokens, dropped databases, history and backups that have expired by it are "
+                      "deleted." },
         { "recover", "[DIR]", "recover from the permanent loss of a majority, with only this node",
           .run = control_recover, .most = 1, .no_json = "a person must review what would be lost" },
 

@@ -386,6 +386,7 @@ static void advance(const applier *a, batch *b, const record *rec, const entry_o
         state->index = rec->header.index;
         state->term = rec->header.term;
         state->clock_us = rec->header.clock_us;
+        state->follows_reset = marker_follows_reset(&rec->header);
         if (rec->header.feature_level > state->feature_level)
                 state->feature_level = rec->header.feature_level;
         if (!a->options.named || !record_is_marker(&rec->header)) /* nodes differ in the markers of a named one */

@@ -32,6 +32,7 @@ typedef struct applier_options {
         uint64_t changes_bytes_max; /* of changes of rows that are kept (changes/change_log.h) */
         uint64_t history_changes_bytes_max; /* of these, if only the history needs them; 0: as much */
         const _Atomic uint64_t *history_share; /* disk space for its history and these changes; NULL or 0: no limit */
+        const _Atomic uint64_t *history_cutoff_us; /* what is dated before it has expired; NULL: nothing does */
         bool new_keeps_history;     /* the history is on from the first write of a new cluster. The same on all nodes */
         /* The disk uuid of this node (Origin.disk_uuid): no answer is made to a write that another node took. NULL,
          * or zero as long as it isn't known: all writes are answered. To be changed only between two calls of

@@ -138,9 +138,10 @@ void applier_tend(applier *a) {
         if (now_us < a->tending.due_us || files_swapped(a->files) || files_broken(a->files))
                 return;
         history *h = files_history(a->files);
-        const uint64_t slack_us = history_slack_us(h), wall_us = rq_clock_wall_us();
-        history_trim(h, wall_us);
-        row_changes_trim(&a->changes, &a->state, wall_us);
+        const uint64_t slack_us = history_slack_us(h),
+                       cutoff_us = a->options.history_cutoff_us != NULL ? atomic_load(a->options.history_cutoff_us) : 0;
+        history_trim(h, cutoff_us);
+        row_changes_trim(&a->changes, &a->state, cutoff_us);
         keep_share(a, h);
 
         if (a->tending.forgot && wipe_wal(a)) {

@@ -80,13 +80,13 @@ static rq_err keep_answer(const load_record *l) {
                 return RQ_ENOMEM;
         return entry_keep(c, true,
                           &(kept_record) { .key = l->chunk.key, .use = l->chunk.use,
-                                           .clock_us = l->rec->header.clock_us, .answer = json });
+                                           .clock_us = marker_cluster_time_us(&l->rec->header), .answer = json });
 }
 
 /* Looks for an earlier load with the same key. If there was one, l->kept is not empty, and l->answer is set. */
 static rq_err find_earlier(load_record *l) {
-        const rq_err r = entry_find_kept(&l->a->entry, l->chunk.key, l->chunk.use, l->rec->header.clock_us, &l->kept,
-                                         &l->first);
+        const rq_err r = entry_find_kept(&l->a->entry, l->chunk.key, l->chunk.use,
+                                         marker_cluster_time_us(&l->rec->header), &l->kept, &l->first);
         if (r < 0 || l->kept.size == 0)
                 return r;
         const bool is_foreign = key_use_is_foreign(l->first, l->chunk.use);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "disk/compressor.h"
 #include "history/history.h"
 #include "log/log.h"
@@ -112,13 +113,12 @@ bool row_changes_committed(row_changes *c, const store_state *state) {
         return true;
 }
 
-void row_changes_trim(row_changes *c, const store_state *state, uint64_t now_us) {
-        history *h = files_history(c->files);
-        const uint64_t time_us = history_span_get(h).limits.time_us;
-        if (c->capture == NULL || state->changes_from != 0 || now_us < time_us)
+void row_changes_trim(row_changes *c, const store_state *state, uint64_t cutoff_us) {
+        const uint64_t slack_us = history_slack_us(files_history(c->files)), now_us = rq_clock_wall_us();
+        if (c->capture == NULL || state->changes_from != 0)
                 return;
         capture_abandon(c->capture);
-        change_log_trim(c->log, now_us - time_us, now_us - history_slack_us(h));
+        change_log_trim(c->log, cutoff_us, now_us > slack_us ? now_us - slack_us : 0);
 }
 
 uint64_t row_changes_shrink(row_changes *c, const store_state *state, uint64_t disk_bytes) {

@@ -38,7 +38,7 @@ bool row_changes_committed(row_changes *c, const store_state *state);
 void row_changes_tried(row_changes *c, rq_err result);
 
 /* Deletes those that only the history keeps, as far as they are too old, or the disk needs their room. */
-void row_changes_trim(row_changes *c, const store_state *state, uint64_t now_us);
+void row_changes_trim(row_changes *c, const store_state *state, uint64_t cutoff_us);
 
 /* Shrinks those that only the history keeps to at most so many bytes on disk. Returns how many they take then. */
 uint64_t row_changes_shrink(row_changes *c, const store_state *state, uint64_t disk_bytes);

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "changes/change_segment.h"
 #include "disk/free_room.h"
 #include "log/log.h"
@@ -615,11 +616,20 @@ change_log_span change_log_followed_get(change_log *log) {
         return span;
 }
 
+/* The date of a file may be too early, and the clock of an entry only too late. A segment that is dated in the future
+ * is at least as old as the next one. */
 static bool is_oldest_written_before(change_log *log, uint64_t before_us) {
+        const uint64_t now_us = rq_clock_wall_us();
+        uint64_t us = UINT64_MAX;
         (void) pthread_mutex_lock(&log->mutex);
-        const uint64_t us = segment_written_us(log->segments[0]);
+        for (size_t i = 0; i < log->count && us > now_us; i++) {
+                const uint64_t written_us = segment_written_us(log->segments[i]),
+                               first_us = segment_clock(&log->files, log->segments[i]);
+                if (written_us > 0 && (i == 0 || first_us > 0))
+                        us = written_us > first_us ? written_us : first_us;
+        }
         (void) pthread_mutex_unlock(&log->mutex);
-        return us > 0 && us <= before_us;
+        return us <= before_us;
 }
 
 change_log_space change_log_space_get(change_log *log) {
@@ -657,7 +667,8 @@ void change_log_shrink(change_log *log, uint64_t disk_bytes) {
 
 void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us) {
         const uint64_t first_us = log->count > 0 ? segment_clock(&log->files, last_segment(log)) : 0;
-        if (first_us > 0 && first_us < end_us && change_log_settle(log) >= 0)
+        const bool was_set_back = log->newest_us > CHANGE_LOG_NO_PAST && first_us > log->newest_us;
+        if (first_us > 0 && (first_us < end_us || was_set_back) && change_log_settle(log) >= 0)
                 (void) new_segment(log, log->newest);
         while (log->count > 1 &&
                (is_oldest_written_before(log, before_us) || free_room_to_spare(log->options.store_fd) == 0))

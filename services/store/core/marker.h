@@ -24,6 +24,25 @@ static inline bool marker_rights_are_stale(const uint8_t *encoded, size_t size) 
         return size > 0 && encoded[0] == MARKER_STALE_RIGHTS;
 }
 
+/* Only the router knows how the clock was set. Once it was, the router stamps each record and marker with that, in
+ * the header's chunk group and number. No database reads those otherwise, and no load has so many chunks. */
+enum { MARKER_STAMPED = INT32_MAX - 1, MARKER_STAMPED_AFTER_RESET };
+
+static inline void marker_stamp(record_header *h, int64_t lag_us, bool follows_reset) {
+        h->chunk_group = (uint64_t) lag_us;
+        h->chunk_number = follows_reset ? MARKER_STAMPED_AFTER_RESET : MARKER_STAMPED;
+}
+
+/* As in store_state. */
+static inline bool marker_follows_reset(const record_header *h) {
+        return h->chunk_number == MARKER_STAMPED_AFTER_RESET;
+}
+
+/* The time of idempotency records and deadlines, which neither jumps nor falls (base/steady_clock.h). */
+static inline uint64_t marker_cluster_time_us(const record_header *h) {
+        return h->clock_us - (h->chunk_number == MARKER_STAMPED || marker_follows_reset(h) ? h->chunk_group : 0);
+}
+
 /* Appends the marker of a record. Errors: RQ_ENOMEM. */
 static inline rq_err marker_append(rq_buf *out, const record_header *of, uint64_t outcome, bool forks) {
         uint8_t bytes[RECORD_HEADER_BYTES];
@@ -31,6 +50,7 @@ static inline rq_err marker_append(rq_buf *out, const record_header *of, uint64_
                 .kind = of->kind == RECORD_CATALOG ? RECORD_CATALOG : RECORD_DATABASE,
                 .feature_level = of->feature_level, .index = of->index, .term = of->term, .clock_us = of->clock_us,
                 .database_id = of->database_id, .chunk_hash = outcome, .chunk_last = forks,
+                .chunk_group = of->chunk_group, .chunk_number = of->chunk_number,
         };
         record_header_encode(bytes, &h, (rq_bytes) {0});
         return rq_buf_append(out, bytes, sizeof bytes);

@@ -33,6 +33,7 @@ typedef struct store_state {
         uint64_t index;         /* last applied entry; 0: none */
         uint64_t term;          /* that entry's term */
         uint64_t clock_us;      /* that entry's clock */
+        bool follows_reset;     /* the clock was set back in that term, by that entry or an earlier one */
         uint64_t outcome_hash;  /* running hash over every entry's outcome */
         uint32_t feature_level; /* the highest of all applied entries: later ones are run by its rules, too */
         rq_uuid database_id;    /* zero in a fresh store, which takes it from the first record */

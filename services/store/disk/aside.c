@@ -69,8 +69,9 @@ bool aside_has_marked(int folder_fd) {
 
 bool aside_is_there(int folder_fd) { return rq_aside_is_there(folder_fd); }
 
-void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t time_us) {
-        const rq_aside_limit limit = { .forgotten_us = forgotten_us, .time_us = time_us, .spared = ASIDE_MARK_NAME };
+void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t cutoff_us) {
+        const rq_aside_limit limit = { .forgotten_us = forgotten_us, .cutoff_us = cutoff_us,
+                                       .spared = ASIDE_MARK_NAME };
         if (rq_aside_delete(folder_fd, &limit) > 0)
                 rq_log_notice("Deleted files in %s/" RQ_ASIDE_NAME ", since their past is to be forgotten", path);
 }

@@ -25,9 +25,9 @@ bool aside_has_marked(int folder_fd);
 
 bool aside_is_there(int folder_fd);
 
-/* Deletes what was set aside before the past was forgotten, or longer ago than time_us (0: no age is too old). The mark
- * stays. */
-void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t time_us);
+/* Deletes what was set aside before the past was forgotten, or before cutoff_us, as in rq_aside_limit.
+ * The mark stays. */
+void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t cutoff_us);
 
 /* Moves whatever there is of the database's files. None of them may be open. It may be repeated
  * after a crash that cut it short. ret_place: where the files are, "aside/2". Errors: RQ_EIO and

@@ -49,6 +49,7 @@ static rq_err append_section(rq_buf *bytes, uint32_t tag, const void *data, size
 #define KEYS_SWITCHED_BIT  (UINT64_C(1) << 62)
 #define KEYS_ENFORCED_BIT  (UINT64_C(1) << 61)
 #define KEYS_INITIALLY_BIT (UINT64_C(1) << 60)
+#define FOLLOWS_RESET_BIT  (UINT64_C(1) << 59)
 
 static uint64_t bits_of(foreign_keys_state keys) {
         return keys.switched ? KEYS_SWITCHED_BIT | (keys.enforced ? KEYS_ENFORCED_BIT : 0) |
@@ -65,7 +66,7 @@ void state_position_put(uint8_t p[static STATE_POSITION_BYTES], const store_stat
         rq_put_u32(p + 36, position->idle_entries);
         memcpy(p + 40, position->database_id.bytes, RQ_UUID_BYTES);
         rq_put_u64(p + 56, position->changes_from | (position->history ? HISTORY_BIT : 0) |
-                                   bits_of(position->foreign_keys));
+                                   bits_of(position->foreign_keys) | (position->follows_reset ? FOLLOWS_RESET_BIT : 0));
 }
 
 void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_state *position) {
@@ -77,7 +78,8 @@ void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_stat
         position->idle_entries = rq_get_u32(p + 36);
         memcpy(position->database_id.bytes, p + 40, RQ_UUID_BYTES);
         const uint64_t shared = rq_get_u64(p + 56);
-        position->changes_from = shared & (KEYS_INITIALLY_BIT - 1);
+        position->changes_from = shared & (FOLLOWS_RESET_BIT - 1);
+        position->follows_reset = (shared & FOLLOWS_RESET_BIT) != 0;
         position->history = (shared & HISTORY_BIT) != 0;
         position->foreign_keys = (foreign_keys_state) { .switched = (shared & KEYS_SWITCHED_BIT) != 0,
                                                         .enforced = (shared & KEYS_ENFORCED_BIT) != 0,

@@ -399,6 +399,7 @@ static void answer_group_error(json_writer *answer, error_code code, const char 
 /* Runs an entry of several requests. The answer has a result for each of them. answer: NULL if
  * nobody waits. */
 static void run_groups(request_run *r, const record_header *header, json_writer *answer) {
+        const uint64_t time_us = marker_cluster_time_us(header);
         char first_problem[RUN_PROBLEM_BYTES];
         r->first_problem = first_problem;
         for (; r->group < r->entry->n_groups && r->error >= 0 && !r->again_alone; r->group++) {
@@ -408,11 +409,11 @@ static void run_groups(request_run *r, const record_header *header, json_writer 
                 first_problem[0] = '\0';
                 r->count = group->statements;
                 if (key.size > 0)
-                        r->error = find_first_problem(r, key, header->clock_us, &again, first_problem);
+                        r->error = find_first_problem(r, key, time_us, &again, first_problem);
                 if (r->error >= 0 && !again)
                         run_group(r, header, group);
                 if (r->error >= 0 && !r->again_alone && !again && key.size > 0)
-                        r->error = keep_first_problem(r, key, header->clock_us, first_problem);
+                        r->error = keep_first_problem(r, key, time_us, first_problem);
                 if (answer != NULL && first_problem[0] != '\0')
                         answer_group_error(answer, r->first_code, first_problem);
                 else if (answer != NULL)
@@ -696,8 +697,8 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 .reused = &reused,
         };
         error_code refusal = has_stale_rights(entry) ? ERROR_STALE_RIGHTS : ERROR_NONE;
-        rq_err e = key.size > 0 && refusal == ERROR_NONE ? admit(c, entry, header->clock_us, &kept, &again, &refusal)
-                                                         : RQ_OK;
+        const uint64_t time_us = marker_cluster_time_us(header);
+        rq_err e = key.size > 0 && refusal == ERROR_NONE ? admit(c, entry, time_us, &kept, &again, &refusal) : RQ_OK;
         if (e < 0)
                 return e;
 
@@ -726,9 +727,9 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                         e = json_failed(c->json) ? RQ_ENOMEM : RQ_OK;
                 }
                 if (e >= 0 && key.size > 0 && !may_come_again)
-                        e = (is_fence(c, entry) ? keep_fence : keep_for_key)(c, &r, key, header->clock_us);
+                        e = (is_fence(c, entry) ? keep_fence : keep_for_key)(c, &r, key, time_us);
                 if (e >= 0 && second_key.size > 0)
-                        e = keep_for_transaction(c, &r, second_key, header->clock_us);
+                        e = keep_for_transaction(c, &r, second_key, time_us);
                 if (entry->history != RQ__HISTORY_SWITCH__HISTORY_STAYS && c->level >= SQL_RULES_0_3 &&
                     entry_skipped(c, header->index) == NULL)
                         outcome.history = entry->history;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 
 #define FILE_NAME "forgotten"
 
@@ -30,4 +31,10 @@ forgotten forgotten_read(const files_io *io, int folder_fd) {
                 return (forgotten) {0};
         const uint64_t index = strtoull(line, &rest, 10);
         return (forgotten) { .index = index, .wall_us = strtoull(rest, NULL, 10) };
+}
+
+uint64_t forgotten_latest_us(uint64_t a_us, uint64_t b_us) {
+        const uint64_t later_us = a_us > b_us ? a_us : b_us, earlier_us = a_us > b_us ? b_us : a_us;
+        const uint64_t now_us = later_us != 0 ? rq_clock_wall_us() : 0;
+        return later_us <= now_us ? later_us : earlier_us <= now_us ? earlier_us : 0;
 }

@@ -17,4 +17,7 @@ typedef struct forgotten {
 rq_err forgotten_write(const files_io *io, int folder_fd, const forgotten *note);
 forgotten forgotten_read(const files_io *io, int folder_fd);
 
+/* The later of two such times. One in the future is from a wrong clock, and must not hide the times that follow it. */
+uint64_t forgotten_latest_us(uint64_t a_us, uint64_t b_us);
+
 #endif

@@ -155,25 +155,24 @@ static uint64_t end_us_of(const history *h, size_t i) {
         return i + 1 < segment_count(h) ? segment_at(h, i + 1)->first.clock_us : commit_at(h, 0)->clock_us;
 }
 
-/* Without a segment: never. */
+/* Without a segment: never. After the clock was set back, a segment is no younger than any that follows it. */
 static uint64_t oldest_end_us(history *h) {
+        uint64_t end_us = UINT64_MAX;
         (void) pthread_mutex_lock(&h->mutex);
-        const uint64_t end_us = segment_count(h) > 0 ? end_us_of(h, 0) : UINT64_MAX;
+        for (size_t i = 0; i < segment_count(h); i++)
+                if (end_us_of(h, i) < end_us)
+                        end_us = end_us_of(h, i);
         (void) pthread_mutex_unlock(&h->mutex);
         return end_us;
 }
 
-static void trim(history *h, uint64_t now_us) {
-        while (now_us > h->limits.time_us && oldest_end_us(h) < now_us - h->limits.time_us)
+void history_trim(history *h, uint64_t cutoff_us) {
+        if (pthread_mutex_trylock(&h->work) != 0) /* the writer doesn't wait for a checkpoint */
+                return;
+        while (oldest_end_us(h) < cutoff_us)
                 drop_oldest(h);
         if (segment_count(h) > 0)
                 (void) make_room(h, 0);
-}
-
-void history_trim(history *h, uint64_t now_us) {
-        if (pthread_mutex_trylock(&h->work) != 0) /* the writer doesn't wait for a checkpoint */
-                return;
-        trim(h, now_us);
         (void) pthread_mutex_unlock(&h->work);
 }
 
@@ -285,7 +284,8 @@ static const segment *segment_for(const history *h, const piece_head *head) {
         const segment *last = segment_count(h) > 0 ? segment_at(h, segment_count(h) - 1) : NULL;
         if (last == NULL || is_full(h, last))
                 return NULL;
-        return head->last.clock_us > last->first.clock_us + history_slack_us(h) ? NULL : last;
+        /* The difference is also large if the clock was set back. */
+        return head->last.clock_us - last->first.clock_us > history_slack_us(h) ? NULL : last;
 }
 
 static rq_err make_segment(history *h, int *ret_fd) {
@@ -664,12 +664,20 @@ uint64_t history_slack_us(const history *h) { return h->limits.time_us / SEGMENT
 uint64_t history_version(const history *h) { return atomic_load(&h->version); }
 const live_files *history_files(const history *h) { return &h->files; }
 
-rq_err history_find(history *h, const history_moment *moment, history_mark *ret_mark) {
+/* Under the mutex. If the clock was set back within a segment, a later commit of it may be reached although its first
+ * one isn't. */
+static bool may_have_reached(const history *h, size_t i, const history_moment *moment) {
+        const history_commit *first = &segment_at(h, i)->first;
+        return history_has_reached(moment, first) || (moment->index == 0 && end_us_of(h, i) < first->clock_us);
+}
+
+rq_err history_find(history *h, const history_moment *moment, uint64_t before_place, history_mark *ret_mark) {
         (void) pthread_mutex_lock(&h->mutex);
         size_t commits = commit_count(h), segments = segment_count(h);
         while (commits > 0 && !history_has_reached(moment, commit_at(h, commits - 1)))
                 commits--;
-        while (segments > 0 && !history_has_reached(moment, &segment_at(h, segments - 1)->first))
+        while (segments > 0 && (place_of(segment_at(h, segments - 1)->number, 0) >= before_place ||
+                                !may_have_reached(h, segments - 1, moment)))
                 segments--;
         const rq_err r = !h->on ? RQ_ENOENT : commits + segments == 0 ? RQ_ECANCELED : RQ_OK;
         if (r >= 0 && commits > 0)

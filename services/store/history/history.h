@@ -40,8 +40,8 @@ void history_copied(history *h, uint32_t frames);
 /* Deletes every past state, and ends the pasts that are open. The history begins anew with the last commit. */
 void history_forget(history *h);
 
-/* Deletes what is too old, or takes room that the disk needs. */
-void history_trim(history *h, uint64_t now_us);
+/* Deletes the states that were replaced before cutoff_us, and what takes space that the disk needs. */
+void history_trim(history *h, uint64_t cutoff_us);
 
 /* Deletes the oldest segments until at most so many bytes remain on disk. It skips that during a checkpoint. */
 void history_shrink(history *h, uint64_t disk_bytes);
@@ -101,8 +101,9 @@ typedef struct history_mark {
         uint64_t next_index;   /* of the commit after it; 0: there was none */
 } history_mark;
 
-/* Where to look for a moment. Errors: RQ_ENOENT (no history is kept), RQ_ECANCELED (the moment is too early). */
-rq_err history_find(history *h, const history_moment *moment, history_mark *ret_mark);
+/* Where to look for a moment, leaving out the segments from before_place on. Errors: RQ_ENOENT (no history is kept),
+ * RQ_ECANCELED (the moment is too early). */
+rq_err history_find(history *h, const history_moment *moment, uint64_t before_place, history_mark *ret_mark);
 
 /* Rises before the database file or the WAL changes in a way that a past must know of. */
 uint64_t history_version(const history *h);

@@ -113,7 +113,7 @@ static rq_err catch_up(past *p) {
         return r;
 }
 
-/* Finds the commit among the pieces, and stays before the one that has it. */
+/* Finds the commit among the pieces, and stays before the one that has it. RQ_EAGAIN: it is in an earlier segment. */
 static rq_err find_commit(past *p, const history_moment *moment) {
         RQ_CLEANUP(rq_freep) history_commit *commits = NULL;
         uint64_t end = 0;
@@ -130,7 +130,7 @@ static rq_err find_commit(past *p, const history_moment *moment) {
         while (count > 0 && !history_has_reached(moment, &commits[count - 1]))
                 count--;
         if (count == 0)
-                return RQ_ECORRUPT;
+                return head.last.clock_us < head.first.clock_us && p->next == p->mark.place ? RQ_EAGAIN : RQ_ECORRUPT;
         p->mark.commit = commits[count - 1];
         p->mark.next_index = count < head.commit_count ? commits[count].index : head.last.index;
         p->mark.place = p->next;
@@ -146,11 +146,14 @@ rq_err past_open(history *h, const history_moment *moment, past **ret_past) {
         if (p == NULL)
                 return RQ_ENOMEM;
         *p = (past) { .history = h, .fd = -1 };
-        rq_err r = history_find(h, moment, &p->mark);
-        p->next = p->mark.place;
-        p->passed = p->mark.is_first;
-        if (r >= 0 && !p->mark.in_memory)
-                r = find_commit(p, moment);
+        rq_err r = RQ_EAGAIN;
+        for (uint64_t before = UINT64_MAX; r == RQ_EAGAIN; before = p->mark.place) {
+                r = history_find(h, moment, before, &p->mark);
+                p->next = p->mark.place;
+                p->passed = p->mark.is_first;
+                if (r >= 0 && !p->mark.in_memory)
+                        r = find_commit(p, moment);
+        }
         if (r < 0)
                 return r;
         p->old = calloc((size_t) p->mark.commit.pages + 1, sizeof *p->old);

@@ -5,6 +5,7 @@
 
 #include "base/checksum.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "core/marker.h"
 #include "disk/catalog_file.h"
 #include "log/log.h"
@@ -31,6 +32,7 @@ struct router {
         database_catalog catalog;
         durable_catalog *durable; /* NULL: it isn't active */
         record_header last;       /* the last routed record; zero after a start */
+        int64_t clock_start_us;   /* as in steady_clock */
         bool halted;              /* at a record that this build cannot apply */
 
         rq_uuid disk_uuid;
@@ -50,6 +52,17 @@ registry *router_registry(const router *r) { return r->registry; }
 bool router_is_active(const router *r) { return r->durable != NULL; }
 const database_catalog *router_catalog(const router *r) { return &r->catalog; }
 const database_catalog *router_durable_catalog(const router *r) { return durable_catalog_get(r->durable); }
+
+steady_clock router_clock(const router *r) {
+        steady_clock clock = r->catalog.clock;
+        clock.start_us = r->clock_start_us;
+        return clock;
+}
+
+/* The catalog must have all jumps up to that clock. */
+static void note_clock(router *r, uint64_t clock_us) {
+        r->clock_start_us = clock_us != 0 ? (int64_t) (clock_us - rq_clock_mono_us()) : 0;
+}
 
 /* After a restart, the gateway may know a later catalog than the store. */
 bool router_rights_are_stale(const router *r, rq_bytes encoded) {
@@ -218,19 +231,45 @@ static bool ends_load(const router *r, const record_header *header, const catalo
         return entry != NULL && entry->state == DATABASE_DROPPED && header->feature_level >= CATALOG_RULES_0_5;
 }
 
-static rq_err route_change(router *r, const record_header *header, rq_bytes body) {
+static void log_step(uint64_t from_us, uint64_t to_us) {
+        if (steady_clock_is_jump(from_us, to_us))
+                rq_log_event(LOG_NOTICE, RQ_MSG_CLOCK_OFF,
+                             "The cluster's clock has jumped %" PRIu64 " s ahead: the cluster was down, or the clock "
+                             "is wrong. That time makes nothing old enough to be deleted, unless you run rqctl clock "
+                             "confirm", (to_us - from_us) / 1000000);
+        else if (to_us < from_us)
+                rq_log_notice("The cluster's clock was set back by %" PRIu64 " s", (from_us - to_us) / 1000000);
+}
+
+static bool needs_stamp(const router *r, const record_header *header) {
+        return r->catalog.clock.lag_us != 0 || r->catalog.clock_reset_term == header->term;
+}
+
+static record_header stamped(const router *r, const record_header *header) {
+        record_header copy = *header;
+        if (needs_stamp(r, header))
+                marker_stamp(&copy, r->catalog.clock.lag_us, r->catalog.clock_reset_term == header->term);
+        return copy;
+}
+
+static rq_err route_change(router *r, const record_header *record, rq_bytes body) {
+        const record_header copy = stamped(r, record), *header = &copy;
         const size_t count = r->catalog.count;
         catalog_outcome outcome;
         bool copies = false;
-        rq_err e = catalog_apply(&r->catalog, header, body, &outcome);
+        rq_err e = catalog_apply(&r->catalog, record, body, &outcome);
         if (e >= 0 && outcome.number == header->index)
                 e = registry_create(r->registry, catalog_find(&r->catalog, outcome.number), header, &copies);
         if (e >= 0 && ends_load(r, header, &outcome))
                 e = registry_end_load(r->registry, outcome.number, header);
         if (e >= 0)
                 access_journal_write(r->journal, header->index, body, &outcome);
-        /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation. */
-        if (r->catalog.count < count || access_catalog_index(r->catalog.access) == header->index)
+        if (e >= 0 && record_clock_set_from_us(record) != 0)
+                log_step(record_clock_set_from_us(record), record->clock_us);
+        /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation or a
+         * jump. */
+        if (r->catalog.count < count || access_catalog_index(r->catalog.access) == header->index ||
+            record_clock_set_from_us(record) != 0)
                 r->wanted_floor = header->index;
         if (e >= 0)
                 e = router_result_of_change(&r->results, &r->disk_uuid, header->index, body, &r->catalog, &outcome);
@@ -278,6 +317,7 @@ static rq_err route_forgetting(router *r, const record_header *header) {
         record_header copy = *header;
         catalog_outcome outcome;
         copy.kind = RECORD_CATALOG;
+        copy.chunk_group = 0; /* it doesn't set the clock */
         rq_err e = durable_catalog_note_change(r->durable, &copy, change);
         if (e >= 0)
                 e = catalog_apply(&r->catalog, &copy, change, &outcome);
@@ -291,11 +331,11 @@ static rq_err route_forgetting(router *r, const record_header *header) {
         return e;
 }
 
-/* A record of the default database. Its checksum is verified before a marked copy gets a new one. */
+/* A record of the default database. Its checksum is verified before a marked or stamped copy gets a new one. */
 static rq_err route_main(router *r, rq_bytes record, record_header *header) {
         rq_bytes body = rq_bytes_of(record.data + RECORD_HEADER_BYTES, header->body_bytes);
         rq_err e = mark_stale_rights(r, header->kind, &body);
-        if (e < 0 || body.data != r->marked.data ||
+        if (e < 0 || (body.data != r->marked.data && !needs_stamp(r, header)) ||
             rq_crc32c(0, record.data + RECORD_HEADER_BYTES, body.size) != header->body_crc)
                 return e < 0 ? e : registry_queue_default(r->registry, record);
         return registry_queue(r->registry, registry_entry(r->registry, DEFAULT_DATABASE), header, body);
@@ -332,10 +372,11 @@ static rq_err route(router *r, rq_bytes record) {
                                                 header.kind == RECORD_CATALOG ? body : (rq_bytes) {0});
         if (e < 0)
                 return e;
-        r->last = header;
+        r->last = stamped(r, &header);
         move_to(r, header.index, header.term);
         if (header.kind == RECORD_CATALOG)
                 return route_change(r, &header, body);
+        header = r->last;
         if (forgets && catalog_record_forgets(&r->catalog, &header, body.data)) /* its token may just have gone */
                 e = route_forgetting(r, &header);
         if (header.kind != RECORD_DATABASE)
@@ -365,6 +406,8 @@ static rq_err route_all(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
         }
         if (e >= 0 || e == RQ_ECORRUPT) {
                 flush(r);
+                if (r->last.index != 0)
+                        note_clock(r, r->last.clock_us);
                 return e;
         }
         r->halted = true;
@@ -377,9 +420,11 @@ rq_err router_take(router *r, rq_bytes records, const rq_uuid *disk_uuid) {
         if (last == NULL)
                 return route_all(r, records, disk_uuid);
         const rq_err e = registry_submit_default(r->registry, records, record_peek_index(last), disk_uuid);
-        if (e >= 0)
-                move_to(r, record_peek_index(last), record_peek_term(last));
-        return e < 0 ? RQ_EAGAIN : RQ_OK;
+        if (e < 0)
+                return RQ_EAGAIN;
+        move_to(r, record_peek_index(last), record_peek_term(last));
+        note_clock(r, record_peek_clock_us(last));
+        return RQ_OK;
 }
 
 /* Consensus answers for all entries up to FETCH whose results it doesn't know. An active router ignores the records
@@ -415,6 +460,7 @@ rq_err router_open(router *r) {
                 return refuse(r, RQ_ECORRUPT, "it is missing, but there are named databases");
         if (e < 0 && e != RQ_ENOENT)
                 return refuse(r, e, "it cannot be read");
+        note_clock(r, e < 0 || main->index <= r->catalog.index ? main->clock_us : 0);
         if (e >= 0 && main->index >= r->catalog.index) {
                 const rq_err activated = activate(r);
                 return activated < 0 ? rq_log_error(activated, "Cannot open the named databases") : RQ_OK;
@@ -422,6 +468,7 @@ rq_err router_open(router *r) {
         if (r->catalog.count > 0 || r->catalog.access != NULL)
                 return refuse(r, RQ_ECORRUPT, "the default database is older than it");
         /* The default database hasn't reached the first floor. The router becomes active again when it does. */
+        catalog_done(&r->catalog);
         move_to(r, main->index, main->term);
         return RQ_OK;
 }

@@ -117,12 +117,14 @@ void store_read_wanted(store *s) {
 
 /* A log that has the furthest entry has all earlier ones of the databases, too. Terms never fall, so a higher one
  * shows the difference before the log gets that far. An outdated copy of a log may reuse a term, which the entry
- * clock shows. Clocks are compared only within a term, because a forced recovery may lower them. */
+ * clock shows. Clocks are compared only within a term, because a forced recovery may lower them, and only if that term
+ * has no reset of the clock. */
 static bool contradicts(const store_state *furthest, const uint8_t *record) {
         const uint64_t index = record_peek_index(record), term = record_peek_term(record),
                        clock_us = record_peek_clock_us(record);
         if (index < furthest->index)
-                return term > furthest->term || (term == furthest->term && clock_us > furthest->clock_us);
+                return term > furthest->term ||
+                       (term == furthest->term && !furthest->follows_reset && clock_us > furthest->clock_us);
         return index == furthest->index && (term != furthest->term || clock_us != furthest->clock_us);
 }
 
@@ -147,5 +149,5 @@ void store_forget_aside(const store *s) {
         if (s->consensus != NULL && s->commit_index > 0 && router_applied_index(s->router) >= s->commit_index &&
             s->wanted_index == 0 && s->misfit[0] == '\0')
                 aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service),
-                             store_forgotten_us(s), s->db->state.history ? s->config.files.history_us : 0);
+                             store_forgotten_us(s), s->db->state.history ? s->named_history.cutoff_us : 0);
 }

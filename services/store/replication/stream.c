@@ -2,6 +2,7 @@
 
 #include "base/cleanup.h"
 #include "disk/place.h"
+#include "history/forgotten.h"
 #include "log/log.h"
 #include "replication/outcomes.h"
 #include "replication/repair.h"
@@ -36,8 +37,7 @@ static void tell_stuck(store *s) {
 
 /* Of any database, since they share the log. */
 uint64_t store_forgotten_us(const store *s) {
-        const uint64_t of_any = s->named_history.forgotten_us;
-        return s->db->forgotten_us > of_any ? s->db->forgotten_us : of_any;
+        return forgotten_latest_us(s->db->forgotten_us, s->named_history.forgotten_us);
 }
 
 static void fetch_if_wanted(store *s) {
@@ -159,10 +159,11 @@ static void survey(store *s, router_position *ret_at, uint64_t *ret_taken_index)
 
 static void tell_applied(void *arg) {
         store *s = arg;
+        const steady_clock clock = router_clock(s->router);
         router_position at;
         applied_report report = {
                 .state = &s->db->state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
-                .forgotten_us = store_forgotten_us(s), .profile = &s->profile,
+                .forgotten_us = store_forgotten_us(s), .clock = &clock, .profile = &s->profile,
                 .silent = RQ_TAKE(s->silent, (silent_load) {0}),
         };
         s->tell_pending = false;

@@ -128,13 +128,15 @@ void send_applied(ipc_link *link, const applied_report *report, const database_m
         enum { MARK_BYTES_MAX = 40 };
         const store_state *state = report->state;
         const load_shortage *shortage = report->shortage;
-        uint8_t body[BODY_BYTES_MAX + REGISTRY_RANGES_MAX * RANGE_BYTES_MAX + APPLIED_MARKS_MAX * MARK_BYTES_MAX];
+        uint8_t clock[STEADY_CLOCK_BYTES_MAX], body[BODY_BYTES_MAX + sizeof clock + APPLIED_MARKS_MAX * MARK_BYTES_MAX +
+                                                    REGISTRY_RANGES_MAX * RANGE_BYTES_MAX];
         Rq__OutcomeMark list[APPLIED_MARKS_MAX], *pointers[APPLIED_MARKS_MAX];
         Rq__Applied message = RQ__APPLIED__INIT;
         message.applied_index = report->routed != NULL ? report->routed->applied_index : state->index;
         message.checkpoint_index = report->checkpoint_index;
         message.history = state->history;
         message.forgotten_us = report->forgotten_us;
+        message.clock = (ProtobufCBinaryData) { .data = clock, .len = steady_clock_encode(report->clock, clock).size };
         message.switched_profile = state->foreign_keys.switched ? report->profile->switched_digest : 0;
         message.outcome_hash = state->outcome_hash;
         message.disk_full = report->disk_full;

@@ -37,6 +37,7 @@ enum { APPLIED_MARKS_MAX = 64 };
 typedef struct applied_report {
         const store_state *state;       /* of the default database */
         uint64_t checkpoint_index, forgotten_us;
+        const steady_clock *clock;
         bool disk_full;
         const load_shortage *shortage;
         silent_load silent;

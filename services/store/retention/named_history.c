@@ -21,8 +21,7 @@ enum {
 /* --- forgetting ------------------------------------------------------------------------------- */
 
 static void note_forgotten(named_history *h, uint64_t forgotten_us) {
-        if (forgotten_us > h->forgotten_us)
-                h->forgotten_us = forgotten_us;
+        h->forgotten_us = forgotten_latest_us(h->forgotten_us, forgotten_us);
 }
 
 static void note_running(void *arg, database *d) { note_forgotten(arg, d->forgotten_us); }
@@ -42,7 +41,7 @@ static void read_notes(named_history *h, router *r) {
 
 /* --- expiry ----------------------------------------------------------------------------------- */
 
-static bool has_expired_history(int databases_fd, uint64_t number, uint64_t history_us) {
+static bool has_expired_history(int databases_fd, uint64_t number, uint64_t cutoff_us) {
         char path[DATABASE_DIRECTORY_BYTES];
         bool found = false;
         database_directory_name(number, "/history", path);
@@ -53,11 +52,10 @@ static bool has_expired_history(int databases_fd, uint64_t number, uint64_t hist
                         (void) close(fd);
                 return false;
         }
-        const uint64_t now_us = rq_clock_wall_us();
         for (const struct dirent *entry; !found && (entry = readdir(directory)) != NULL;) {
                 struct stat st;
                 found = fstatat(fd, entry->d_name, &st, 0) == 0 && S_ISREG(st.st_mode) &&
-                        ((uint64_t) st.st_mtime + 1) * 1000000 + history_us < now_us;
+                        ((uint64_t) st.st_mtime + 1) * 1000000 < cutoff_us;
         }
         (void) closedir(directory);
         return found;
@@ -82,7 +80,7 @@ static void sweep(named_history *h, router *r, uint64_t history_us) {
         if (h->use.slot != NULL || history_us == 0 || catalog->count == 0)
                 return;
         const bool is_tight = free_room_to_spare(registry_directory_fd(databases)) == 0;
-        const uint64_t now_us = rq_clock_mono_us(), kept_us = is_tight ? 0 : history_us,
+        const uint64_t now_us = rq_clock_mono_us(), cutoff_us = is_tight ? rq_clock_wall_us() : h->cutoff_us,
                        pause_us = is_tight ? TIGHT_ROUND_US : history_us / ROUNDS_PER_TIME;
         if (h->position == 0 && h->round_us != 0 && now_us < h->round_us + pause_us)
                 return;
@@ -90,7 +88,7 @@ static void sweep(named_history *h, router *r, uint64_t history_us) {
                 h->round_us = now_us;
         for (int looks = 0; looks < LOOKS_PER_TICK && h->use.slot == NULL && h->position < catalog->count; looks++) {
                 const uint64_t number = catalog->entries[h->position++].number;
-                if (has_expired_history(registry_directory_fd(databases), number, kept_us))
+                if (has_expired_history(registry_directory_fd(databases), number, cutoff_us))
                         open_for_trimming(h, databases, number);
         }
         if (h->position >= catalog->count)
@@ -99,6 +97,8 @@ static void sweep(named_history *h, router *r, uint64_t history_us) {
 
 bool named_history_tick(named_history *h, router *r, inventory *v, database *main, uint64_t bytes_max) {
         const uint64_t before_us = h->forgotten_us, now_us = rq_clock_mono_us();
+        const steady_clock clock = router_clock(r);
+        h->cutoff_us = steady_clock_cutoff_us(&clock, main->options.files.history_us);
         history_budget_tick(&h->budget, v, bytes_max);
         if (!router_is_active(r))
                 return false;

@@ -10,6 +10,7 @@
 /* {0} is the beginning. */
 typedef struct named_history {
         uint64_t forgotten_us;    /* the latest applier_forgotten_us() of any named database */
+        _Atomic uint64_t cutoff_us; /* for applier_options.history_cutoff_us, of the default database too */
         uint64_t prompt_until_us; /* monotonic */
         bool has_read_notes;
         size_t position;          /* of the catalog entry that the sweep looks at next */

@@ -56,6 +56,7 @@ DOORS = [
     ("remove", "DELETE", "/remove", {"id": "nobody"}, "remove"), ("promote", "POST", "/promote", {"id": "nobody"}, "promote"),
     ("demote", "POST", "/demote", {"id": "nobody"}, "demote"),
     ("status", "GET", "/status", None, "status"), ("nodes", "GET", "/nodes", None, "status"), ("readyz", "GET", "/readyz", None, "ready"),
+    ("clock_reset", "POST", "/clock/reset", None, "all"), ("clock_confirm", "POST", "/clock/confirm", None, "all"),
     ("snapshot", "POST", "/snapshot", None, "snapshot"), ("reap", "POST", "/reap", None, "snapshot"),
     ("leader", "GET", "/leader", None, "leader-ops"), ("stepdown", "POST", "/leader", b"{", "leader-ops"), ("drain", "DELETE", "/drain", None, "leader-ops"),
     ("comparison", "GET", "/consistency", None, "status"), ("compare", "POST", "/consistency", None, "status snapshot"),

@@ -859,7 +859,7 @@ def sql_of_0_4(old, args, tally):
             node.start()
             cluster.wait_ready()
             if node is cluster[2]:
-                wait_for("feature level 6", 60.0, lambda: state_of(led(cluster.nodes))["feature_level"] == 6)
+                wait_for("feature level 6", 60.0, lambda: state_of(led(cluster.nodes))["feature_level"] >= 6)
             write(node, node is cluster[2])
             said = ask(node, "POST", "/demote", {"id": node.node_id})
             tally.check(said.status == 200 if node is cluster[2] else b"upgrade" in said.body, "a demotion: %r" % said.body)

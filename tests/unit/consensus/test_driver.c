@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "catalog.h"
 #include "core/answers.h"
 #include "core/driver.h"
 
@@ -207,6 +208,54 @@ static void test_entry_clocks_rise_though_the_wall_clock_stands(void **state) {
         assert_true(driver_clock_us(n->d) == before + 2);
 }
 
+#define HOUR_US (UINT64_C(3600) * 1000 * 1000)
+
+/* Runs a turn at this date. Returns the number of new entries, whose headers are in `headers`. */
+static uint32_t turn_at(node *n, uint64_t wall_us, record_header headers[static 3]) {
+        const raft_index before = raft_trail_of(driver_raft(n->d))->last;
+        raft_index last;
+        driver_turn(n->d, n->now_us, wall_us, &n->plan);
+        const uint32_t count = (uint32_t) (raft_trail_of(driver_raft(n->d))->last - before);
+        assert_true(count <= 3);
+        for (uint32_t i = 0; i < count; i++) {
+                const rq_bytes record = driver_entry_piece(n->d, before + 1 + i, before + 1 + i, SIZE_MAX, &last);
+                assert_int_equal(record_header_decode(record.data, &headers[i]), RQ_OK);
+        }
+        return count;
+}
+
+static void test_only_a_record_that_sets_the_clock_jumps_or_falls(void **state) {
+        node *n = *state;
+        const uint64_t start_us = driver_clock_us(n->d), idle_us = start_us + HOUR_US * 3 / 4,
+                       ahead_us = idle_us + 2 * HOUR_US;
+        const driver_proposal reset = { .from = { 1, 2 }, .kind = RECORD_CATALOG, .deadline_us = UINT64_MAX };
+        record_header h[3];
+        driver_set_feature_level(n->d, CLOCK_LEVEL);
+        assert_int_equal(turn_at(n, start_us + HOUR_US / 4, h), 0);
+        assert_int_equal(turn_at(n, idle_us, h), 1); /* an idle log keeps up */
+        assert_true(h[0].kind == RECORD_BARRIER && h[0].clock_us == idle_us);
+
+        assert_int_equal(propose(n, 1, UINT64_MAX), RQ_OK); /* before the jump */
+        assert_int_equal(turn_at(n, ahead_us, h), 3);
+        assert_true(h[0].kind == RECORD_SQL && h[0].clock_us == idle_us + 1 && record_clock_set_from_us(&h[0]) == 0);
+        assert_true(h[1].clock_us == ahead_us && record_clock_set_from_us(&h[1]) == idle_us + 1);
+
+        assert_int_equal(driver_propose(n->d, &reset, catalog_set_clock()), RQ_OK);
+        assert_int_equal(turn_at(n, idle_us, h), 1);
+        assert_true(h[0].clock_us == idle_us && record_clock_set_from_us(&h[0]) == ahead_us + 1);
+}
+
+static void test_an_older_member_gets_no_record_that_sets_the_clock(void **state) {
+        node *n = *state;
+        const uint64_t ahead_us = driver_clock_us(n->d) + 2 * HOUR_US;
+        record_header h[3];
+        driver_set_feature_level(n->d, CLOCK_LEVEL - 1);
+        assert_int_equal(turn_at(n, ahead_us, h), 0);
+        assert_int_equal(propose(n, 1, UINT64_MAX), RQ_OK);
+        assert_int_equal(turn_at(n, ahead_us, h), 1);
+        assert_true(h[0].clock_us == ahead_us && h[0].feature_level == CLOCK_LEVEL - 1);
+}
+
 static void test_a_deadline_answers_unknown_once(void **state) {
         node *n = *state;
         assert_int_equal(propose(n, 9, n->now_us + 1000), RQ_OK);
@@ -376,6 +425,10 @@ int main(void) {
                                                 teardown),
                 cmocka_unit_test_setup_teardown(test_a_turn_makes_one_write_of_all_proposals, setup_leader, teardown),
                 cmocka_unit_test_setup_teardown(test_entry_clocks_rise_though_the_wall_clock_stands, setup_leader,
+                                                teardown),
+                cmocka_unit_test_setup_teardown(test_only_a_record_that_sets_the_clock_jumps_or_falls, setup_leader,
+                                                teardown),
+                cmocka_unit_test_setup_teardown(test_an_older_member_gets_no_record_that_sets_the_clock, setup_leader,
                                                 teardown),
                 cmocka_unit_test_setup_teardown(test_a_deadline_answers_unknown_once, setup_leader, teardown),
                 cmocka_unit_test_setup_teardown(test_failed_storage_refuses_what_comes_and_knows_not_what_was,

@@ -16,6 +16,10 @@
 
 static void arena_freep(rq_arena **arena) { *arena = rq_arena_free(*arena); }
 
+static uint32_t feature_level_needed(uint8_t kind, rq_bytes body, rq_arena *arena) {
+        return feature_needed(kind, body, arena).level;
+}
+
 static uint32_t needed_by(const char *first, const char *second, bool grouped) {
         RQ_CLEANUP(arena_freep) rq_arena *arena = rq_arena_new();
         uint8_t packed[1024];
@@ -148,6 +152,35 @@ static void access_control_needs_level_6(void **state) {
         assert_int_equal(feature_level_needed(RECORD_LOAD_CHUNK, rq_bytes_of(chunk, sizeof chunk), arena), 6);
 }
 
+static void the_clock_needs_level_7(void **state) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        (void) state;
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__SET_CLOCK;
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 7);
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__CONFIRM_CLOCK;
+        change.principal = (ProtobufCBinaryData) { 1, (uint8_t[]) { 1 } };
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 7);
+}
+
+static void an_unknown_kind_needs_more_than_any_member_has(void **state) {
+        const Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
+        (void) state;
+        assert_true(needed_by_message(200, 0, &entry.base) > RECORD_FEATURE_LEVEL);
+        assert_int_equal(needed_by_message(RECORD_CONTROL, 0, &entry.base), LEAVE_OUT_LEVEL);
+}
+
+static void a_refusal_names_the_feature_of_the_entry(void **state) {
+        RQ_CLEANUP(arena_freep) rq_arena *arena = rq_arena_new();
+        Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
+        uint8_t packed[16];
+        (void) state;
+        entry.foreign_keys = RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON;
+        const feature needed = feature_needed(RECORD_SQL, rq_bytes_of(packed, rq__sql_entry__pack(&entry, packed)),
+                                              arena);
+        assert_int_equal(needed.level, 5);
+        assert_string_equal(needed.what, "foreign keys can be switched");
+}
+
 /* HELLO says no less than what this build puts into the log. */
 static void this_build_says_what_it_writes(void **state) {
         (void) state;
@@ -156,6 +189,8 @@ static void this_build_says_what_it_writes(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(the_clock_needs_level_7), cmocka_unit_test(a_refusal_names_the_feature_of_the_entry),
+                cmocka_unit_test(an_unknown_kind_needs_more_than_any_member_has),
                 cmocka_unit_test(sql_is_as_old_as_the_format), cmocka_unit_test(groups_and_transactions_are_newer),
                 cmocka_unit_test(steps_and_keys_are_newest), cmocka_unit_test(sql_of_libsql_is_newest),
                 cmocka_unit_test(loads_are_newer), cmocka_unit_test(this_build_says_what_it_writes),

@@ -141,7 +141,7 @@ static void test_a_database_and_its_owner_come_together(void **state) {
         (void) change_database(OP(CREATE), "shop");
         with_database(OP(PUBLISH), "shop");
         expect(CONFLICT, OWNER);
-        assert_true(c.entries[0].state == DATABASE_STAGED && c.expires_us == c.entries[0].expires_us);
+        assert_true(c.entries[0].state == DATABASE_STAGED && c.due_us == c.entries[0].expires_us);
         (void) change_database(OP(PURGE), "shop");
         expect(NONE, STEP(DROP_USER, "shop"));
 
@@ -197,7 +197,7 @@ static void test_tokens_expire_by_the_entry_clock(void **state) {
         assert_false(is_stale(&expiring));
         (void) pass_entry();
         assert_true(is_stale(&expiring) && !is_stale(&lasting) && content()->n_tokens == 1);
-        assert_int_equal(access_catalog_due_us(c.access), 0);
+        assert_int_equal(access_catalog_due_us(c.access, &c.clock), 0);
 }
 
 static void test_jwt_keys_and_disabling(void **state) {

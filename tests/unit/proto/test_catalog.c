@@ -50,6 +50,14 @@ static error_code apply_change(database_catalog *c, Rq__CatalogChange__Operation
 #define expect(error, operation, ...) \
         assert_int_equal(apply_change(&c, OP(operation), &(change) { .name = __VA_ARGS__ }), ERROR_##error)
 
+/* Whether a record with this clock removes something. */
+static bool expires(database_catalog *c, uint64_t clock_us) {
+        bool changed = false;
+        assert_int_equal(catalog_advance(c, &(record_header) { .kind = RECORD_NOOP, .clock_us = clock_us }, &changed),
+                         RQ_OK);
+        return changed;
+}
+
 static rq_bytes golden(const char *name) {
         static uint8_t bytes[512];
         char path[512];
@@ -112,11 +120,11 @@ static void test_dropped_and_staged_databases_expire(void **state) {
         assert_false(catalog_entry_takes(catalog_find(&c, 8), RECORD_SQL));
         assert_false(catalog_entry_takes(catalog_find(&c, 1), RECORD_LOAD_CHUNK));
         expect(DATABASE_EXISTS, CREATE, "s");
-        assert_false(catalog_expire(&c, 1000799));
-        assert_true(catalog_expire(&c, 1000800) && c.count == 2);
-        assert_false(catalog_expire(&c, DAY_US + 199));
-        assert_true(catalog_expire(&c, DAY_US + 200) && c.count == 1 && c.entries[0].number == 3);
-        assert_false(catalog_expire(&c, UINT64_MAX));
+        assert_false(expires(&c, 1000799));
+        assert_true(expires(&c, 1000800) && c.count == 2);
+        assert_false(expires(&c, DAY_US + 199));
+        assert_true(expires(&c, DAY_US + 200) && c.count == 1 && c.entries[0].number == 3);
+        assert_false(expires(&c, UINT64_MAX));
 }
 
 static void test_limits(void **state) {
@@ -161,7 +169,7 @@ static void test_golden_samples(void **state) {
         const rq_bytes file = golden("catalog-v1.bin");
         assert_true(catalog_encode(&c, &bytes) == RQ_OK && bytes.size == file.size);
         assert_memory_equal(bytes.data, file.data, file.size);
-        assert_true(catalog_decode(file, &decoded) == RQ_OK && decoded.expires_us == 3000 + DAY_US);
+        assert_true(catalog_decode(file, &decoded) == RQ_OK && decoded.due_us == 3000 + DAY_US);
         bytes.size = 0;
         assert_true(catalog_encode(&decoded, &bytes) == RQ_OK && bytes.size == file.size);
         assert_memory_equal(bytes.data, file.data, file.size);
@@ -291,6 +299,64 @@ static void test_a_name_that_changes_hands(void **state) {
         assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-receipts-v1.bin")));
 }
 
+/* Applies a change at this date. from_us: it sets the clock, which was there. */
+static void apply_at(database_catalog *c, uint64_t from_us, uint64_t clock_us, Rq__CatalogChange__Operation operation,
+                     const char *name, uint64_t key) {
+        uint8_t body[64];
+        bool changed;
+        Rq__CatalogChange m = RQ__CATALOG_CHANGE__INIT;
+        const record_header header = { .kind = RECORD_CATALOG, .index = ++c->index, .term = 3, .clock_us = clock_us,
+                                       .feature_level = CATALOG_RULES_0_6, .chunk_group = from_us };
+        m.operation = operation;
+        m.name = (char *) (uintptr_t) name;
+        m.key = key;
+        assert_int_equal(catalog_advance(c, &header, &changed), RQ_OK);
+        assert_int_equal(catalog_apply(c, &header, rq_bytes_of(body, rq__catalog_change__pack(&m, body)), &outcome),
+                         RQ_OK);
+        assert_int_equal(outcome.error, ERROR_NONE);
+        reload(c);
+}
+
+#define YEAR_US (365 * DAY_US)
+
+static void test_a_jump_defers_expiry(void **state) {
+        (void) state;
+        for (int confirms = 0; confirms < 2; confirms++) {
+                RQ_CLEANUP(catalog_done) database_catalog c = {0};
+                apply_at(&c, 0, 100, OP(CREATE), "a", 0);
+                apply_at(&c, 0, 200, OP(DROP), "a", 0);
+                apply_at(&c, 0, 250, OP(CREATE), "b", 0);
+                apply_at(&c, 0, 260, OP(SET_LIMIT), "b", 7);
+                apply_at(&c, 300, YEAR_US + 300, OP(SET_CLOCK), "", 0);
+                apply_at(&c, 0, YEAR_US + 400, OP(SET_LIMIT), "b", 7);
+                assert_true(outcome.repeated && c.count == 2);
+                if (confirms)
+                        apply_at(&c, 0, YEAR_US + 500, OP(CONFIRM_CLOCK), "", 0);
+                else
+                        assert_false(expires(&c, YEAR_US + DAY_US + 199));
+                assert_true(expires(&c, confirms ? YEAR_US + 501 : YEAR_US + DAY_US + 200) && c.count == 1);
+        }
+}
+
+static void test_a_reset_keeps_the_order_and_the_periods_of_drops(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        (void) state;
+        apply_at(&c, 0, 100, OP(CREATE), "a", 0);
+        apply_at(&c, 0, 200, OP(DROP), "a", 0);
+        apply_at(&c, 0, 300, OP(CREATE), "a", 0);
+        apply_at(&c, 400, YEAR_US, OP(SET_CLOCK), "", 0);
+        apply_at(&c, 0, YEAR_US + 100, OP(DROP), "a", 0);
+        apply_at(&c, YEAR_US + 200, 150, OP(SET_CLOCK), "", 0);
+        assert_true(c.clock.count == 0 && c.clock_reset_term == 3);
+        assert_true(c.entries[0].expires_us == DAY_US + 150 && c.entries[1].expires_us == DAY_US + 150);
+        apply_at(&c, 0, 160, OP(UNDROP), "a", 0);
+        assert_int_equal(outcome.number, 3);
+        apply_at(&c, 170, YEAR_US, OP(SET_CLOCK), "", 0);
+        assert_int_equal(catalog_encode(&c, &bytes), RQ_OK);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-v3.bin")));
+}
+
 #define with_rules_0_5(test) cmocka_unit_test_setup_teardown(test, use_rules_0_5, use_rules_0_4)
 
 int main(void) {
@@ -305,6 +371,8 @@ int main(void) {
                 with_rules_0_5(test_only_a_completed_change_has_a_receipt),
                 with_rules_0_5(test_receipts_are_bounded),
                 with_rules_0_5(test_a_name_that_changes_hands),
+                cmocka_unit_test(test_a_jump_defers_expiry),
+                cmocka_unit_test(test_a_reset_keeps_the_order_and_the_periods_of_drops),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

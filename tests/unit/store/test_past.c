@@ -237,7 +237,7 @@ static void test_the_oldest_goes_for_size_and_age(void **state) {
         (void) past_db_close(first);
 
         assert_int_equal(open_at(p, p->at.index, &last), RQ_OK);
-        history_trim(h, (40 + 48) * SECOND_US + 1);
+        history_trim(h, 40 * SECOND_US + 1);
         assert_int_equal(assert_all_states(p), 40); /* what was there 48 s ago */
         history_trim(h, UINT64_MAX);
         assert_int_equal(history_span_get(h).bytes, 0);
@@ -245,6 +245,32 @@ static void test_the_oldest_goes_for_size_and_age(void **state) {
         assert_int_equal(assert_all_states(p), 42);
         assert_true(is_right(last, 42));
         (void) past_db_close(last);
+}
+
+/* Entries 21 to 30 are dated a year ahead, and then the clock is set back. */
+static void test_a_clock_that_was_set_back(void **state) {
+        const uint64_t year_us = UINT64_C(365) * 86400 * SECOND_US;
+        place *p = *state;
+        p->options.history_us = 48 * 12 * SECOND_US;
+        begin(p);
+        while (p->at.index < 60) {
+                sql(p->writer, "INSERT INTO t(n, b) VALUES(random(), 'x')");
+                p->at.index++;
+                p->at.clock_us = p->at.index * SECOND_US + (p->at.index > 20 && p->at.index <= 30 ? year_us : 0);
+                digests[p->at.index] = digest(p->writer);
+                files_committed(p->files, &p->at);
+                if (p->at.index % 7 == 0)
+                        assert_int_equal(files_checkpoint(p->files, &p->at, true), RQ_OK);
+        }
+        for (uint64_t second = 1; second <= 60; second++) {
+                past_db *db;
+                const history_moment moment = { .clock_us = second * SECOND_US };
+                assert_int_equal(past_db_open(p->files, &moment, 0, &db), RQ_OK);
+                assert_true(is_right(db, second > 20 && second <= 30 ? 20 : second));
+                (void) past_db_close(db);
+        }
+        history_trim(files_history(p->files), 50 * SECOND_US);
+        assert_in_range(assert_all_states(p), 31, 49);
 }
 
 static bool always(void *arg) { return arg == NULL; }
@@ -280,7 +306,7 @@ static void test_compressed_states_are_the_same(void **state) {
         assert_int_equal(assert_all_states(p), 1);
         history_trim(files_history(p->files), after.first_expiry_us);
         assert_int_equal(history_span_get(files_history(p->files)).oldest.index, 1);
-        history_trim(files_history(p->files), after.first_expiry_us + 1);
+        history_trim(files_history(p->files), after.first_expiry_us - p->options.history_us + 1);
         assert_true(assert_all_states(p) > 1);
 }
 
@@ -484,6 +510,7 @@ int main(void) {
                 TEST(test_beside_commits_and_checkpoints),
                 TEST(test_what_is_written_to_a_past_is_its_own),
                 TEST(test_the_oldest_goes_for_size_and_age),
+                TEST(test_a_clock_that_was_set_back),
                 TEST(test_compressed_states_are_the_same),
                 TEST(test_a_compressed_segment_is_never_continued),
                 TEST(test_forgetting_during_compression),

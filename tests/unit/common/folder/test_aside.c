@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "folder/aside.h"
 
 static char folder[64];
@@ -106,12 +107,24 @@ static void test_a_link_is_not_followed(void **state) {
         assert_true(rq_aside_end(fd, place) < 0);
 }
 
+/* The cutoffs stand for later dates, because no test can set a file's ctime. */
+static void test_a_file_that_is_long_overdue_stays(void **state) {
+        const uint64_t minute_us = 60 * 1000 * 1000, now_us = rq_clock_wall_us();
+        (void) state;
+        assert_next("aside/1");
+        assert_int_equal(rq_aside_delete(fd, &(rq_aside_limit) { .cutoff_us = now_us - minute_us }), 0);
+        assert_int_equal(rq_aside_delete(fd, &(rq_aside_limit) { .cutoff_us = now_us + 120 * minute_us }), 0);
+        assert_int_equal(rq_aside_delete(fd, &(rq_aside_limit) { .cutoff_us = now_us + minute_us }), 1);
+        assert_false(is_there("aside/1/x"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_numbers_count_up, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_other_names_count_for_nothing, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_move_goes_on_or_another_begins, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_link_is_not_followed, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_file_that_is_long_overdue_stays, set_up, tear_down),
         };
         return cmocka_run_group_tests_name("aside", tests, NULL, NULL);
 }
