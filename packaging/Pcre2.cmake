@@ -4,10 +4,36 @@ set(pcre2_dir ${CMAKE_BINARY_DIR}/pcre2)
 configure_file(${pcre2}/src/pcre2.h.generic ${pcre2_dir}/include/pcre2.h COPYONLY)
 configure_file(${pcre2}/src/config.h.generic ${pcre2_dir}/config.h COPYONLY)
 configure_file(${pcre2}/src/pcre2_chartables.c.dist ${pcre2_dir}/pcre2_chartables.c COPYONLY)
-set(pcre2_sources auto_possess chkdint compile compile_class context error extuni find_bracket match match_data newline
+
+# PCRE2 10.46 compiles a large character class into lists, and has two bugs there. Old log entries need their results,
+# so each correction first asks common/database/regexp.c (docs/decisions/0310).
+file(READ ${pcre2}/src/pcre2_compile_class.c pcre2_class)
+string(PREPEND pcre2_class "int rq_pcre2_corrects_class(void *memory_data);\n")
+function(pcre2_patch old new)
+  string(FIND "${pcre2_class}" "${old}" at)
+  if(at EQUAL -1)
+    message(FATAL_ERROR "The patch for character classes does not fit this PCRE2: ${old}")
+  endif()
+  string(REPLACE "${old}" "${new}" patched "${pcre2_class}")
+  set(pcre2_class "${patched}" PARENT_SCOPE)
+endfunction()
+# The lists are written from the highest down. A range that begins below U+0100 may reach into one that is still to come.
+pcre2_patch("if (range_start < XCL_CHAR_LIST_LOW_16_START) break;"
+  "if (range_start < XCL_CHAR_LIST_LOW_16_START &&
+      (range_end < XCL_CHAR_LIST_LOW_16_START || char_list_start == XCL_CHAR_LIST_LOW_16_START ||
+       !rq_pcre2_corrects_class(cb->cx->memctl.memory_data))) break;")
+# Without a bitmap, all characters below U+0100 would match a range that begins there.
+pcre2_patch("xclass_props |= XCLASS_REQUIRED | XCLASS_HAS_CHAR_LISTS;"
+  "xclass_props |= XCLASS_REQUIRED | XCLASS_HAS_CHAR_LISTS;
+    if ((xclass_props & XCLASS_HAS_8BIT_CHARS) == 0 && (cranges->char_lists_types & XCL_BEGIN_WITH_RANGE) != 0 &&
+        rq_pcre2_corrects_class(cb->cx->memctl.memory_data)) xclass_props |= XCLASS_HAS_8BIT_CHARS;")
+file(WRITE ${pcre2_dir}/pcre2_compile_class.c.new "${pcre2_class}")
+configure_file(${pcre2_dir}/pcre2_compile_class.c.new ${pcre2_dir}/pcre2_compile_class.c COPYONLY) # only if it changed
+
+set(pcre2_sources auto_possess chkdint compile context error extuni find_bracket match match_data newline
     ord2utf pattern_info script_run string_utils study tables ucd valid_utf xclass)
 list(TRANSFORM pcre2_sources REPLACE ".+" "${pcre2}/src/pcre2_\\0.c")
-add_library(rq_pcre2 STATIC ${pcre2_sources} ${pcre2_dir}/pcre2_chartables.c)
+add_library(rq_pcre2 STATIC ${pcre2_sources} ${pcre2_dir}/pcre2_chartables.c ${pcre2_dir}/pcre2_compile_class.c)
 # As for SQLite, warnings and sanitizers are upstream's business.
 target_compile_options(rq_pcre2 PRIVATE -w -O1 -g1 -fno-sanitize=all -fno-lto)
 target_compile_definitions(rq_pcre2 PRIVATE HAVE_CONFIG_H HAVE_MEMMOVE SUPPORT_UNICODE PUBLIC PCRE2_CODE_UNIT_WIDTH=8 PCRE2_STATIC)

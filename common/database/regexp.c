@@ -28,6 +28,8 @@ typedef struct regexp {
         pcre2_general_context *memory;
         pcre2_code *code;
         pcre2_match_context *limits;
+        bool is_legacy;       /* read once, because PCRE2's two passes over a pattern must agree */
+        bool is_affected;     /* is_legacy has made a difference */
         uint32_t groups, lookbehind, last_backreference;
         uint64_t widest_item; /* in bytes of the pattern: a large class is slow for each character */
         const char *pattern;  /* borrowed during a call */
@@ -37,6 +39,25 @@ typedef struct regexp {
 } regexp;
 
 static const char unsupported[] = "recursion, \\X and (*...) are not supported";
+
+static const char rules_name[] = "rq:regexp rules";
+
+int regexp_set_rules(sqlite3 *db, regexp_rules *rules) { return sqlite3_set_clientdata(db, rules_name, rules, NULL); }
+regexp_rules *regexp_rules_of(sqlite3 *db) { return sqlite3_get_clientdata(db, rules_name); }
+
+int regexp_keep_legacy(sqlite3 *db) {
+        regexp_rules *rules = sqlite3_malloc64(sizeof *rules);
+        if (rules == NULL)
+                return SQLITE_NOMEM;
+        *rules = (regexp_rules) { .is_legacy = true };
+        return sqlite3_set_clientdata(db, rules_name, rules, sqlite3_free);
+}
+
+int rq_pcre2_corrects_class(void *compiling) {
+        regexp *re = compiling;
+        re->is_affected = true;
+        return !re->is_legacy;
+}
 
 static void *allocate(size_t size, void *unused) {
         (void) unused;
@@ -190,12 +211,16 @@ static bool compile_into(regexp *re, sqlite3_context *context, rq_bytes pattern)
         size_t offset = 0;
         int code = PCRE2_ERROR_HEAP_FAILED;
         uint8_t cause[160];
-        re->memory = pcre2_general_context_create(allocate, release, NULL);
+        regexp_rules *rules = regexp_rules_of(sqlite3_context_db_handle(context));
+        re->is_legacy = rules != NULL && atomic_load(&rules->is_legacy);
+        re->memory = pcre2_general_context_create(allocate, release, re);
         re->limits = pcre2_match_context_create(re->memory);
         pcre2_compile_context *compiler = pcre2_compile_context_create(re->memory);
         if (re->memory != NULL && re->limits != NULL && compiler != NULL)
                 re->code = pcre2_compile(pattern.data, pattern.size, options, &code, &offset, compiler);
         pcre2_compile_context_free(compiler);
+        if (re->is_affected && rules != NULL)
+                atomic_store(&rules->saw_affected, true);
         if (re->code == NULL && code == PCRE2_ERROR_HEAP_FAILED) {
                 sqlite3_result_error_nomem(context);
         } else if (re->code == NULL) {

@@ -173,6 +173,7 @@ static void show_state(applier *a, const store_state *state) {
         atomic_store_explicit(&a->database_id[0], halves[0], memory_order_relaxed);
         atomic_store_explicit(&a->database_id[1], halves[1], memory_order_relaxed);
         atomic_store_explicit(&a->level, state->feature_level, memory_order_relaxed);
+        files_set_level(a->files, state->feature_level);
         atomic_store(&a->lo, state->index);
 }
 
@@ -281,6 +282,7 @@ db_verify_rules applier_rules_of_files(applier *a) {
                                   .may_rebuild = a->entry.level >= SQL_RULES_0_2,
                                   .any_column = a->entry.level >= SQL_RULES_0_5,
                                   .bundled_functions = a->entry.level >= SQL_RULES_0_5,
+                                  .corrected_regexp = a->entry.level >= SQL_RULES_0_6,
                                   .any_rowid = !a->entry.functions.rowid_max_refused };
 }
 
@@ -440,19 +442,28 @@ static bool is_stuck_at(applier *a, const record *rec) {
 
 /* --- batches -------------------------------------------------------------------- */
 
-/* Makes the changes that a rise of the SQL level brings to the database, as a part of the entry that brings the new
- * level. */
-static rq_err rise(applier *a, const record *rec, bool alone) {
-        atomic_store(&a->entry.schema_index, rec->header.index);
-        rq_err r = alone ? begin(a) : RQ_OK;
-        if (r < 0)
-                return r;
-        int code = level_rise(a->entry.db);
-        if (code == SQLITE_OK && alone)
-                code = entry_commit(&a->entry);
+/* Makes the changes that a higher SQL level needs in the database, as a part of the entry that brings that level. */
+static rq_err rise(applier *a, const record *rec, const batch *b, bool *ret_changed) {
+        const uint32_t from = b->next.feature_level, to = a->entry.level;
+        const bool has_new_sqlite = from < SQL_RULES_0_2 && to >= SQL_RULES_0_2;
+        bool has_new_regexp = false;
+        sqlite3 *db = a->entry.db;
+        int code = from == SQL_RULES_0_5 && to >= SQL_RULES_0_6 ? level_rise_needs_regexp(db, &has_new_regexp)
+                                                                : SQLITE_OK;
+        if (code == SQLITE_OK && (has_new_sqlite || has_new_regexp)) {
+                const int64_t changes = sqlite3_total_changes64(db);
+                atomic_store(&a->entry.schema_index, rec->header.index);
+                const rq_err r = b->alone ? begin(a) : RQ_OK;
+                if (r < 0)
+                        return r;
+                code = has_new_sqlite ? level_rise(db) : level_rise_regexp(db);
+                *ret_changed = has_new_regexp && sqlite3_total_changes64(db) != changes;
+                if (code == SQLITE_OK && b->alone)
+                        code = entry_commit(&a->entry);
+        }
         if (code == SQLITE_OK)
                 return RQ_OK;
-        r = files_failure(a->files, false);
+        const rq_err r = files_failure(a->files, false);
         return r < 0 ? r : connection_error(code);
 }
 
@@ -490,8 +501,9 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
         if (r >= 0 && a->entry.level >= SQL_RULES_0_3 && b->next.feature_level < SQL_RULES_0_3 &&
             a->options.new_keeps_history)
                 r = applier_look_if_new(a, &b->next.history);
-        if (r >= 0 && a->entry.level >= SQL_RULES_0_2 && b->next.feature_level < SQL_RULES_0_2)
-                r = rise(a, rec, b->alone);
+        bool rise_changed = false;
+        if (r >= 0 && a->entry.level > b->next.feature_level)
+                r = rise(a, rec, b, &rise_changed);
         if (r < 0)
                 return r;
         if (rec->header.kind == RECORD_LOAD_CHUNK || rec->header.kind == RECORD_ABORT_GROUP)
@@ -518,6 +530,8 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
         if (outcome.foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
                 switch_foreign_keys(a, rec, b, outcome.foreign_keys == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON);
         advance(a, b, rec, &outcome);
+        if (rise_changed)
+                b->next.idle_entries = 0;
         return RQ_OK;
 }
 

@@ -55,7 +55,8 @@ rq_err entry_context_init(entry_context *c, sqlite3 *db, files *f, const obstacl
                 .failure = failure_of_files, .set_clock = set_clock_of_files, .arg = f,
                 .extensions = files_extensions(f),
         };
-        return entry_context_init_at(c, db, &home, o, options);
+        const rq_err r = entry_context_init_at(c, db, &home, o, options);
+        return r < 0 ? r : connection_error(regexp_set_rules(db, &c->regexp));
 }
 
 rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *home, const obstacle *o,
@@ -109,6 +110,8 @@ rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *ho
 void entry_context_done(entry_context *c) {
         if (c->db != NULL)
                 (void) sqlite3_commit_hook(c->db, NULL, NULL);
+        if (c->db != NULL && regexp_rules_of(c->db) == &c->regexp)
+                (void) regexp_set_rules(c->db, NULL);
         c->db = NULL;
         c->statements = statements_free(c->statements);
         c->old_sqlite = sqlite_3_40_free(c->old_sqlite);
@@ -139,6 +142,7 @@ rq_err entry_set_level(entry_context *c, uint32_t level) {
         c->functions.rowid_max_refused = level < SQL_RULES_0_2;
         c->functions.knows_lowest_id = level >= SQL_RULES_0_3;
         c->functions.counts_patterns = level >= SQL_RULES_0_3;
+        atomic_store(&c->regexp.is_legacy, level < SQL_RULES_0_6);
         c->vectors.is_on = level >= SQL_RULES_0_4;
         (void) sqlite3_limit(c->db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH,
                              level >= SQL_RULES_0_3 ? CONNECTION_PATTERN_BYTES : OLD_PATTERN_BYTES);

@@ -11,6 +11,7 @@
 #include "changes/capture.h"
 #include "core/json_rows.h"
 #include "core/sql_insert.h"
+#include "database/regexp.h"
 #include "disk/files_io.h"
 #include "execute/kept_answers.h"
 #include "execute/obstacle.h"
@@ -52,6 +53,7 @@ typedef struct entry_context {
         rq_arena *arena;
         sql_insert row;             /* the last INSERT of literals, whose statement others may share */
         writer_functions functions; /* they answer random(), changes() and the like in this entry */
+        regexp_rules regexp; /* of the writer; transactions and branches follow those of their files */
         vector_guard vectors;
         sqlite3_stmt *begin, *commit, *rollback, *savepoint, *release, *rollback_to;
         sqlite3_stmt *begin_statement, *end_statement; /* the savepoint around each statement of a transaction */

@@ -88,7 +88,8 @@ bool load_check_verdict(load_check *c, const db_verify_rules *rules, char ret_pr
         const db_verify_rules *r = &c->rules;
         if (r->extensions != rules->extensions || r->any_function != rules->any_function ||
             r->any_rowid != rules->any_rowid || r->may_rebuild != rules->may_rebuild ||
-            r->any_column != rules->any_column || r->bundled_functions != rules->bundled_functions)
+            r->any_column != rules->any_column || r->bundled_functions != rules->bundled_functions ||
+            r->corrected_regexp != rules->corrected_regexp)
                 return false;
         join(c);
         if (c->result < 0)

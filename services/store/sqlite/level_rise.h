@@ -1,15 +1,23 @@
-/* Brings the content in line when a store's SQL level rises (record.h). Some functions then answer
- * other values than before, on which indexes and columns rest. And what clients made in the
- * writer's temporary schema is refused from then on. */
+/* Updates a database when its SQL level rises (feature_levels.h): some functions then return other values, on which
+ * indexes and generated columns depend.
+ *
+ * Call these with the new rules in effect, inside a transaction. The result is the same on all nodes. They return
+ * SQLite's code: an error is the machine's, or a damaged file's. */
 #ifndef RQ_STORE_LEVEL_RISE_H
 #define RQ_STORE_LEVEL_RISE_H
 
 #include <sqlite3.h>
+#include <stdbool.h>
 
-/* To be called with the new rules, in the transaction that is open. It drops temporary objects that
- * a client made. It builds indexes on expressions anew. It computes stored generated columns anew
- * if they call a function whose answers have changed. The result is equal on all nodes. Returns
- * SQLite's code: an error is the machine's, or a damaged file's. */
+/* For SQL_RULES_0_2. Drops the temporary objects of clients, rebuilds indexes on expressions, and recomputes stored
+ * generated columns that call a changed function. */
 int level_rise(sqlite3 *db);
+
+/* For SQL_RULES_0_6 (docs/decisions/0310). Rebuilds the indexes that may depend on REGEXP, recomputes stored generated
+ * columns whose pattern was affected, and logs each CHECK that a row no longer satisfies. db has regexp_rules. */
+int level_rise_regexp(sqlite3 *db);
+
+/* Whether level_rise_regexp() has anything to examine. Needs no transaction. */
+int level_rise_needs_regexp(sqlite3 *db, bool *ret_needs);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "database/regexp.h"
 #include "disk/compressor.h"
 #include "disk/files_io.h"
 #include "disk/free_room.h"
@@ -21,6 +22,7 @@
 #include "disk/swap.h"
 #include "disk/vfs.h"
 #include "disk/wal_room.h"
+#include "feature_levels.h"
 #include "history/history.h"
 #include "log/log.h"
 #include "sqlite/bundled_functions.h"
@@ -41,6 +43,7 @@ enum {
 struct files {
         const files_io *io;
         const extensions *extensions;
+        regexp_rules regexp;
         char *database_path;
         runtime_record *record;
         recovery found;
@@ -337,6 +340,10 @@ rq_err files_renew_writer(files *f, sqlite3 **ret_db) {
         return RQ_OK;
 }
 
+void files_set_level(files *f, uint32_t level) { atomic_store(&f->regexp.is_legacy, level < SQL_RULES_0_6); }
+
+rq_err files_share_regexp_rules(files *f, sqlite3 *db) { return connection_error(regexp_set_rules(db, &f->regexp)); }
+
 rq_err files_open_reader(files *f, sqlite3 **ret_db) {
         RQ_CLEANUP(close_connection) sqlite3 *db = NULL;
         rq_err r = connection_open(f->database_path, vfs_reader_name(f->vfs), CONNECTION_READER, &db);
@@ -344,6 +351,8 @@ rq_err files_open_reader(files *f, sqlite3 **ret_db) {
                 r = extensions_load(f->extensions, db);
         if (r >= 0)
                 r = bundled_functions_install(db, f->extensions);
+        if (r >= 0)
+                r = files_share_regexp_rules(f, db);
         if (r < 0)
                 return r;
         *ret_db = RQ_TAKE(db, NULL);

@@ -81,6 +81,11 @@ rq_err files_open_reader(files *f, sqlite3 **ret_db);
 rq_err files_open_snapshot(files *f, sqlite3 **ret_db);
 const struct extensions *files_extensions(const files *f);
 
+/* REGEXP on any connection but the writer's follows the feature level of the last commit, so that it agrees with the
+ * indexes. The writer announces that level. Any thread may make a connection follow it. Errors: RQ_ENOMEM. */
+void files_set_level(files *f, uint32_t level);
+rq_err files_share_regexp_rules(files *f, sqlite3 *db);
+
 /* Sets the clock that date functions on the writer's connection see, in microseconds since 1970.
  * Writer. */
 void files_set_entry_clock(files *f, uint64_t clock_us);

@@ -17,7 +17,7 @@ struct past_db {
         char name[32];
         bool registered;
         vfs *own_vfs;       /* the inner one, if the connection may write */
-        const files *files;
+        files *files;
         past *past;
         sqlite3 *db;
         rq_err failure;
@@ -217,6 +217,8 @@ static rq_err connect(const past_db *d, connection_kind kind, sqlite3 **ret_db) 
                 r = extensions_load(files_extensions(d->files), db);
         if (r >= 0 && kind == CONNECTION_READER)
                 r = bundled_functions_install(db, files_extensions(d->files));
+        if (r >= 0)
+                r = files_share_regexp_rules(d->files, db);
         if (r >= 0)
                 *ret_db = db;
         else

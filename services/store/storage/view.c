@@ -30,6 +30,8 @@ rq_err view_new(files *f, view **ret_view) {
                 r = connection_open(files_database_path(f), vfs_writer_name(v->vfs), CONNECTION_WRITER, &v->db);
         if (r >= 0)
                 r = extensions_load(files_extensions(f), v->db);
+        if (r >= 0)
+                r = files_share_regexp_rules(f, v->db);
         if (r < 0)
                 return r;
         connection_set_cache(v->db, -CACHE_KIBIBYTES);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "database/regexp.h"
 #include "disk/files_io.h"
 #include "disk/image.h"
 #include "disk/pin.h"
@@ -235,12 +236,14 @@ static rq_err open_with(const char *path, const extensions *e, bool bundled, sql
         return RQ_OK;
 }
 
-static rq_err vacuum_file(const char *path, const extensions *e, bool bundled, int page_size, const char *vacuumed_path,
-                          char problem[static DB_COPY_PROBLEM_BYTES]) {
+static rq_err vacuum_file(const char *path, const extensions *e, sqlite3 *writer, int page_size,
+                          const char *vacuumed_path, char problem[static DB_COPY_PROBLEM_BYTES]) {
         RQ_CLEANUP(close_database) sqlite3 *db = NULL;
         RQ_CLEANUP(free_sql)
         char *sql = sqlite3_mprintf("PRAGMA page_size=%d; VACUUM INTO %Q", page_size, vacuumed_path);
-        rq_err r = sql == NULL ? RQ_ENOMEM : open_with(path, e, bundled, &db);
+        rq_err r = sql == NULL ? RQ_ENOMEM : open_with(path, e, bundled_functions_are_installed(writer), &db);
+        if (r >= 0)
+                r = connection_error(regexp_set_rules(db, regexp_rules_of(writer)));
         if (r < 0)
                 return r;
         return judge(connection_error(sqlite3_exec(db, sql, NULL, NULL, NULL)), db, problem);
@@ -271,7 +274,7 @@ static rq_err replace_in_its_pages(sqlite3 *to, const char *path, const extensio
                 return replace(to, path, hook);
         rq_err r = make_file(sqlite3_db_filename(to, "main"), &other, &fd);
         if (r >= 0)
-                r = vacuum_file(path, e, bundled_functions_are_installed(to), wanted, other, problem);
+                r = vacuum_file(path, e, to, wanted, other, problem);
         return r < 0 || problem[0] != '\0' ? r : replace(to, other, hook);
 }
 

@@ -11,6 +11,7 @@
 #include "base/cleanup.h"
 #include "core/database_header.h"
 #include "database/integrity.h"
+#include "database/regexp.h"
 #include "disk/files_io.h"
 #include "log/log.h"
 #include "sqlite/bundled_functions.h"
@@ -109,7 +110,8 @@ static bool check_integrity(verdict *v, sqlite3 *db, const db_verify_rules *rule
                 code = integrity_check_stored(db, damage);
         if (code != SQLITE_OK)
                 return failed(v, db, code);
-        v->has_odd_index = strstr(damage, " missing from index ") != NULL;
+        v->has_odd_index = strstr(damage, " missing from index ") != NULL ||
+                           (rules->corrected_regexp && strstr(damage, "wrong # of entries in index ") != NULL);
         return damage[0] == '\0' || damaged(v, damage);
 }
 
@@ -179,6 +181,8 @@ static bool open_database(verdict *v, const char *path, const db_verify_rules *r
         v->error = extensions_load(rules->extensions, *ret_db);
         if (v->error >= 0 && rules->bundled_functions)
                 v->error = bundled_functions_install(*ret_db, rules->extensions);
+        if (v->error >= 0 && !rules->corrected_regexp)
+                v->error = connection_error(regexp_keep_legacy(*ret_db));
         return v->error >= 0;
 }
 

@@ -26,6 +26,7 @@ typedef struct db_verify_rules {
         bool may_rebuild;
         bool any_column;   /* a virtual generated column may fail for some row. All indexes are then rebuilt */
         bool bundled_functions; /* the schema may use those of sqlite/bundled_functions.h */
+        bool corrected_regexp;  /* REGEXP has the results of SQL_RULES_0_6, and a partial index may be rebuilt */
         const atomic_bool *stop; /* true ends the check soon, with RQ_ECANCELED; or NULL */
         pulse *pulse;            /* is told of the check's progress; or NULL */
 } db_verify_rules;

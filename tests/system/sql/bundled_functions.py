@@ -18,7 +18,7 @@ from cluster_nodes import ask, document, execute, led, query
 from session.transactions import Transaction
 
 SAMPLE = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f"
-SCHEMA = r"""CREATE TABLE t(id TEXT PRIMARY KEY DEFAULT (uuid4()), v CHECK(v REGEXP '^\w+$'), bytes AS (uuid_blob(id)));
+SCHEMA = r"""CREATE TABLE t(id TEXT PRIMARY KEY DEFAULT (uuid4()), v NOT NULL CHECK(v REGEXP '^\w+$'), bytes AS (uuid_blob(id)));
 CREATE INDEX numbers ON t(uuid_str(id)) WHERE v REGEXP '\d';
 CREATE TABLE log(id UNIQUE, at);
 CREATE TRIGGER logs AFTER INSERT ON t BEGIN INSERT INTO log VALUES(uuid7(), unixepoch()); END;"""
@@ -38,6 +38,7 @@ def load(node, body, params=""):
 def as_file(sql):
     with contextlib.closing(sqlite3.connect(":memory:")) as db:
         db.create_function("theirs", 1, lambda v: v, deterministic=True)
+        db.create_function("regexp", 2, lambda _, text: None if text is None else text.isascii(), deterministic=True)
         db.executescript(sql)
         return db.serialize()
 
@@ -105,6 +106,25 @@ def regexp_matches(c):
         c.check(wanted in str(result(node, "SELECT " + sql)), sql)
 
 
+def regexp_classes_are_complete(c):
+    node = c.started(1)[0]
+    execute(node, "CREATE TABLE t(v)")
+    edges = [0x41, 0xfe, 0xff, 0x100, 0x101, 0x17e, 0x7ffe, 0x7fff, 0x8000, 0x8001, 0xd7ff, 0xfffe, 0xffff, 0x10000, 0x10001, 0x1f300]
+    texts = [chr(edge + step) for edge in edges for step in (-1, 0, 1) if edge + step != 0xd800]
+    for first in edges[:4]:
+        for last in (edge for edge in edges if edge >= first):
+            for others in (0x200, 0x9000, 0x1f300):
+                inside = "%c-%c" % (first, last) + "".join(chr(others + 2 * i) for i in range(7))
+                found = query(node, ["SELECT value REGEXP ?, value REGEXP ? FROM json_each(?)", "[%s]" % inside, "[^%s]" % inside, json.dumps(texts)])
+                wanted = [bool(re.match("[%s]" % inside, text)) for text in texts]
+                c.check(found == [(one, not one) for one in wanted], "the class %a" % inside)
+    # A file of version 0.5, whose indexes were computed without the letter.
+    letters = "[\u00c0-\u017e%s]" % "".join(chr(0x1f300 + 2 * i) for i in range(5))
+    for index in ("(v REGEXP '%s')", "(v) WHERE v REGEXP '%s'", "(v) WHERE v NOT REGEXP '%s'"):
+        document(load(node, as_file("CREATE TABLE t(v); CREATE INDEX i ON t%s; INSERT INTO t VALUES('\u0141')" % (index % letters))))
+        c.check(result(node, "PRAGMA integrity_check") == "ok" and query(node, "SELECT v FROM t") == [("\u0141",)], index)
+
+
 def costly_patterns_end(c):
     node = c.started(1)[0]
     execute(node, "CREATE TABLE t(v)")
@@ -160,5 +180,5 @@ def a_load_by_the_shell_warns(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([uuids_are_equal_on_all_nodes, uuid_values, regexp_matches, costly_patterns_end, regexp_counts_as_steps,
-                         a_load_names_missing_functions, a_load_by_the_shell_warns], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([uuids_are_equal_on_all_nodes, uuid_values, regexp_matches, regexp_classes_are_complete, costly_patterns_end,
+                         regexp_counts_as_steps, a_load_names_missing_functions, a_load_by_the_shell_warns], cases.Case, cases.arguments(__doc__).parse_args()))
