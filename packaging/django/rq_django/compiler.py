@@ -3,7 +3,7 @@
 from typing import Any
 
 from django.db import NotSupportedError
-from django.db.models import Func, functions
+from django.db.models import Func, functions, lookups
 from django.db.models.expressions import CombinedExpression, DurationExpression, ExpressionWrapper
 from django.db.models.sql import compiler
 
@@ -40,9 +40,16 @@ class SQLCompiler(compiler.SQLCompiler):
             return f"((random() & {2**53 - 1}) / {2**53}.0)", []
         if isinstance(node, functions.Cot):
             return fill("(1 / tan({x}))", x=self.compile(node.get_source_expressions()[0]))
+        if isinstance(node, lookups.Regex):
+            return self._regex(node)
         if isinstance(node, Func) and node.function in TEMPLATES and type(node).__module__.startswith("django."):
             return node.as_sql(self, self.connection, template=TEMPLATES[node.function])
         return super().compile(node)
+
+    def _regex(self, node: Any) -> Sql:
+        """Django's REGEXP is NULL if an operand is, so a CHECK passes. rq's is 0 for a NULL text, and fails for a NULL pattern."""
+        text, pattern = node.process_lhs(self, self.connection), node.process_rhs(self, self.connection)
+        return fill("CASE WHEN ({text}) IS NOT NULL AND ({pattern}) IS NOT NULL THEN {match} END", text=text, pattern=pattern, match=super().compile(node))
 
     def _duration_arithmetic(self, node: Any) -> Sql:
         """One operand is a duration, in microseconds. The other is a number, a date, a time or a datetime."""

@@ -134,6 +134,29 @@ class Expressions(WithTable):
         for lookup, pattern, count in (("regex", r"^\w+ \d{2}$", 1), ("regex", "^émile", 0), ("iregex", "^émile", 1)):
             self.assertEqual(names.filter(**{"name__" + lookup: pattern}).count(), count)
 
+    def test_regular_expressions_and_null(self):
+        class Contact(models.Model):
+            phone = models.TextField(null=True)
+            pattern = models.TextField(null=True)
+
+            class Meta:
+                app_label = "tests"
+                constraints = (models.CheckConstraint(name="digits", condition=models.Q(phone__regex=r"^\d+%?$")),)
+
+        found = {}
+        for alias in ("default", "plain"):
+            with connections[alias].schema_editor() as editor:
+                editor.create_model(Contact)
+            contacts = Contact.objects.using(alias).order_by("id")
+            for phone, pattern in ((None, "5"), ("555", None), ("555", "5"), ("7%", "5")):
+                contacts.create(phone=phone, pattern=pattern).validate_constraints()
+            with self.assertRaises(IntegrityError):
+                contacts.create(phone="none")
+            conditions = [models.Q(phone__regex="5"), models.Q(phone__iregex=F("pattern"))]
+            found[alias] = [(list(contacts.values_list(models.ExpressionWrapper(q, models.BooleanField()))), list(contacts.filter(q).values_list("id")))
+                            for q in conditions + [~q for q in conditions]]
+        self.assertEqual(found["default"], found["plain"])
+
     def test_missing_functions_fail(self):
         for query in (Event.objects.values(x=functions.MD5(Value("a"))), Event.objects.values(x=models.StdDev("id"))):
             with self.assertRaisesRegex(OperationalError, "no such function"):
