@@ -8,7 +8,7 @@ info:
   description: |
     Speaks the HTTP API of rqlite v10. Any node serves every request.
     The names behind `basic` and `token` are the permissions that a request needs, on nodes with `-auth`.
-    A response has an `X-Rq-Warning` header for each parameter or value that was ignored, and for a reused `Idempotency-Key`.
+    A response has an `X-Rq-Warning` header for each parameter or value that was ignored, for a reused `Idempotency-Key`, and for loaded data that rq treats differently from its source.
     Every response with a status from 400 on has an `X-Rq-Error` header, whose value is an `ErrorCode`.
 servers:
   - url: http://localhost:4001
@@ -1654,6 +1654,7 @@ paths:
         - {$ref: '#/components/parameters/separator'}
         - {$ref: '#/components/parameters/header'}
         - {$ref: '#/components/parameters/decimal'}
+        - {$ref: '#/components/parameters/numbers'}
         - {$ref: '#/components/parameters/escape'}
         - {$ref: '#/components/parameters/null'}
         - {$ref: '#/components/parameters/on-error'}
@@ -1695,6 +1696,7 @@ paths:
         - {$ref: '#/components/parameters/separator'}
         - {$ref: '#/components/parameters/header'}
         - {$ref: '#/components/parameters/decimal'}
+        - {$ref: '#/components/parameters/numbers'}
         - {$ref: '#/components/parameters/escape'}
         - {$ref: '#/components/parameters/null'}
         - {$ref: '#/components/parameters/on-error'}
@@ -2944,6 +2946,11 @@ components:
       in: query
       description: '`1.234,50` is 1234.5, or `1,234.50` is'
       schema: {type: string, enum: [comma, point]}
+    numbers:
+      name: numbers
+      in: query
+      description: The columns of CSV or JSON to read as numbers, separated by commas. Each is a name, or a position such as `@3`
+      schema: {type: string}
     escape:
       name: escape
       in: query

@@ -9,10 +9,14 @@ rq_err rq_http_add_header(rq_buf *headers, const char *name, const char *value) 
 }
 
 bool rq_http_header(const rq_buf *headers, const char *name, char *value, size_t size) {
+        return rq_http_nth_header(headers, name, 0, value, size);
+}
+
+bool rq_http_nth_header(const rq_buf *headers, const char *name, size_t skipped, char *value, size_t size) {
         const size_t name_size = strlen(name);
         const char *line = headers->size > 0 ? (const char *) headers->data : "";
         for (; *line != '\0'; line += strcspn(line, "\n"), line += *line == '\n') {
-                if (strncasecmp(line, name, name_size) != 0 || line[name_size] != ':')
+                if (strncasecmp(line, name, name_size) != 0 || line[name_size] != ':' || skipped-- > 0)
                         continue;
                 line += name_size + 1;
                 line += strspn(line, " \t");

@@ -207,8 +207,8 @@ static bool is_directory(const char *name) {
 static void say_load_result(session *s, http_answer *answer, rq_bytes path, const char *name, const char *done) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL, *results, *error = NULL, *rows = NULL;
-        if (answer->warning[0] != '\0')
-                session_warning(s, "%s", answer->warning);
+        for (size_t i = 0; i < answer->warning_count; i++)
+                session_warning(s, "%s", answer->warnings[i]);
         if (answer->body.size > 0 && answer_tree_read(&tree, &answer->body, JSON_NO_BLOBS, &root) < 0) {
                 session_error(s, "the response is not valid JSON: check that the address is an rq node's HTTP port");
                 return;

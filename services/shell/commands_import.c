@@ -10,7 +10,7 @@
 #include "core/answer_tree.h"
 #include "node_sql.h"
 
-static const char *const options[] = { "separator=", "header=", "encoding=", "decimal=",
+static const char *const options[] = { "separator=", "header=", "encoding=", "decimal=", "numbers=",
                                        "escape=",    "null=",   "on-error=", "ask=" };
 enum { OPTION_SEPARATOR, OPTION_HEADER, OPTION_COUNT = sizeof options / sizeof options[0],
        OPTION_ASK = OPTION_COUNT - 1 };
@@ -33,7 +33,7 @@ static rq_err take_option(session *s, import *m, const char *word) {
         if (o == OPTION_COUNT) {
                 session_error(s,
                               "there is no option %s: --csv, --skip N, separator=, header=, encoding=, decimal=, "
-                              "escape=, null=, on-error=, ask=",
+                              "numbers=, escape=, null=, on-error=, ask=",
                               word);
                 return RQ_EINVAL;
         }

@@ -269,8 +269,8 @@ size_t dump_script_load(session *s, script_lines *l) {
                           &answer);
                 (void) fclose(file);
                 say_result(s, &answer);
-                if (answer.warning[0] != '\0')
-                        session_warning(s, "%s", answer.warning);
+                for (size_t i = 0; i < answer.warning_count; i++)
+                        session_warning(s, "%s", answer.warnings[i]);
         }
         while (!u.ended && !http_cancelled) { /* a request that was refused hasn't taken all */
                 take_line(&u);

@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "change_readers/change_links.h"
+#include "database/function_table.h"
 #include "databases.h"
 #include "disk/aside.h"
 #include "disk/incoming.h"
@@ -74,12 +75,17 @@ static rq_err open_extensions(store *s) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         const char *paths = rq_config_string(rq_service_config(s->service), "extensions-path");
         uint32_t crc32c;
-        const char *name;
+        const char *name, *function;
         rq_err r = extensions_open(paths, &s->extensions, &problem);
         if (r < 0)
                 return rq_log_error(r, "%.*s", (int) problem.size, (const char *) problem.data);
         for (size_t i = 0; (name = extensions_at(s->extensions, i, &crc32c)) != NULL; i++)
                 rq_log_info("Extension %s, CRC-32C %08x", name, (unsigned) crc32c);
+        for (size_t at = 0; extensions_next_refused(s->extensions, &at, &function, &name);)
+                if (function_table_has(function))
+                        rq_log_warning("Extension %s replaces the built-in %s() with a nondeterministic function, so "
+                                       "writes that call it fail. To use the built-in one, remove the extension from "
+                                       "-extensions-path on all nodes", name, function);
         s->config.files.extensions = s->extensions;
         return RQ_OK;
 }

@@ -161,23 +161,26 @@ static void answer_results(load *l, rq_bytes results) {
         http_answer(conn, &head, results, rq_bytes_of(tail, n));
 }
 
-/* Moves the store's warning from the results to the other warnings of the request. */
-static rq_bytes take_warning(const load *l, rq_bytes results) {
+/* Moves the store's warnings from the results to the other warnings of the request. */
+static rq_bytes take_warnings(const load *l, rq_bytes results) {
         const size_t before = strlen(LOAD_WARNING_BEGIN), after = strlen(LOAD_WARNING_END);
         char text[LOAD_WARNING_BYTES];
         const uint8_t *found =
                 results.size > after ? memmem(results.data, results.size - after, LOAD_WARNING_BEGIN, before) : NULL;
         if (found == NULL)
                 return results;
-        const size_t size = (size_t) (found - results.data);
-        (void) snprintf(text, sizeof text, "%.*s", (int) (results.size - size - before - after),
-                        (const char *) found + before);
-        warnings_add(l->gw, l->client != NULL ? l->client->conn : NULL, text);
-        return rq_bytes_of(results.data, size);
+        const uint8_t *end = results.data + results.size - after;
+        for (const uint8_t *at = found + before; at < end;) {
+                const uint8_t *quote = memchr(at, '"', (size_t) (end - at)) ?: end;
+                (void) snprintf(text, sizeof text, "%.*s", (int) (quote - at), (const char *) at);
+                warnings_add(l->gw, l->client != NULL ? l->client->conn : NULL, text);
+                at = quote == end ? end : quote + strlen(LOAD_WARNING_NEXT);
+        }
+        return rq_bytes_of(results.data, (size_t) (found - results.data));
 }
 
 static void succeed(load *l, rq_bytes results) {
-        results = take_warning(l, results);
+        results = take_warnings(l, results);
         if (l->client != NULL && l->on_loaded != NULL) {
                 exchange *client = l->client;
                 void (*on_loaded)(exchange *ex) = l->on_loaded;

@@ -38,6 +38,7 @@ static const struct param {
         { "separator", TEXT, FIELD(separator), -1 },
         { "header", TEXT, FIELD(header), -1 },
         { "decimal", TEXT, FIELD(decimal), -1 },
+        { "numbers", TEXT, FIELD(numbers), -1 },
         { "escape", TEXT, FIELD(escape), -1 },
         { "null", TEXT, FIELD(null), FIELD(has_null) },
         { "on-error", TEXT, FIELD(on_error), -1 },

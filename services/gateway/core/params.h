@@ -20,7 +20,8 @@ typedef struct params {
         /* Decoded, and inside the parsed text; empty if absent. */
         rq_bytes q, session, level, key, ver, fmt, tables, reader, from, to, as_of, branch;
         rq_bytes preserve_row_ids;
-        rq_bytes encoding, table, separator, header, decimal, escape, null, on_error, ask, preview; /* of a load */
+        /* Of a load. */
+        rq_bytes encoding, table, separator, header, decimal, numbers, escape, null, on_error, ask, preview;
         rq_bytes named;                      /* not of the query: of a path /session/NAME/... */
         /* Not of the query either: the name in the base URL or in X-Namespace; empty: none. */
         rq_bytes database_name;

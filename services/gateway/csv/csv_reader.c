@@ -320,9 +320,10 @@ static rq_err put_value(csv_reader *r, uint32_t column) {
         rq_bytes text = text_of(r, f);
         if (text.size == SIZE_MAX)
                 return RQ_ENOMEM;
-        if (r->notations != NULL)
+        const bool is_declared = rows_writer_is_declared(r->rows, column);
+        if (!is_declared && r->notations != NULL)
                 csv_notation_add(&r->notations[column], text);
-        if (r->options.decimal != '\0' && csv_number_read(text, r->options.decimal, number))
+        if (!is_declared && r->options.decimal != '\0' && csv_number_read(text, r->options.decimal, number))
                 rows_writer_number(r->rows, text, rq_bytes_text(number));
         else
                 rows_writer_text(r->rows, text, true);

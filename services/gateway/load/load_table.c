@@ -13,7 +13,7 @@ enum {
 };
 
 struct load_table {
-        rq_buf name, null;
+        rq_buf name, null, numbers;
         bool skips;
         csv_options options;
         rows_writer *rows;
@@ -82,14 +82,18 @@ rq_err load_table_new(const params *p, load_table **ret_table, char ret_problem[
                 r = rq_buf_append_bytes(&t->name, p->table);
         if (r >= 0)
                 r = rq_buf_append_bytes(&t->null, p->null);
+        if (r >= 0)
+                r = rq_buf_append_bytes(&t->numbers, p->numbers);
         t->options.null = rq_buf_bytes(&t->null);
         if (r >= 0 && (t->rows = rows_writer_new()) == NULL)
                 r = RQ_ENOMEM;
-        if (r < 0)
-                t = load_table_free(t);
-        else
-                *ret_table = t;
-        return r;
+        if (r < 0) {
+                (void) load_table_free(t);
+                return r;
+        }
+        rows_writer_declare_numbers(t->rows, rq_buf_bytes(&t->numbers), t->options.decimal);
+        *ret_table = t;
+        return RQ_OK;
 }
 
 load_table *load_table_free(load_table *t) {
@@ -100,6 +104,7 @@ load_table *load_table_free(load_table *t) {
         t->rows = rows_writer_free(t->rows);
         rq_buf_done(&t->name);
         rq_buf_done(&t->null);
+        rq_buf_done(&t->numbers);
         free(t);
         return NULL;
 }
@@ -147,6 +152,17 @@ rq_err load_table_end(load_table *t, rq_buf *out) {
                                   flags | (t->skips ? LOAD_ROWS_SKIPS : 0u));
 }
 
+static rq_err check_numbers(const load_table *t, char problem[static LOAD_TABLE_PROBLEM_BYTES]) {
+        enum { SHOWN_BYTES = 100 };
+        rq_bytes entry;
+        if (!rows_writer_lacks_declared(t->rows, &entry))
+                return RQ_OK;
+        (void) snprintf(problem, LOAD_TABLE_PROBLEM_BYTES,
+                        "the file has no column '%.*s': in numbers=, list names or positions, such as qty,@3",
+                        (int) (entry.size < SHOWN_BYTES ? entry.size : SHOWN_BYTES), (const char *) entry.data);
+        return RQ_EINVAL;
+}
+
 rq_err load_table_read(load_table *t, rq_buf *text, bool last, rq_buf *out, size_t out_max, bool *ret_done,
                        char ret_problem[static LOAD_TABLE_PROBLEM_BYTES]) {
         rq_bytes in = rq_buf_bytes(text);
@@ -159,7 +175,7 @@ rq_err load_table_read(load_table *t, rq_buf *text, bool last, rq_buf *out, size
         rq_buf_consume(text, text->size - in.size);
         t->bytes += out->size - before;
         if (r >= 0 && last && text->size == 0 && !t->is_done)
-                r = load_table_end(t, out);
+                r = check_numbers(t, ret_problem) ?: load_table_end(t, out);
         *ret_done = t->is_done;
         return r;
 }

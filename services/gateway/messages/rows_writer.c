@@ -5,18 +5,24 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/assert.h"
+#include "base/csv_number.h"
+#include "base/csv_text.h"
 #include "core/numeral.h"
 #include "size_limit.h"
 
 enum {
         VERSIONS = 64, /* whole parts that a version may have */
         FRAME_BYTES        = 5,
+        FAULT_BYTES        = 160,
+        SHOWN_BYTES        = 32, /* of a name or a value in it */
         GROUP_DIGITS       = 3, /* between the signs that people put into 1.234.567 */
 };
 
 typedef struct column {
         char *name;
         size_t name_size;
+        bool is_declared; /* as numeric */
         bool has_text, has_integer, has_long_integer, has_real, has_blob;
         bool has_code; /* NUMERAL_OR_CODE: a number only among fractions */
         bool has_inexact_integer; /* of JSON: a REAL would be another number */
@@ -34,10 +40,14 @@ struct rows_writer {
         column *columns;
         uint32_t count, expected; /* the column that is asked for next, most likely */
         bool has_notations;
+        rq_bytes declared; /* see rows_writer_declare_numbers() */
+        char decimal;
         /* the row being written */
         rq_buf *out;
         size_t begins_at;
         uint32_t at;
+        uint64_t line;
+        char fault[FAULT_BYTES]; /* why it is a bad row; "": it is none */
         rq_err err;
 };
 
@@ -64,6 +74,43 @@ static bool has_name(const column *c, rq_bytes name) {
         return c->name_size == name.size && strncasecmp(c->name, (const char *) name.data, name.size) == 0;
 }
 
+/* Takes the first entry from a list with commas. */
+static rq_bytes take_entry(rq_bytes *list) {
+        const uint8_t *comma = memchr(list->data, ',', list->size);
+        const rq_bytes entry = rq_bytes_of(list->data, comma != NULL ? (size_t) (comma - list->data) : list->size);
+        const size_t taken = entry.size + (comma != NULL);
+        *list = rq_bytes_of(list->data + taken, list->size - taken);
+        return entry;
+}
+
+static bool is_named_by(const rows_writer *w, uint32_t i, rq_bytes entry) {
+        char position[16];
+        (void) snprintf(position, sizeof position, "@%u", i + 1);
+        return has_name(&w->columns[i], entry) || rq_bytes_equal(entry, rq_bytes_text(position));
+}
+
+void rows_writer_declare_numbers(rows_writer *w, rq_bytes list, char decimal) {
+        rq_assert(w->count == 0);
+        w->declared = list;
+        w->decimal = decimal;
+}
+
+bool rows_writer_is_declared(const rows_writer *w, uint32_t i) { return w->columns[i].is_declared; }
+
+bool rows_writer_lacks_declared(const rows_writer *w, rq_bytes *ret_entry) {
+        for (rq_bytes list = w->declared; list.size > 0;) {
+                const rq_bytes entry = take_entry(&list);
+                uint32_t i = 0;
+                while (i < w->count && !is_named_by(w, i, entry))
+                        i++;
+                if (i == w->count) {
+                        *ret_entry = entry;
+                        return true;
+                }
+        }
+        return false;
+}
+
 uint32_t rows_writer_column(rows_writer *w, rq_bytes name) {
         uint32_t i = w->expected < w->count && has_name(&w->columns[w->expected], name) ? w->expected : 0;
         while (i < w->count && !has_name(&w->columns[i], name))
@@ -76,6 +123,8 @@ uint32_t rows_writer_column(rows_writer *w, rq_bytes name) {
                 return UINT32_MAX;
         memcpy(copy, name.data, name.size);
         w->columns[w->count] = (column) { .name = copy, .name_size = name.size };
+        for (rq_bytes list = w->declared; list.size > 0;)
+                w->columns[w->count].is_declared |= is_named_by(w, w->count, take_entry(&list));
         return w->count++;
 }
 
@@ -120,6 +169,8 @@ static rq_err end_record(rows_writer *w) {
 
 void rows_writer_begin(rows_writer *w, rq_buf *out, uint64_t line) {
         w->at = 0;
+        w->line = line;
+        w->fault[0] = '\0';
         begin_record(w, out, LOAD_ROWS_ROW);
         put_number(w, line, 8);
 }
@@ -165,12 +216,17 @@ static void look_at_decimal(column *c, rq_bytes text, bool may_be_version) {
         c->has_real = true;
 }
 
-/* Narrows the types that a new column can have. */
-static void look_at(column *c, rq_bytes text, bool may_be_version) {
-        while (text.size > 0 && text.data[0] == ' ') /* SQLite skips them */
+static rq_bytes without_spaces(rq_bytes text) {
+        while (text.size > 0 && text.data[0] == ' ')
                 text = rq_bytes_of(text.data + 1, text.size - 1);
         while (text.size > 0 && text.data[text.size - 1] == ' ')
                 text.size--;
+        return text;
+}
+
+/* Narrows the types that a new column can have. */
+static void look_at(column *c, rq_bytes text, bool may_be_version) {
+        text = without_spaces(text); /* SQLite skips them */
         switch (numeral_of(text)) {
         case NUMERAL_INTEGER: c->has_integer = true; break;
         case NUMERAL_LONG_INTEGER: c->has_long_integer = true; break;
@@ -183,7 +239,60 @@ static void look_at(column *c, rq_bytes text, bool may_be_version) {
         }
 }
 
+/* Also reads +5, 007 and .5, which would be text in any other column. False: it is no number, or would lose digits. */
+static bool read_declared(rq_bytes text, char decimal, char ret_number[static CSV_NUMBER_BYTES]) {
+        char normal[CSV_NUMBER_BYTES];
+        const bool is_negative = text.data[0] == '-';
+        size_t at = is_negative || text.data[0] == '+';
+        while (at + 1 < text.size && text.data[at] == '0' && text.data[at + 1] >= '0' && text.data[at + 1] <= '9')
+                at++;
+        if (text.size + 1 >= sizeof normal || at == text.size || text.data[at] == '-' ||
+            memchr(text.data, '\0', text.size) != NULL)
+                return false;
+        (void) snprintf(normal, sizeof normal, "%s%s%.*s", is_negative ? "-" : "",
+                        text.data[at] == (uint8_t) decimal ? "0" : "", (int) (text.size - at),
+                        (const char *) text.data + at);
+        return csv_number_read(rq_bytes_text(normal), decimal, ret_number) &&
+               numeral_of(rq_bytes_text(ret_number)) != NUMERAL_NONE;
+}
+
+/* How much of a text an error shows, without splitting a character. */
+static int shown_size(rq_bytes text) {
+        size_t size = text.size < SHOWN_BYTES ? text.size : SHOWN_BYTES;
+        while (size > 0 && size < text.size && (text.data[size] & 0xc0) == 0x80)
+                size--;
+        return (int) size;
+}
+
+static void put_declared(rows_writer *w, rq_bytes text) {
+        column *c = &w->columns[w->at];
+        const rq_bytes value = without_spaces(text);
+        char number[CSV_NUMBER_BYTES];
+        if (value.size == 0 || csv_text_is_nothing(value)) {
+                rows_writer_explicit_null(w);
+                return;
+        }
+        w->at++;
+        if (read_declared(value, w->decimal == ',' ? ',' : '.', number)) {
+                look_at(c, rq_bytes_text(number), w->decimal == '\0');
+                put_tag(w, LOAD_ROWS_NUMBER);
+                put_bytes(w, text);
+                put_bytes(w, rq_bytes_text(number));
+        } else if (w->fault[0] == '\0') {
+                (void) snprintf(w->fault, sizeof w->fault, "column %.*s: cannot read '%.*s' as an exact number: %s",
+                                shown_size(rq_bytes_of(c->name, c->name_size)), c->name, shown_size(value),
+                                (const char *) value.data,
+                                w->decimal == '\0' && read_declared(value, ',', number)
+                                        ? "pass decimal=comma"
+                                        : "correct it, or pass on-error=skip");
+        }
+}
+
 void rows_writer_text(rows_writer *w, rq_bytes text, bool may_be_number) {
+        if (w->columns[w->at].is_declared) {
+                put_declared(w, text);
+                return;
+        }
         column *c = &w->columns[w->at++];
         if (!may_be_number)
                 c->has_text = true;
@@ -252,6 +361,10 @@ void rows_writer_explicit_null(rows_writer *w) {
 }
 
 rq_err rows_writer_end(rows_writer *w) {
+        if (w->fault[0] != '\0' && w->err >= 0) {
+                w->out->size = w->begins_at;
+                return rows_writer_bad(w, w->out, w->line, w->fault);
+        }
         w->stored_bytes += STORED_ROW_BYTES + (uint64_t) w->at * STORED_VALUE_BYTES;
         return end_record(w);
 }
@@ -271,6 +384,8 @@ static load_rows_type type_of(const column *c) {
         bool has_number = c->has_integer || c->has_long_integer || c->has_real;
         if (c->has_blob || (c->has_inexact_integer && c->has_real && !c->has_text))
                 return LOAD_ROWS_OF_ANY;
+        if (c->is_declared && !c->has_text && !(c->has_long_integer && c->has_real))
+                return c->has_real || c->has_code ? LOAD_ROWS_OF_REAL : LOAD_ROWS_OF_INTEGER;
         if (c->has_text || !has_number || (c->has_long_integer && c->has_real) || (c->has_code && !c->has_real) ||
             (c->short_of & c->cut_of) != 0)
                 return LOAD_ROWS_OF_TEXT;

@@ -14,6 +14,14 @@ typedef struct rows_writer rows_writer;
 rows_writer *rows_writer_new(void); /* NULL: out of memory */
 rows_writer *rows_writer_free(rows_writer *w);
 
+/* Declares columns as numeric; call it before the first column is named. list: names or positions (@1), separated by
+ * commas; borrowed. decimal: '.', ',', or 0 if the client hasn't said. The texts of these columns become numbers, or
+ * NULL if they mark a missing value. Any other text makes the row a bad one. */
+void rows_writer_declare_numbers(rows_writer *w, rq_bytes list, char decimal);
+bool rows_writer_is_declared(const rows_writer *w, uint32_t i);
+/* Finds an entry of that list that no column matches. */
+bool rows_writer_lacks_declared(const rows_writer *w, rq_bytes *ret_entry);
+
 /* The number of the column with this name, which is a new one if the name is new. UINT32_MAX: there
  * are too many columns, or memory is out. */
 uint32_t rows_writer_column(rows_writer *w, rq_bytes name);

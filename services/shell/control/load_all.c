@@ -48,8 +48,8 @@ static bool perform(loading *l, const http_request *request) {
                 session_refused(s, &answer, true);
                 return false;
         }
-        if (request->upload != NULL && answer.warning[0] != '\0')
-                session_warning(s, "database %s: %s", l->current->name, answer.warning);
+        for (size_t i = 0; request->upload != NULL && i < answer.warning_count; i++)
+                session_warning(s, "database %s: %s", l->current->name, answer.warnings[i]);
         if (answer.body.size > 0 && answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root) < 0) {
                 session_error(s, "the server is not an rq node: its response is not the expected JSON");
                 return false;

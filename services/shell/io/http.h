@@ -12,6 +12,7 @@
 #include "http/client.h"
 #include "http/fields.h"
 
+enum { HTTP_WARNINGS_MAX = 4, HTTP_WARNING_BYTES = 256 };
 enum { HTTP_HOSTS_MAX = 64, HTTP_CONNECT_MS = 10000, HTTP_PROBLEM_BYTES = 512, HTTP_NODE_BYTES = 272,
        HTTP_PLACE_BYTES = 384 };
 #define HTTP_USER_AGENT "rqsql/" RQ_VERSION
@@ -61,7 +62,8 @@ typedef struct http_answer {
         char served_by[HTTP_NODE_BYTES];   /* X-Rqlite-Served-By; "": none */
         unsigned long long index;          /* X-Rq-Index; 0: none */
         error_code error;       /* X-Rq-Error; ERROR_NONE: none. Use http_answer_error() */
-        char warning[HTTP_PROBLEM_BYTES]; /* one X-Rq-Warning; "": none */
+        char warnings[HTTP_WARNINGS_MAX][HTTP_WARNING_BYTES]; /* X-Rq-Warning */
+        size_t warning_count;
         rq_buf body;
         char problem[HTTP_PROBLEM_BYTES];
 } http_answer;

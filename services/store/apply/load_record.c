@@ -10,7 +10,7 @@
 #include "disk/files_io.h"
 #include "kept_answer.h"
 #include "load/load_swap.h"
-#include "load/missing_functions.h"
+#include "load/schema_checks.h"
 #include "load/sql_load.h"
 #include "log/log.h"
 #include "log/log_fields.h"
@@ -28,7 +28,7 @@ typedef struct load_record {
         rq_buf kept;         /* the answer of a load that was done before under its key; empty: there is none */
         key_use first;       /* of the key by that load */
         uint64_t hash;       /* over what SQL text came to */
-        char warning[LOAD_WARNING_BYTES];
+        load_warnings warnings;
 } load_record;
 
 static const char no_results[] = "{\"results\":[]";
@@ -41,7 +41,7 @@ static rq_err replace_database(load_record *l) {
         const db_verify_rules rules = applier_rules_of_files(a);
         rq_err r = load_staging_verify(a->staging, &rules, l->problem);
         if (r >= 0 && l->problem[0] == '\0' && l->asked)
-                missing_functions_find(a->files, load_staging_path(a->staging), l->warning);
+                schema_checks_run(a->files, load_staging_path(a->staging), &l->warnings);
         a->staged = r >= 0 && l->problem[0] == '\0' && may_swap && load_staging_may_swap(a->staging) &&
                     load_swap_stage(a->files, a->entry.db, load_staging_fd(a->staging), load_staging_path(a->staging));
         if (r >= 0 && l->problem[0] == '\0' && !a->staged) {
@@ -50,6 +50,8 @@ static rq_err replace_database(load_record *l) {
         }
         if (r >= 0 && l->problem[0] == '\0' && a->changes.capture != NULL)
                 capture_reload(a->changes.capture, "");
+        if (l->problem[0] != '\0')
+                l->warnings.count = 0;
         atomic_store(&a->entry.schema_index, l->rec->header.index);
         l->answer = l->problem[0] != '\0' ? LOAD_BAD : LOAD_WENT_ON;
         return r;
@@ -67,8 +69,13 @@ static rq_err run_sql(load_record *l) {
         (void) snprintf(l->problem, sizeof l->problem, "%s", outcome.problem);
         l->answer = outcome.is_transient ? LOAD_REFUSED : outcome.is_of_file ? LOAD_BAD : LOAD_RAN;
         l->hash = outcome.hash;
-        if (l->asked && outcome.changed_schema)
-                missing_functions_find(l->a->files, NULL, l->warning);
+        if (!l->asked || l->answer != LOAD_RAN)
+                return RQ_OK;
+        l->warnings = outcome.warnings;
+        if (l->problem[0] != '\0')
+                schema_checks_explain(l->problem, &l->warnings);
+        else if (outcome.changed_schema)
+                schema_checks_run(l->a->files, NULL, &l->warnings);
         return RQ_OK;
 }
 
@@ -160,11 +167,10 @@ static rq_err answer(load_record *l, entry_outcome *outcome) {
                 if (r >= 0)
                         r = rq_buf_append_bytes(out, text);
         }
-        const bool warns = l->warning[0] != '\0' && l->problem[0] == '\0';
-        if (r >= 0 && warns && l->answer == LOAD_WENT_ON)
+        if (r >= 0 && l->warnings.count > 0 && l->answer == LOAD_WENT_ON)
                 r = rq_buf_printf(out, "%c%s", LOAD_RAN, no_results);
-        if (r >= 0 && warns)
-                r = rq_buf_printf(out, LOAD_WARNING_BEGIN "%s" LOAD_WARNING_END, l->warning);
+        if (r >= 0)
+                r = load_warnings_append(&l->warnings, out);
         outcome->has_result = true;
         outcome->result = (apply_result) {
                 .gateway = l->chunk.incarnation, .request_id = l->chunk.request_id, .index = l->rec->header.index,

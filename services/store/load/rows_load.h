@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "load/load_problem.h"
+#include "load/load_warnings.h"
 
 enum { ROWS_LOAD_LISTED_MAX = 100 };
 
@@ -21,7 +22,8 @@ typedef struct rows_load_outcome {
 /* Whether the file holds rows. */
 bool rows_load_is_for(const files_io *io, int fd);
 
-/* What ends the load is in *problem. */
-void rows_load_run(entry_context *c, int fd, load_problem *problem, rows_load_outcome *ret_outcome);
+/* What ends the load is in *problem. warnings may be NULL. */
+void rows_load_run(entry_context *c, int fd, load_problem *problem, load_warnings *warnings,
+                   rows_load_outcome *ret_outcome);
 
 #endif

@@ -30,6 +30,7 @@ typedef struct sql_load {
         undo_outcome undo;
         text_load_outcome text;
         bool changed_schema;
+        load_warnings *warnings; /* NULL: nobody asks */
 } sql_load;
 
 static bool has_old_rules(const entry_context *c) { return c->level < SQL_RULES_0_2; }
@@ -218,7 +219,7 @@ static void run_file(sql_load *l, int fd) {
         if (l->is_undo)
                 take_changes_back_with_vectors(l, fd);
         else if (l->has_rows)
-                rows_load_run(l->c, fd, &l->problem, &l->rows);
+                rows_load_run(l->c, fd, &l->problem, l->warnings, &l->rows);
         else
                 run_text(l, fd);
 }
@@ -246,7 +247,9 @@ static void run(sql_load *l, int fd, uint64_t index) {
 
 rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint64_t last_write, json_writer *answer,
                     sql_load_outcome *ret_outcome) {
-        sql_load l = { .c = c, .last_write = last_write, .problem = { .c = c, .fd = fd } };
+        load_warnings warnings = {0};
+        sql_load l = { .c = c, .last_write = last_write, .problem = { .c = c, .fd = fd },
+                       .warnings = answer != NULL ? &warnings : NULL };
         uint64_t started_ns = rq_clock_mono_ns();
         c->home.set_clock(c->home.arg, header->clock_us);
         writer_functions_begin_entry(&c->functions, header->seed, header->step_budget);
@@ -281,6 +284,7 @@ rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint6
                 return l.problem.error;
         (void) strcpy(ret_outcome->problem, l.problem.text);
         ret_outcome->changed_schema = l.changed_schema;
+        ret_outcome->warnings = load_goes_on(&l.problem) ? warnings : (load_warnings) {0};
         ret_outcome->is_transient = l.undo.is_transient;
         ret_outcome->is_of_file = l.problem.is_of_file && !l.undo.is_incomplete; /* its response has the lists */
         const uint64_t hash = l.is_undo    ? rq_hash_mix(l.undo.done, l.undo.left_count)

@@ -1,5 +1,6 @@
 #include "sqlite/extension_names.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -23,7 +24,15 @@ static const char *const local_modules[] = {
 rq_err extension_names_before(sqlite3 *db) {
         static const char sql[] =
                 "CREATE TEMP TABLE old_function AS SELECT lower(name) AS name FROM pragma_function_list;"
+                "CREATE TEMP TABLE origin(name PRIMARY KEY, file);"
                 "CREATE TEMP TABLE old_module AS SELECT lower(name) AS name FROM pragma_module_list";
+        return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK ? RQ_OK : RQ_ENOMEM;
+}
+
+rq_err extension_names_loaded(sqlite3 *db, size_t file) {
+        char sql[128];
+        (void) snprintf(sql, sizeof sql, "INSERT OR IGNORE INTO origin SELECT lower(name), %zu FROM "
+                                         "pragma_function_list", file);
         return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK ? RQ_OK : RQ_ENOMEM;
 }
 
@@ -34,16 +43,17 @@ static bool is_listed(const char *name, const char *const *names, size_t count) 
         return false;
 }
 
-static rq_err add(extension_name_list *list, const char *name, bool declared) {
+static rq_err add(extension_name_list *list, const char *name, bool declared, size_t file) {
         extension_name *v = reallocarray(list->v, list->count + 1, sizeof *v);
         if (v == NULL)
                 return RQ_ENOMEM;
         list->v = v;
-        v[list->count] = (extension_name) { .name = strdup(name), .declared = declared, .everywhere = declared };
+        v[list->count] = (extension_name) { .name = strdup(name), .declared = declared, .everywhere = declared,
+                                            .file = file };
         return v[list->count++].name != NULL ? RQ_OK : RQ_ENOMEM;
 }
 
-/* Adds rows with a name, and a number that says whether it is the same everywhere. */
+/* Adds rows with a name, whether it is the same everywhere, and its file. */
 static rq_err add_all(extension_name_list *list, sqlite3 *db, const char *sql) {
         sqlite3_stmt *stmt;
         int code = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
@@ -52,7 +62,8 @@ static rq_err add_all(extension_name_list *list, sqlite3 *db, const char *sql) {
         rq_err r = RQ_OK;
         while (r >= 0 && (code = sqlite3_step(stmt)) == SQLITE_ROW) {
                 const char *name = (const char *) sqlite3_column_text(stmt, 0);
-                r = name != NULL ? add(list, name, sqlite3_column_int(stmt, 1) != 0) : RQ_ENOMEM;
+                const size_t file = (size_t) sqlite3_column_int(stmt, 2);
+                r = name != NULL ? add(list, name, sqlite3_column_int(stmt, 1) != 0, file) : RQ_ENOMEM;
         }
         (void) sqlite3_finalize(stmt);
         return r < 0 || code == SQLITE_DONE ? r : RQ_ENOMEM;
@@ -76,11 +87,12 @@ static rq_err list_kept(const extension_name_list *modules, bool reader, const c
 
 rq_err extension_names_learn(extension_names *n, sqlite3 *db) {
         /* SQLITE_DETERMINISTIC is 0x800; every form of a function must be. */
-        rq_err r = add_all(&n->functions, db, "SELECT lower(name), min(flags & 2048) FROM pragma_function_list"
-                                              " WHERE lower(name) NOT IN (SELECT name FROM old_function) GROUP BY 1");
+        rq_err r = add_all(&n->functions, db,
+                           "SELECT o.name, min(flags & 2048), file FROM pragma_function_list AS f JOIN origin AS o"
+                           " ON o.name = lower(f.name) WHERE o.name NOT IN (SELECT name FROM old_function) GROUP BY 1");
         if (r >= 0)
                 r = add_all(&n->modules, db,
-                            "SELECT name, 1 FROM pragma_module_list"
+                            "SELECT name, 1, 0 FROM pragma_module_list"
                             " WHERE lower(name) NOT IN (SELECT name FROM old_module) AND name NOT LIKE 'pragma!_%' "
                             "ESCAPE '!'");
         for (size_t i = 0; i < n->functions.count; i++)

@@ -214,8 +214,11 @@ static rq_err learn(extensions *e, rq_buf *problem) {
                 return RQ_ENOMEM;
         rq_err r = extension_names_before(db);
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 1, NULL);
-        for (size_t i = 0; i < e->count && r >= 0; i++)
+        for (size_t i = 0; i < e->count && r >= 0; i++) {
                 r = load(db, &e->files[i], problem);
+                if (r >= 0)
+                        r = extension_names_loaded(db, i);
+        }
         return r < 0 ? r : extension_names_learn(&e->names, db);
 }
 
@@ -265,13 +268,23 @@ rq_err extensions_load(const extensions *e, sqlite3 *db) {
         return r;
 }
 
-void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db) {
-        for (size_t i = 0; e != NULL && i < e->names.functions.count; i++) {
-                const extension_name *f = &e->names.functions.v[i];
-                if (!f->everywhere && !allowed_function(f->name) && !allowed_is_newer_function(f->name) &&
-                    !allowed_is_vector_function(f->name))
-                        rq_sqlite_refuse_function(db, f->name);
+bool extensions_next_refused(const extensions *e, size_t *at, const char **ret_function, const char **ret_file) {
+        while (e != NULL && *at < e->names.functions.count) {
+                const extension_name *f = &e->names.functions.v[(*at)++];
+                if (f->everywhere || allowed_function(f->name) || allowed_is_newer_function(f->name) ||
+                    allowed_is_vector_function(f->name))
+                        continue;
+                *ret_function = f->name;
+                *ret_file = e->files[f->file].name;
+                return true;
         }
+        return false;
+}
+
+void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db) {
+        const char *function, *file;
+        for (size_t at = 0; extensions_next_refused(e, &at, &function, &file);)
+                rq_sqlite_refuse_function(db, function);
 }
 
 bool extensions_define(const extensions *e, const char *function) {

@@ -31,6 +31,10 @@ extensions *extensions_free(extensions *e); /* accepts NULL, returns NULL */
  * Errors: RQ_EIO (an extension could be loaded before, and can't now). */
 rq_err extensions_load(const extensions *e, sqlite3 *db);
 
+/* Lists the functions that a write may not use, each with the name of its extension's file. *at starts at 0. False:
+ * there are no more. e may be NULL. */
+bool extensions_next_refused(const extensions *e, size_t *at, const char **ret_function, const char **ret_file);
+
 /* Makes the functions that a write may not use fail when db calls them, also where the authorizer doesn't see the
  * call: in a DEFAULT, a stored CHECK, or a virtual table's own statement. It can't be undone. e may be NULL. */
 void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db);

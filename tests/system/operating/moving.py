@@ -2,7 +2,7 @@
 """Runs the commands of docs/guide/move-to-rq.md, once for each source.
 
 sqlite3 is real. The Turso and D1 commands need cloud accounts, so shell functions replace them: these contact nothing,
-and produce samples written for this test in the exporters' formats. A local HTTP server stands in for sqld and rqlite.
+and produce samples written for this test in the exporters' formats. A local HTTP server stands in for Turso, sqld and rqlite.
 from_rqlite.py runs the page against a real rqlite.
 """
 
@@ -34,7 +34,7 @@ CREATE TABLE IF NOT EXISTS coupons(id TEXT PRIMARY KEY DEFAULT (uuid4()), code T
 INSERT INTO coupons VALUES('5f0c1a52-8a3e-4c1b-9d27-6b1e0f4a7c33','TEA');
 {TABLES}COMMIT;
 """
-CLOUD_COMMANDS = """turso() { [ "$*" = "db shell app .dump" ] && cat sample.sql; }
+CLOUD_COMMANDS = """turso() { case "$*" in "db tokens create app") echo secret ;; "db show app --http-url") echo http://old-turso:8080 ;; esac; }
 npx() { [ "${*:1:6}" = "wrangler d1 export app --remote --output" ] && cp sample.sql "$7"; }
 """
 
@@ -77,10 +77,10 @@ def sample(text):
     return prepare
 
 
-def server(address, path, body):
+def server(address, path, body, authorization=None):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            self.send_response_only(200 if self.path == path else 404)
+            self.send_response_only(200 if (self.path, self.headers["Authorization"]) == (path, authorization) else 404)
             self.end_headers()
             self.wfile.write(body)
 
@@ -103,13 +103,13 @@ def from_sqlite(c):
 
 
 def from_turso(c):
-    reader = check_move(c, "turso db shell", sample(LIBSQL_DUMP))
+    reader = check_move(c, "turso db show", server("old-turso:8080", "/dump?preserve_row_ids=true", LIBSQL_DUMP.encode(), "Bearer secret"))
     found = sql(reader, "INSERT INTO coupons(code) VALUES('CUP'); SELECT count(*) FROM coupons WHERE length(id) = 36")
     c.check(found == "2", f"the schema's functions work: {found}")
 
 
 def from_sqld(c):
-    check_move(c, "old-sqld:8080", server("old-sqld:8080", "/dump", LIBSQL_DUMP.encode()))
+    check_move(c, "old-sqld:8080", server("old-sqld:8080", "/dump?preserve_row_ids=true", LIBSQL_DUMP.encode()))
 
 
 def from_d1(c):

@@ -409,6 +409,10 @@ def sqlean(c):
     execute(node, "CREATE TABLE u(id DEFAULT (uuid4()))")
     drawn = json.loads(ask(node, "POST", "/db/execute", ["INSERT INTO u VALUES(uuid4())", "INSERT INTO u DEFAULT VALUES"]).body)["results"]
     c.check(all("not available in a write" in answer.get("error", "") for answer in drawn), "the extension's uuid4(): %s" % drawn)
+    c.check(node.log_says("Extension uuid.so replaces the built-in uuid4()"), "the log names the extension")
+    with contextlib.closing(node.client()) as client:
+        loaded = client.request("POST", "/db/load", b"CREATE TABLE v(id DEFAULT (uuid4()));")
+    c.check("fail in writes: uuid4() of uuid.so;" in (loaded.get("X-Rq-Warning") or ""), "a load names the extension: %s" % loaded.body)
 
 
 def build_own(own, compiler):

@@ -202,6 +202,17 @@ def data_in_and_out(c):
     b.press(".choice button", "Load")
     b.one(".progress", "Loaded 2 rows")
     c.check(query(node, "SELECT * FROM prices") == [("7", 3.5), ("8", 1.25)], "the rows are stored as they were shown")
+    for name, numbers, shown in (("stock", "", "Warning: column price became TEXT"), ("counted", "qty,price", "Loaded 2 rows")):
+        path = os.path.join(node.work_dir, name + ".csv")
+        with open(path, "w", encoding="utf-8") as f:
+            f.write(f'item,qty,price\n{name},3,4.5\ncups,"1,500",n/a\n')
+        b.nth("#load-file").send_keys(path)
+        b.one(".first-rows", name)
+        b.one(".preview input[name=numbers]").send_keys(numbers + "\t")
+        b.one(".first-rows td.integer" if numbers else ".first-rows td.text", "1500" if numbers else "1,500")
+        b.press(".choice button", "Load")
+        b.one(".progress", shown)
+    c.check(query(node, "SELECT sum(qty), count(price) FROM counted") == [(1503, 1)], "the columns are read as numbers")
     path = os.path.join(node.work_dir, "weights.csv")
     with open(path, "w", encoding="utf-8") as f:
         f.write("id;price;kg\n1;12,5;1,200\n2;7,75;2.5\n")

@@ -326,6 +326,7 @@ static void test_names(void **state) {
                 assert_int_equal(sqlite3_create_function(db, functions[i].name, 1, SQLITE_UTF8 | functions[i].flags,
                                                          NULL, no_function, NULL, NULL),
                                  SQLITE_OK);
+        assert_int_equal(extension_names_loaded(db, 0), RQ_OK);
         /* One form of it isn't. */
         assert_int_equal(sqlite3_create_function(db, "half", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, NULL, no_function,
                                                  NULL, NULL),
@@ -333,7 +334,10 @@ static void test_names(void **state) {
         assert_int_equal(sqlite3_create_function(db, "half", 2, SQLITE_UTF8, NULL, no_function, NULL, NULL), SQLITE_OK);
         assert_int_equal(sqlite3_create_module(db, "Vectors", &module, NULL), SQLITE_OK);
         assert_int_equal(sqlite3_create_module(db, "vsv", &module, NULL), SQLITE_OK);
+        assert_int_equal(extension_names_loaded(db, 1), RQ_OK);
         assert_int_equal(extension_names_learn(&names, db), RQ_OK);
+        assert_int_equal(found(&names.functions, functions[0].name)->file, 0);
+        assert_int_equal(found(&names.functions, "half")->file, 1);
         assert_int_equal(names.functions.count, 4);
         assert_int_equal(names.modules.count, 2);
         for (size_t i = 0; i < 3; i++)

@@ -20,6 +20,11 @@ const KINDS = {
 /** The codes of errors after which the load may have been applied (docs/errors.md). A proxy's response has no code. */
 const MAY_BE_LOADED = new Set(["", "INTERNAL", "OUTCOME_UNKNOWN", "ALREADY_APPLIED", "RESULT_LOST"]);
 
+/** The browser joins repeated headers with commas, so this reads the body. @param {XMLHttpRequest} sent @returns {string[]} */
+function warningsOf(sent) {
+  return sent.status === 200 && sent.getResponseHeader("X-Rq-Warning") !== null ? JSON.parse(sent.responseText).warnings ?? [] : [];
+}
+
 /**
  * The result of a load in words. isRefused: it is certain that nothing was loaded.
  * @param {XMLHttpRequest} sent
@@ -95,8 +100,9 @@ export class Load {
     sending.onabort = () => this.end("Stopped. Nothing was loaded, unless the upload had finished.", true, !isUploaded);
     sending.onloadend = () => {
       if (sending.readyState !== XMLHttpRequest.DONE || this.button.disabled === false) return;
-      const { text, isError, isRefused } = outcome(sending), warning = sending.getResponseHeader("X-Rq-Warning");
-      this.end(isError ? text : `${text} It took ${seconds((performance.now() - this.progress.since) / 1000)}.${warning ? ` Warning: ${warning}.` : ""}`, isError, isRefused);
+      const { text, isError, isRefused } = outcome(sending);
+      const took = isError ? "" : ` It took ${seconds((performance.now() - this.progress.since) / 1000)}.`;
+      this.end(text + took + warningsOf(sending).map((warning) => ` Warning: ${warning}.`).join(""), isError, isRefused);
       if (!isError) readCatalog().catch(() => {});
     };
     this.button.disabled = true;

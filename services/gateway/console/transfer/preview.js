@@ -46,8 +46,9 @@ export class Preview {
     /** @type {[string, any][]} */
     this.choices = CHOICES.map(([name, , values]) => [/** @type {string} */ (name), h("select", { name, onchange: () => this.look() }, /** @type {string[][]} */ (values).map(([value, text]) => h("option", { value }, text)))]);
     this.labels = h("div.choices", {}, this.choices.map(([, select], i) => h("label", {}, /** @type {string} */ (CHOICES[i][1]), " ", select)));
+    this.numbers = h("input", { name: "numbers", placeholder: "qty,price", onchange: () => this.look() });
     this.place = h("div.wide");
-    this.element = h("div.preview", {}, this.labels, this.place);
+    this.element = h("div.preview", {}, this.labels, h("div.choices", {}, h("label", {}, "Columns to read as numbers ", this.numbers)), this.place);
     /** @type {Column[]} */
     this.columns = [];
     this.isTyped = false; // somebody has chosen a type
@@ -56,14 +57,16 @@ export class Preview {
   /** @param {File} file @param {boolean} isCsv */
   async show(file, isCsv) {
     this.file = file;
-    this.labels.hidden = !isCsv;
+    for (const [name, select] of this.choices) select.parentElement.hidden = !isCsv && name !== "decimal";
+    this.numbers.value = "";
     for (const [, select] of this.choices) select.value = "";
     await this.look();
   }
 
   /** The parameters that were chosen. */
   get options() {
-    return this.choices.filter(([, select]) => select.value !== "").map(([name, select]) => [name, select.value]);
+    const chosen = [...this.choices.map(([name, select]) => [name, select.value]), ["numbers", this.numbers.value.trim()]];
+    return chosen.filter(([, value]) => value !== "");
   }
 
   /** Soon, and once for several calls: the name of the table is being typed. */

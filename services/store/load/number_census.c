@@ -1,0 +1,179 @@
+#include "load/number_census.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/csv_number.h"
+#include "base/csv_text.h"
+
+enum { NAME_BYTES = 32, EXAMPLE_BYTES = 21, MARKER_BYTES_MAX = 16 };
+
+typedef enum value_kind {
+        SEEN_NUMBER,  /* stored as a number, if the column allows */
+        SEEN_PLAIN,   /* a text that SQLite reads as a number */
+        SEEN_POINT,   /* 1,234.5 and 1 500 */
+        SEEN_COMMA,   /* 12,5 */
+        SEEN_EITHER,  /* 1,500 */
+        SEEN_MISSING, /* n/a */
+        SEEN_WORD,
+        SEEN_CODE,    /* 007 and +4930, which are meant as text */
+        SEEN_NULL,
+        SEEN_KINDS,
+} value_kind;
+
+typedef struct example {
+        uint64_t line; /* 0: there is none */
+        char text[EXAMPLE_BYTES];
+} example;
+
+typedef struct column {
+        uint64_t counts[SEEN_KINDS];
+        example plain, stray; /* the first SEEN_PLAIN; the first of SEEN_POINT to SEEN_WORD */
+} column;
+
+struct number_census {
+        const rows_table *table;
+        column columns[];
+};
+
+number_census *number_census_new(const rows_table *table) {
+        number_census *census = calloc(1, sizeof *census + table->count * sizeof(column));
+        if (census != NULL)
+                census->table = table;
+        return census;
+}
+
+static bool is_digit(uint8_t c) { return c >= '0' && c <= '9'; }
+
+/* Digits with at most one point, after an optional sign. */
+static bool is_simple_number(rq_bytes text) {
+        size_t digits = 0, points = 0, at = text.data[0] == '-' || text.data[0] == '+';
+        for (; at < text.size && (is_digit(text.data[at]) || text.data[at] == '.'); at++)
+                *(text.data[at] == '.' ? &points : &digits) += 1;
+        return at == text.size && digits > 0 && points <= 1;
+}
+
+static value_kind kind_of_text(rq_bytes text, const column_needs *needs) {
+        char by_point[CSV_NUMBER_BYTES], by_comma[CSV_NUMBER_BYTES];
+        while (text.size > 0 && text.data[0] == ' ')
+                text = rq_bytes_of(text.data + 1, text.size - 1);
+        while (text.size > 0 && text.data[text.size - 1] == ' ')
+                text.size--;
+        if (text.size == 0)
+                return SEEN_MISSING;
+        const uint8_t first = text.data[0];
+        if (is_simple_number(text)) {
+                const bool is_code = first == '+' || (first == '0' && text.size > 1 && is_digit(text.data[1]));
+                return needs->numbers ? SEEN_PLAIN : is_code ? SEEN_CODE : first == '.' ? SEEN_POINT : SEEN_PLAIN;
+        }
+        const bool may_be_number = is_digit(first) || first == '-';
+        const bool fits_point = may_be_number && csv_number_read(text, '.', by_point),
+                   fits_comma = may_be_number && csv_number_read(text, ',', by_comma);
+        if ((needs->decimal == '.' && fits_point) || (needs->decimal == ',' && fits_comma))
+                return SEEN_NUMBER;
+        if (fits_point && rq_bytes_equal(text, rq_bytes_text(by_point))) /* it has an exponent */
+                return SEEN_PLAIN;
+        if (fits_point)
+                return fits_comma && strcmp(by_point, by_comma) != 0 ? SEEN_EITHER : SEEN_POINT;
+        if (fits_comma)
+                return SEEN_COMMA;
+        return text.size <= MARKER_BYTES_MAX && csv_text_is_nothing(text) ? SEEN_MISSING : SEEN_WORD;
+}
+
+static value_kind kind_of(const rows_value *v, const column_needs *needs) {
+        switch (v->tag) {
+        case LOAD_ROWS_TEXT:    return kind_of_text(v->text, needs);
+        case LOAD_ROWS_NUMBER:
+                return kind_of_text(v->number, needs) == SEEN_CODE ? SEEN_CODE : SEEN_NUMBER;
+        case LOAD_ROWS_INTEGER: return SEEN_NUMBER;
+        case LOAD_ROWS_REAL:    return isnan(v->real) ? SEEN_NULL : SEEN_NUMBER;
+        case LOAD_ROWS_BLOB:    return SEEN_CODE;
+        case LOAD_ROWS_NULL:
+        case LOAD_ROWS_EMPTY:
+        case LOAD_ROWS_NO_TEXT: break;
+        }
+        return SEEN_NULL;
+}
+
+static void remember(example *e, rq_bytes text, uint64_t line) {
+        if (e->line != 0)
+                return;
+        const bool fits = text.size < sizeof e->text;
+        e->line = line;
+        (void) snprintf(e->text, sizeof e->text, "%.*s%s", (int) (fits ? text.size : sizeof e->text - sizeof "..."),
+                        text.size > 0 ? (const char *) text.data : "", fits ? "" : "...");
+}
+
+void number_census_add(number_census *census, rows_cursor row, uint64_t line) {
+        const rows_table *t = census->table;
+        for (uint32_t i = 0; i < t->count; i++) {
+                const column_needs *needs = &t->needs[i];
+                const rows_value v = rows_take_value(&row);
+                if (needs->is_computed || (t->is_new ? needs->numbers : !needs->is_numeric))
+                        continue;
+                column *c = &census->columns[i];
+                const value_kind kind = kind_of(&v, needs);
+                c->counts[kind]++;
+                if (kind >= SEEN_PLAIN && kind <= SEEN_WORD)
+                        remember(kind == SEEN_PLAIN ? &c->plain : &c->stray, v.text, line);
+        }
+}
+
+/* The value that has kept numbers as text. NULL: there is none, or the column is not mostly numeric. */
+static const example *cause_of(const rows_table *t, const column *c) {
+        const uint64_t *n = c->counts;
+        const uint64_t numbers = n[SEEN_NUMBER] + n[SEEN_PLAIN] + n[SEEN_POINT] + n[SEEN_COMMA] + n[SEEN_EITHER];
+        if (n[SEEN_CODE] > 0 || numbers <= n[SEEN_WORD])
+                return NULL;
+        if (c->stray.line != 0)
+                return &c->stray;
+        const bool mixes_json_types = t->is_new && !t->is_untyped && n[SEEN_NUMBER] > 0 && n[SEEN_PLAIN] > 0;
+        return mixes_json_types ? &c->plain : NULL;
+}
+
+/* As numbers= takes it: by its position, unless the name is safe in a URL and in a warning. */
+static void name_column(const rows_table *t, uint32_t i, char ret_name[static NAME_BYTES]) {
+        static const char safe[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
+        const char *name = t->names[i];
+        const size_t size = strspn(name, safe);
+        if (size > 0 && size < NAME_BYTES && name[size] == '\0')
+                memcpy(ret_name, name, size + 1);
+        else
+                (void) snprintf(ret_name, NAME_BYTES, "@%u", i + 1);
+}
+
+static void warn_of(const rows_table *t, uint32_t i, const column *c, load_warnings *warnings) {
+        const example *cause = cause_of(t, c);
+        char name[NAME_BYTES];
+        name_column(t, i, name);
+        load_warn(warnings, "column %.32s %s '%s' in line %llu; to read numbers, %sload with numbers=%s%s", t->names[i],
+                  t->is_new ? "became TEXT because of" : "is numeric, but got the text", cause->text,
+                  (unsigned long long) cause->line, c->counts[SEEN_WORD] > 0 ? "correct other text and " : "", name,
+                  c->counts[SEEN_COMMA] > 0    ? " and decimal=comma"
+                  : c->counts[SEEN_EITHER] > 0 ? " (and decimal=comma, if 1,500 is 1.5)"
+                                                : "");
+}
+
+void number_census_warn(const number_census *census, load_warnings *warnings) {
+        const rows_table *t = census->table;
+        char others[LOAD_WARNING_BYTES] = "", name[NAME_BYTES];
+        uint32_t left = 0;
+        for (uint32_t i = 0; i < t->count; i++)
+                left += cause_of(t, &census->columns[i]) != NULL;
+        for (uint32_t i = 0; i < t->count; i++) {
+                if (cause_of(t, &census->columns[i]) == NULL)
+                        continue;
+                const size_t size = strlen(others);
+                if (left == 1 || warnings->count + 1 < LOAD_WARNINGS_MAX) {
+                        warn_of(t, i, &census->columns[i], warnings);
+                        left--;
+                } else {
+                        name_column(t, i, name);
+                        (void) snprintf(others + size, sizeof others - size, "%s%s", size > 0 ? "," : "", name);
+                }
+        }
+        if (left > 0)
+                load_warn(warnings, "%u more mostly numeric columns have text; add them to numbers=%s", left, others);
+}

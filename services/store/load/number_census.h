@@ -1,0 +1,20 @@
+/* Finds the columns of a load that are mostly numbers, but were stored as text: all of a new TEXT column, or some
+ * values of an existing numeric one. It only observes. */
+#ifndef RQ_STORE_NUMBER_CENSUS_H
+#define RQ_STORE_NUMBER_CENSUS_H
+
+#include "load/load_warnings.h"
+#include "load/rows_table.h"
+
+typedef struct number_census number_census;
+
+/* Borrows the open table. Release the result with free(). NULL: out of memory. */
+number_census *number_census_new(const rows_table *table);
+
+/* row: the values of a row that was inserted. */
+void number_census_add(number_census *census, rows_cursor row, uint64_t line);
+
+/* Names each such column, its first value that is not a plain number, and the option that reads the numbers. */
+void number_census_warn(const number_census *census, load_warnings *warnings);
+
+#endif

@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""A load says what its data or schema means differently in rq, and its remedy works."""
+
+import json
+import os
+import re
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+import rqproxy
+from access import harness
+from cluster_nodes import document, execute, query
+from sql.bundled_functions import as_file, load
+
+POSTS = """CREATE TABLE posts(id TEXT PRIMARY KEY, body TEXT);
+INSERT INTO posts VALUES('a', 'apple'), ('b', 'banana'), ('c', 'cherry');
+CREATE VIRTUAL TABLE search USING %s;
+INSERT INTO search(search) VALUES('rebuild');"""
+BLOB_IDS = "CREATE TABLE documents(id BLOB PRIMARY KEY DEFAULT (uuid7()));"
+PHONES = "CREATE TABLE contact(phone CHECK(phone REGEXP '^[0-9]+$'));"
+TWO_COLUMNS = b'id,qty,price\n1,3,4.5\n2,"1,500",n/a\n3,20,1\n'
+
+
+def warnings(c, response):
+    found = json.loads(response.body).get("warnings", [])
+    c.check(response.status == 200 and response.all("X-Rq-Warning") == found, "the headers differ from %s" % response.body)
+    return found
+
+
+def schema_warnings(c, node, sql):
+    """Loads the SQL as a dump, then as a SQLite file. Returns the warnings, which must be the same."""
+    document(load(node, as_file("CREATE TABLE empty(a)")))
+    of_dump, of_file = load(node, sql.encode()), load(node, as_file(sql))
+    c.check(document(of_dump) and warnings(c, of_dump) == warnings(c, of_file), "%s: %s and %s" % (sql, of_dump.body, of_file.body))
+    return " | ".join(warnings(c, of_file))
+
+
+def full_text_indexes(c):
+    node = c.started(1)[0]
+    for module in ("fts5(body, content='posts')", "FTS5(body, content = posts, columnsize=0, detail=none)", 'fts4(body, content="posts")'):
+        c.check(schema_warnings(c, node, POSTS % module) == "", "a sound index: %s" % module)
+        for change in ("UPDATE posts SET rowid = rowid - 1", "UPDATE posts SET body = 'plum' WHERE id = 'b'", "DELETE FROM posts WHERE id = 'a'"):
+            said = schema_warnings(c, node, POSTS % module + change + ";")
+            remedy = re.fullmatch(r".*full-text.*: search; for each NAME, run (.*)", said)
+            c.need(remedy, "%s, %s: %s" % (module, change, said))
+            execute(node, remedy[1].replace("NAME", "search"))
+            c.check("warnings" not in document(load(node, b"CREATE TABLE more(a);")), "the index after the remedy")
+    for module in ("fts5(body, content='')", "fts4(body, content='')", "fts5(content, tokenize=porter)"):
+        sql = "CREATE VIRTUAL TABLE search USING %s; INSERT INTO search(rowid) VALUES(7);" % module
+        c.check(schema_warnings(c, node, sql) == "", "no external content: %s" % module)
+
+
+def regexp_and_null(c):
+    node = c.started(1)[0]
+    for columns, differs in (("a CHECK(a REGEXP 'x')", True), ("a, CONSTRAINT named CHECK(regexp('x', lower(t.a)))", True), ("a, b AS (a REGEXP 'x')", True),
+                             ("a NOT NULL CHECK(a REGEXP 'x')", False), ("a CHECK(a IS NULL OR a REGEXP 'x')", False), ("a CHECK(a NOT REGEXP 'x')", False),
+                             ("a CHECK(iif(a IS NULL, NULL, a REGEXP 'x'))", False), ("regexp CHECK(regexp > 0)", False)):
+        said = schema_warnings(c, node, "CREATE TABLE t(%s);" % columns)
+        c.check("NULL REGEXP x is 0" in said and "column of t;" in said if differs else said == "", "%s: %s" % (columns, said))
+    failed = load(node, (PHONES + "INSERT INTO contact VALUES(NULL);").encode())
+    c.check(b"CHECK constraint failed" in failed.body and "IS NULL OR" in "".join(warnings(c, failed)), failed.body)
+
+
+def uuids_as_blobs(c):
+    node = c.started(1)[0]
+    for sql, differs in (("(id BLOB DEFAULT (uuid7()))", True), ("(id DEFAULT (( UUID4 () ))); INSERT INTO t VALUES(x'00')", True),
+                         ("(id TEXT DEFAULT (uuid4())); INSERT INTO t VALUES('a')", False), ("(id BLOB DEFAULT (uuid_blob(uuid7())))", False),
+                         ("(id BLOB DEFAULT (uuid7_str()))", False)):
+        said = schema_warnings(c, node, "CREATE TABLE t%s;" % sql)
+        c.check("t.id" in said and "uuid_blob(uuid7())" in said if differs else said == "", "%s: %s" % (sql, said))
+
+
+def numbers_that_became_text(c):
+    node = c.started(1)[0]
+
+    def csv(*values):
+        return ("id,qty\n" + "".join('%d,"%s"\n' % row for row in enumerate(values))).encode()
+
+    def ndjson(*values):
+        return ("\n" + "".join(json.dumps({"id": i, "qty": v}) + "\n" for i, v in enumerate(values))).encode()
+
+    for form, values, wanted in ((csv, (3, "1,500", 20), (3, 1500, 20)), (csv, (3, "1 500", "1 000 000"), (3, 1500, 10**6)), (csv, (3, "n/a", "-"), (3, None, None)),
+                                 (csv, (3, "12,5"), (3.0, 12.5)), (csv, (3, ".5"), (3.0, 0.5)), (ndjson, (3, "1,500", "N/A", None), (3, 1500, None, None)),
+                                 (ndjson, (3, "15"), (3, 15)), (ndjson, (2.5, ""), (2.5, None))):
+        said = warnings(c, load(node, form(*values), "?table=t&header=yes"))
+        c.need(len(said) == 1 and "qty became TEXT because of '%s' in line 3" % values[1] in said[0], "%s: %s" % (values, said))
+        c.check(query(node, "SELECT qty FROM t") == [(v if v is None else str(v),) for v in values], "the result has changed: %s" % (values,))
+        execute(node, "DROP TABLE t")
+        options = re.search(r"load with ([^(]*)", said[0])[1].strip().replace(" and ", "&")
+        c.check(warnings(c, load(node, form(*values), "?table=t&header=yes&" + options)) == [], options)
+        c.check(query(node, "SELECT qty, typeof(qty) FROM t") == [(v, {int: "integer", float: "real"}.get(type(v), "null")) for v in wanted], "%s, %s" % (values, options))
+        execute(node, "DROP TABLE t")
+    for body in (csv(1, 2, ""), csv("007", 12, "n/a"), csv("3.9", "3.10"), csv("a", "b", 3), csv("n/a", "n/a"), ndjson("1", "2"), ndjson(1, None)):
+        said = warnings(c, load(node, body.replace(b'""', b""), "?table=t&header=yes"))
+        c.check(said == [], "%s: %s" % (body, said))
+        execute(node, "DROP TABLE t")
+
+    execute(node, "CREATE TABLE n(id, qty INTEGER)", "CREATE TABLE s(id, qty TEXT)")
+    c.check("is numeric, but got the text 'n/a' in line 3" in warnings(c, load(node, csv(3, "n/a"), "?table=n"))[0], "an existing numeric column")
+    c.check(warnings(c, load(node, csv(3, "1 500", "+5"), "?table=n")) + warnings(c, load(node, csv(3, "n/a"), "?table=s")) == [], "converted values, and TEXT")
+    c.check("numbers=@2" in warnings(c, load(node, 'id,"gr\u00f6\u00dfe ""x"""\n1,2\n2,n/a\n'.encode(), "?table=odd"))[0], "a name that needs escapes")
+    said = warnings(c, load(node, b"a,b,c,d,e,f\n1,1,1,1,1,1\n-,-,-,-,-,-\n", "?table=wide"))
+    c.check(len(said) == 4 and said[3].endswith("numbers=d,e,f"), said)
+
+    for value, error in (("many", b"line 3: column qty: cannot read 'many'"), ("12,5", b"decimal=comma"), ("9" * 20, b"as an exact number"), ("--1", b"cannot read")):
+        refused = load(node, csv(3, value), "?table=t&header=yes&numbers=@2")
+        c.check(error in refused.body and b"nothing was loaded" in refused.body, refused.body)
+    c.check(b"no column 'qyt'" in load(node, csv(3), "?table=t&numbers=id,qyt").body, "a misspelled column")
+    document(load(node, csv("007", "many", "+5", " -1,200 ", "3.9", "3.10"), "?table=t&header=yes&numbers=QTY&on-error=skip"))
+    c.check(query(node, "SELECT qty FROM t") == [(7,), (5,), (-1200,), (3.9,), (3.1,)], "on-error=skip")
+
+
+def warnings_reach_an_owner(c):
+    admin = harness.started(c, 3)
+    admin.json("PUT", "/databases/shop", {})
+    owner = admin.member("shop", harness.grant("select,insert,update,delete,schema,load", "shop")).within("shop")
+    proxy = rqproxy.started(c, list(admin.nodes))
+    schema = POSTS % "fts5(body, content=posts)" + "DELETE FROM posts;" + BLOB_IDS + PHONES + "CREATE VIEW v AS SELECT theirs();"
+    c.check(len(warnings(c, owner.on(proxy).request("POST", "/db/load", as_file(schema)))) == 4, "through the proxy")
+    c.check(len(warnings(c, owner.on(proxy).request("POST", "/db/load?table=one", TWO_COLUMNS))) == 2, "rows through the proxy")
+    node = admin.nodes[1]
+    for name, content in (("app.db", as_file(schema)), ("rows.csv", TWO_COLUMNS)):
+        with open(os.path.join(node.work_dir, name), "wb") as file:
+            file.write(content)
+    for count, program, *words in ((4, "rqctl", "load", "--yes", "app.db"), (2, "rqsql", ".import rows.csv two"), (0, "rqsql", ".import rows.csv three numbers=qty,price")):
+        done = harness.tool(c, node, program, "--database", "shop", *words)
+        c.check(done.returncode == 0 and done.stderr.count("Warning:") == count, done)
+    for member in admin.nodes:
+        c.check(owner.on(member).rows("SELECT sum(qty) FROM three") == [(1523,)], "the rows on %s" % member.address())
+
+
+if __name__ == "__main__":
+    sys.exit(cases.main([full_text_indexes, regexp_and_null, uuids_as_blobs, numbers_that_became_text, warnings_reach_an_owner],
+                        cases.Case, cases.arguments(__doc__).parse_args()))
