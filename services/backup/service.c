@@ -264,7 +264,10 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         return r;
 }
 
-static void on_good(void *arg, const char *name) { removal_begin(((backup *) arg)->removal, name); }
+static void on_good(void *arg, const char *name) {
+        const backup *b = arg;
+        removal_begin(b->removal, name, uploader_clock(b->uploader));
+}
 
 static void on_uploaded(void *arg, const char *name, const uint8_t digest[static CONTENT_DIGEST_BYTES]) {
         backup *b = arg;

@@ -68,11 +68,11 @@ static bool writes_data(const uint8_t *record) {
         return inner.kind == RECORD_SQL ? !only_changes_setting(inner.body) : inner.kind == RECORD_LOAD_CHUNK;
 }
 
-static rq_err scan_records(scan *s, rq_bytes records) {
+static rq_err scan_records(scan *s, const moment_target *target, rq_bytes records) {
         size_t at = 0;
         for (; at < records.size; at += record_peek_bytes(records.data + at)) {
                 const uint8_t *record = records.data + at;
-                s->reached = moment_is_beyond(s->target, record_peek_index(record), record_peek_clock_us(record));
+                s->reached = moment_is_beyond(target, record_peek_index(record), record_peek_clock_us(record));
                 if (s->reached)
                         break;
                 s->has_data |= writes_data(record);
@@ -87,6 +87,7 @@ static rq_err scan_chain(scan *s, const chain_name *base, rq_buf *problem) {
         if (r >= 0 && !is_over(s))
                 r = chain_list_segments(s->source, base->chain, base->last, &names, problem);
         const chain_name *segments = chain_names_of(&names, &count);
+        const moment_target target = moment_in_log(s->target, segments, count);
         for (size_t i = 0; r >= 0 && i < count && !is_over(s); i++) {
                 const chain_position at = { s->base.facts.database_id, s->catalog.index, s->catalog.term };
                 if (segments[i].last <= at.index)
@@ -97,7 +98,7 @@ static rq_err scan_chain(scan *s, const chain_name *base, rq_buf *problem) {
                 }
                 r = chain_read_segment(s->source, &segments[i], &at, &records, &s->cause, problem);
                 if (r >= 0)
-                        r = scan_records(s, rq_buf_bytes(&records));
+                        r = scan_records(s, &target, rq_buf_bytes(&records));
         }
         return r;
 }

@@ -26,6 +26,11 @@ uint64_t chain_time_us(const char *text) {
         return seconds >= 0 ? (uint64_t) seconds * SECOND_US + strtoull(fraction, NULL, 10) : 0;
 }
 
+uint64_t chain_date_us(const chain_name *name) {
+        const uint64_t time_us = chain_time_us(name->time);
+        return name->stored_us != 0 && name->stored_us < time_us ? name->stored_us : time_us;
+}
+
 /* The NUL isn't counted: more may follow in its place. */
 static rq_err ended(rq_err r, rq_buf *out) {
         if (r >= 0)

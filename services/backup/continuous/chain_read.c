@@ -1,9 +1,11 @@
 #include "continuous/chain_read.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/cleanup.h"
 #include "continuous/segment_file.h"
+#include "location/log_order.h"
 #include "objects/sealed.h"
 #include "record.h"
 
@@ -13,23 +15,69 @@ typedef struct listing {
         rq_buf *names;
 } listing;
 
+static int compare(uint64_t a, uint64_t b) { return (a > b) - (a < b); }
+
+static void sort_names(rq_buf *names, int (*order)(const void *, const void *)) {
+        if (names->size > 0)
+                qsort(names->data, names->size / sizeof(chain_name), sizeof(chain_name), order);
+}
+
+static rq_err on_base(void *arg, const char *key, const object_meta *meta) {
+        chain_name name;
+        if (!chain_parse_base(key, &name))
+                return RQ_OK;
+        name.stored_us = object_modified_us(meta);
+        name.bytes = meta->size;
+        return rq_buf_append(arg, &name, sizeof name);
+}
+
+static int by_date(const void *left, const void *right) {
+        const chain_name *a = left, *b = right;
+        return compare(chain_date_us(a), chain_date_us(b)) ?: strcmp(a->time, b->time) ?:
+               compare(a->stored_us, b->stored_us) ?: strcmp(a->chain, b->chain);
+}
+
+static backup_place place_of(const void *item) {
+        const chain_name *name = item;
+        return (backup_place) { .cluster = name->chain, .index = name->last };
+}
+
+rq_err chain_list_bases(const chain_source *source, rq_buf *names, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
+        rq_err r = chain_base_prefix(source->key, &prefix);
+        if (r >= 0)
+                r = object_list(source->store, (const char *) prefix.data, on_base, names, problem);
+        if (r < 0)
+                return r;
+        sort_names(names, by_date);
+        return log_order_sort(names->data, names->size / sizeof(chain_name), sizeof(chain_name), place_of);
+}
+
 static rq_err on_segment(void *arg, const char *key, const object_meta *meta) {
         const listing *l = arg;
         chain_name name;
-        (void) meta;
         if (!chain_parse_segment(key, &name) || name.last <= l->index)
                 return RQ_OK;
         (void) snprintf(name.chain, sizeof name.chain, "%s", l->chain);
+        name.stored_us = object_modified_us(meta);
         return rq_buf_append(l->names, &name, sizeof name);
+}
+
+int chain_name_by_index(const void *left, const void *right) {
+        const chain_name *a = left, *b = right;
+        return compare(a->first, b->first) ?: compare(a->last, b->last);
 }
 
 rq_err chain_list_segments(const chain_source *source, const char *chain, uint64_t index, rq_buf *names,
                            rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
-        const rq_err r = chain_segment_prefix(source->key, chain, "", &prefix);
-        return r < 0 ? r
-                     : object_list(source->store, (const char *) prefix.data, on_segment,
-                                   &(listing) { chain, index, names }, problem);
+        rq_err r = chain_segment_prefix(source->key, chain, "", &prefix);
+        if (r >= 0)
+                r = object_list(source->store, (const char *) prefix.data, on_segment,
+                                &(listing) { chain, index, names }, problem);
+        if (r >= 0)
+                sort_names(names, chain_name_by_index);
+        return r;
 }
 
 static rq_err on_file_piece(void *arg, rq_bytes piece) {

@@ -22,7 +22,14 @@ static inline const chain_name *chain_names_of(const rq_buf *names, size_t *ret_
         return (const chain_name *) (const void *) names->data;
 }
 
-/* Appends the names of the chain's segments that end after index, in order. Errors: those of object_list(). */
+int chain_name_by_index(const void *left, const void *right); /* for qsort() */
+
+/* Fills an empty buffer with the names of all base copies, in the order of log_order_sort(). Errors: those of
+ * object_list(). */
+rq_err chain_list_bases(const chain_source *source, rq_buf *names, rq_buf *problem);
+
+/* Fills an empty buffer with the names of the chain's segments that end after index, in log order.
+ * Errors: those of object_list(). */
 rq_err chain_list_segments(const chain_source *source, const char *chain, uint64_t index, rq_buf *names,
                            rq_buf *problem);
 

@@ -18,6 +18,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "upload/node_link.h"
+#include "upload/schedule.h"
 
 enum {
         BODY_BYTES      = 512,
@@ -56,12 +57,15 @@ struct continuous {
         rq_uuid cluster_id;
         chain_id id;             /* since the latest look */
         uint64_t commit_index;
+        steady_clock clock;
+        bool searches_all;       /* a look lists all segments, until the next one is stored */
         uint64_t look;           /* number of the latest one */
         chain_end chain;
         uint64_t stored_index, stored_clock_us, stored_at_us; /* all up to here is stored */
         uint64_t clock_index; /* the entry that stored_clock_us belongs to */
         uint64_t taken_bytes, behind_base_bytes;
         uint64_t base_ceiling;   /* the new base copy is usable once the log is stored up to here; 0: it is */
+        schedule bases;          /* when the base copy is too old */
         uint64_t base_after_us;  /* a further base copy has failed: none before */
         uint64_t base_count, segment_count, gap_count, removed_count;
         rq_buf extensions;       /* that rq-store has loaded, one per line, */
@@ -192,7 +196,7 @@ static void ship_behind(continuous *c, uint64_t index, uint64_t term) {
 typedef struct looking {
         work work;
         continuous *c;
-        uint64_t number, now_us;
+        uint64_t number, near_us;
         chain_id id;             /* the cluster of it is given */
         chain_end end;
 } looking;
@@ -201,13 +205,16 @@ static rq_err run_look(work *w, object_store *store, rq_buf *problem) {
         looking *l = (looking *) w;
         const rq_uuid cluster = l->id.cluster;
         const rq_err r = chain_id_make(&cluster, l->c->o.key_file, &l->id, problem);
-        return r < 0 ? r : chain_look(store, l->c->o.key, l->id.text, l->now_us, &l->end, problem);
+        return r < 0 ? r : chain_look(&(chain_source) { .store = store, .key = l->c->o.key }, l->id.text, l->near_us,
+                                      &l->end, problem);
 }
 
 static void go_on(continuous *c) {
         const chain_end *end = &c->chain;
         const chain_name *last = !end->has_base ? NULL : end->has_log ? &end->last : &end->base;
         c->stored_index = last != NULL ? last->last : 0;
+        if (end->has_base)
+                schedule_last_was(&c->bases, chain_date_us(&end->base), rq_clock_wall_us(), rq_clock_mono_us());
         if (!c->leads) {
                 say_shipped(c, 0);
                 enter(c, PHASE_FOLLOWING, FOLLOW_US);
@@ -237,6 +244,11 @@ static void on_looked(work *w) {
         free(l);
 }
 
+/* Segments are named by the entry clock, which differs from this machine's after a jump. */
+static uint64_t entry_clock_us(const continuous *c) {
+        return c->clock.start_us != 0 ? (uint64_t) c->clock.start_us + rq_clock_mono_us() : rq_clock_wall_us();
+}
+
 /* Nothing is remembered of before: what is stored says where to go on. */
 static void look_anew(continuous *c) {
         segment_upload_stop(c->segments);
@@ -252,7 +264,7 @@ static void look_anew(continuous *c) {
                 return;
         }
         *l = (looking) { .work = { .run = run_look, .done = on_looked }, .c = c, .number = ++c->look,
-                         .id = { .cluster = c->cluster_id }, .now_us = rq_clock_wall_us() };
+                         .id = { .cluster = c->cluster_id }, .near_us = c->searches_all ? 0 : entry_clock_us(c) };
         enter(c, PHASE_LOOKING, 0);
         worker_add(c->log_worker, &l->work);
 }
@@ -265,14 +277,14 @@ typedef struct removal {
         work work;
         continuous *c;
         chain_name good;
+        retention_time time;
         size_t deleted;
 } removal;
 
 static rq_err run_removal(work *w, object_store *store, rq_buf *problem) {
         removal *r = (removal *) w;
         const continuous_options *o = &r->c->o;
-        return retention_run(store, o->key, &r->good, &o->keep, rq_clock_wall_us(), REMOVED_AT_ONCE, &r->deleted,
-                             problem);
+        return retention_run(store, o->key, &r->good, &o->keep, r->time, REMOVED_AT_ONCE, &r->deleted, problem);
 }
 
 static void remove_old(continuous *c, const chain_name *good);
@@ -292,11 +304,14 @@ static void on_removed(work *w) {
 
 /* A little at a time: a base copy may have to come between. */
 static void remove_old(continuous *c, const chain_name *good) {
-        const bool wanted = c->o.keep.keep_count > 0 || c->o.keep.keep_age_us > 0;
+        /* A copy beyond the one just made may be from before a rollback of the data directory. */
+        const bool wanted = (c->o.keep.keep_count > 0 || c->o.keep.keep_age_us > 0) &&
+                            good->last <= c->chain.base.last;
         removal *r = wanted && !atomic_load(&c->stopping) ? calloc(1, sizeof *r) : NULL;
         if (r == NULL) /* without memory, after the next copy */
                 return;
-        *r = (removal) { .work = { .run = run_removal, .done = on_removed }, .c = c, .good = *good };
+        *r = (removal) { .work = { .run = run_removal, .done = on_removed }, .c = c, .good = *good,
+                         .time = retention_time_now(&c->o.keep, &c->clock) };
         worker_add(c->base_worker, &r->work);
 }
 
@@ -350,11 +365,9 @@ static void prove(continuous *c) {
 
 /* As time goes by, and the log behind it grows, a restore from the last base copy takes longer. */
 static bool wants_base(const continuous *c) {
-        char oldest[CHAIN_TIME_BYTES];
-        const uint64_t bytes = 2 * c->chain.base_bytes > BASE_LOG_BYTES ? 2 * c->chain.base_bytes : BASE_LOG_BYTES;
+        const uint64_t bytes = 2 * c->chain.base.bytes > BASE_LOG_BYTES ? 2 * c->chain.base.bytes : BASE_LOG_BYTES;
         return !base_upload_is_active(c->base) && rq_clock_mono_us() >= c->base_after_us &&
-               (c->behind_base_bytes > bytes ||
-                strcmp(c->chain.base.time, chain_time(rq_clock_wall_us() - BASE_AGE_US, oldest)) < 0);
+               (c->behind_base_bytes > bytes || rq_clock_mono_us() >= c->bases.due_us);
 }
 
 /* Older copies are deleted only when the new one can be restored, and has been verified if that is configured. */
@@ -371,6 +384,10 @@ static void on_stored(void *arg, uint64_t index, uint64_t clock_us, uint64_t tak
         c->behind_base_bytes += taken_bytes - c->taken_bytes;
         c->taken_bytes = taken_bytes;
         c->stored_index = index;
+        c->searches_all = false;
+        /* After a reset of the clock, a restore by time needs a base copy that is dated before its target. */
+        if (index > c->clock_index && steady_clock_is_jump(clock_us, c->stored_clock_us))
+                c->bases.due_us = 0;
         c->stored_clock_us = clock_us;
         c->clock_index = index;
         c->stored_at_us = rq_clock_mono_us();
@@ -398,7 +415,8 @@ static void on_base_end(void *arg, const chain_name *copy, uint64_t bytes, const
                      bytes);
         c->chain.has_base = true;
         c->chain.base = *copy;
-        c->chain.base_bytes = bytes;
+        c->chain.base.bytes = bytes;
+        c->bases = schedule_begin(BASE_AGE_US, rq_clock_mono_us());
         c->behind_base_bytes = 0;
         c->base_count++;
         c->problem[0] = '\0';
@@ -423,6 +441,8 @@ static rq_err on_node_state(void *arg, const ipc_frame *frame) {
         memcpy(cluster_id.bytes, m->cluster_id.data, RQ_UUID_BYTES);
         if (m->commit_index > c->commit_index || !rq_uuid_equal(&cluster_id, &c->cluster_id))
                 c->commit_index = m->commit_index;
+        if (!steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &c->clock))
+                c->clock = (steady_clock) {0};
         rq__node_state__free_unpacked(m, NULL);
         if (leads == c->leads && rq_uuid_equal(&cluster_id, &c->cluster_id) && c->phase != PHASE_AWAY)
                 return RQ_OK;
@@ -459,7 +479,10 @@ static rq_err on_lost(void *arg, const ipc_frame *frame) {
         Rq__LogLost *m = rq__log_lost__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        if (c->phase == PHASE_SHIPPING) {
+        if (c->phase == PHASE_SHIPPING && !c->searches_all) { /* they may be stored under another date */
+                c->searches_all = true;
+                look_anew(c);
+        } else if (c->phase == PHASE_SHIPPING) {
                 char index[64];
                 const char *fields[] = { RQ_MSG_BACKUP_FAILED,
                                          rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, c->stored_index + 1),
@@ -577,6 +600,7 @@ rq_err continuous_new(const continuous_options *options, continuous **ret_contin
         if (c == NULL)
                 return RQ_ENOMEM;
         c->o = *options;
+        c->bases = schedule_begin(BASE_AGE_US, rq_clock_mono_us());
         rq_err r = rq_timer_init(&c->timer, options->loop, on_timer, c);
         if (r >= 0)
                 r = worker_new(options->loop, options->place, "rq-ship-log", &c->log_worker);

@@ -35,6 +35,7 @@ typedef struct restoring {
         folder_maker maker;
         told told;               /* who writes now */
         const chain_name *unusable; /* this copy and later ones are passed over; NULL: none */
+        bool met_unusable;
         uint8_t tail[IMAGE_CEILING_BYTES]; /* the last bytes of the base copy */
         bool has_base;
         bool needs_earlier;      /* this base copy is unusable, but an earlier one may do */
@@ -47,6 +48,7 @@ typedef struct restoring {
         database_catalog catalog; /* as of the last entry */
         access_report access;    /* only with newest_access */
         uint64_t index, term, clock_us; /* the last entry that was written */
+        bool passed_later;       /* as in moment_found */
         bool reached;            /* the next one is beyond the moment */
 } restoring;
 
@@ -58,36 +60,37 @@ static void restoring_done(restoring *x) {
         catalog_done(&x->catalog);
 }
 
+static chain_source source_of(const restoring *x) { return (chain_source) { x->store, x->key, x->key_file }; }
+
 /* --- the base copy ----------------------------------------------------------------- */
 
-static rq_err on_base(void *arg, const char *key, const object_meta *meta) {
-        restoring *x = arg;
-        chain_name name;
-        char time[CHAIN_TIME_BYTES];
-        (void) meta;
+/* They come in log order. */
+static void consider_base(restoring *x, const chain_name *name) {
         const moment_target *t = x->target;
-        if (!chain_parse_base(key, &name) || (t->cluster != NULL && !chain_id_is_of(name.chain, t->cluster)))
-                return RQ_OK;
-        if (strcmp(chain_id_key_part(name.chain), x->key_part) != 0) {
+        if (t->cluster != NULL && !chain_id_is_of(name->chain, t->cluster))
+                return;
+        if (strcmp(chain_id_key_part(name->chain), x->key_part) != 0) {
                 x->has_others = true;
-                return RQ_OK;
+                return;
         }
-        if (x->unusable != NULL && strcmp(name.chain, x->unusable->chain) != 0)
-                return RQ_OK; /* another cluster's copy is no substitute */
-        if (x->first.time[0] == '\0' || (t->kind == MOMENT_INDEX && name.last < x->first.last))
-                x->first = name;
-        if ((t->kind == MOMENT_INDEX && name.last > t->index))
-                return RQ_OK;
-        /* They come by time: the last one is the newest. */
-        if ((t->kind == MOMENT_TIME && strcmp(name.time, chain_time(t->time_us, time)) > 0) ||
-            (x->unusable != NULL && strcmp(name.time, x->unusable->time) >= 0)) {
-                if (x->has_base && x->next_base == 0 && strcmp(name.chain, x->base.chain) == 0)
-                        x->next_base = name.last;
-                return RQ_OK;
+        if (x->unusable != NULL && strcmp(name->chain, x->unusable->chain) != 0)
+                return; /* another cluster's copy is no substitute */
+        if (x->first.time[0] == '\0' ||
+            (t->kind == MOMENT_INDEX ? name->last < x->first.last : strcmp(name->time, x->first.time) < 0))
+                x->first = *name;
+        x->met_unusable |= x->unusable != NULL && (name->last > x->unusable->last ||
+                                                   (name->last == x->unusable->last &&
+                                                    strcmp(name->time, x->unusable->time) == 0));
+        if (t->kind == MOMENT_INDEX && name->last > t->index)
+                return;
+        if (x->met_unusable || moment_is_beyond(t, name->last, chain_time_us(name->time))) {
+                if (x->has_base && x->next_base == 0 && strcmp(name->chain, x->base.chain) == 0)
+                        x->next_base = name->last;
+                return;
         }
-        x->base = name;
+        x->base = *name;
         x->has_base = true;
-        return RQ_OK;
+        x->next_base = 0;
 }
 
 /* "; the first moment that it has is entry 12, of 2026-12-21T16:05:02.123456Z", or nothing. */
@@ -101,12 +104,17 @@ static void say_first(const restoring *x, char *text, size_t size) {
 }
 
 static rq_err find_base(restoring *x) {
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0}, names = {0};
+        const chain_source source = source_of(x);
+        size_t count;
         rq_err r = chain_id_key_part_of_file(x->key_file, x->key_part, x->problem);
         if (r >= 0)
                 r = chain_base_prefix(x->key, &prefix);
         if (r >= 0)
-                r = object_list(x->store, (const char *) prefix.data, on_base, x, x->problem);
+                r = chain_list_bases(&source, &names, x->problem);
+        const chain_name *bases = chain_names_of(&names, &count);
+        for (size_t i = 0; r >= 0 && i < count; i++)
+                consider_base(x, &bases[i]);
         if (r < 0 || x->has_base)
                 return r;
         if (x->unusable != NULL)
@@ -178,29 +186,38 @@ static rq_err write_base(restoring *x) {
 
 /* --- the log behind it --------------------------------------------------------------- */
 
-static chain_source source_of(const restoring *x) { return (chain_source) { x->store, x->key, x->key_file }; }
+moment_target moment_in_log(const moment_target *t, const chain_name *segments, size_t count) {
+        moment_target in_log = *t;
+        char time[CHAIN_TIME_BYTES];
+        (void) chain_time(t->time_us, time);
+        while (count > 0 && strcmp(segments[count - 1].time, time) > 0)
+                count--;
+        in_log.passed_index = count > 0 ? segments[count - 1].first : 0;
+        return in_log;
+}
 
 static bool is_there(const restoring *x) {
         return x->reached || (x->target->kind == MOMENT_INDEX && x->index == x->target->index);
 }
 
-static rq_err write_records(restoring *x, rq_bytes records) {
+static rq_err write_records(restoring *x, const moment_target *target, rq_bytes records) {
         size_t at = 0;
         for (; at < records.size; at += record_peek_bytes(records.data + at)) {
                 const uint8_t *record = records.data + at;
-                x->reached = moment_is_beyond(x->target, record_peek_index(record), record_peek_clock_us(record));
+                x->reached = moment_is_beyond(target, record_peek_index(record), record_peek_clock_us(record));
                 if (x->reached)
                         break;
                 x->index = record_peek_index(record);
                 x->term = record_peek_term(record);
                 x->clock_us = record_peek_clock_us(record);
+                x->passed_later |= target->kind == MOMENT_TIME && x->clock_us > target->time_us;
         }
         records.size = at;
         const rq_err r = newest_access_follow(&x->catalog, records);
         return r < 0 ? r : told_write(&x->told, records);
 }
 
-static rq_err write_segment(restoring *x, const chain_name *name) {
+static rq_err write_segment(restoring *x, const moment_target *target, const chain_name *name) {
         RQ_CLEANUP(rq_buf_done) rq_buf key = {0}, records = {0}, cause = {0};
         const chain_source source = source_of(x);
         const chain_position at = { x->facts.database_id, x->index, x->term };
@@ -209,7 +226,7 @@ static rq_err write_segment(restoring *x, const chain_name *name) {
                 (void) rq_buf_printf(x->problem,
                                      "cannot use %s: %s. To restore the state before it, pass --to-index %" PRIu64,
                                      (const char *) key.data, (const char *) cause.data, x->index);
-        return r < 0 ? r : write_records(x, rq_buf_bytes(&records));
+        return r < 0 ? r : write_records(x, target, rq_buf_bytes(&records));
 }
 
 /* *last_index is raised if an entry is written. */
@@ -249,6 +266,7 @@ static rq_err write_log(restoring *x) {
         size_t count;
         rq_err r = chain_list_segments(&source, x->base.chain, x->base.last, &names, x->problem);
         const chain_name *segments = chain_names_of(&names, &count);
+        const moment_target target = moment_in_log(x->target, segments, count);
         if (r >= 0)
                 r = told_begin(&x->maker, "rq-consensus", "consensus", &x->told, x->problem);
         memcpy(head, x->facts.database_id.bytes, RQ_UUID_BYTES);
@@ -263,7 +281,7 @@ static rq_err write_log(restoring *x) {
                         continue;
                 if (name->first > x->index + 1)
                         return tell_gap(x, name->first);
-                r = write_segment(x, name);
+                r = write_segment(x, &target, name);
         }
         if (r >= 0 && !x->reached && x->index < x->next_base)
                 return tell_gap(x, x->next_base);
@@ -354,7 +372,7 @@ static rq_err restore_newest_usable(const chain_source *source, const moment_tar
                         return r == RQ_ENOENT && x.has_base && target->kind == MOMENT_LATEST ? RQ_ECORRUPT : r;
                 *ret_found = (moment_found) { .base = x.base, .index = x.index, .clock_us = x.clock_us,
                                               .ends_early = target->kind == MOMENT_TIME && !x.reached,
-                                              .skipped_damage = a->damage.size > 0,
+                                              .passed_later = x.passed_later, .skipped_damage = a->damage.size > 0,
                                               .access = x.access, .names = database_names_of(&x.catalog) };
                 return RQ_OK;
         }

@@ -15,7 +15,8 @@ typedef enum moment_kind { MOMENT_LATEST, MOMENT_TIME, MOMENT_INDEX } moment_kin
 typedef struct moment_target {
         moment_kind kind;
         uint64_t index;      /* the last entry */
-        uint64_t time_us;    /* Unix time; entries with a later clock are left out */
+        uint64_t time_us;    /* Unix time; the last entry is the last one in the log that is dated no later */
+        uint64_t passed_index; /* of moment_in_log(): entries before it are taken, whatever their date */
         bool newest_access;  /* one more entry adopts the backup's newest access catalog, if that differs */
         rq_buf *notices;     /* receives lines about grants; may be NULL without newest_access */
         const char *cluster; /* its ID, or one of its chains; NULL: that of the newest base copy before the moment */
@@ -24,13 +25,19 @@ typedef struct moment_target {
 } moment_target;
 
 static inline bool moment_is_beyond(const moment_target *t, uint64_t index, uint64_t clock_us) {
-        return (t->kind == MOMENT_INDEX && index > t->index) || (t->kind == MOMENT_TIME && clock_us > t->time_us);
+        return (t->kind == MOMENT_INDEX && index > t->index) ||
+               (t->kind == MOMENT_TIME && clock_us > t->time_us && index >= t->passed_index);
 }
+
+/* The target for replaying these segments, which are in log order. Entries from before a reset of the clock may be
+ * dated after the target, and yet precede it. */
+moment_target moment_in_log(const moment_target *t, const chain_name *segments, size_t count);
 
 typedef struct moment_found {
         chain_name base;         /* the copy that it began with */
         uint64_t index, clock_us; /* the last entry */
         bool ends_early;         /* nothing is stored of the time between it and the moment */
+        bool passed_later;       /* an earlier entry is dated after the moment: the clock was reset */
         bool skipped_damage;     /* a later base copy has a damaged database */
         access_report access;    /* with newest_access */
         database_names names;

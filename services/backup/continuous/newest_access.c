@@ -10,7 +10,7 @@ typedef struct search {
         const chain_name *base;
         const rq_uuid *database_id;
         rq_buf *problem;
-        rq_buf later;         /* the names of the later base copies, by time */
+        rq_buf later;         /* the names of the later base copies, in order */
         base_catalog reading;
         bool is_incomplete;
 } search;
@@ -61,17 +61,24 @@ static rq_err pass_over(search *s, rq_err r, const rq_buf *cause) {
 
 /* --- the newest base copy --------------------------------------------------------------------- */
 
-static rq_err on_base(void *arg, const char *key, const object_meta *meta) {
-        search *s = arg;
-        chain_name name;
-        (void) meta;
-        if (!chain_parse_base(key, &name) || strcmp(name.time, s->base->time) <= 0)
-                return RQ_OK;
-        if (strcmp(chain_id_key_part(name.chain), chain_id_key_part(s->base->chain)) == 0)
-                return rq_buf_append(&s->later, &name, sizeof name);
-        /* The cluster has continued with another encryption key. */
-        s->is_incomplete |= strncmp(name.chain, s->base->chain, RQ_UUID_TEXT_BYTES - 1) == 0;
-        return RQ_OK;
+static bool is_same_base(const chain_name *a, const chain_name *b) {
+        return a->last == b->last && strcmp(a->time, b->time) == 0 && strcmp(a->chain, b->chain) == 0;
+}
+
+static rq_err list_later(search *s) {
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        size_t count, first;
+        rq_err r = chain_list_bases(s->source, &names, s->problem);
+        const chain_name *bases = chain_names_of(&names, &count);
+        for (first = count; first > 0 && !is_same_base(&bases[first - 1], s->base);)
+                first--;
+        for (size_t i = first; r >= 0 && i < count; i++) {
+                if (strcmp(chain_id_key_part(bases[i].chain), chain_id_key_part(s->base->chain)) == 0)
+                        r = rq_buf_append(&s->later, &bases[i], sizeof *bases);
+                else /* the cluster may have continued with another encryption key */
+                        s->is_incomplete |= chain_id_is_of(bases[i].chain, s->base->chain);
+        }
+        return r;
 }
 
 static bool is_foreign(const search *s) {
@@ -129,11 +136,8 @@ static rq_err follow_log(search *s, const char *chain, database_catalog *c, purg
 }
 
 static rq_err find_newest(search *s, const database_catalog *restored, database_catalog *c) {
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
         size_t count;
-        rq_err r = chain_base_prefix(s->source->key, &prefix);
-        if (r >= 0)
-                r = object_list(s->source->store, (const char *) prefix.data, on_base, s, s->problem);
+        rq_err r = list_later(s);
         const chain_name *later = chain_names_of(&s->later, &count);
         while (r >= 0 && count > 0) {
                 const chain_name *name = &later[--count];

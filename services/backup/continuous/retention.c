@@ -3,56 +3,54 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "location/log_order.h"
 
 typedef struct removal {
         object_store *store;
-        const chain_name *good;
-        chain_name *copies;      /* of its cluster, up to it, by time */
-        size_t count;
-        int64_t good_ms;         /* when the store got the good one; 0: unknown */
-        uint64_t kept_index;     /* where the first copy that stays stands */
-        bool over;               /* no segment that may go comes any more, or enough are deleted */
+        const chain_name *copies; /* of the cluster, up to the good one, in log order */
+        uint64_t kept_index;      /* of the first copy that stays */
         size_t limit, deleted;
         rq_buf *problem;
 } removal;
 
-static void removal_done(removal *x) { free(x->copies); }
-
-size_t retention_first_kept(const stamped_rule *rule, char (*times)[CHAIN_TIME_BYTES], size_t count, uint64_t now_us) {
-        char begin[CHAIN_TIME_BYTES]; /* of the time that is kept */
+size_t retention_first_kept(const stamped_rule *rule, uint64_t *dates_us, size_t count, retention_time time) {
         size_t first = 0;
-        (void) chain_time(now_us > rule->keep_age_us ? now_us - rule->keep_age_us : 0, begin);
-        while (first + 1 < count &&
-               stamped_may_go(rule, count - 1 - first, strcmp(times[first + 1], begin) <= 0 ? UINT64_MAX : 0))
+        log_order_settle_dates(dates_us, count, time.now_us);
+        while (first + 1 < count && stamped_may_go(rule, count - 1 - first, dates_us[first + 1], time.cutoff_us))
                 first++;
         return first;
 }
 
-static rq_err on_copy(void *arg, const char *key, const object_meta *meta) {
-        removal *x = arg;
-        chain_name name;
-        if (!chain_parse_base(key, &name) || strncmp(name.chain, x->good->chain, RQ_UUID_TEXT_BYTES - 1) != 0 ||
-            strcmp(name.time, x->good->time) > 0)
-                return RQ_OK;
-        chain_name *copies = reallocarray(x->copies, x->count + 1, sizeof *copies);
-        if (copies == NULL)
-                return RQ_ENOMEM;
-        x->copies = copies;
-        x->copies[x->count++] = name;
-        x->good_ms = meta->modified_ms; /* they come by time, and it is the last one */
-        return RQ_OK;
+/* Lists the cluster's copies that precede the good one, and then that. Copies of the same entry with other encryption
+ * keys count as earlier. Leaves names empty if the good copy is gone. */
+static rq_err list_copies(const chain_source *source, const chain_name *good, rq_buf *names, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf all = {0};
+        const chain_name *found = NULL;
+        size_t count;
+        rq_err r = chain_list_bases(source, &all, problem);
+        const chain_name *bases = chain_names_of(&all, &count);
+        for (size_t i = 0; r >= 0 && i < count; i++) {
+                const bool is_equal = bases[i].last == good->last && strcmp(bases[i].time, good->time) == 0;
+                if (is_equal && strcmp(bases[i].chain, good->chain) == 0)
+                        found = &bases[i];
+                else if (chain_id_is_of(bases[i].chain, good->chain) && (found == NULL || is_equal))
+                        r = rq_buf_append(names, &bases[i], sizeof *bases);
+        }
+        if (r >= 0 && found != NULL)
+                return rq_buf_append(names, found, sizeof *found);
+        names->size = 0;
+        return r;
 }
 
-/* They come by time. An error ends the list. */
+/* They come by time, which need not be log order. An error ends the list. */
 static rq_err on_segment(void *arg, const char *key, const object_meta *meta) {
         removal *x = arg;
         chain_name name;
         (void) meta;
-        if (!chain_parse_segment(key, &name))
-                return RQ_OK;
-        x->over = name.last > x->kept_index || x->deleted == x->limit;
-        if (x->over)
+        if (x->deleted == x->limit)
                 return RQ_ECANCELED;
+        if (!chain_parse_segment(key, &name) || name.last > x->kept_index)
+                return RQ_OK;
         const rq_err r = object_delete(x->store, key, x->problem);
         x->deleted += r >= 0;
         return r;
@@ -68,10 +66,9 @@ static bool was_before(const removal *x, size_t place) {
 static rq_err delete_log(removal *x, const char *key, const char *chain) {
         RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
         rq_err r = chain_segment_prefix(key, chain, "", &prefix);
-        x->over = false;
         if (r >= 0)
                 r = object_list(x->store, (const char *) prefix.data, on_segment, x, x->problem);
-        return r == RQ_ECANCELED && x->over ? RQ_OK : r;
+        return r == RQ_ECANCELED && x->deleted == x->limit ? RQ_OK : r;
 }
 
 static rq_err delete_copy(removal *x, const char *key, const chain_name *name) {
@@ -96,20 +93,19 @@ static rq_err delete_before(removal *x, const char *key, size_t first) {
 }
 
 rq_err retention_run(object_store *store, const char *key, const chain_name *good, const stamped_rule *rule,
-                     uint64_t now_us, size_t limit, size_t *ret_deleted, rq_buf *problem) {
-        RQ_CLEANUP(removal_done) removal x = { .store = store, .good = good, .limit = limit, .problem = problem };
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
-        rq_err r = chain_base_prefix(key, &prefix);
-        if (r >= 0)
-                r = object_list(store, (const char *) prefix.data, on_copy, &x, problem);
-        RQ_CLEANUP(rq_freep) char (*times)[CHAIN_TIME_BYTES] = calloc(x.count + 1, sizeof *times);
-        if (r >= 0 && times == NULL)
-                r = RQ_ENOMEM;
-        for (size_t i = 0; i < x.count && r >= 0; i++)
-                memcpy(times[i], x.copies[i].time, sizeof times[i]);
-        /* A clock that has jumped ahead makes nothing older. */
-        const uint64_t true_us = stamped_true_us(now_us, x.good_ms);
-        const size_t first = r >= 0 ? retention_first_kept(rule, times, x.count, true_us) : 0;
+                     retention_time time, size_t limit, size_t *ret_deleted, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        size_t count;
+        rq_err r = list_copies(&(chain_source) { .store = store, .key = key }, good, &names, problem);
+        removal x = { .store = store, .copies = chain_names_of(&names, &count), .limit = limit, .problem = problem };
+        RQ_CLEANUP(rq_freep) uint64_t *dates_us = calloc(count + 1, sizeof *dates_us);
+        if (r < 0 || dates_us == NULL)
+                return r < 0 ? r : RQ_ENOMEM;
+        for (size_t i = 0; i < count; i++)
+                dates_us[i] = chain_time_us(x.copies[i].time);
+        if (count > 0)
+                time = retention_time_by_store(time, rule, x.copies[count - 1].stored_us);
+        const size_t first = retention_first_kept(rule, dates_us, count, time);
         if (first > 0)
                 r = delete_before(&x, key, first);
         if (r >= 0)

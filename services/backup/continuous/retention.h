@@ -4,17 +4,16 @@
 #ifndef RQ_BACKUP_RETENTION_H
 #define RQ_BACKUP_RETENTION_H
 
-#include "continuous/chain_names.h"
-#include "objects/object_store.h"
+#include "continuous/chain_read.h"
 #include "upload/stamped.h"
 
-/* Of the times of base copies (chain_time()), the oldest first: the place of the first that stays. Pure. */
-size_t retention_first_kept(const stamped_rule *rule, char (*times)[CHAIN_TIME_BYTES], size_t count, uint64_t now_us);
+/* Takes the dates of base copies in log order, and corrects them. Returns the place of the first that stays. */
+size_t retention_first_kept(const stamped_rule *rule, uint64_t *dates_us, size_t count, retention_time time);
 
 /* Deletes up to limit objects: first the log before the copy that stays, then the copies before it. good: a base copy,
  * the last of its cluster that counts. Later ones may be no good, and stay. For a worker's thread. Errors: those of
  * object_store.h. */
 rq_err retention_run(object_store *store, const char *key, const chain_name *good, const stamped_rule *rule,
-                     uint64_t now_us, size_t limit, size_t *ret_deleted, rq_buf *problem);
+                     retention_time time, size_t limit, size_t *ret_deleted, rq_buf *problem);
 
 #endif

@@ -16,7 +16,7 @@ struct segment_upload {
         bool active, under_way, waited; /* waited: long enough since the first record */
         uint64_t epoch;                  /* what is under way from before begin() counts for nothing */
         chain_id chain;
-        uint64_t index, term;            /* of the last record that was taken */
+        uint64_t index;                  /* of the last record that was taken */
         uint64_t previous_term;          /* of the entry before what is gathered */
         uint64_t taken_bytes;            /* stored since begin() */
         rq_buf gathered;
@@ -82,10 +82,27 @@ static void on_done(work *w) {
         free(g);
 }
 
+/* The size of the first records whose clocks don't fall. A restore by time relies on a segment's name having its
+ * earliest clock. */
+static size_t rising_bytes(rq_bytes records, uint64_t *ret_last_term) {
+        size_t at = 0;
+        for (uint64_t clock_us = 0; at < records.size && record_peek_clock_us(records.data + at) >= clock_us;
+             at += record_peek_bytes(records.data + at)) {
+                clock_us = record_peek_clock_us(records.data + at);
+                *ret_last_term = record_peek_term(records.data + at);
+        }
+        return at;
+}
+
 static void send_if_due(segment_upload *s) {
         if (!s->active || s->under_way || s->gathered.size == 0 || (!s->waited && s->gathered.size < SEGMENT_BYTES))
                 return;
-        segment *g = calloc(1, sizeof *g);
+        RQ_CLEANUP(rq_buf_done) rq_buf rest = {0};
+        uint64_t last_term = 0;
+        const size_t size = rising_bytes(rq_buf_bytes(&s->gathered), &last_term);
+        segment *g = size == s->gathered.size ||
+                     rq_buf_append(&rest, s->gathered.data + size, s->gathered.size - size) >= 0 ? calloc(1, sizeof *g)
+                                                                                                 : NULL;
         if (g == NULL) { /* the next records, or the timer, try again */
                 rq_timer_set(&s->timer, GATHER_US);
                 return;
@@ -95,9 +112,11 @@ static void send_if_due(segment_upload *s) {
                 .chain = s->chain, .facts = { .cluster_id = s->chain.cluster, .previous_term = s->previous_term },
                 .records = RQ_TAKE(s->gathered, (rq_buf) {0}),
         };
-        s->previous_term = s->term;
+        g->records.size = size;
+        s->gathered = RQ_TAKE(rest, (rq_buf) {0});
+        s->previous_term = last_term;
         s->under_way = true;
-        s->waited = false;
+        s->waited = s->gathered.size > 0;
         worker_add(s->o.worker, &g->work);
 }
 
@@ -119,21 +138,20 @@ void segment_upload_begin(segment_upload *s, const chain_id *chain, uint64_t ind
         s->active = true;
         s->chain = *chain;
         s->index = index;
-        s->term = s->previous_term = term;
+        s->previous_term = term;
         s->taken_bytes = 0;
 }
 
 rq_err segment_upload_add(segment_upload *s, uint64_t first_index, rq_bytes records) {
         if (!s->active)
                 return RQ_OK;
-        uint64_t index = s->index, term = s->term;
+        uint64_t index = s->index;
         for (size_t at = 0; at < records.size; at += record_peek_bytes(records.data + at)) {
                 if (records.size - at < RECORD_HEADER_BYTES ||
                     records.size - at < record_peek_bytes(records.data + at) ||
                     record_peek_index(records.data + at) != index + 1)
                         return RQ_EPROTO;
                 index++;
-                term = record_peek_term(records.data + at);
         }
         if (records.size == 0 || first_index != s->index + 1)
                 return RQ_EPROTO;
@@ -142,7 +160,6 @@ rq_err segment_upload_add(segment_upload *s, uint64_t first_index, rq_bytes reco
         if (r < 0)
                 return r;
         s->index = index;
-        s->term = term;
         if (first)
                 rq_timer_set(&s->timer, GATHER_US);
         send_if_due(s);

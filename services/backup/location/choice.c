@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "continuous/chain_contents.h"
 #include "continuous/chain_look.h"
 #include "restore/restore_time.h"
@@ -76,8 +75,8 @@ static const full_backup *newest_full(const choosing *x) {
 /* The last segment, or the base copy if no segment follows it. */
 static rq_err find_end(const choosing *x, const chain_name *base, chain_name *ret_last) {
         chain_end end;
-        const rq_err r = chain_look(x->v->source.store, x->v->source.key, base->chain, rq_clock_wall_us(), &end,
-                                    x->problem);
+        const chain_source chains = inventory_chains(x->v);
+        const rq_err r = chain_look(&chains, base->chain, 0, &end, x->problem);
         if (r >= 0)
                 *ret_last = end.has_log && end.last.last > base->last ? end.last : *base;
         return r;
@@ -87,13 +86,15 @@ static rq_err find_end(const choosing *x, const chain_name *base, chain_name *re
  * more than a day newer than the last segment, or if it is older and yet has a higher index. */
 static bool is_later(const full_backup *full, const chain_name *last) {
         const object_meta *meta = &full->meta;
-        const uint64_t last_us = chain_time_us(last->time);
-        const uint64_t full_us = full->kind == FULL_KEPT ? full->made_us : (uint64_t) meta->modified_ms * 1000;
+        const uint64_t last_us = chain_date_us(last);
+        const uint64_t full_us = full->kind == FULL_KEPT ? full->made_us : object_modified_us(meta);
         const bool is_newer = last_us <= full_us + ROUNDING_US;
-        if (meta->owner[0] != '\0' && !chain_id_is_of(last->chain, meta->owner))
+        if (meta->owner[0] == '\0')
+                return (meta->has_id && meta->id > last->last && is_newer) || last_us + DAY_US < full_us;
+        if (!chain_id_is_of(last->chain, meta->owner))
                 return is_newer;
-        return (meta->has_id && meta->id > last->last && is_newer) ||
-               (meta->owner[0] == '\0' && last_us + DAY_US < full_us);
+        /* After a rollback of the data directory, the log may end with entries that the cluster no longer has. */
+        return meta->id > last->last || (meta->timeline != 0 && last_us + DAY_US < full_us);
 }
 
 static rq_err choose_newest(const choosing *x, backup_choice *ret_choice) {
@@ -219,7 +220,7 @@ static rq_err warn_of_log(const choosing *x, const backup_choice *c, rq_buf *war
         char when[UTC_TEXT_BYTES];
         chain_name last;
         const rq_err r = base != NULL ? find_end(x, base, &last) : RQ_OK;
-        if (r >= 0 && base != NULL && last.last > c->full->meta.id && chain_time_us(last.time) > c->full->made_us)
+        if (r >= 0 && base != NULL && last.last > c->full->meta.id)
                 (void) rq_buf_printf(warning, "%s-auto-restore loads only full backups, but the continuous backup is "
                                               "newer (%s). To get its later writes, use rqd restore",
                                      warning->size > 0 ? ". " : "", utc_text(chain_time_us(last.time), when));

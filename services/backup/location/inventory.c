@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "location/log_order.h"
 #include "restore/archive_file.h"
 #include "restore/restore_time.h"
 #include "upload/kept.h"
@@ -29,11 +30,8 @@ static rq_err pass_on(rq_err error, const rq_buf *why, rq_buf *problem) {
         return error;
 }
 
-/* Credentials may allow reading one object only. */
-static rq_err list(inventory *v, const rq_buf *prefix, object_found_fn *on_object) {
-        if (v->list_error >= 0)
-                v->list_error = object_list(v->source.store, (const char *) prefix->data, on_object, v,
-                                            &v->list_problem);
+/* Credentials may allow reading one object only, so a failed listing is no error yet. */
+static rq_err fatal_list_error(const inventory *v) {
         return v->list_error == RQ_ENOMEM || v->list_error == RQ_ECANCELED ? v->list_error : RQ_OK;
 }
 
@@ -43,7 +41,7 @@ uint64_t full_backup_time_us(const char *key, const char *name, const object_met
         uint64_t stamp_us;
         if (stamped_is(key, name, &stamp_us) || kept_is(key, name, &stamp_us) || kept_is_partial(key, name, &stamp_us))
                 return stamped_true_us(stamp_us, meta->modified_ms);
-        return meta->modified_ms > 0 ? (uint64_t) meta->modified_ms * 1000 : 0;
+        return object_modified_us(meta);
 }
 
 static rq_err add_full(inventory *v, const char *key, full_kind kind, const object_meta *meta) {
@@ -54,7 +52,8 @@ static rq_err add_full(inventory *v, const char *key, full_kind kind, const obje
         char *copy = strdup(key);
         if (copy == NULL)
                 return RQ_ENOMEM;
-        fulls[v->full_count++] = (full_backup) { copy, kind, full_backup_time_us(v->source.key, key, meta), *meta };
+        fulls[v->full_count++] = (full_backup) { copy, kind, full_backup_time_us(v->source.key, key, meta), *meta,
+                                                 false };
         return RQ_OK;
 }
 
@@ -90,8 +89,20 @@ static int by_rank(const void *left, const void *right) {
         return a->kind != b->kind ? (int) a->kind - (int) b->kind : strcmp(a->key, b->key);
 }
 
+static rq_err list_fulls(inventory *v) {
+        for (size_t i = 0; v->list_error >= 0 && i < STAMPED_PREFIX_COUNT; i++) {
+                RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
+                v->list_error = stamped_prefix(v->source.key, i, &prefix);
+                if (v->list_error >= 0)
+                        v->list_error = object_list(v->source.store, (const char *) prefix.data, on_full, v,
+                                                    &v->list_problem);
+        }
+        if (v->full_count > 0)
+                qsort(v->fulls, v->full_count, sizeof *v->fulls, by_rank);
+        return fatal_list_error(v);
+}
+
 rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *problem) {
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
         object_meta meta;
         v->source = *source;
         rq_err r = object_head(source->store, source->key, &meta, &v->no_full);
@@ -100,13 +111,7 @@ rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *pr
         r = r >= 0 ? add_full(v, source->key, FULL_OVERWRITTEN, &meta) : RQ_OK;
         if (r >= 0)
                 r = read_partial(v, problem);
-        if (r >= 0)
-                r = stamped_prefix(source->key, &prefix);
-        if (r >= 0)
-                r = list(v, &prefix, on_full);
-        if (v->full_count > 0)
-                qsort(v->fulls, v->full_count, sizeof *v->fulls, by_rank);
-        return r;
+        return r < 0 ? r : list_fulls(v);
 }
 
 const full_backup *inventory_newest_full(const inventory *v) {
@@ -117,15 +122,18 @@ const full_backup *inventory_newest_full(const inventory *v) {
 }
 
 const full_backup *inventory_partial_of(const inventory *v, const stored_cluster *cluster) {
-        uint64_t complete_s = 0; /* names hold whole seconds */
+        const full_backup *complete = NULL;
         for (size_t i = v->full_count; i-- > 0;) {
                 const full_backup *f = &v->fulls[i];
                 if (!chain_id_is_of(full_backup_cluster(&f->meta), cluster->id))
                         continue;
-                if (f->kind == FULL_PARTIAL)
-                        return f->made_us / SECOND_US >= complete_s ? f : NULL;
-                if (complete_s == 0)
-                        complete_s = f->made_us / SECOND_US;
+                if (f->kind != FULL_PARTIAL) {
+                        complete = complete != NULL ? complete : f;
+                        continue;
+                }
+                /* Names hold whole seconds, so the order doesn't decide within one. */
+                return complete == NULL || (f->meta.id >= complete->meta.id &&
+                                            f->made_us / SECOND_US == complete->made_us / SECOND_US) ? f : NULL;
         }
         return NULL;
 }
@@ -138,54 +146,124 @@ void partial_backup_describe(const full_backup *partial, rq_buf *text) {
                              full_backup_cluster(&partial->meta), utc_text(partial->made_us, when), partial->key);
 }
 
+/* With the size and date, a replaced object is not taken for the one that was read. */
+rq_err inventory_remember(json_t *known, const full_backup *f) {
+        const object_meta *m = &f->meta;
+        return json_object_set_new(known, f->key, json_pack("[I,I,s,I,I]", (json_int_t) m->size,
+                                                            (json_int_t) (m->modified_ms / 1000), m->owner,
+                                                            (json_int_t) m->timeline, (json_int_t) m->id)) == 0
+                       ? RQ_OK : RQ_ENOMEM;
+}
+
+static bool recall(const json_t *known, full_backup *f) {
+        json_int_t size, modified_s, timeline, id;
+        const char *owner;
+        json_t *entry = json_object_get(known, f->key);
+        if (entry == NULL || json_unpack(entry, "[I,I,s,I,I]", &size, &modified_s, &owner, &timeline, &id) != 0 ||
+            (uint64_t) size != f->meta.size || modified_s != f->meta.modified_ms / 1000)
+                return false;
+        (void) snprintf(f->meta.owner, sizeof f->meta.owner, "%s", owner);
+        f->meta.timeline = (uint32_t) timeline;
+        f->meta.id = (uint64_t) id;
+        return true;
+}
+
 /* A backup that is unreadable, or that retention has just deleted, must not prevent the restore of another one. */
 static rq_err read_owner(const inventory *v, full_backup *f, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
-        const rq_err r = f->meta.has_id ? RQ_OK : object_head(v->source.store, f->key, &f->meta, &why);
-        return r >= 0 || r == RQ_ENOENT || r == RQ_EACCES ? RQ_OK : pass_on(r, &why, problem);
+        if (f->meta.has_id || recall(v->known, f))
+                return RQ_OK;
+        const rq_err r = object_head(v->source.store, f->key, &f->meta, &why);
+        if (r < 0 && r != RQ_ENOENT && r != RQ_EACCES)
+                return pass_on(r, &why, problem);
+        return v->known != NULL ? inventory_remember(v->known, f) : RQ_OK;
 }
 
-/* Each owner costs a request, and a location without retention can have 100,000 backups. So a long list is sampled:
- * the timestamped backups between two samples of one cluster count as that cluster's. */
-static rq_err read_owners(inventory *v, rq_buf *problem) {
+rq_err inventory_confirm(const inventory *v, full_backup *f, rq_buf *problem) {
+        if (!RQ_TAKE(f->is_guessed, false))
+                return RQ_OK;
+        f->meta.owner[0] = '\0';
+        return read_owner(v, f, problem);
+}
+
+static bool are_in_order(const object_meta *a, const object_meta *b) {
+        return strcmp(a->owner, b->owner) == 0 &&
+               (a->owner[0] == '\0' || (a->timeline == b->timeline && a->id <= b->id));
+}
+
+/* The ids of backups without an owner may be those of different clusters. */
+static backup_place place_of(const void *item) {
+        const object_meta *meta = &((const full_backup *) item)->meta;
+        return meta->owner[0] != '\0' ? (backup_place) { meta->owner, meta->timeline, meta->id }
+                                      : (backup_place) { .cluster = UNKNOWN_CLUSTER };
+}
+
+/* Each backup's metadata costs a request, and a location without retention can have 100,000 backups. So a long list is
+ * sampled: the timestamped backups between two samples of one cluster that are in log order count as that cluster's,
+ * and keep their order. */
+static rq_err order_fulls(inventory *v, rq_buf *problem) {
         const size_t stride = v->full_count / SAMPLES_MAX + 1;
         rq_err r = v->full_count > 0 ? read_owner(v, &v->fulls[0], problem) : RQ_OK;
         for (size_t from = 0; r >= 0 && from + 1 < v->full_count; from += stride) {
                 const size_t to = from + stride < v->full_count ? from + stride : v->full_count - 1;
-                const char *owner = v->fulls[from].meta.owner;
+                const object_meta *sample = &v->fulls[from].meta;
                 r = read_owner(v, &v->fulls[to], problem);
-                for (size_t i = from + 1; r >= 0 && i < to; i++) {
-                        if (v->fulls[i].kind == FULL_STAMPED && strcmp(owner, v->fulls[to].meta.owner) == 0)
-                                memcpy(v->fulls[i].meta.owner, owner, OBJECT_OWNER_BYTES);
-                        else
-                                r = read_owner(v, &v->fulls[i], problem);
+                for (full_backup *f = &v->fulls[from + 1]; r >= 0 && f < &v->fulls[to]; f++) {
+                        if (f->kind != FULL_STAMPED || !are_in_order(sample, &v->fulls[to].meta)) {
+                                r = read_owner(v, f, problem);
+                                continue;
+                        }
+                        memcpy(f->meta.owner, sample->owner, OBJECT_OWNER_BYTES);
+                        f->meta.timeline = sample->timeline;
+                        f->meta.id = sample->id;
+                        f->is_guessed = true;
                 }
         }
-        return r;
+        return r < 0 ? r : log_order_sort(v->fulls, v->full_count, sizeof *v->fulls, place_of);
+}
+
+/* Keeps the cache from growing with backups that others have deleted. */
+static rq_err prune_known(const inventory *v) {
+        json_auto_t *listed = json_object();
+        for (size_t i = 0; listed != NULL && i < v->full_count; i++) {
+                json_t *entry = json_object_get(v->known, v->fulls[i].key);
+                if (entry != NULL && json_object_set(listed, v->fulls[i].key, entry) != 0)
+                        return RQ_ENOMEM;
+        }
+        return listed != NULL && json_object_clear(v->known) == 0 && json_object_update(v->known, listed) == 0
+                       ? RQ_OK : RQ_ENOMEM;
+}
+
+rq_err inventory_read_stamped(inventory *v, const fetch_source *source, rq_buf *problem) {
+        size_t count = 0;
+        v->source = *source;
+        (void) list_fulls(v);
+        if (v->list_error < 0)
+                return pass_on(v->list_error, &v->list_problem, problem);
+        for (size_t i = 0; i < v->full_count; i++)
+                if (v->fulls[i].kind == FULL_STAMPED)
+                        v->fulls[count++] = v->fulls[i];
+                else
+                        free(v->fulls[i].key);
+        v->full_count = count;
+        const rq_err r = v->known != NULL ? prune_known(v) : RQ_OK;
+        return r < 0 ? r : order_fulls(v, problem);
 }
 
 /* --- continuous backups ----------------------------------------------------------------------- */
 
-static rq_err on_base(void *arg, const char *key, const object_meta *meta) {
-        inventory *v = arg;
-        chain_name name;
-        (void) meta;
-        if (!chain_parse_base(key, &name))
-                return RQ_OK;
-        chain_name *bases = reallocarray(v->bases, v->base_count + 1, sizeof *bases);
-        if (bases == NULL)
-                return RQ_ENOMEM;
-        v->bases = bases;
-        bases[v->base_count++] = name;
-        return RQ_OK;
-}
-
 static rq_err read_bases(inventory *v, rq_buf *problem) {
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
-        rq_err r = chain_base_prefix(v->source.key, &prefix);
-        if (r >= 0)
-                r = list(v, &prefix, on_base);
-        return r < 0 ? r : chain_id_key_part_of_file(v->source.key_file, v->key_part, problem);
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        const chain_source chains = inventory_chains(v);
+        if (v->list_error >= 0)
+                v->list_error = chain_list_bases(&chains, &names, &v->list_problem);
+        if (v->list_error >= 0 && names.size > 0) {
+                v->bases = malloc(names.size);
+                if (v->bases == NULL)
+                        return RQ_ENOMEM;
+                memcpy(v->bases, chain_names_of(&names, &v->base_count), names.size);
+        }
+        return fatal_list_error(v) ?: chain_id_key_part_of_file(v->source.key_file, v->key_part, problem);
 }
 
 /* --- clusters --------------------------------------------------------------------------------- */
@@ -222,7 +300,7 @@ static int by_first_backup(const void *left, const void *right) {
 rq_err inventory_read(inventory *v, const fetch_source *source, rq_buf *problem) {
         rq_err r = inventory_read_names(v, source, problem);
         if (r >= 0)
-                r = read_owners(v, problem);
+                r = order_fulls(v, problem);
         if (r >= 0)
                 r = read_bases(v, problem);
         if (r < 0)
@@ -233,7 +311,7 @@ rq_err inventory_read(inventory *v, const fetch_source *source, rq_buf *problem)
         for (size_t i = 0; i < v->full_count; i++)
                 add_cluster(v, full_backup_cluster(&v->fulls[i].meta), v->fulls[i].made_us);
         for (size_t i = 0; i < v->base_count; i++)
-                add_cluster(v, v->bases[i].chain, chain_time_us(v->bases[i].time));
+                add_cluster(v, v->bases[i].chain, chain_date_us(&v->bases[i]));
         qsort(v->clusters, v->cluster_count, sizeof *v->clusters, by_first_backup);
         return RQ_OK;
 }

@@ -2,6 +2,8 @@
 #ifndef RQ_BACKUP_INVENTORY_H
 #define RQ_BACKUP_INVENTORY_H
 
+#include <jansson.h>
+
 #include "continuous/chain_read.h"
 #include "restore/fetch.h"
 
@@ -17,6 +19,7 @@ typedef struct full_backup {
         full_kind kind;
         uint64_t made_us;
         object_meta meta;
+        bool is_guessed; /* its owner, timeline and id are those of a neighbour */
 } full_backup;
 
 typedef struct stored_cluster {
@@ -24,12 +27,13 @@ typedef struct stored_cluster {
         uint64_t first_us; /* of its oldest backup */
 } stored_cluster;
 
-/* Each array is ordered by time. {0} is empty. */
+/* Backups are in the order of log_order_sort(), and clusters by their oldest backup. {0} is empty. */
 typedef struct inventory {
         fetch_source source;
         char key_part[CHAIN_ID_BYTES]; /* of the chains that the configured encryption key can read */
         full_backup *fulls;
         chain_name *bases;
+        json_t *known;     /* may be set before reading: a cache of metadata, for inventories of one location */
         stored_cluster *clusters;
         size_t full_count, base_count, cluster_count;
         rq_buf no_full;    /* the store's message about the configured name, if no object has it */
@@ -37,11 +41,18 @@ typedef struct inventory {
         rq_buf list_problem;
 } inventory;
 
-/* Both fill an empty inventory, which borrows what source points to and needs inventory_done() even after an error.
- * The second one finds only the names and times of full backups. Errors: those of object_head(). */
+/* Each fills an empty inventory, which borrows what source points to and needs inventory_done() even after an error.
+ * The second finds only full backups with a timestamp, and fails if they cannot be listed. The third finds only the
+ * names and dates of full backups, and orders them by date. Errors: those of object_head(). */
 rq_err inventory_read(inventory *v, const fetch_source *source, rq_buf *problem);
+rq_err inventory_read_stamped(inventory *v, const fetch_source *source, rq_buf *problem);
 rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *problem);
 void inventory_done(inventory *v);
+
+/* Reads the backup's own metadata if it was guessed. Errors: those of object_head(). */
+rq_err inventory_confirm(const inventory *v, full_backup *f, rq_buf *problem);
+/* Enters a backup's owner, timeline and id in a cache. Errors: RQ_ENOMEM. */
+rq_err inventory_remember(json_t *known, const full_backup *f);
 
 /* NULL: there is none. Ignores .kept copies and partial backups. */
 const full_backup *inventory_newest_full(const inventory *v);

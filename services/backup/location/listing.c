@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -34,28 +35,41 @@ static void print_and_advance(range *x) {
                 x->last = *base;
 }
 
+/* Joins consecutive segments, so that the list stays short. Each item has the time of its last one. */
 static rq_err on_segment(void *arg, const char *key, const object_meta *meta) {
-        range *x = arg;
-        chain_name name;
+        rq_buf *spans = arg;
+        chain_name name, *span = spans->size > 0 ? (chain_name *) (void *) (spans->data + spans->size) - 1 : NULL;
         (void) meta;
         if (!chain_parse_segment(key, &name))
                 return RQ_OK;
-        while (x->base != NULL && name.first > x->last.last + 1)
-                print_and_advance(x);
-        if (name.last > x->last.last)
-                x->last = name;
+        if (span == NULL || name.first != span->last + 1)
+                return rq_buf_append(spans, &name, sizeof name);
+        name.first = span->first;
+        *span = name;
         return RQ_OK;
 }
 
 static rq_err print_ranges(const inventory *v, const chain_name *first, rq_buf *problem) {
-        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf prefix = {0}, list = {0};
         range x = { v, first, *first };
+        size_t count;
         rq_err r = chain_segment_prefix(v->source.key, first->chain, "", &prefix);
         if (r >= 0)
-                r = object_list(v->source.store, (const char *) prefix.data, on_segment, &x, problem);
-        while (r >= 0 && x.base != NULL)
+                r = object_list(v->source.store, (const char *) prefix.data, on_segment, &list, problem);
+        if (r < 0)
+                return r;
+        const chain_name *spans = chain_names_of(&list, &count);
+        if (count > 0)
+                qsort(list.data, count, sizeof *spans, chain_name_by_index);
+        for (size_t i = 0; i < count; i++) {
+                while (x.base != NULL && spans[i].first > x.last.last + 1)
+                        print_and_advance(&x);
+                if (spans[i].last > x.last.last)
+                        x.last = spans[i];
+        }
+        while (x.base != NULL)
                 print_and_advance(&x);
-        return r;
+        return RQ_OK;
 }
 
 static bool begins_chain(const inventory *v, size_t position) {

@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/json_text.h"
 #include "base/rng.h"
 #include "base/whole_io.h"
@@ -137,8 +136,10 @@ static void take_id(const json_t *noted, const char *path, bool is_dated, object
         errno = 0;
         meta->id = strtoull(id, &end, 10);
         meta->has_id = *end == '\0' && errno == 0;
-        if (meta->has_id)
-                object_set_owner(meta, json_string_value(json_object_get(noted, "cluster")));
+        if (!meta->has_id)
+                return;
+        object_set_owner(meta, json_string_value(json_object_get(noted, "cluster")));
+        object_set_timeline(meta, json_string_value(json_object_get(noted, "timeline")));
 }
 
 /* False: it can't be read, or is about another object. */
@@ -173,6 +174,8 @@ static rq_err metadata_text(const char *path, const object_meta *meta, const obj
                 r = json_text_append(text, rq_bytes_text(path));
         if (r >= 0 && meta->owner[0] != '\0')
                 r = rq_buf_printf(text, ",\"cluster\":\"%s\"", meta->owner);
+        if (r >= 0 && meta->timeline != 0)
+                r = rq_buf_printf(text, ",\"timeline\":\"%u\"", meta->timeline);
         if (r >= 0 && before != NULL)
                 r = rq_buf_append_text(text, ",\"before\":");
         if (r >= 0 && before != NULL)
@@ -210,21 +213,23 @@ static rq_err make_folders(char *path, rq_buf *problem) {
 }
 
 /* Of an upload that was killed, or of an object that somebody has deleted by hand. */
-static bool is_left(int dir_fd, const char *name) {
+static bool is_left(int dir_fd, const char *name, time_t now_s) {
         struct stat st;
         if (strncmp(name, METADATA_OF_ONE, sizeof METADATA_OF_ONE - 1) == 0 &&
             (fstatat(dir_fd, name + sizeof METADATA_OF_ONE - 1, &st, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT))
                 return false;
         return is_own(name) && strcmp(name, METADATA) != 0 && fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-               S_ISREG(st.st_mode) && st.st_mtime < (time_t) (rq_clock_wall_us() / 1000000) - ABANDONED_S;
+               S_ISREG(st.st_mode) && st.st_mtime < now_s - ABANDONED_S;
 }
 
-static void sweep(const char *folder) {
-        DIR *dir = opendir(folder);
+/* new_fd: a file just created there. It was dated by the same clock as the others, which may be a server's. */
+static void sweep(const char *folder, int new_fd) {
+        struct stat now;
+        DIR *dir = fstat(new_fd, &now) == 0 ? opendir(folder) : NULL;
         if (dir == NULL)
                 return;
         for (const struct dirent *entry; (entry = readdir(dir)) != NULL; )
-                if (is_left(dirfd(dir), entry->d_name))
+                if (is_left(dirfd(dir), entry->d_name, now.st_mtime))
                         (void) unlinkat(dirfd(dir), entry->d_name, 0);
         (void) closedir(dir);
 }
@@ -272,13 +277,13 @@ static rq_err put_begin(object_store *store, const char *key, const object_meta 
         r = make_folders(put->folder, problem);
         if (r < 0)
                 return r;
-        sweep(put->folder);
         RQ_CLEANUP(rq_freep) char *temporary = temporary_name(put->folder);
         if (temporary == NULL)
                 return RQ_ENOMEM;
         put->fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (put->fd < 0)
                 return failed(problem, "write to the directory", put->folder);
+        sweep(put->folder, put->fd);
         put->temporary = RQ_TAKE(temporary, NULL);
         *ret_put = &RQ_TAKE(put, NULL)->base;
         return RQ_OK;

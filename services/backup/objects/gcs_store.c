@@ -13,6 +13,7 @@
 
 #define SERVER "https://storage.googleapis.com"
 #define OWNER_KEY "rq-cluster"
+#define TIMELINE_KEY "rq-timeline"
 #define ID_KEY "rqlite-auto-backup-id"
 
 enum {
@@ -189,9 +190,13 @@ static rq_err begin_session(gcs_put *put, rq_buf *problem) {
                 r = rq_url_escape(&url, rq_bytes_text(put->key));
         if (r >= 0)
                 r = put->meta.has_id ? rq_buf_printf(&body, "{\"metadata\":{\"" ID_KEY "\":\"%llu\",\"" OWNER_KEY
-                                                            "\":\"%s\"}}",
+                                                            "\":\"%s\"",
                                                      (unsigned long long) put->meta.id, put->meta.owner)
                                      : rq_buf_append_text(&body, "{}");
+        if (r >= 0 && put->meta.has_id && put->meta.timeline != 0)
+                r = rq_buf_printf(&body, ",\"" TIMELINE_KEY "\":\"%u\"", put->meta.timeline);
+        if (r >= 0 && put->meta.has_id)
+                r = rq_buf_append_text(&body, "}}");
         if (r < 0)
                 return r;
         const gcs_request q = { .method = "POST", .key = put->key, .url = (const char *) url.data,
@@ -313,6 +318,7 @@ static void read_meta(const json_t *item, object_meta *meta) {
         if (updated != NULL && strptime(updated, "%Y-%m-%dT%H:%M:%S", &tm) != NULL)
                 meta->modified_ms = (int64_t) timegm(&tm) * 1000;
         object_set_owner(meta, json_string_value(json_object_get(json_object_get(item, "metadata"), OWNER_KEY)));
+        object_set_timeline(meta, json_string_value(json_object_get(json_object_get(item, "metadata"), TIMELINE_KEY)));
         if (id != NULL && id[0] >= '0' && id[0] <= '9') {
                 errno = 0;
                 meta->id = strtoull(id, &end, 10);

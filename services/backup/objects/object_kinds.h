@@ -35,6 +35,8 @@ struct object_put {
 
 /* Takes text as the owner if it is a valid one. Otherwise the owner is unknown. */
 void object_set_owner(object_meta *meta, const char *text);
+/* text: decimal, or NULL for timeline 0, which is not stored. */
+void object_set_timeline(object_meta *meta, const char *text);
 
 /* The one line that the caller shows; comes to the error itself. */
 #define object_complain(problem, error, ...) (rq_buf_printf(problem, __VA_ARGS__) < 0 ? RQ_ENOMEM : (error))

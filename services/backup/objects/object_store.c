@@ -73,6 +73,11 @@ void object_set_owner(object_meta *meta, const char *text) {
                 memcpy(meta->owner, text, size + 1);
 }
 
+void object_set_timeline(object_meta *meta, const char *text) {
+        const unsigned long long timeline = text != NULL ? strtoull(text, NULL, 10) : 0;
+        meta->timeline = timeline < UINT32_MAX ? (uint32_t) timeline : 0;
+}
+
 object_store *object_store_free(object_store *store) { return store != NULL ? store->functions->free(store) : NULL; }
 
 void object_store_cancel(object_store *store) { atomic_store(&store->cancelled, true); }

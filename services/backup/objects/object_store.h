@@ -61,7 +61,12 @@ typedef struct object_meta {
         bool has_id;
         uint64_t id;             /* kept with the object, where rqlite keeps it: the index of a backup */
         char owner[OBJECT_OWNER_BYTES]; /* likewise, with an id: letters, digits and '-'; "": none is known */
+        uint32_t timeline;       /* likewise: rises when the owner's ids fall, as after a rollback of its directory */
 } object_meta;
+
+static inline uint64_t object_modified_us(const object_meta *meta) {
+        return meta->modified_ms > 0 ? (uint64_t) meta->modified_ms * 1000 : 0;
+}
 
 typedef struct object_store object_store;
 typedef struct object_put object_put;

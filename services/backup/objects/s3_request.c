@@ -60,7 +60,7 @@ static rq_err make_headers(void *arg, rq_buf *list) {
         const s3_request *q = s->request;
         RQ_CLEANUP(rq_buf_done) rq_buf authorization = {0};
         aws_header headers[AWS_SIGNED_HEADERS_MAX];
-        char date[AWS_DATE_BYTES], id[32];
+        char date[AWS_DATE_BYTES], id[32], timeline[16];
         size_t n = 0;
         aws_date_text(rq_clock_wall_us(), date);
         if (s->md5[0] != '\0')
@@ -70,6 +70,10 @@ static rq_err make_headers(void *arg, rq_buf *list) {
         headers[n++] = (aws_header) { "x-amz-date", date };
         if (q->meta != NULL && q->meta->has_id && q->meta->owner[0] != '\0')
                 headers[n++] = (aws_header) { S3_OWNER_HEADER, q->meta->owner };
+        if (q->meta != NULL && q->meta->has_id && q->meta->timeline != 0) {
+                (void) snprintf(timeline, sizeof timeline, "%u", q->meta->timeline);
+                headers[n++] = (aws_header) { S3_TIMELINE_HEADER, timeline };
+        }
         if (q->meta != NULL && q->meta->has_id) {
                 (void) snprintf(id, sizeof id, "%llu", (unsigned long long) q->meta->id);
                 headers[n++] = (aws_header) { S3_ID_HEADER, id };

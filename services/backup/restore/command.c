@@ -271,6 +271,9 @@ static rq_err make_moment(const restore_options *o, const fetch_source *source, 
         say_contents(found.base.chain, &found.names, o->database);
         say_access(&found.access);
         say_lines(target->notices);
+        if (found.passed_later)
+                warn("the cluster's clock was reset, so the result includes entries that are dated after the requested "
+                     "time. To restore to a point before the reset, pass --to-index");
         if (found.skipped_damage)
                 warn("a base backup has a damaged database, so the log is replayed from an earlier one");
         if (found.ends_early && target->time_us > found.clock_us)

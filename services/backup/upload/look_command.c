@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/steady_clock.h"
 #include "config/backup_file.h"
 #include "config/config.h"
 #include "location/inventory.h"
@@ -25,6 +26,17 @@ static void config_freep(rq_config **config) { *config = rq_config_free(*config)
 static void backup_freep(backup_config **config) { *config = backup_config_free(*config); }
 static void store_freep(object_store **store) { *store = object_store_free(*store); }
 
+/* Reading the log positions would take too long. A date in the future must not hide that backups have stopped. */
+static const full_backup *newest_plausible(const inventory *v) {
+        for (size_t i = v->full_count; i-- > 0;) {
+                const full_backup *f = &v->fulls[i];
+                if (f->kind != FULL_KEPT && f->kind != FULL_PARTIAL &&
+                    !steady_clock_is_jump(rq_clock_wall_us(), f->made_us))
+                        return f;
+        }
+        return inventory_newest_full(v);
+}
+
 static rq_err look(const backup_config *config, rq_buf *found, bool *ret_old, rq_buf *problem) {
         RQ_CLEANUP(store_freep) object_store *store = NULL;
         RQ_CLEANUP(inventory_done) inventory all = {0};
@@ -35,7 +47,7 @@ static rq_err look(const backup_config *config, rq_buf *found, bool *ret_old, rq
                 r = inventory_read_names(&all, &source, problem);
         if (r < 0)
                 return r;
-        const full_backup *newest = inventory_newest_full(&all);
+        const full_backup *newest = newest_plausible(&all);
         if (newest == NULL)
                 return rq_buf_append_text(found, "there is no backup yet");
         const int64_t age_s = (int64_t) (rq_clock_wall_us() / 1000000) - newest->meta.modified_ms / 1000;

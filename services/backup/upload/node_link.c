@@ -20,6 +20,7 @@ enum {
 };
 
 struct node_link {
+        steady_clock clock;
         ipc_dealer *consensus, *store;
         node_link_events events;
         uint64_t last_id, copy_id; /* copy_id 0: none is under way */
@@ -70,6 +71,8 @@ static rq_err on_node_state(void *arg, const ipc_frame *frame) {
                 n->cluster[0] = '\0';
         else
                 (void) rq_uuid_text(&cluster, n->cluster);
+        if (!steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &n->clock))
+                n->clock = (steady_clock) {0};
         rq__node_state__free_unpacked(m, NULL);
         if (!RQ_TAKE(n->announced, true)) /* not in on_up(): the peer's version is known only now */
                 say_state(n, false);
@@ -171,6 +174,7 @@ bool node_link_is_maker(const node_link *n) { return n->is_maker; }
 
 void node_link_say_made(const node_link *n) { say_state(n, true); }
 
+const steady_clock *node_link_clock(const node_link *n) { return &n->clock; }
 const char *node_link_cluster(const node_link *n) { return n->cluster; }
 
 uint64_t node_link_database_bytes(const node_link *n) { return n->database_bytes; }

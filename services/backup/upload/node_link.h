@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
+#include "base/steady_clock.h"
 #include "database_record.h"
 #include "loop/loop.h"
 
@@ -32,6 +33,7 @@ bool node_link_is_maker(const node_link *link);
 void node_link_say_made(const node_link *link);
 /* The cluster's id; "": not known yet. */
 const char *node_link_cluster(const node_link *link);
+const steady_clock *node_link_clock(const node_link *link);
 
 bool node_link_is_up(const node_link *link); /* rq-consensus and rq-store are there */
 

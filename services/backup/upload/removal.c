@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "continuous/worker.h"
+#include "location/inventory.h"
+#include "location/log_order.h"
 #include "log/log.h"
-#include "upload/found_names.h"
 #include "upload/stamped.h"
 
 struct removal {
@@ -14,68 +14,78 @@ struct removal {
         worker *worker; /* NULL: all are kept */
         uint64_t removed;
         bool has_told;  /* about backups that it leaves alone */
-        json_t *owners; /* the worker's cache: the cluster ID, or "", by object name */
+        json_t *known;  /* the worker's cache (inventory.h) */
+        uint64_t unread_count; /* the worker's: uploads whose metadata it could not read */
 };
 
 typedef struct removing {
         work work;
         removal *removal;
         char *good;
+        stamped_rule rule;
+        retention_time time;
         uint64_t removed, spared;
 } removing;
 
-/* *ret_owner is valid until the entry is removed from the cache. */
-static rq_err read_owner(removal *self, object_store *store, const char *name, const char **ret_owner,
-                         rq_buf *problem) {
-        if (json_object_get(self->owners, name) == NULL) {
-                object_meta meta = {0};
-                const rq_err r = object_head(store, name, &meta, problem);
-                if (r < 0 && r != RQ_EACCES && r != RQ_ENOENT)
-                        return r;
-                problem->size = 0;
-                if (json_object_set_new(self->owners, name, json_string(meta.owner)) != 0)
-                        return RQ_ENOMEM;
-        }
-        *ret_owner = json_string_value(json_object_get(self->owners, name));
-        return RQ_OK;
+/* Credentials without read access reveal no owner. Then only the uploads of this process count as this cluster's, in
+ * the order in which it made them. */
+static rq_err adopt(removal *self, full_backup *good) {
+        (void) strcpy(good->meta.owner, "(this process)");
+        good->meta.id = ++self->unread_count;
+        return inventory_remember(self->known, good);
 }
 
-/* Credentials without read access reveal no owner. Then only the uploads of this process count as this cluster's. */
-static rq_err read_own(removing *x, object_store *store, const char **ret_owner, rq_buf *problem) {
-        static const char this_process[] = "(this process)";
-        const rq_err r = read_owner(x->removal, store, x->good, ret_owner, problem);
-        if (r < 0 || (*ret_owner)[0] != '\0')
-                return r;
-        *ret_owner = this_process;
-        return json_object_set_new(x->removal->owners, x->good, json_string(this_process)) == 0 ? RQ_OK : RQ_ENOMEM;
+/* Reads the inventory, and finds the good backup in it. *ret_good: NULL if it is gone. */
+static rq_err find_good(const removing *x, object_store *store, inventory *v, full_backup **ret_good, rq_buf *problem) {
+        inventory_done(v);
+        *v = (inventory) { .known = x->removal->known };
+        *ret_good = NULL;
+        const rq_err r = inventory_read_stamped(
+                v, &(fetch_source) { .store = store, .key = x->removal->config->target.key }, problem);
+        for (size_t i = 0; r >= 0 && i < v->full_count; i++)
+                if (strcmp(v->fulls[i].key, x->good) == 0)
+                        *ret_good = &v->fulls[i];
+        return *ret_good != NULL ? inventory_confirm(v, *ret_good, problem) : r;
 }
 
-/* Each owner costs a request, so it is read only where it affects the outcome. */
-static rq_err remove_expired(removing *x, object_store *store, const found_names *found, const char *own,
-                             rq_buf *problem) {
-        const backup_config *config = x->removal->config;
-        const stamped_rule rule = { .keep_count = config->keep_count, .keep_age_us = config->keep_age_us };
-        /* A clock that has jumped ahead makes nothing older. */
-        const uint64_t now_us = stamped_true_us(rq_clock_wall_us(), found->modified_ms[found->count - 1]);
+static uint64_t stamp_of(const inventory *v, const full_backup *f) {
+        uint64_t stamp_us = 0;
+        (void) stamped_is(v->source.key, f->key, &stamp_us);
+        return stamp_us;
+}
+
+/* Each owner costs a request, so a guessed one is confirmed only where it affects the outcome. */
+static rq_err remove_expired(removing *x, const inventory *v, const full_backup *good, rq_buf *problem) {
+        const retention_time time = retention_time_by_store(x->time, &x->rule, object_modified_us(&good->meta));
+        const char *own = good->meta.owner;
+        RQ_CLEANUP(rq_freep) uint64_t *dates_us = calloc(v->full_count, sizeof *dates_us);
+        size_t own_count = 0;
         uint64_t newer_count = 1;
-        for (size_t i = found->count - 1; i-- > 0;) {
-                const char *name = found->v[i], *owner = "";
-                uint64_t made_us = 0;
-                (void) stamped_is(found->key, name, &made_us);
-                const bool has_expired = stamped_may_go(&rule, newer_count, now_us > made_us ? now_us - made_us : 0);
-                if (!has_expired && newer_count >= rule.keep_count)
+        if (dates_us == NULL)
+                return RQ_ENOMEM;
+        for (const full_backup *f = v->fulls; f <= good; f++)
+                if (strcmp(f->meta.owner, own) == 0)
+                        dates_us[own_count++] = stamp_of(v, f);
+        log_order_settle_dates(dates_us, own_count--, time.now_us);
+        for (size_t i = (size_t) (good - v->fulls); i-- > 0;) {
+                full_backup *f = &v->fulls[i];
+                const bool seems_own = strcmp(f->meta.owner, own) == 0;
+                const uint64_t date_us = seems_own ? dates_us[--own_count] : stamp_of(v, f);
+                const bool has_expired = stamped_may_go(&x->rule, newer_count, date_us, time.cutoff_us);
+                if (!has_expired && newer_count >= x->rule.keep_count)
                         continue;
-                rq_err r = read_owner(x->removal, store, name, &owner, problem);
-                const bool is_own = strcmp(owner, own) == 0;
-                newer_count += is_own;
-                if (is_own && has_expired) {
-                        r = object_delete(store, name, problem);
+                rq_err r = seems_own ? inventory_confirm(v, f, problem) : RQ_OK;
+                const bool is_own = strcmp(f->meta.owner, own) == 0;
+                /* The sample may have hidden a later backup with an earlier date. */
+                const bool is_later = f->meta.timeline != good->meta.timeline ? f->meta.timeline > good->meta.timeline
+                                                                              : f->meta.id > good->meta.id;
+                if (r >= 0 && is_own && has_expired && !is_later) {
+                        r = object_delete(v->source.store, f->key, problem);
                         x->removed += r >= 0;
-                        if (r >= 0)
-                                (void) json_object_del(x->removal->owners, name);
                 }
                 if (r < 0)
                         return r;
+                newer_count += is_own;
                 x->spared += !is_own && has_expired;
         }
         return RQ_OK;
@@ -83,14 +93,15 @@ static rq_err remove_expired(removing *x, object_store *store, const found_names
 
 static rq_err run(work *w, object_store *store, rq_buf *problem) {
         removing *x = (removing *) w;
-        RQ_CLEANUP(found_names_done) found_names found = { .key = x->removal->config->target.key };
-        const char *own = "";
-        rq_err r = read_own(x, store, &own, problem);
-        if (r >= 0)
-                r = find_stamped(store, &found, problem);
-        while (found.count > 0 && strcmp(found.v[found.count - 1], x->good) > 0)
-                free(found.v[--found.count]);
-        return r < 0 || found.count == 0 ? r : remove_expired(x, store, &found, own, problem);
+        RQ_CLEANUP(inventory_done) inventory v = {0};
+        full_backup *good;
+        rq_err r = find_good(x, store, &v, &good, problem);
+        if (r >= 0 && good != NULL && good->meta.owner[0] == '\0') {
+                r = adopt(x->removal, good);
+                if (r >= 0) /* that has changed its place */
+                        r = find_good(x, store, &v, &good, problem);
+        }
+        return r < 0 || good == NULL ? r : remove_expired(x, &v, good, problem);
 }
 
 /* One that says no isn't worth a failed backup. */
@@ -108,11 +119,13 @@ static void on_done(work *w) {
         free(x);
 }
 
-void removal_begin(removal *r, const char *good) {
+void removal_begin(removal *r, const char *good, const steady_clock *clock) {
         removing *x = r->worker != NULL ? calloc(1, sizeof *x) : NULL;
         if (x == NULL) /* without memory, after the next backup */
                 return;
-        *x = (removing) { .work = { .run = run, .done = on_done }, .removal = r, .good = strdup(good) };
+        *x = (removing) { .work = { .run = run, .done = on_done }, .removal = r, .good = strdup(good),
+                          .rule = { r->config->keep_count, r->config->keep_age_us } };
+        x->time = retention_time_now(&x->rule, clock);
         if (x->good != NULL)
                 worker_add(r->worker, &x->work);
         else
@@ -125,8 +138,8 @@ rq_err removal_new(rq_loop *loop, const backup_config *config, removal **ret_rem
                 return RQ_ENOMEM;
         r->config = config;
         if (config->timestamp && (config->keep_count > 0 || config->keep_age_us > 0)) {
-                r->owners = json_object();
-                const rq_err e = r->owners == NULL
+                r->known = json_object();
+                const rq_err e = r->known == NULL
                                          ? RQ_ENOMEM
                                          : worker_new(loop, &config->target.place, "rq-remove-old", &r->worker);
                 if (e < 0) {
@@ -147,7 +160,7 @@ removal *removal_free(removal *r) {
         if (r == NULL)
                 return NULL;
         r->worker = worker_free(r->worker);
-        json_decref(r->owners);
+        json_decref(r->known);
         free(r);
         return NULL;
 }

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "base/steady_clock.h"
 #include "config/backup_file.h"
 #include "loop/loop.h"
 
@@ -17,7 +18,7 @@ void removal_stop(removal *r); /* it ends soon; only removal_free() may follow *
 
 /* good: the object that was just made and, if backups are proven, proven. It is the first that counts: later ones may
  * be no good, and stay. */
-void removal_begin(removal *r, const char *good);
+void removal_begin(removal *r, const char *good, const steady_clock *clock);
 
 /* Adds its counter to those of uploads. */
 void removal_put_figures(const removal *r, json_t *to);

@@ -1,5 +1,7 @@
 #include "upload/schedule.h"
 
+#include "base/steady_clock.h"
+
 enum { FIRST_WAIT_S = 60, PAUSE_MIN_S = 5, PAUSE_MAX_S = 600 };
 
 static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
@@ -8,8 +10,10 @@ schedule schedule_begin(uint64_t interval_us, uint64_t now_us) {
         return (schedule) { .interval_us = interval_us, .due_us = now_us + interval_us };
 }
 
-void schedule_last_was(schedule *s, uint64_t age_us, uint64_t now_us) {
-        s->due_us = now_us + (age_us < s->interval_us ? s->interval_us - age_us : 0);
+void schedule_last_was(schedule *s, uint64_t made_wall_us, uint64_t wall_us, uint64_t now_us) {
+        const uint64_t age_us = wall_us > made_wall_us ? wall_us - made_wall_us : 0;
+        const bool is_due = age_us >= s->interval_us || steady_clock_is_jump(wall_us, made_wall_us);
+        s->due_us = now_us + (is_due ? 0 : s->interval_us - age_us);
 }
 
 void schedule_never_was(schedule *s, uint64_t now_us) {

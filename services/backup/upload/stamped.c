@@ -2,6 +2,9 @@
 
 #include <time.h>
 
+#include "base/assert.h"
+#include "base/clock.h"
+
 enum { STAMP_BYTES = 15, STAMP_DIGITS = 14 }; /* YYYYMMDDHHMMSS_ */
 
 static size_t folder_bytes(const char *key) {
@@ -20,8 +23,10 @@ rq_err stamped_name(const char *key, uint64_t wall_us, rq_buf *name) {
         return rq_buf_printf(name, "%.*s%s%s", (int) folder, key, stamp, key + folder);
 }
 
-rq_err stamped_prefix(const char *key, rq_buf *prefix) {
-        return rq_buf_printf(prefix, "%.*s2", (int) folder_bytes(key), key); /* of the third millennium */
+rq_err stamped_prefix(const char *key, size_t which, rq_buf *prefix) {
+        static const char *const years[STAMPED_PREFIX_COUNT] = { "19", "2" };
+        rq_assert(which < STAMPED_PREFIX_COUNT);
+        return rq_buf_printf(prefix, "%.*s%s", (int) folder_bytes(key), key, years[which]);
 }
 
 static int number_at(const char *digits, size_t count) {
@@ -58,7 +63,18 @@ uint64_t stamped_true_us(uint64_t wall_us, int64_t modified_ms) {
         return wall_us < modified_us ? wall_us : modified_us;
 }
 
-bool stamped_may_go(const stamped_rule *rule, uint64_t place, uint64_t age_us) {
+retention_time retention_time_now(const stamped_rule *rule, const steady_clock *clock) {
+        return (retention_time) { rq_clock_wall_us(), steady_clock_cutoff_us(clock, rule->keep_age_us) };
+}
+
+retention_time retention_time_by_store(retention_time time, const stamped_rule *rule, uint64_t stored_us) {
+        const uint64_t cutoff_us = stored_us > rule->keep_age_us ? stored_us - rule->keep_age_us : 0;
+        if (stored_us != 0 && cutoff_us < time.cutoff_us)
+                time.cutoff_us = cutoff_us;
+        return time;
+}
+
+bool stamped_may_go(const stamped_rule *rule, uint64_t place, uint64_t date_us, uint64_t cutoff_us) {
         return (rule->keep_count > 0 || rule->keep_age_us > 0) && place > 0 && place >= rule->keep_count &&
-               age_us >= rule->keep_age_us;
+               (rule->keep_age_us == 0 || (cutoff_us != 0 && date_us <= cutoff_us));
 }

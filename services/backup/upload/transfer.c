@@ -7,12 +7,12 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "gzip/gzip.h"
+#include "location/inventory.h"
 #include "objects/object_store.h"
 #include "objects/sealed.h"
 #include "restore/archive_file.h"
 #include "restore/seal.h"
 #include "upload/byte_pipe.h"
-#include "upload/found_names.h"
 #include "upload/kept.h"
 #include "upload/stamped.h"
 
@@ -32,7 +32,11 @@ struct transfer {
         object_store *store, *source; /* of the job under way, for who cancels it */
         transfer_result result;
 
-        transfer_result looked; /* the worker's own: what it has found last */
+        /* The worker's own: */
+        transfer_result looked; /* what it has found last */
+        json_t *known;          /* its cache (inventory.h) */
+        struct { uint32_t timeline; uint64_t id; } newest; /* of this cluster's backups, as far as it knows */
+        char uploaded[TRANSFER_NAME_BYTES];                /* the name of its last upload */
 };
 
 /* --- on the worker's thread: what is there ---------------------------------------- */
@@ -45,24 +49,42 @@ static rq_err look_at(const transfer *t, object_store *store, const char *name, 
                 return r;
         result->has_id = meta.has_id;
         result->id = meta.id;
+        result->timeline = meta.timeline;
         memcpy(result->owner, meta.owner, sizeof result->owner);
         if (meta.owner[0] == '\0')
                 result->is_others = !meta.has_id; /* ours has one: somebody has put it there by hand */
         else
                 result->is_others = t->job.cluster[0] != '\0' && strcmp(meta.owner, t->job.cluster) != 0;
-        result->modified_wall_us = meta.modified_ms > 0 ? (uint64_t) meta.modified_ms * 1000 : 0;
+        result->modified_wall_us = object_modified_us(&meta);
         (void) snprintf(result->name, sizeof result->name, "%s", name);
         return RQ_OK;
 }
 
-static rq_err look(const transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
-        RQ_CLEANUP(found_names_done) found_names found = { .key = t->config->target.key };
-        if (!t->config->timestamp)
-                return look_at(t, store, found.key, result, problem);
-        const rq_err r = find_stamped(store, &found, problem);
-        if (r < 0)
-                return r;
-        return found.count == 0 ? RQ_ENOENT : look_at(t, store, found.v[found.count - 1], result, problem);
+static void note_own(transfer *t, const char *owner, uint32_t timeline, uint64_t id) {
+        if (owner[0] != '\0' && strcmp(owner, t->job.cluster) == 0 &&
+            (timeline != t->newest.timeline ? timeline > t->newest.timeline : id > t->newest.id)) {
+                t->newest.timeline = timeline;
+                t->newest.id = id;
+        }
+}
+
+static rq_err look_at_stamped(transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
+        RQ_CLEANUP(inventory_done) inventory v = { .known = t->known };
+        const rq_err r =
+                inventory_read_stamped(&v, &(fetch_source) { .store = store, .key = t->config->target.key }, problem);
+        if (r < 0 || v.full_count == 0)
+                return r < 0 ? r : RQ_ENOENT;
+        for (const full_backup *f = v.fulls; f < v.fulls + v.full_count; f++)
+                note_own(t, f->meta.owner, f->meta.timeline, f->meta.id);
+        return look_at(t, store, v.fulls[v.full_count - 1].key, result, problem);
+}
+
+static rq_err look(transfer *t, object_store *store, transfer_result *result, rq_buf *problem) {
+        const rq_err r = t->config->timestamp ? look_at_stamped(t, store, result, problem)
+                                              : look_at(t, store, t->config->target.key, result, problem);
+        if (r >= 0)
+                note_own(t, result->owner, result->timeline, result->id);
+        return r;
 }
 
 /* --- on the worker's thread: an upload --------------------------------------------- */
@@ -176,14 +198,26 @@ static rq_err keep_others(transfer *t, object_store *store, const transfer_resul
                              why.size > 0 ? (const char *) why.data : rq_err_text(r)) < 0 ? RQ_ENOMEM : r;
 }
 
+/* A clock that was set back, or that starts at the same date with each boot, repeats names. Only the last upload of
+ * this process may be replaced, by another one within the same second. */
+static rq_err choose_stamp(const transfer *t, object_store *store, rq_buf *name) {
+        for (uint64_t wall_us = rq_clock_wall_us();; wall_us += 1000000) {
+                RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0};
+                name->size = 0;
+                const rq_err r = stamped_name(t->config->target.key, wall_us, name);
+                if (r < 0 || t->looked.err < 0 || strcmp((const char *) name->data, t->uploaded) == 0 ||
+                    object_head(store, (const char *) name->data, &(object_meta) {0}, &ignored) < 0)
+                        return r;
+        }
+}
+
 /* Both choose the object's name, and keep another cluster's backup that it would replace. */
 static rq_err prepare_complete(transfer *t, object_store *store, rq_buf *name, transfer_result *result,
                                rq_buf *problem) {
         const rq_err r = keep_others(t, store, &t->looked, result, problem);
         if (r < 0)
                 return r;
-        return t->config->timestamp ? stamped_name(t->config->target.key, rq_clock_wall_us(), name)
-                                    : rq_buf_printf(name, "%s", t->config->target.key);
+        return t->config->timestamp ? choose_stamp(t, store, name) : rq_buf_printf(name, "%s", t->config->target.key);
 }
 
 static rq_err prepare_partial(transfer *t, object_store *store, rq_buf *name, transfer_result *result,
@@ -200,10 +234,13 @@ static rq_err prepare_partial(transfer *t, object_store *store, rq_buf *name, tr
 
 static void put_freep(sealed_put **put) { *put = sealed_put_free(*put); }
 
+/* A new backup must sort last, even if the cluster's log was rolled back. */
+static uint32_t next_timeline(const transfer *t) { return t->newest.timeline + (t->job.id < t->newest.id); }
+
 static rq_err begin_put(const transfer *t, object_store *store, const char *name, sealed_put **ret_put,
                         rq_buf *problem) {
         const char *key_file = t->config->target.encryption_key_file;
-        object_meta meta = { .has_id = true, .id = t->job.id, .size = t->job.bytes };
+        object_meta meta = { .has_id = true, .id = t->job.id, .timeline = next_timeline(t), .size = t->job.bytes };
         encryption_key key;
         memcpy(meta.owner, t->job.cluster, sizeof meta.owner);
         rq_err r = key_file != NULL ? encryption_key_read(key_file, &key, problem) : RQ_OK;
@@ -227,6 +264,8 @@ static rq_err upload(transfer *t, object_store *store, transfer_result *result, 
         if (r < 0)
                 return r;
         (void) snprintf(result->name, sizeof result->name, "%s", (const char *) name.data);
+        memcpy(t->uploaded, result->name, sizeof t->uploaded);
+        note_own(t, t->job.cluster, next_timeline(t), t->job.id);
         result->has_id = true;
         result->id = t->job.id;
         result->bytes = sealed_put_bytes(put);
@@ -284,11 +323,13 @@ rq_err transfer_new(const backup_config *config, rq_wake *wake, transfer **ret_t
                 return RQ_ENOMEM;
         t->config = config;
         t->wake = wake;
+        t->known = json_object(); /* without memory, nothing is cached */
         byte_pipe_init(&t->pipe);
         (void) pthread_mutex_init(&t->lock, NULL);
         (void) pthread_cond_init(&t->asked, NULL);
         if (pthread_create(&t->thread, NULL, work, t) != 0) {
                 byte_pipe_done(&t->pipe);
+                json_decref(t->known);
                 free(t);
                 return RQ_ENOMEM;
         }
@@ -308,6 +349,7 @@ transfer *transfer_free(transfer *t) {
         byte_pipe_done(&t->pipe);
         (void) pthread_cond_destroy(&t->asked);
         (void) pthread_mutex_destroy(&t->lock);
+        json_decref(t->known);
         free(t);
         return NULL;
 }

@@ -36,6 +36,7 @@ typedef struct transfer_result {
         char problem[TRANSFER_PROBLEM_BYTES];  /* with another error */
         bool has_id;                           /* LOOK */
         uint64_t id;                           /* of the newest one */
+        uint32_t timeline;                     /* LOOK */
         uint64_t modified_wall_us;             /* LOOK */
         char owner[OBJECT_OWNER_BYTES];        /* LOOK: the cluster that made it; "": it doesn't say */
         bool is_others;                        /* LOOK: that is another one */

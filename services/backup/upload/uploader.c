@@ -204,7 +204,6 @@ static void compared(uploader *u) {
 
 static void looked(uploader *u, const transfer_result *result) {
         const bool first = !u->looked;
-        const uint64_t wall_us = rq_clock_wall_us();
         const bool is_ours = result->err == RQ_OK && !result->is_others;
         u->looked = true;
         u->looked_us = now_us();
@@ -220,8 +219,7 @@ static void looked(uploader *u, const transfer_result *result) {
         u->found = first && u->has_newest;
         if (first && !u->forced) { /* to know when the next one is due */
                 if (u->newest_wall_us > 0)
-                        schedule_last_was(&u->schedule, wall_us > u->newest_wall_us ? wall_us - u->newest_wall_us : 0,
-                                          now_us());
+                        schedule_last_was(&u->schedule, u->newest_wall_us, rq_clock_wall_us(), now_us());
                 else if (!is_ours) /* none, or none that is known */
                         schedule_never_was(&u->schedule, now_us());
                 end_run(u);
@@ -403,6 +401,8 @@ rq_err uploader_now(uploader *u, uploader_done *done, void *arg, uint64_t waiter
                 begin(u);
         return RQ_OK;
 }
+
+const steady_clock *uploader_clock(const uploader *u) { return node_link_clock(u->node); }
 
 void uploader_ask_status(uploader *u) {
         if (!node_link_ask_changed(u->node))

@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 
+#include "base/steady_clock.h"
 #include "config/backup_file.h"
 #include "loop/loop.h"
 #include "restore/content_digest.h"
@@ -39,5 +40,8 @@ void uploader_ask_status(uploader *u);
 json_t *uploader_status(const uploader *u);
 /* Counters, as /debug/vars of rqlite has them under "uploader". */
 json_t *uploader_figures(const uploader *u);
+
+/* As the node reported it last. */
+const steady_clock *uploader_clock(const uploader *u);
 
 #endif

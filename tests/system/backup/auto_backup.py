@@ -4,6 +4,7 @@
 The full disk is a tmpfs, which needs root.
 """
 
+import calendar
 import gzip
 import json
 import os
@@ -12,6 +13,7 @@ import re
 import shutil
 import signal
 import sqlite3
+import struct
 import subprocess
 import sys
 import time
@@ -21,9 +23,11 @@ import cases
 from cluster_net import mounts_missing
 from cluster_nodes import Cluster, ask, execute, leader_of, query, wait_for
 from durability.disks import Disks
+from replication.clocks import build_clock
 from rqnode import TIMED, send_signal
 
 STAMPED = re.compile(r"\d{14}_b\.sqlite$")
+YEAR = 365 * 86400
 MEMORY_KIB = 32 << 10
 
 
@@ -330,6 +334,99 @@ def another_clusters_backup_is_kept(case):
     case.check(new.log_says("the node runs without backups"), "a mistake in the file keeps no database from starting")
 
 
+class Clock:
+    """The wall clock of a node, which the test sets."""
+
+    def __init__(self, folder):
+        self.library, self.path = build_clock(folder), os.path.join(folder, "clock")
+        with open(self.path, "wb") as f:
+            f.write(bytes(8))
+
+    def set_ahead(self, seconds):
+        with open(self.path, "r+b") as f:
+            f.write(struct.pack("=q", seconds))
+
+    def start(self, node):
+        os.environ.update(LD_PRELOAD=self.library, CLOCK_AHEAD_FILE=self.path)
+        try:
+            node.start()
+        finally:
+            del os.environ["LD_PRELOAD"], os.environ["CLOCK_AHEAD_FILE"]
+        node.wait_ready()
+
+
+def all_rows(case):
+    return sorted(case.rows(name) for name in case.names())
+
+
+def restored_rows(case):
+    done = subprocess.run([case.args.rqd, "restore", "--from", os.path.join(case.folder, "backup.json"), "--to", os.path.join(case.folder, "restored")],
+                          capture_output=True, text=True, check=False, timeout=120)
+    case.need(done.returncode == 0, done)
+    rows = case.rows("restored", case.folder)
+    os.remove(os.path.join(case.folder, "restored"))
+    return rows
+
+
+def date_like_its_name(case, name):
+    """As a file system with the node's wrong clock would have."""
+    seconds = calendar.timegm(time.strptime(name[:14], "%Y%m%d%H%M%S"))
+    with open(os.path.join(case.backups, ".METADATA-" + name), "r+", encoding="utf-8") as f:
+        noted = json.load(f)
+        f.seek(0)
+        f.truncate()
+        json.dump({**noted, "timestamp": seconds * 1000}, f)
+    os.utime(os.path.join(case.backups, name), (seconds, seconds))
+
+
+def backed_up_now(case, node, statement="INSERT INTO t VALUES(1)"):
+    """Returns the name of a new backup, once it is verified."""
+    before, verified = set(case.names()), wait_for("the counters", 60, lambda: [figures(node)["num_proofs_ok"]])[0]
+    execute(node, statement)
+    subprocess.run([case.args.rqd, "backup-now", node.data_dir], capture_output=True, check=True, timeout=120)
+    wait_for("its verification", 60, lambda: figures(node)["num_proofs_ok"] > verified)
+    return (set(case.names()) - before).pop()
+
+
+def wrong_clocks(case):
+    clock = Clock(case.folder)
+    node = case.node("n1", *case.flags("24h", timestamp=True, retention={"age": "720h"}), start=False)
+    clock.start(node)
+    execute(node, "CREATE TABLE t(a)")
+    for rows, ahead in enumerate((-60, YEAR, -YEAR, 0, 600 - int(time.time())), 1):      # the last one is in 1970
+        clock.set_ahead(ahead)
+        date_like_its_name(case, backed_up_now(case, node))
+        case.check(restored_rows(case) == rows, "with a clock %d s ahead, the last backup is the newest" % ahead)
+    case.check(node.stop() == 0 and all_rows(case) == [1, 2, 3, 4, 5], "none has expired: %s" % all_rows(case))
+
+    case.flags("24h", timestamp=True, retention={"count": 2})
+    clock.set_ahead(600 - int(time.time()))     # it boots at the same date again
+    clock.start(node)
+    backed_up_now(case, node)
+    wait_for("retention", 60, lambda: figures(node)["num_removed"] >= 4)
+    case.check(all_rows(case) == [5, 6] and restored_rows(case) == 6, "the two newest stay: %s" % all_rows(case))
+
+
+def a_rolled_back_directory(case):
+    """The cluster keeps its ID, but its log index falls."""
+    node = case.node("n1", *case.flags("24h", timestamp=True))
+    node.wait_ready()
+    execute(node, "CREATE TABLE t(a)")
+    copy = os.path.join(case.folder, "copy")
+    node.stop()
+    shutil.copytree(node.data_dir, copy, ignore=shutil.ignore_patterns("run"))
+    for writes in (20, 0):
+        node.start()
+        node.wait_ready()
+        for _ in range(writes):
+            execute(node, "INSERT INTO t VALUES(1)")
+        backed_up_now(case, node)
+        node.stop()
+        case.check(restored_rows(case) == writes + 1, "the backup that was made last is the newest")
+        shutil.rmtree(node.data_dir)
+        shutil.copytree(copy, node.data_dir)
+
+
 def two_clusters_in_one_folder(case):
     """METADATA.json is about the object that was written last. Whose the other one is counts nevertheless."""
     def started(name, file):
@@ -402,6 +499,9 @@ def the_doctor_looks(case):
     found = findings()
     case.check(len(found) == 1 and found[0][0] == "OK" and "last up to date" in found[0][1], "an old one, and nothing has changed since: %s" % found)
     case.check(node.stop() == 0, "the node stops")
+    ahead = os.path.join(case.backups, "20990101000000_b.sqlite")      # doesn't hide the old one
+    shutil.copy(os.path.join(case.backups, "b.sqlite"), ahead)
+    os.utime(ahead, (time.time() + YEAR,) * 2)
     found = findings()
     case.check(len(found) == 1 and found[0][0] == "WARNING" and "720h0m" in found[0][1] and "due every 500ms" in found[0][1], "an old one of a node that doesn't run: %s" % found)
 
@@ -430,7 +530,7 @@ def a_full_disk(case):
         disks.remove()
 
 
-TESTS = [uploads_come_when_something_has_changed, backups_beside_each_other, none_goes_before_a_later_one_is_proven, leaders_change, a_leader_without_the_setting, backups_that_are_asked_for, a_copy_that_is_forgotten, killed_at_each_step, another_clusters_backup_is_kept, two_clusters_in_one_folder, a_file_put_there_by_hand, a_cluster_that_has_written_more, the_doctor_looks, a_full_disk]
+TESTS = [uploads_come_when_something_has_changed, backups_beside_each_other, none_goes_before_a_later_one_is_proven, leaders_change, a_leader_without_the_setting, backups_that_are_asked_for, a_copy_that_is_forgotten, killed_at_each_step, another_clusters_backup_is_kept, wrong_clocks, a_rolled_back_directory, two_clusters_in_one_folder, a_file_put_there_by_hand, a_cluster_that_has_written_more, the_doctor_looks, a_full_disk]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(),

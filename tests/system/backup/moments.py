@@ -21,6 +21,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from backup.auto_backup import YEAR, Clock
 from cluster_nodes import Refused, ask, dump, execute, led, query, signal_all, state_of, wait_for
 from rqnode import HttpFailure
 
@@ -395,6 +396,55 @@ def a_point_in_time_to_a_file(c):
     wait_for("a killed restore leaves no temporary files", STORED, lambda: not glob.glob(out + "/*.part-*"))
 
 
+def a_clock_that_was_reset(c):
+    c.write_config(retention={"age": "720h"})
+    node = c.node("n1", "-auto-backup", c.config, start=False)
+    clock = Clock(node.work_dir)
+    clock.start(node)
+    wait_for("a base backup", STORED, lambda: c.stored_index() > 0)
+    execute(node, "CREATE TABLE t(id INTEGER PRIMARY KEY)", "CREATE TABLE dates(at)")
+
+    def write():
+        """Returns a time after the write."""
+        index = execute(node, "INSERT INTO t DEFAULT VALUES", params="raft_index")["raft_index"]
+        wait_for("the log", STORED, lambda: c.stored_index() >= index)
+        return utc(time.time())
+
+    def restored(*target):
+        file = os.path.join(node.work_dir, "restored.db")
+        code, said = c.command(*target, "--to", file)
+        c.need(code == 0, said)
+        count = rows_of(file, "SELECT count(*) FROM t")[0][0]
+        os.remove(file)
+        return count, said
+
+    before = write()
+    clock.set_ahead(YEAR)
+    wait_for("entries that are dated ahead", STORED, lambda: execute(node, "INSERT INTO dates VALUES(unixepoch())") and
+             query(node, "SELECT max(at) FROM dates")[0][0] > time.time() + YEAR / 2)
+    write()
+    clock.set_ahead(0)
+    subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", "http://" + node.address(), "--yes", "clock", "reset"],
+                   capture_output=True, check=True, timeout=120)
+    after = write()
+    wait_for("a base backup after the reset", STORED, lambda: len(c.copies()) == 2)
+    node.stop()
+    clock.start(node)
+    write()
+    c.check("has a gap" not in node.log(), "the backup continues after a restart")
+    node.stop()
+    found = [restored(*target) for target in (("--to-time", before), ("--to-time", after), ("--latest",))]
+    c.check([count for count, _ in found] == [1, 3, 4], "each point has its rows: %s" % found)
+    c.check(c.verify()[0] == 0, "it passes verification")
+
+    newest = max(c.copies(), key=lambda name: name.split("-")[1])
+    os.remove(os.path.join(c.objects, "db.sqlite.gz.continuous/base", newest))
+    count, said = restored("--to-time", after)
+    c.check(count == 3 and "clock was reset" in said, "the replay passes the entries that are dated ahead: %d, %s" % (count, said))
+    code, said = c.command("--list")
+    c.check(code == 0 and re.findall(r"entries \d+ to (\d+)", said) == [str(c.stored_index())], "the log is one range: " + said)
+
+
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--seconds", type=float, default=15.0)
@@ -403,7 +453,8 @@ def main():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     args = parser.parse_args()
     print("seed %d" % args.seed, flush=True)
-    return cases.main([any_moment_comes_back, peers_of_the_backup_are_killed, a_gap_is_told, followers_keep_up_with_fast_writes, a_key_and_a_kept_time, a_point_in_time_to_a_file], Case, args)
+    return cases.main([any_moment_comes_back, peers_of_the_backup_are_killed, a_gap_is_told, followers_keep_up_with_fast_writes, a_key_and_a_kept_time, a_point_in_time_to_a_file,
+                       a_clock_that_was_reset], Case, args)
 
 
 if __name__ == "__main__":

@@ -115,10 +115,10 @@ def check_kinds(s, config, other):
     s.works(config, "put", "one file.sqlite", content=b"")
     found = objects_in(s.works(config, "head", "one file.sqlite"))[0]
     t.check(found["id"] is None and found["size"] == 0 and s.works(config, "get", "one file.sqlite") == b"", "an empty one takes its place: %s" % found)
-    s.works(config, "put", "large", "7", "of-a-cluster", content=large)
+    s.works(config, "put", "large", "7", "of-a-cluster/2", content=large)
     t.check(s.works(config, "get", "large") == large, "a large object comes back")
     found = objects_in(s.works(config, "head", "large"))[0]
-    t.check(found["id"] == 7 and found["owner"] == "of-a-cluster", "a large object has its id and owner: %s" % found)
+    t.check(found["id"] == 7 and found["owner"] == "of-a-cluster" and found["timeline"] == 2, "a large object has its id, owner and timeline: %s" % found)
     s.works(config, "give-up", "large", content=os.urandom(9 * MIB))
     t.check(s.works(config, "get", "large") == large, "an upload that was given up changes nothing")
     for i in range(7):
@@ -345,11 +345,11 @@ def check_google(s):
     google.takes_part = True
     google.keeps_nothing = 2
     large = os.urandom(17 * MIB)
-    s.works(config, "put", "a folder/large+1", "7", "of-a-cluster", content=large)
+    s.works(config, "put", "a folder/large+1", "7", "of-a-cluster/2", content=large)
     google.cut_after = 3 * MIB
     s.t.check(s.works(config, "get", "a folder/large+1") == large, "Google: a download goes on where it broke")
     found = objects_in(s.works(config, "head", "a folder/large+1"))[0]
-    s.t.check(found["id"] == 7 and found["owner"] == "of-a-cluster" and found["size"] == len(large), "Google: the id is kept: %s" % found)
+    s.t.check(found["id"] == 7 and found["owner"] == "of-a-cluster" and found["timeline"] == 2 and found["size"] == len(large), "Google: the id is kept: %s" % found)
     for i in range(5):
         s.works(config, "put", "log/%d" % i, content=b"x" * i)
     found = [(o["key"], o["size"]) for o in objects_in(s.works(config, "list", "log/"))]

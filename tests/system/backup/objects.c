@@ -1,6 +1,6 @@
 /* With this program object_stores.py tries the library of object stores, by the configuration files that users write.
  *
- *     objects FILE put KEY [ID [OWNER [BYTES]]] <content    objects FILE give-up KEY <content
+ *     objects FILE put KEY [ID [OWNER[/TIMELINE] [BYTES]]] <content    objects FILE give-up KEY <content
  *     objects FILE get KEY >content    objects FILE head|delete KEY    objects FILE list PREFIX
  *     objects FILE advice ""
  *
@@ -26,7 +26,8 @@ static rq_err print_object(void *arg, const char *key, const object_meta *meta) 
         printf("{\"key\": \"%s\", \"size\": %llu, \"modified_ms\": %lld, \"id\": ", key,
                (unsigned long long) meta->size, (long long) meta->modified_ms);
         if (meta->has_id)
-                printf("%llu, \"owner\": \"%s\"}\n", (unsigned long long) meta->id, meta->owner);
+                printf("%llu, \"owner\": \"%s\", \"timeline\": %u}\n", (unsigned long long) meta->id, meta->owner,
+                       meta->timeline);
         else
                 printf("null}\n");
         return RQ_OK;
@@ -43,7 +44,9 @@ static rq_err put(object_store *store, const encryption_key *key, const char *na
         object_put *upload = NULL;
         sealer *s = NULL;
         if (id[0] != NULL && id[1] != NULL)
-                (void) snprintf(meta.owner, sizeof meta.owner, "%s", id[1]);
+                (void) snprintf(meta.owner, sizeof meta.owner, "%.*s", (int) strcspn(id[1], "/"), id[1]);
+        if (id[0] != NULL && id[1] != NULL && strchr(id[1], '/') != NULL)
+                meta.timeline = (uint32_t) strtoul(strchr(id[1], '/') + 1, NULL, 10);
         rq_err r = object_put_begin(store, name, &meta, &upload, &problem);
         if (r >= 0 && key != NULL)
                 r = sealer_open(key, to_put, upload, &s);

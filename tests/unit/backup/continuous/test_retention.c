@@ -17,6 +17,10 @@ enum { COPIES = 5 };
 
 static const rq_uuid cluster = { .bytes = "cluster id 0123" }, other = { .bytes = "another cluster" };
 
+static retention_time at(uint64_t now_us, const stamped_rule *rule) {
+        return (retention_time) { now_us, now_us > rule->keep_age_us ? now_us - rule->keep_age_us : 0 };
+}
+
 /* Copies of 4, 3, 2, 1 and 0 days ago. */
 static void which_copies_go(void **state) {
         static const struct { stamped_rule rule; size_t first; } cases[] = {
@@ -30,14 +34,15 @@ static void which_copies_go(void **state) {
                 { { .keep_count = 1, .keep_age_us = 3 * DAY }, 1 },
                 { { .keep_count = 3, .keep_age_us = DAY / 2 }, 2 },
         };
-        char times[COPIES][CHAIN_TIME_BYTES];
+        uint64_t times[COPIES];
         (void) state;
         for (size_t i = 0; i < COPIES; i++)
-                (void) chain_time(NOW - (COPIES - 1 - i) * DAY, times[i]);
+                times[i] = NOW - (COPIES - 1 - i) * DAY;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-                assert_int_equal(retention_first_kept(&cases[i].rule, times, COPIES, NOW), cases[i].first);
-        assert_int_equal(retention_first_kept(&cases[1].rule, times, 1, NOW), 0);
-        assert_int_equal(retention_first_kept(&cases[1].rule, times, 0, NOW), 0);
+                assert_int_equal(retention_first_kept(&cases[i].rule, times, COPIES, at(NOW, &cases[i].rule)),
+                                 cases[i].first);
+        assert_int_equal(retention_first_kept(&cases[1].rule, times, 1, at(NOW, &cases[1].rule)), 0);
+        assert_int_equal(retention_first_kept(&cases[1].rule, times, 0, at(NOW, &cases[1].rule)), 0);
 }
 
 static void put(object_store *store, const char *key) {
@@ -49,22 +54,24 @@ static void put(object_store *store, const char *key) {
         (void) object_put_free(upload);
 }
 
-/* A copy each day at 100, 200, …, and the log of each half of it; the first two days with another key. */
-static void fill(object_store *store, const rq_uuid *of) {
+/* A copy each day at 100, 200, …, and the log of each half of it; the first two days with another key.
+ * ahead_us: the error of the clock on the third day. */
+static void fill(object_store *store, const rq_uuid *of, uint64_t ahead_us) {
         char uuid[RQ_UUID_TEXT_BYTES];
         for (uint64_t i = 0; i < COPIES; i++) {
                 RQ_CLEANUP(rq_buf_done) rq_buf key = {0};
+                const uint64_t day_us = NOW - (COPIES - 1 - i) * DAY + (i == 2 ? ahead_us : 0);
                 chain_name name = { .last = 100 * (i + 1), .term = 1 };
                 (void) snprintf(name.chain, sizeof name.chain, "%s%s", rq_uuid_text(of, uuid),
                                 i < 2 ? ".00112233445566" : "");
-                (void) chain_time(NOW - (COPIES - 1 - i) * DAY, name.time);
+                (void) chain_time(day_us, name.time);
                 assert_int_equal(chain_base_key("db", &name, &key), RQ_OK);
                 put(store, (const char *) key.data);
                 for (uint64_t half = 0; half < 2; half++) {
                         key.size = 0;
                         name.first = 100 * (i + 1) + 50 * half + 1;
                         name.last = name.first + 49;
-                        (void) chain_time(NOW - (COPIES - 1 - i) * DAY + half * DAY / 2, name.time);
+                        (void) chain_time(day_us + half * DAY / 2, name.time);
                         assert_int_equal(chain_segment_key("db", &name, &key), RQ_OK);
                         put(store, (const char *) key.data);
                 }
@@ -93,32 +100,36 @@ static rq_err count(void *arg, const char *key, const object_meta *meta) {
         return RQ_OK;
 }
 
-static void old_objects_go(void **state) {
+static void check_old_objects_go(uint64_t ahead_us) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         char dir[] = "/tmp/rq-retention-XXXXXX", command[64];
         const stamped_rule rule = { .keep_age_us = DAY };
         object_store *store;
         size_t deleted = 0, all = 0;
-        (void) state;
         assert_non_null(mkdtemp(dir));
         const object_place place = { .kind = OBJECT_FILE, .dir = dir };
         assert_int_equal(object_store_open(&place, &store, &problem), RQ_OK);
-        fill(store, &cluster);
-        fill(store, &other);
+        fill(store, &cluster, ahead_us);
+        fill(store, &other, 0);
         /* The copies behind the second aren't known to be good: they don't count, and take the place of none. */
         const stamped_rule two = { .keep_count = 2 };
         chain_name good = { .last = 200 };
         (void) rq_uuid_text(&cluster, good.chain);
+        (void) strcpy(good.chain + RQ_UUID_TEXT_BYTES - 1, ".00112233445566");
         (void) chain_time(NOW - 3 * DAY, good.time);
-        assert_int_equal(retention_run(store, "db", &good, &two, NOW, 4, &deleted, &problem), RQ_OK);
+        assert_int_equal(retention_run(store, "db", &good, &two, at(NOW, &two), 4, &deleted, &problem), RQ_OK);
         assert_int_equal(deleted, 0);
         (void) chain_time(NOW, good.time);
+        good.last = 500;
+        (void) rq_uuid_text(&cluster, good.chain);
         /* This machine's clock is two hundred years ahead, the store's isn't. */
         const stamped_rule century = { .keep_age_us = 36500 * DAY };
-        assert_int_equal(retention_run(store, "db", &good, &century, NOW + 73000 * DAY, 4, &deleted, &problem), RQ_OK);
+        assert_int_equal(retention_run(store, "db", &good, &century, at(NOW + 73000 * DAY, &century), 4, &deleted,
+                                       &problem), RQ_OK);
         assert_int_equal(deleted, 0);
         do { /* a few at a time */
-                assert_int_equal(retention_run(store, "db", &good, &rule, NOW, 4, &deleted, &problem), RQ_OK);
+                assert_int_equal(retention_run(store, "db", &good, &rule, at(NOW, &rule), 4, &deleted, &problem),
+                                 RQ_OK);
                 assert_true(deleted <= 4);
                 all += deleted;
         } while (deleted == 4);
@@ -134,6 +145,13 @@ static void old_objects_go(void **state) {
         (void) object_store_free(store);
         (void) snprintf(command, sizeof command, "rm -r %s", dir);
         assert_int_equal(system(command), 0);
+}
+
+static void old_objects_go(void **state) {
+        (void) state;
+        check_old_objects_go(0);
+        check_old_objects_go(365 * DAY);
+        check_old_objects_go(0 - 365 * DAY);
 }
 
 int main(void) {

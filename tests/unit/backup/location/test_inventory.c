@@ -67,6 +67,15 @@ static void put_owned(const char *folder, int second, const char *owner) {
                             NOON_S + second, name, owner) > 0 && close(fd) == 0);
 }
 
+static void a_backup_of_1970_is_found(void **state) {
+        char folder[] = "/tmp/rq-test-1970-XXXXXX";
+        const object_place place = { .kind = OBJECT_FILE, .dir = mkdtemp(folder) };
+        (void) state;
+        put(folder, "19700101000100_db", 61);
+        expect(&place, "19700101000100_db");
+        folder_maker_remove(folder);
+}
+
 static const char *owner_at(int second) { return second < 301 ? "aa-1" : second == 301 ? "aa-2" : "b"; }
 
 static void sampling_finds_each_change_of_cluster(void **state) {
@@ -96,6 +105,7 @@ static void sampling_finds_each_change_of_cluster(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_newest), cmocka_unit_test(sampling_finds_each_change_of_cluster),
+                cmocka_unit_test(a_backup_of_1970_is_found),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -225,11 +225,12 @@ static void test_killed_between_object_and_metadata(void **state) {
         assert_null(object_store_free(store));
 }
 
-static void test_golden(void **state) {
+static void check_golden(const char *path, uint32_t timeline) {
+        RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
         object_store *store = open_folder();
+        object_meta meta;
         char text[512] = "";
-        FILE *f = fopen(RQ_GOLDEN_DIR "/metadata.v1.json", "r");
-        (void) state;
+        FILE *f = fopen(path, "r");
         assert_non_null(f);
         assert_true(fread(text, 1, sizeof text - 1, f) > 0);
         (void) fclose(f);
@@ -237,10 +238,18 @@ static void test_golden(void **state) {
         write_file("orders.sqlite", "hello");
         make_old("orders.sqlite", 1795411834);
         expect_owner(store, "orders.sqlite", 42, "0192f3a1-7c5e-7d10-8a2b-3c4d5e6f7081");
+        assert_int_equal(object_head(store, "orders.sqlite", &meta, &why), RQ_OK);
+        assert_int_equal(meta.timeline, timeline);
         write_file("orders.sqlite", "old"); /* which was there when it was written */
         make_old("orders.sqlite", 1795411800);
         expect_owner(store, "orders.sqlite", 41, "0192f3a1-7c5e-7d10-8a2b-3c4d5e6f7081");
         assert_null(object_store_free(store));
+}
+
+static void test_golden(void **state) {
+        (void) state;
+        check_golden(RQ_GOLDEN_DIR "/metadata.v1.json", 0);
+        check_golden(RQ_GOLDEN_DIR "/metadata-timeline.v1.json", 2);
 }
 
 static void test_given_up(void **state) {

@@ -24,9 +24,13 @@ static void goes_on_in_step(void **state) {
 static void takes_over(void **state) {
         (void) state;
         schedule s = schedule_begin(3600 * S, 1000 * S);
-        schedule_last_was(&s, 600 * S, 1000 * S);
+        schedule_last_was(&s, 90000 * S, 90600 * S, 1000 * S);
         assert_int_equal(s.due_us, 4000 * S);
-        schedule_last_was(&s, 9999 * S, 1000 * S);
+        schedule_last_was(&s, 90000 * S, 89990 * S, 1000 * S); /* by a node whose clock is a little ahead */
+        assert_int_equal(s.due_us, 4600 * S);
+        schedule_last_was(&s, 90000 * S, 50 * S, 1000 * S); /* its age is unknown */
+        assert_int_equal(s.due_us, 1000 * S);
+        schedule_last_was(&s, 90000 * S, 99999 * S, 1000 * S);
         assert_int_equal(s.due_us, 1000 * S);
         s = schedule_begin(3600 * S, 1000 * S);
         schedule_never_was(&s, 1000 * S);
