@@ -6,6 +6,7 @@
 #include "apply/applier_parts.h"
 #include "base/checksum.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "core/marker.h"
 #include "disk/files_io.h"
 #include "kept_answer.h"
@@ -41,7 +42,7 @@ static rq_err replace_database(load_record *l) {
         const db_verify_rules rules = applier_rules_of_files(a);
         rq_err r = load_staging_verify(a->staging, &rules, l->problem);
         if (r >= 0 && l->problem[0] == '\0' && l->asked)
-                schema_checks_run(a->files, load_staging_path(a->staging), &l->warnings);
+                schema_checks_of_file(a->files, load_staging_path(a->staging), &l->warnings);
         a->staged = r >= 0 && l->problem[0] == '\0' && may_swap && load_staging_may_swap(a->staging) &&
                     load_swap_stage(a->files, a->entry.db, load_staging_fd(a->staging), load_staging_path(a->staging));
         if (r >= 0 && l->problem[0] == '\0' && !a->staged) {
@@ -59,6 +60,7 @@ static rq_err replace_database(load_record *l) {
 
 static rq_err run_sql(load_record *l) {
         sql_load_outcome outcome;
+        const uint64_t started_ns = rq_clock_mono_ns();
         json_writer *json = l->asked || l->chunk.key.size > 0 ? l->a->entry.json : NULL;
         l->a->entry.functions.pulse = &l->a->entry.pulse;
         rq_err r = sql_load_run(&l->a->entry, &l->rec->header, load_staging_fd(l->a->staging),
@@ -72,10 +74,8 @@ static rq_err run_sql(load_record *l) {
         if (!l->asked || l->answer != LOAD_RAN)
                 return RQ_OK;
         l->warnings = outcome.warnings;
-        if (l->problem[0] != '\0')
-                schema_checks_explain(l->problem, &l->warnings);
-        else if (outcome.changed_schema)
-                schema_checks_run(l->a->files, NULL, &l->warnings);
+        if (l->problem[0] == '\0' && outcome.changed_schema)
+                schema_checks_of_sql(l->a->files, rq_clock_mono_ns() - started_ns, &l->warnings);
         return RQ_OK;
 }
 

@@ -148,9 +148,10 @@ static void warn_of(const rows_table *t, uint32_t i, const column *c, load_warni
         const example *cause = cause_of(t, c);
         char name[NAME_BYTES];
         name_column(t, i, name);
-        load_warn(warnings, "column %.32s %s '%s' in line %llu; to read numbers, %sload with numbers=%s%s", t->names[i],
-                  t->is_new ? "became TEXT because of" : "is numeric, but got the text", cause->text,
-                  (unsigned long long) cause->line, c->counts[SEEN_WORD] > 0 ? "correct other text and " : "", name,
+        load_warn(warnings, "column %.24s %s '%s' in line %llu; to read numbers, %s%s and load with numbers=%s%s",
+                  t->names[i], t->is_new ? "became TEXT because of" : "is numeric, but got the text", cause->text,
+                  (unsigned long long) cause->line, c->counts[SEEN_WORD] > 0 ? "correct other text, " : "",
+                  t->is_new ? "drop the table" : "delete the rows", name,
                   c->counts[SEEN_COMMA] > 0    ? " and decimal=comma"
                   : c->counts[SEEN_EITHER] > 0 ? " (and decimal=comma, if 1,500 is 1.5)"
                                                 : "");

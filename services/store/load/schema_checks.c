@@ -16,7 +16,9 @@
 enum {
         NAME_BYTES       = 64,
         MEMORY_BYTES_MAX = 32 * 1024 * 1024, /* for one object: views of views grow exponentially */
-        CHECK_MS_MAX     = 2000,             /* of reading rows, for one check: the database's writes wait */
+        BUDGET_MS_MIN    = 100,              /* for reading rows, while the database's writes wait */
+        BUDGET_MS_MAX    = 2000,
+        NS_PER_MS        = 1000 * 1000,
         STEPS_PER_LOOK   = 1000,             /* at the clock */
 };
 
@@ -263,8 +265,7 @@ static void run_check(inspection *in, const schema_check *check, load_warnings *
         sqlite3_stmt *stmt = NULL;
         const size_t fixed_bytes = strlen(check->before) + strlen(AND_OTHERS) + strlen(check->after);
         rq_assert(fixed_bytes < LOAD_WARNING_BYTES);
-        *in = (inspection) { .db = in->db, .extensions = in->extensions,
-                             .deadline_ns = rq_clock_mono_ns() + UINT64_C(1000000) * CHECK_MS_MAX,
+        *in = (inspection) { .db = in->db, .extensions = in->extensions, .deadline_ns = in->deadline_ns,
                              .found_bytes_max = LOAD_WARNING_BYTES - fixed_bytes };
         /* The list is read first, because a rollback or a new function would end a running query. */
         rq_err r = sql != NULL && sqlite3_prepare_v2(in->db, sql, -1, &stmt, NULL) == SQLITE_OK ? RQ_OK : RQ_ENOMEM;
@@ -289,32 +290,62 @@ static void run_check(inspection *in, const schema_check *check, load_warnings *
                           check->after);
 }
 
-/* The connection is writable because a full-text index checks itself in an INSERT. That writes nothing, and these
- * settings would keep it from the file if it did. */
-static bool open_file(const char *path, const extensions *e, sqlite3 **ret_db) {
-        return sqlite3_open_v2(path, ret_db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL) == SQLITE_OK &&
-               sqlite3_exec(*ret_db, "PRAGMA journal_mode=MEMORY; PRAGMA cache_spill=OFF", NULL, NULL, NULL) ==
-                       SQLITE_OK &&
-               extensions_load(e, *ret_db) >= 0;
+static void run_checks(sqlite3 *db, const extensions *e, uint64_t budget_ms, load_warnings *warnings) {
+        inspection in = { .db = db, .extensions = e, .deadline_ns = rq_clock_mono_ns() + budget_ms * NS_PER_MS };
+        if (bundled_functions_install(db, e) < 0 || vector_functions_install(db) < 0)
+                return;
+        for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+                run_check(&in, &checks[i], warnings);
 }
 
-void schema_checks_run(files *f, const char *path, load_warnings *warnings) {
-        inspection in = { .extensions = files_extensions(f) };
-        view *copy = NULL;
-        const bool is_open = path != NULL ? open_file(path, in.extensions, &in.db) : view_new(f, &copy) >= 0;
-        if (copy != NULL)
-                in.db = view_connection(copy);
-        if (is_open && bundled_functions_install(in.db, in.extensions) >= 0 && vector_functions_install(in.db) >= 0)
-                for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
-                        run_check(&in, &checks[i], warnings);
-        if (copy != NULL)
-                (void) view_free(copy);
-        else
-                (void) sqlite3_close(in.db);
+/* The connection is writable because a full-text index checks itself in an INSERT. That writes nothing, and the pragmas
+ * would keep it from the file if it did. */
+void schema_checks_of_file(files *f, const char *path, load_warnings *warnings) {
+        sqlite3 *db = NULL;
+        if (sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL) == SQLITE_OK &&
+            sqlite3_exec(db, "PRAGMA journal_mode=MEMORY; PRAGMA cache_spill=OFF", NULL, NULL, NULL) == SQLITE_OK &&
+            extensions_load(files_extensions(f), db) >= 0)
+                run_checks(db, files_extensions(f), BUDGET_MS_MAX, warnings);
+        (void) sqlite3_close(db);
 }
 
-void schema_checks_explain(const char *error, load_warnings *warnings) {
-        const char *check = strstr(error, "CHECK constraint failed: ");
-        if (check != NULL && strcasestr(check, "regexp") != NULL)
+/* A small migration of a large database gets little time. */
+void schema_checks_of_sql(files *f, uint64_t load_ns, load_warnings *warnings) {
+        const uint64_t budget_ms = BUDGET_MS_MIN + load_ns / NS_PER_MS;
+        view *copy;
+        if (view_new(f, &copy) < 0)
+                return;
+        run_checks(view_connection(copy), files_extensions(f), budget_ms < BUDGET_MS_MAX ? budget_ms : BUDGET_MS_MAX,
+                   warnings);
+        (void) view_free(copy);
+}
+
+/* Whether a constraint of this name uses REGEXP. */
+static bool is_regexp_constraint(sqlite3 *db, rq_bytes name) {
+        static const char query[] = "SELECT sql FROM main.sqlite_schema WHERE type = 'table' AND sql LIKE '%regexp%'";
+        const size_t reach = name.size + sizeof "\" CHECK   "; /* from the name to its expression */
+        RQ_CLEANUP(finalize) sqlite3_stmt *tables = NULL;
+        sql_expression e;
+        if (sqlite3_prepare_v2(db, query, -1, &tables, NULL) != SQLITE_OK)
+                return false;
+        while (sqlite3_step(tables) == SQLITE_ROW) {
+                const rq_bytes sql = rq_bytes_text((const char *) sqlite3_column_text(tables, 0) ?: "");
+                for (size_t at = 0; sql_expressions_next_regexp(sql, &at, &e);) {
+                        const size_t offset = (size_t) (e.text.data - sql.data), size = offset < reach ? offset : reach;
+                        if (e.is_check && memmem(e.text.data - size, size, name.data, name.size) != NULL)
+                                return true;
+                }
+        }
+        return false;
+}
+
+void schema_checks_explain(sqlite3 *db, const char *error, load_warnings *warnings) {
+        static const char failed[] = "CHECK constraint failed: ";
+        const char *check = strstr(error, failed);
+        if (check == NULL)
+                return;
+        check += strlen(failed); /* its name, or else its expression */
+        const rq_bytes name = rq_bytes_of(check, (size_t) ((strstr(check, ", in: ") ?: strchr(check, '\0')) - check));
+        if (strcasestr(check, "regexp") != NULL || is_regexp_constraint(db, name))
                 load_warn(warnings, REGEXP_NULL "; if the CHECK should allow NULL, write v IS NULL OR v REGEXP x");
 }

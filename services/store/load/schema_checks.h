@@ -6,10 +6,12 @@
 #include "load/load_warnings.h"
 #include "storage/files.h"
 
-/* path: a verified database file; NULL: the database of f. A check that fails with an error adds no warning. */
-void schema_checks_run(files *f, const char *path, load_warnings *warnings);
+/* Both run on the writer's thread, so the time that they spend on rows is limited. A check that fails or runs out of
+ * time adds no warning. path: of a verified database file. load_ns: how long the SQL has taken that changed f. */
+void schema_checks_of_file(files *f, const char *path, load_warnings *warnings);
+void schema_checks_of_sql(files *f, uint64_t load_ns, load_warnings *warnings);
 
-/* Adds a warning if such a difference may be why a load has failed with this error. */
-void schema_checks_explain(const char *error, load_warnings *warnings);
+/* Adds a warning if such a difference may be why a load has failed with this error. db still has the load's schema. */
+void schema_checks_explain(sqlite3 *db, const char *error, load_warnings *warnings);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "load/load_problem.h"
 #include "load/rows_load.h"
+#include "load/schema_checks.h"
 #include "load/text_load.h"
 #include "sqlite/connection.h"
 #include "sqlite/sql_error.h"
@@ -234,6 +235,10 @@ static void run(sql_load *l, int fd, uint64_t index) {
                 load_judge_last(problem, false);
         if (load_goes_on(problem) && !l->is_undo)
                 check_foreign_keys(l);
+        if (l->warnings != NULL && !l->is_undo && problem->error >= 0 && problem->text[0] != '\0') {
+                l->warnings->count = 0; /* they are about rows that won't stay */
+                schema_checks_explain(c->db, problem->text, l->warnings);
+        }
         rq_err r = request_settings_end(&c->settings);
         if (r < 0 && problem->error >= 0)
                 problem->error = r;
@@ -284,7 +289,7 @@ rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint6
                 return l.problem.error;
         (void) strcpy(ret_outcome->problem, l.problem.text);
         ret_outcome->changed_schema = l.changed_schema;
-        ret_outcome->warnings = load_goes_on(&l.problem) ? warnings : (load_warnings) {0};
+        ret_outcome->warnings = warnings;
         ret_outcome->is_transient = l.undo.is_transient;
         ret_outcome->is_of_file = l.problem.is_of_file && !l.undo.is_incomplete; /* its response has the lists */
         const uint64_t hash = l.is_undo    ? rq_hash_mix(l.undo.done, l.undo.left_count)

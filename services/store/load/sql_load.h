@@ -28,7 +28,7 @@ typedef struct sql_load_outcome {
         bool is_transient;                    /* a retry may succeed */
         uint64_t hash;                        /* goes into the entry's outcome */
         bool changed_schema;
-        load_warnings warnings;               /* about the rows of a file, if it was loaded and somebody asks */
+        load_warnings warnings;               /* about its rows or its error, if somebody asks */
 } sql_load_outcome;
 
 /* No transaction may be open; none is afterwards. last_write: the last entry that may have changed the database.

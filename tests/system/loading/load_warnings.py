@@ -58,8 +58,10 @@ def regexp_and_null(c):
                              ("a CHECK(iif(a IS NULL, NULL, a REGEXP 'x'))", False), ("regexp CHECK(regexp > 0)", False)):
         said = schema_warnings(c, node, "CREATE TABLE t(%s);" % columns)
         c.check("NULL REGEXP x is 0" in said and "column of t;" in said if differs else said == "", "%s: %s" % (columns, said))
-    failed = load(node, (PHONES + "INSERT INTO contact VALUES(NULL);").encode())
-    c.check(b"CHECK constraint failed" in failed.body and "IS NULL OR" in "".join(warnings(c, failed)), failed.body)
+    for constraints, explains in (("CHECK(a REGEXP 'x')", True), ("""CONSTRAINT "digits" CHECK (a REGEXP 'x')""", True),
+                                  ("CONSTRAINT given CHECK(a NOT NULL), CHECK(a IS NULL OR a REGEXP 'x')", False)):
+        failed = load(node, ("CREATE TABLE contact(a, %s); INSERT INTO contact VALUES(NULL);" % constraints).encode())
+        c.check(b"CHECK constraint failed" in failed.body and ("IS NULL OR" in "".join(warnings(c, failed))) == explains, failed.body)
 
 
 def uuids_as_blobs(c):
