@@ -6,6 +6,10 @@
 /* Its numbers, in hexadecimal digits, with a minus before each. The last one is left out if it is 0. */
 enum { EPOCH, INDEX, LAST_ID, CHANGES, TOTAL, SAID, ON, UNKNOWN, TEMPORARY, NUMBERS };
 
+/* ON has the guard in its upper bits, which version 0.5 accepts and ignores. */
+enum { SETTING_BITS = 6 };
+_Static_assert(SESSION_GUARD_MAX == UINT16_MAX >> SETTING_BITS, "the guard fills ON");
+
 /* Of a whole session, so that the store can add to it. */
 #define CHANGES_MAX (UINT64_C(1) << 62)
 
@@ -35,7 +39,8 @@ bool session_notes_read(rq_bytes text, session_notes *ret_notes) {
                 .changes = (int64_t) numbers[CHANGES],
                 .total_changes = (int64_t) numbers[TOTAL],
                 .said = (uint32_t) numbers[SAID],
-                .on = (uint32_t) numbers[ON],
+                .on = (uint32_t) numbers[ON] & ((1U << SETTING_BITS) - 1),
+                .guard = (uint32_t) numbers[ON] >> SETTING_BITS,
                 .unknown = (uint32_t) numbers[UNKNOWN],
                 .temporary = numbers[TEMPORARY],
                 .database = database,
@@ -48,7 +53,7 @@ void session_notes_write(const session_notes *n, char text[static SESSION_NOTES_
         const uint64_t numbers[NUMBERS] = {
                 [EPOCH] = n->epoch, [INDEX] = n->index, [LAST_ID] = (uint64_t) n->last_insert_id,
                 [CHANGES] = (uint64_t) n->changes, [TOTAL] = (uint64_t) n->total_changes, [SAID] = n->said,
-                [ON] = n->on, [UNKNOWN] = n->unknown, [TEMPORARY] = n->temporary,
+                [ON] = n->on | n->guard << SETTING_BITS, [UNKNOWN] = n->unknown, [TEMPORARY] = n->temporary,
         };
         char all[NUMBERS * (1 + 16)], *end = all;
         for (size_t i = 0; i < (n->temporary != 0 ? NUMBERS : TEMPORARY); i++) {

@@ -118,7 +118,8 @@ static void refuse_all(session_request *r, unsigned status, error_code code, con
 static void start_together(session_request *r, size_t end) {
         r->next = end;
         r->work.client->may_write = r->may_write && !r->work.client->op->as_query;
-        session_run_together(&r->work, all_may_be_read(at_hand(r)), r->work.client->params.transaction);
+        session_run_together(&r->work, (call) { .may_be_read = all_may_be_read(at_hand(r)),
+                                                .all_or_nothing = r->work.client->params.transaction });
 }
 
 static void start_in_transaction(session_request *r, rq_bytes sql, bool is_text) {

@@ -10,6 +10,7 @@
 #include "core/access_cache.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "user_hash.h"
 #include "users/password.h"
 #include "users/users.h"
 
@@ -199,11 +200,7 @@ rq_bytes access_user(access_control *a, const http_conn *conn) {
         return header.size > 0 ? access_token_user(a, rq_keyed_hash(&a->key, header)) : header;
 }
 
-uint64_t access_key_user(access_control *a, const http_conn *conn) {
-        static const rq_hash_key same_everywhere = {0};
-        const rq_bytes user = access_user(a, conn);
-        return user.size > 0 ? rq_keyed_hash(&same_everywhere, user).low | 1 : 0;
-}
+uint64_t access_key_user(access_control *a, const http_conn *conn) { return user_hash_of(access_user(a, conn)); }
 
 access_answer access_check(access_control *a, http_conn *conn, const route *r, access_stage stage) {
         if (r->needs == ROUTE_OPEN)

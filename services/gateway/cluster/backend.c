@@ -18,6 +18,7 @@
 #include "request/endpoint.h"
 #include "request/permit.h"
 #include "request/warnings.h"
+#include "user_hash.h"
 
 static const http_head result_head = { .status = 200,
                                        .content_type = "application/json; charset=utf-8",
@@ -106,7 +107,7 @@ static bool store_has_past(const gateway *gw) {
 static bool restore_wait_holds(const exchange *ex) {
         const bool is_load = ex->op->send != NULL;
         const bool is_own_read = ex->conn == NULL && ex->op->kind != EXCHANGE_CALL && ex->op->way != WAY_PROPOSE;
-        return ex->gw->restore.holds && !is_load && !is_own_read;
+        return ex->gw->restore.holds && !is_load && (!is_own_read || ex->op->awaits_restore);
 }
 
 static bool knows_databases(const ipc_connector *service) {
@@ -188,6 +189,10 @@ static uint64_t before_ours_us(uint64_t left_us) {
         return left_us - (left_us / 8 < ANSWER_MARGIN_US ? left_us / 8 : ANSWER_MARGIN_US);
 }
 
+uint64_t backend_file_user(const exchange *ex) {
+        return ex->identity == NULL ? user_hash_of(rq_buf_bytes(&ex->user)) : 0;
+}
+
 static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
         const gateway *gw = ex->gw;
         if (ex->op->send != NULL)
@@ -206,6 +211,7 @@ static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .render = render_of(ex),
                 .more = rq_buf_bytes(&ex->op->more),
                 .rights = permit_rights(ex),
+                .user = gw->node.feature_level >= SQL_RULES_0_6 ? backend_file_user(ex) : 0,
                 .session = rq_bytes_text(ex->op->session),
         };
         return ex->op->of_catalog ? message_send_catalog_change(link, &entry) : message_send_propose(link, &entry);
@@ -262,6 +268,7 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .interactive = ex->op->interactive,
                 .reads_only = reads_only(ex),
                 .as_query = ex->op->as_query,
+                .in_read_transaction = ex->op->in_read_transaction,
                 .rights = ex->op->has_own_sql ? (rq_bytes) {0} : permit_rights(ex),
                 .as_of_index = p->as_of_index, .as_of_us = p->as_of_us,
                 .branch = p->branch, .branch_step = p->branch_step,

@@ -68,4 +68,7 @@ void backend_cancel(gateway *gw, uint64_t request_id);
 /* Whether the request carries a user's rights, or changes the access catalog. */
 bool backend_uses_access(const exchange *ex);
 
+/* The request's user (proto/user_hash.h), if it is of the -auth file; else 0. */
+uint64_t backend_file_user(const exchange *ex);
+
 #endif

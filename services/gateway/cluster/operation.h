@@ -60,6 +60,10 @@ struct operation {
         bool typed;             /* values are returned with their types: Render.typed */
         bool describe;          /* no statement runs: Render.describe */
         bool as_query;          /* it is /db/query of a session, or a call for that */
+        bool in_read_transaction; /* it may not write because of BEGIN TRANSACTION READONLY */
+        bool changes_no_rows;   /* its write cannot conflict with a transaction, so it ignores the write lock */
+        bool awaits_restore;    /* the gateway reads for a client, so the read is held too (restore_wait.h) */
+        bool ignores_restore;   /* of that client: it is not */
         bool needs_committed;   /* its read must also see committed writes that no node has finished yet */
         bool checks_readiness;  /* its read is the check of /readyz */
         bool is_barrier;        /* its read follows the results of all earlier writes, of any database */

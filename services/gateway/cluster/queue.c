@@ -551,7 +551,7 @@ static rq_err admit(queue_state *q, exchange *ex) {
                 return r;
         w->key = RQ_TAKE(ex->op->more, (rq_buf) {0});
         w->keep_s = w->key.size > 0 ? params_key_seconds(&ex->params) : 0;
-        w->use = ex->op->key_use;
+        w->use = w->key.size > 0 ? ex->op->key_use : (key_use) { .user = backend_file_user(ex) };
         w->is_unchecked = ex->is_unchecked && access_refresh_doubts_off(gw);
         if (ex->identity != NULL) {
                 w->identity = identity_ref(ex->identity);

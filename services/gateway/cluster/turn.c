@@ -258,16 +258,10 @@ bool turn_is_taken(const gateway *gw, uint64_t database) {
         return t != NULL && is_taken(t);
 }
 
-/* A fence, or the question whether a commit happened. It can't conflict with the lock's holder, and often concerns that
- * very transaction. */
-static bool has_only_key(const operation *op) {
-        return op->kind == EXCHANGE_CALL && op->statements.size == 0 && rq_uuid_is_zero(&op->interactive.id);
-}
-
 bool turn_wait(exchange *ex, void (*again)(exchange *ex)) {
         write_turn *t = ex->op->of_catalog ? NULL : find(ex->gw, ex->params.database);
         if (t == NULL || !is_taken(t) || t->lets_go || rq_uuid_equal(&t->holder, &ex->op->interactive.id) ||
-            rq_clock_mono_us() >= ex->deadline_us || ex->gw->stopping || has_only_key(ex->op))
+            rq_clock_mono_us() >= ex->deadline_us || ex->gw->stopping || ex->op->changes_no_rows)
                 return false;
         hold(t, ex, again);
         return true;

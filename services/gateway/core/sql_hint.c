@@ -170,6 +170,17 @@ sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name) {
         return SQL_STAYS;
 }
 
+sql_begin_mode sql_begin_mode_of(rq_bytes sql) {
+        sql_begin_mode mode = SQL_BEGINS_DEFERRED;
+        for (rq_bytes word = next_word(&sql); word.size > 0; word = next_word(&sql)) {
+                if (sql_word_is(word, "readonly") || sql_word_is(word, "only"))
+                        return SQL_BEGINS_READ_ONLY;
+                if (sql_word_is(word, "immediate") || sql_word_is(word, "exclusive"))
+                        mode = SQL_BEGINS_IMMEDIATE;
+        }
+        return mode;
+}
+
 static bool makes_trigger(rq_bytes sql) {
         if (!sql_word_is(next_word(&sql), "create"))
                 return false;

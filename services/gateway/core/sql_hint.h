@@ -52,6 +52,10 @@ typedef enum sql_move { SQL_STAYS, SQL_BEGIN, SQL_COMMIT, SQL_ROLLBACK, SQL_SAVE
 /* ret_name: the savepoint's, in its quotes if it has some; else empty. */
 sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name);
 
+/* For SQL_BEGIN. Read-only is libSQL's READONLY, or the standard's READ ONLY. */
+typedef enum sql_begin_mode { SQL_BEGINS_DEFERRED, SQL_BEGINS_IMMEDIATE, SQL_BEGINS_READ_ONLY } sql_begin_mode;
+sql_begin_mode sql_begin_mode_of(rq_bytes sql);
+
 /* Walks the statements of a text, but for those within a trigger: {.rest = text}. */
 typedef struct sql_walk {
         rq_bytes rest;

@@ -335,14 +335,16 @@ static bool is_followed(const session_work *work) {
 
 /* --- steps ------------------------------------------------------------------------ */
 
-static void start_batch_transaction(hrana_run *run) {
+static void start_batch_transaction(hrana_run *run, rq_bytes begin) {
+        const bool reads_only = sql_begin_mode_of(begin) == SQL_BEGINS_READ_ONLY;
         bool may_be_read = true;
         for (uint32_t i = run->step + 1; i < run->until; i++) {
                 rq_bytes sql;
                 may_be_read &= hrana_stream_sql(run->stream, &statement_at(run, i)->sql, &sql) && sql_may_be_read(sql);
         }
         if (run->until > run->step + 1) {
-                session_run_together(&run->work, may_be_read, true);
+                session_run_together(&run->work, (call) { .may_be_read = may_be_read, .all_or_nothing = true,
+                                                          .reads_only = reads_only });
                 return;
         }
         step_done(run, NULL); /* nothing is to be done */
@@ -368,7 +370,7 @@ static void start_step(hrana_run *run) {
         if (!session_in_transaction(run->work.session) && move == SQL_BEGIN && is_batch(run))
                 run->until = find_commit(run);
         if (run->until > 0) {
-                start_batch_transaction(run);
+                start_batch_transaction(run, sql);
         } else if (run->undone && move == SQL_ROLLBACK) {
                 run->undone = false;
                 step_done(run, NULL);

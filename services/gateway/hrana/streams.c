@@ -102,24 +102,34 @@ static bool take_idle(rq_bytes baton, hrana_stream *ret_stream) {
 }
 
 /* Follows ON in the baton of a transaction that has run no statement. Older versions skip it. */
-static const char *pending_mark(session_phase phase) {
-        if (phase == PHASE_DEFERRED)
-                return "-p";
-        return phase == PHASE_IMMEDIATE ? "-i" : "";
+static const struct {
+        const char *text;
+        session_phase phase;
+        bool is_read_only;
+} pending_marks[] = {
+        { "-p", PHASE_DEFERRED, false }, { "-i", PHASE_IMMEDIATE, false }, { "-r", PHASE_DEFERRED, true },
+};
+enum { PENDING_MARK_COUNT = sizeof pending_marks / sizeof pending_marks[0] };
+
+static const char *pending_mark(const session *s) {
+        for (size_t i = 0; i < PENDING_MARK_COUNT; i++)
+                if (pending_marks[i].phase == s->phase && pending_marks[i].is_read_only == s->is_read_only)
+                        return pending_marks[i].text;
+        return "";
 }
 
 bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
         rq_bytes notes = baton;
         (void) database_mark_take(&notes);
         const rq_bytes head = field_take(&notes, '.');
-        static const session_phase phases[] = { PHASE_DEFERRED, PHASE_IMMEDIATE };
         session *s = &stream->session;
-        for (size_t i = 0; i < sizeof phases / sizeof phases[0] && head.size >= 2; i++) {
-                if (memcmp(head.data + head.size - 2, pending_mark(phases[i]), 2) != 0 ||
+        for (size_t i = 0; i < PENDING_MARK_COUNT && head.size >= 2; i++) {
+                if (memcmp(head.data + head.size - 2, pending_marks[i].text, 2) != 0 ||
                     !session_restore_state(s, notes))
                         continue;
                 session_restore_settings(s, s->settings, s->settings_on);
-                s->phase = phases[i];
+                s->phase = pending_marks[i].phase;
+                s->is_read_only = pending_marks[i].is_read_only;
                 s->transaction = session_transaction_id_new();
                 return true;
         }
@@ -199,7 +209,7 @@ static void write_baton(const hrana_stream *stream, const rq_uuid *name, uint64_
         rq_hex_write(name->bytes, sizeof name->bytes, digits);
         if (session_in_transaction(s)) {
                 (void) snprintf(baton, HRANA_BATON_BYTES, "t%s-%x-%x-%x%s%s%s", digits, (unsigned) stream->batons,
-                                said, on, pending_mark(s->phase), plain ? "" : ".", plain ? "" : s->state);
+                                said, on, pending_mark(s), plain ? "" : ".", plain ? "" : s->state);
                 return;
         }
         const size_t used = hrana_stream_is_idle(stream) ? 0

@@ -134,7 +134,7 @@ rq_err message_put_key(rq_buf *out, const message_key *k) {
 }
 
 /* Propose: kind 1, timeout_us 2, step_budget 3, database 4. SqlEntry: origin 1, principal 4, statements 16,
- * transaction 17, mode 18, render 19, session 23, error_codes 26. */
+ * transaction 17, mode 18, render 19, session 23, error_codes 26, user 28. */
 rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         size_t room = FIXED_BYTES_MAX + origin_size(e) + statements_size(e->statements, STATEMENTS_OF_ENTRY) +
                       e->more.size + e->session.size + e->rights.size;
@@ -158,6 +158,7 @@ rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         p = wire_put_number(p, 18, e->request_mode);
         p = put_render(p, 19, &e->render);
         p = wire_put_number(p, 26, true);
+        p = wire_put_number(p, 28, e->user);
         if (e->more.size > 0 && !more_first)
                 p = (uint8_t *) memcpy(p, e->more.data, e->more.size) + e->more.size;
         p = wire_put_bytes(p, 4, e->rights.data, e->rights.size); /* last: it replaces that of a prepared commit */
@@ -288,6 +289,7 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
         p = put_principal(p, q);
         if (kind == RQ__REQUEST__KIND__BRANCH_OPERATION)
                 p = put_pair(p, 24, q->branch_step, q->branch_step_budget);
+        p = wire_put_number(p, 31, q->in_read_transaction); /* never with 25 or 30 */
         if (kind == RQ__REQUEST__KIND__CATALOG)
                 return wire_put_message(p, 30, q->export);
         return kind == RQ__REQUEST__KIND__EXPORT ? wire_put_message(p, 25, q->export) : p;

@@ -29,6 +29,7 @@ typedef struct message_entry {     /* PROPOSE with a SqlEntry */
          * Empty: none. */
         rq_bytes more;
         rq_bytes rights;           /* proto/rights.h; empty: no restrictions */
+        uint64_t user;             /* SqlEntry.user */
         rq_bytes session;          /* notes (session_notes.h); empty: it belongs to no session */
 } message_entry;
 
@@ -88,7 +89,7 @@ typedef struct message_query {     /* the Request of READ and QUERY */
         rq_bytes export;           /* from message_put_export(); empty: it is no export */
         message_interactive interactive;
         uint64_t database;
-        bool as_query;
+        bool as_query, in_read_transaction;
         bool of_catalog;           /* it reads the catalog; export is its CatalogQuery */
         bool for_0_3;              /* the store is of version 0.3 or earlier */
         uint64_t as_of_index, as_of_us; /* both 0: it reads the database as it is */

@@ -30,7 +30,8 @@ typedef struct call {
         bool writes;           /* CALL_BEGIN: takes the write lock, which prevents conflicts (cluster/turn.h) */
         bool may_be_read;      /* CALL_REQUEST: by the first words of all statements (core/sql_hint.h) */
         bool describe;         /* describes the statements, and runs none of them */
-        bool reads_only;       /* runs as if its user could not write */
+        bool reads_only;       /* writes are refused, as in a read-only transaction */
+        bool is_setting;       /* CALL_REQUEST: its only statement is a PRAGMA that makes a setting */
         bool all_or_nothing;   /* CALL_REQUEST: the statements are one transaction */
         bool typed;            /* Render.typed, whatever the client's parameters say */
         bool reads_records;    /* the gateway's own linearizable read of idempotency records */

@@ -257,6 +257,7 @@ static void grant(named_session *n, named_lock *lock) {
         n->holder = lock;
         n->shared = !is_owned && session_in_transaction(&n->session) ? n->session.transaction : (rq_uuid) {0};
         lock->work->session = is_owned ? &n->outside : &n->session;
+        lock->work->has_url = true;
         if (is_owned)
                 session_copy_settings(&n->outside, &n->session);
 }

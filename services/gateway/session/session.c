@@ -16,6 +16,7 @@ session_action session_fire(session *s, session_event event) {
         if (!session_in_transaction(s) || t.action == DO_DEFER) {
                 rq_buf_done(&s->savepoints);
                 rq_buf_done(&s->commit_key);
+                s->is_read_only = false;
         }
         if (t.discards && !(event == ON_RESET && s->gw->stopping))
                 call_discard(s->gw, s->database, &s->transaction);
@@ -60,6 +61,8 @@ static session_notes read_state(const session *s) {
 bool session_differs(const session *s, sql_setting setting, bool on) {
         return setting == SQL_FOREIGN_KEYS ? !s->keys_were_off && !on : on;
 }
+
+bool session_has_guard(const session *s) { return read_state(s).guard != 0; }
 
 /* Statements get the settings with the state. A value for foreign_keys is always written down, since the database's
  * own setting may be switched while the session lasts. */

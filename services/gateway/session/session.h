@@ -15,6 +15,7 @@ typedef struct session {
         session_phase phase;     /* set it only to restore a session; afterwards session_fire() changes it */
         uint64_t database;       /* the number of its database, from its first call on, or from its baton */
         rq_uuid transaction;
+        bool is_read_only;       /* the transaction refuses writes */
         rq_buf savepoints;       /* the open ones, if one of them began the transaction (savepoints.h) */
         rq_buf commit_key;       /* the idempotency key of its last COMMIT, for PHASE_IN_DOUBT */
         uint8_t settings, settings_on;   /* set by PRAGMA: bits of 1 << sql_setting */
@@ -41,6 +42,9 @@ void session_restore_settings(session *s, unsigned settings, unsigned on);
 
 /* Whether the value differs from the database's. For foreign keys, only turning them off counts. */
 bool session_differs(const session *s, sql_setting setting, bool on);
+
+/* Whether its unused PRAGMA foreign_keys=OFF has started a guard against cascades (docs/decisions/0300). */
+bool session_has_guard(const session *s);
 
 /* Restores the state from a client's text; an empty one gives the initial state. false: the text is invalid. */
 bool session_restore_state(session *s, rq_bytes text);

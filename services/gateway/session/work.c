@@ -223,7 +223,8 @@ static bool needs_state(const session_work *w, const call *c) {
                 return true;
         if (c->describe || (c->kind != CALL_REQUEST && c->kind != CALL_BEGIN))
                 return false;
-        return w->session->state[0] != '\0' || ((c->kind == CALL_BEGIN || !c->may_be_read) && is_remembered(w));
+        return w->session->state[0] != '\0' ||
+               ((c->kind == CALL_BEGIN || !c->may_be_read || c->in_session) && is_remembered(w));
 }
 
 /* Members before version 0.3 know no session state: they get the settings as statements. */
@@ -317,6 +318,7 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
                         return;
                 }
                 s->transaction = session_transaction_id_new();
+                s->is_read_only = c.reads_only;
         }
         if (action == DO_DEFER || action >= DO_SUCCEED) {
                 respond(w, action == DO_DEFER ? DO_SUCCEED : action, NULL);
@@ -326,13 +328,15 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
         if (kinds[action] == CALL_BEGIN || (action == DO_AUTOCOMMIT && with_settings))
                 put_settings(w);
         c.writes |= action == DO_START_LOCKED;
+        if (s->is_read_only && (action == DO_START || action == DO_RUN))
+                c = (call) { .reads_only = true, .may_be_read = true, .describe = c.describe };
         start_call(w, kinds[action], &c);
 }
 
 static session_event command_of(const session_work *w, rq_bytes sql) {
         switch (w->move) {
         case SQL_BEGIN:
-                return sql_mentions(sql, "IMMEDIATE") || sql_mentions(sql, "EXCLUSIVE") ? ON_BEGIN_IMMEDIATE : ON_BEGIN;
+                return sql_begin_mode_of(sql) == SQL_BEGINS_IMMEDIATE ? ON_BEGIN_IMMEDIATE : ON_BEGIN;
         case SQL_COMMIT:
                 return ON_COMMIT;
         case SQL_ROLLBACK:
@@ -346,14 +350,31 @@ static session_event command_of(const session_work *w, rq_bytes sql) {
         }
 }
 
+/* Whether PRAGMA foreign_keys must go through the log, to start or end a guard against cascades (decision 0300). The
+ * client may drop the session without a word, and send its next statement to any node. */
+static bool changes_guard(const session_work *w, bool on) {
+        const session *s = w->session;
+        const unsigned bit = 1U << SQL_FOREIGN_KEYS;
+        if (!w->client->may_write || (s->gw->node.known && s->gw->node.feature_level < SQL_RULES_0_6))
+                return false;
+        if (on)
+                return session_has_guard(s);
+        const bool is_off = (s->settings & ~s->settings_on & bit) != 0;
+        return !is_off && !s->keys_were_off && !w->has_url && is_followed(w);
+}
+
 static void change_setting(session_work *w, sql_setting setting, bool on) {
         session *s = w->session;
         if ((s->settings & 1u << setting) == 0 && session_differs(s, setting, on) && !is_followed(w)) {
                 refuse_without_effect(w, sql_setting_text(setting, on));
                 return;
         }
-        session_set(s, setting, on);
         w->sequel = w->sequel == SEQUEL_NONE ? SEQUEL_SETTING : w->sequel;
+        if (setting == SQL_FOREIGN_KEYS && changes_guard(w, on)) {
+                dispatch(w, ON_STATEMENT, (call) { .is_setting = true }, false); /* its result has the setting */
+                return;
+        }
+        session_set(s, setting, on);
         dispatch(w, ON_SETTING, (call) {0}, false);
 }
 
@@ -437,7 +458,10 @@ static void run(session_work *w, rq_bytes sql, bool may_cut) {
                    needs_pragmas = s->settings != 0 && node_view_lacks_sessions(&s->gw->node) &&
                                    !sql_is_plain_read(sql);
         const call c = { .may_be_read = !w->client->may_write || (reads && !needs_pragmas),
-                         .writes = w->move == SQL_STAYS && !reads };
+                         .writes = w->move == SQL_STAYS && !reads,
+                         /* A text that begins with a pragma looks like a read, and its setting must not be lost. */
+                         .in_session = reads && !sql_is_plain_read(sql) && sql_mentions(sql, "foreign_keys"),
+                         .reads_only = w->move == SQL_BEGIN && sql_begin_mode_of(sql) == SQL_BEGINS_READ_ONLY };
         dispatch(w, command_of(w, sql), c, !c.may_be_read);
 }
 
@@ -453,12 +477,12 @@ void session_run(session_work *w, rq_bytes sql, bool may_cut) {
         run(w, sql, may_cut);
 }
 
-void session_run_together(session_work *w, bool may_be_read, bool all_or_nothing) {
-        const bool may_write = w->client->may_write;
+void session_run_together(session_work *w, call options) {
+        const bool may_write = w->client->may_write && !options.reads_only;
         begin_statement(w);
         w->sequel = SEQUEL_NONE;
-        dispatch(w, ON_STATEMENT, (call) { .may_be_read = may_be_read || !may_write, .all_or_nothing = all_or_nothing },
-                 may_write);
+        options.may_be_read |= !may_write;
+        dispatch(w, ON_STATEMENT, options, may_write);
 }
 
 void session_command(session_work *w, session_event command) {

@@ -51,6 +51,7 @@ struct session_work {
         session *session;
         exchange *client;
         rq_bytes key;            /* the idempotency key of its only call; empty: none */
+        bool has_url;            /* the session outlives its client's streams; named.c sets it */
         response_share share;    /* its public fields */
 
         /* The protocol may read these. */
@@ -80,8 +81,9 @@ void session_work_init(session_work *work, const session_protocol *protocol, ses
  * has no parameters, and may be cut where a transaction begins or ends. */
 void session_run(session_work *work, rq_bytes sql, bool may_cut);
 
-/* Runs several statements as one call, outside of a transaction. may_be_read: by their first words. */
-void session_run_together(session_work *work, bool may_be_read, bool all_or_nothing);
+/* Runs several statements as one call, outside of a transaction. Of the options, may_be_read, all_or_nothing and
+ * reads_only count. */
+void session_run_together(session_work *work, call options);
 
 /* Issues a command without looking at any SQL: ON_STATEMENT, ON_DESCRIBE, ON_COMMIT or ON_ROLLBACK. */
 void session_command(session_work *work, session_event command);

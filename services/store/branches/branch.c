@@ -240,8 +240,7 @@ static const char *run(branch *b, const Rq__Request *query) {
         b->index += !request_reads_only(query);
         b->run = (request_run) { .c = c, .entry = &entry, .json = c->json, .flush = flush, .alone = true,
                                  .spill_fd = -1, .index = b->index, .count = query->n_statements,
-                                 .transaction = query->transaction, .reads_only = request_reads_only(query),
-                                 .as_query = query->as_query };
+                                 .transaction = query->transaction, .no_writes = write_refusal_of(query) };
         statements_set_rights(c->statements, request_rights(query));
         c->index = b->index;
         c->clock_us = b->clock_us;

@@ -112,3 +112,11 @@ bool sql_text_is_vacuum(rq_bytes sql, rq_bytes *ret_rest) {
         *ret_rest = t.kind == SQL_TOKEN_END ? (rq_bytes) {0} : rq_bytes_of(sql.data + at, sql.size - at);
         return true;
 }
+
+bool sql_text_has_word(rq_bytes sql, const char *word) {
+        size_t at = 0;
+        for (sql_token t; (t = sql_text_next_token(sql, &at)).kind != SQL_TOKEN_END;)
+                if (sql_token_is(t, word))
+                        return true;
+        return false;
+}

@@ -17,6 +17,7 @@ typedef struct sql_token {
 /* The token at *at, which moves behind it. Names, numbers and quoted texts are all words. */
 sql_token sql_text_next_token(rq_bytes sql, size_t *at);
 bool sql_token_is(sql_token t, const char *word); /* in any case of letters */
+bool sql_text_has_word(rq_bytes sql, const char *word); /* whether one of its tokens is that word */
 
 /* Whether there is nothing to run, only blanks, comments and semicolons. */
 bool sql_text_blank(rq_bytes sql);

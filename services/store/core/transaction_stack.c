@@ -102,6 +102,6 @@ void transaction_stack_moved(transaction_stack *s, const transaction_move *move,
 }
 
 void transaction_stack_ended(transaction_stack *s) {
-        s->open = s->begun = s->in_steps = false;
+        s->open = s->begun = s->in_steps = s->reads_only = false;
         s->depth = 0;
 }

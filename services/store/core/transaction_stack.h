@@ -25,6 +25,7 @@ typedef struct transaction_stack {
         bool in_steps;     /* it goes on after the request: whoever sends the requests ends it */
         bool open;         /* opened by BEGIN or by a first SAVEPOINT */
         bool begun;        /* opened by BEGIN: RELEASE of the first savepoint doesn't end it */
+        bool reads_only;   /* opened by BEGIN TRANSACTION READONLY; the caller sets it */
         uint32_t depth;    /* number of savepoints; they are numbered 1..depth */
         char names[SAVEPOINTS_MAX][SAVEPOINT_NAME_MAX + 1];
 } transaction_stack;

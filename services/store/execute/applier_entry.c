@@ -16,6 +16,7 @@
 #include "core/marker.h"
 #include "core/result_queue.h"
 #include "disk/free_room.h"
+#include "execute/cascade_guard.h"
 #include "execute/kept_answers.h"
 #include "execute/request_run.h"
 #include "log/log.h"
@@ -380,6 +381,11 @@ static rq_err keep_first_problem(const request_run *r, rq_bytes key, uint64_t cl
         return e < 0 ? e : entry_keep(r->c, r->alone, &kept);
 }
 
+static void settle_guards(request_run *r) {
+        if (r->error >= 0 && !r->again_alone)
+                r->error = cascade_guard_settle(r);
+}
+
 static void run_group(request_run *r, const record_header *header, const Rq__SqlGroup *group) {
         const uint64_t seed = r->group == 0 ? header->seed : rq_hash_mix(header->seed, r->group);
         r->transaction = group->transaction;
@@ -389,6 +395,7 @@ static void run_group(request_run *r, const record_header *header, const Rq__Sql
         const char *problem = request_run_all(r);
         if (problem != NULL)
                 request_run_problem(r, r->request_code, problem);
+        settle_guards(r);
 }
 
 static void answer_group_error(json_writer *answer, error_code code, const char *problem) {
@@ -694,7 +701,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
         request_run r = {
                 .c = c, .entry = entry, .flush = asked ? spill : drop_large, .alone = alone, .spill_fd = -1,
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
-                .reused = &reused,
+                .clock_us = header->clock_us, .reused = &reused,
         };
         error_code refusal = has_stale_rights(entry) ? ERROR_STALE_RIGHTS : ERROR_NONE;
         const uint64_t time_us = marker_cluster_time_us(header);
@@ -712,6 +719,8 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 const char *problem = take_session(c, entry, &r, &notes)
                                               ? run_entry(&r, header, answered ? c->json : NULL)
                                               : request_run_fail(&r, ERROR_INVALID_REQUEST, SESSION_NOTES_UNREADABLE);
+                if (r.notes != NULL)
+                        settle_guards(&r);
                 /* Nothing was done, and the client may try again under its own key. All nodes leave an entry out for
                  * lack of disk, so none of them keeps that answer. */
                 const bool nothing_done = problem == clash || problem == settings_clash ||

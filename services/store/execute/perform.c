@@ -5,6 +5,8 @@
 
 #include "execute/alter_column.h"
 #include "execute/answer_digest.h"
+#include "core/sql_text.h"
+#include "execute/cascade_guard.h"
 #include "execute/sql_outcome.h"
 #include "execute/temporaries.h"
 #include "execute/unenforced_keys.h"
@@ -181,6 +183,9 @@ static run_next run_control(request_run *r, statement *st, bool last) {
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
         if (problem == NULL)
                 transaction_stack_moved(&c->open, &move, st->savepoint);
+        /* To SQLite, libSQL's READONLY is only the name of the transaction. */
+        if (problem == NULL && st->control == CONTROL_BEGIN && c->level >= SQL_RULES_0_6)
+                c->open.reads_only = sql_text_has_word(rq_bytes_text(sqlite3_sql(st->stmt)), "readonly");
         statements_release(c->statements, st);
         if (r->error < 0 || r->again_alone)
                 return run_next_of(r, true);
@@ -256,6 +261,10 @@ static run_next run_setting(request_run *r, statement *st, rq_bytes rest) {
         const bool on = st->setting_on;
         judge_setting(r, st, rest, problem);
         statements_release(c->statements, st);
+        if (setting == SETTING_FOREIGN_KEYS && (problem[0] == '\0' || r->entry->n_groups > 0)) {
+                cascade_guard_note_pragma(r, on);
+                r->is_pragma_dropped = problem[0] != '\0';
+        }
         if (problem[0] == '\0') {
                 r->error = request_settings_set(&c->settings, setting, on);
                 statements_forget(c->statements); /* they were prepared without this setting */
@@ -334,6 +343,25 @@ static void judge_vectors(request_run *r, step_result *result) {
         result->against_rules = true;
 }
 
+/* A statement that has cascaded although its user may believe foreign keys to be off is undone as a whole. */
+static void judge_cascade(request_run *r, const statement *st, step_result *result) {
+        const bool stays = result->code == SQLITE_DONE ||
+                           (result->code == SQLITE_CONSTRAINT && rq_sqlite_ended_by_fail(st->stmt));
+        if (r->c->level < SQL_RULES_0_6 || r->error < 0 || !stays || result->against_rules)
+                return;
+        if (result->problem != NULL && result->problem != r->kept_problem) { /* the guard runs SQL */
+                (void) snprintf(r->kept_problem, sizeof r->kept_problem, "%s", result->problem);
+                result->problem = r->kept_problem;
+        }
+        const char *refusal = cascade_guard_refusal(r);
+        if (refusal == NULL)
+                return;
+        result->code = SQLITE_CONSTRAINT;
+        result->extended_code = SQLITE_CONSTRAINT_FOREIGNKEY;
+        result->problem = refusal;
+        result->against_rules = true;
+}
+
 /* Runs it, whose values are bound, in a unit that has begun. Behind r->error or r->again_alone it has no result. */
 static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last, step_result *result) {
         entry_context *c = r->c;
@@ -341,9 +369,13 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         const int64_t schema = recorded ? capture_schema_number(c->db) : 0;
         const bool records_header = st->sets_header && c->capture != NULL;
         const header_values header = records_header ? capture_header_values(c->db) : (header_values) {0};
+        const uint64_t cascaded_rows = rq_sqlite_cascaded_rows(c->db);
+        cascade_guard_note_statement(r, st);
         vector_guard_begin(&c->vectors, vector_watch_of(st));
         step(r, st, last, result);
         judge_vectors(r, result);
+        if (rq_sqlite_cascaded_rows(c->db) != cascaded_rows)
+                judge_cascade(r, st, result);
         if (r->error < 0)
                 return;
         const bool done = result->code == SQLITE_DONE;

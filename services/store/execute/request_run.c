@@ -57,11 +57,15 @@ static const char *end_left_open(request_run *r) {
         return request_run_fail(r, ERROR_TRANSACTION_LEFT_OPEN, transaction_left_open);
 }
 
+/* NULL: the next statement may write. */
+static const write_refusal *refusal_of_writes(const request_run *r) {
+        return r->no_writes == NULL && r->c->open.reads_only ? &write_in_read_transaction : r->no_writes;
+}
+
 static run_next refuse_write(request_run *r) {
-        const int code = r->as_query ? SQLITE_ERROR : SQLITE_AUTH;
-        request_run_count(r, code, 0, 0);
-        request_run_answer_problem(r, code, r->as_query ? ERROR_WRITE_IN_QUERY : ERROR_NONE, false,
-                                   r->as_query ? STATEMENTS_IN_QUERY : STATEMENTS_READS_ONLY, false);
+        const write_refusal *refusal = refusal_of_writes(r);
+        request_run_count(r, refusal->code, 0, 0);
+        request_run_answer_problem(r, refusal->code, refusal->cause, false, refusal->text, false);
         r->failed = true;
         return RUN_TEXT_ENDS;
 }
@@ -85,7 +89,7 @@ static const char *denial_of_settings(const entry_context *c) {
 /* Whether the request must become an entry of the log: only temporary tables may be written here, and this statement
  * writes to the database, or may. st: NULL: SQLite doesn't know the statement. */
 static bool stops_for_log(request_run *r, const statement *st) {
-        if (!r->only_temporary || r->reads_only)
+        if (!r->only_temporary || r->no_writes != NULL)
                 return false;
         r->needs_log = st == NULL || st->control != CONTROL_NONE || (!st->readonly && !st->writes_temporary);
         r->stopped_at_rows = r->needs_log && st != NULL && st->changes_rows && !st->finds_tables;
@@ -137,7 +141,8 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
         r->writes |= !st->readonly;
         r->prepared_count++;
         const bool writes = !st->readonly && st->control == CONTROL_NONE && st->setting == SETTING_NONE;
-        run_next next = r->reads_only && writes ? refuse_write(r) : perform_statement(r, st, cursor, rest);
+        run_next next = writes && refusal_of_writes(r) != NULL ? refuse_write(r)
+                                                               : perform_statement(r, st, cursor, rest);
         /* A view checks deferred keys only at its end. In an entry, this statement's own end checks them. */
         if (next == RUN_GOES_ON && writes && r->only_temporary && unit_misses_keys(c)) {
                 r->needs_log = true;
@@ -154,26 +159,18 @@ static run_next run_vacuum(request_run *r, bool last) {
         return denial != NULL ? deny(r, denial) : stops_for_log(r, NULL) ? RUN_NEEDS_LOG : perform_vacuum(r, last);
 }
 
-static bool declares_foreign_key(rq_bytes definition) {
-        size_t at = 0;
-        for (sql_token t; (t = sql_text_next_token(definition, &at)).kind != SQL_TOKEN_END;)
-                if (sql_token_is(t, "references"))
-                        return true;
-        return false;
-}
-
 static run_next run_alter(request_run *r, const sql_alter *alter, bool last) {
         RQ_CLEANUP(rq_buf_done) rq_buf table = {0};
         if (sql_alter_name(alter->table, &table) < 0) {
                 r->error = RQ_ENOMEM;
                 return RUN_FAILED;
         }
-        const char *scope = declares_foreign_key(alter->definition) ? NULL : (const char *) table.data;
+        const char *scope = sql_text_has_word(alter->definition, "references") ? NULL : (const char *) table.data;
         const char *denial = denial_of_settings(r->c) ?: statements_denial(r->c->statements, scope, PRIVILEGE_SCHEMA);
-        return denial != NULL           ? deny(r, denial)
-               : stops_for_log(r, NULL) ? RUN_NEEDS_LOG
-               : r->reads_only          ? refuse_write(r)
-                                        : perform_alter(r, alter, last);
+        return denial != NULL                 ? deny(r, denial)
+               : stops_for_log(r, NULL)       ? RUN_NEEDS_LOG
+               : refusal_of_writes(r) != NULL ? refuse_write(r)
+                                              : perform_alter(r, alter, last);
 }
 
 /* Runs the first statement of *rest, and makes *rest what follows it. *ret_any: there was one. */

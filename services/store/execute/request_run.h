@@ -6,6 +6,7 @@
 #define RQ_STORE_REQUEST_RUN_H
 
 #include "execute/applier_entry.h"
+#include "execute/write_refusal.h"
 #include "log_entry.pb-c.h"
 #include "sqlite/stmt_rows.h"
 
@@ -34,8 +35,10 @@ typedef struct request_run {
         size_t prepared_count; /* statements that SQLite has taken; a text may hold several */
         bool transaction;    /* the group is done as a whole or not at all */
         bool writes;         /* a statement that isn't a read was prepared */
-        bool reads_only;     /* its user may not write, and is told so */
-        bool as_query;       /* with reads_only: /db/query is the cause */
+        const write_refusal *no_writes; /* what a statement that writes is told; NULL: it may write */
+        bool has_unused_keys_off; /* these three belong to cascade_guard.h: no statement has used the pragma yet; */
+        bool ends_guard;          /* one has, or foreign keys were turned on; */
+        bool is_pragma_dropped;   /* the pragma was refused in a queued write, whose client sees no errors */
         uint32_t denials;    /* statements that lacked a privilege; */
         const char *denial;  /* the message of the last one */
         char *first_problem; /* of the group, in RUN_PROBLEM_BYTES; NULL: not asked for */
@@ -60,6 +63,7 @@ typedef struct request_run {
         bool again_alone;    /* see RUN_AGAIN_ALONE */
         bool ended;          /* a statement has ended the unit's transaction by itself */
         uint64_t index;      /* the record's */
+        uint64_t clock_us;   /* the record's, or that of an open transaction's step */
         uint64_t schema_index; /* of what the connection has read, if it is noted which statements are quick; else 0 */
         char kept_problem[RUN_PROBLEM_BYTES]; /* the text of a statement's error, where SQLite has another one since */
         bool failed;         /* a statement has failed; with `transaction` no other follows */

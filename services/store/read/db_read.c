@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "execute/crash.h"
+#include "execute/write_refusal.h"
 #include "base/cleanup.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -404,6 +405,13 @@ static bool run_control(db_reader *r, const statement *st, bool *ret_slot) {
         return good;
 }
 
+static void refuse_write(db_reader *r) {
+        const write_refusal *refusal = write_refusal_of(r->query) ?: &write_in_query;
+        note_code(r, refusal->code);
+        json_note_cause(r->json, refusal->cause);
+        prepare_error(r, refusal->text);
+}
+
 /* Runs one statement of a text. *ret_slot: it has written the text's result. False: the text ends
  * here. */
 static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor, bool answer_rows, bool *ret_slot) {
@@ -414,10 +422,7 @@ static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor,
                 return true; /* it follows the rows, and nothing of it would be seen */
         *ret_slot = true;
         if (!st->readonly) {
-                const bool may_not = request_reads_only(r->query) && !r->query->as_query;
-                note_code(r, may_not ? SQLITE_AUTH : SQLITE_ERROR);
-                json_note_cause(r->json, may_not ? ERROR_NONE : ERROR_WRITE_IN_QUERY);
-                prepare_error(r, may_not ? STATEMENTS_READS_ONLY : STATEMENTS_IN_QUERY);
+                refuse_write(r);
                 return false;
         }
         if (parameters_bind(st->stmt, cursor, RECORD_FEATURE_LEVEL, problem) < 0)
@@ -504,6 +509,10 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                         scan s;
                         statements_release(r->statements, &st);
                         e = scan_text(r, sql, &s);
+                        if (e >= 0 && s.changes && r->query->in_read_transaction) { /* a later write would be skipped */
+                                refuse_write(r);
+                                return RQ_OK;
+                        }
                         if (e >= 0)
                                 e = statements_prepare(r->statements, sql, &st, &rest);
                         if (e < 0)

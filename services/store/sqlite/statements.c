@@ -492,6 +492,8 @@ void statements_release(statements *s, statement *st) {
         st->stmt = NULL;
 }
 
+void statements_run_own(statements *s, bool is_own) { s->authorizer.running = !is_own; }
+
 /* --- trust ------------------------------------------------------------------------ */
 
 void statements_ran(statements *s, const statement *st, uint64_t took_us, uint64_t index) {

@@ -95,6 +95,8 @@ typedef struct statement {
  * in ret->problem, with RQ_OK. */
 rq_err statements_prepare(statements *s, rq_bytes sql, statement *ret, rq_bytes *ret_rest);
 void statements_release(statements *s, statement *st);
+/* Between prepare and release: whether the store runs SQL of its own, which may read its private tables. */
+void statements_run_own(statements *s, bool is_own);
 
 /* Tells how long the statement took, and which index the connection's schema had then. That makes
  * the statement trusted, or not. To be called between prepare and release. */

@@ -15,6 +15,7 @@
 #include "sqlite/extensions.h"
 #include "sqlite/stmt_describe.h"
 #include "sqlite/temporary_image.h"
+#include "user_hash.h"
 #include "wire.h"
 
 enum { KEPT_BYTES = 1024 * 1024, FLUSH_BYTES = 32 * 1024 };
@@ -314,14 +315,15 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         entry.statements = query->statements;
         entry.mode = RQ__SQL_MODE__SQL_REQUEST;
         entry.render = query->render;
+        entry.user = user_hash_of(request_user(query));
         request_run *r = &t->run;
         r->entry = &entry;
         r->count = query->n_statements;
         r->json = t->context.json;
         r->flush = flush;
         r->digests = true;
-        r->reads_only = request_reads_only(query);
-        r->as_query = query->as_query;
+        r->clock_us = t->clock_us;
+        r->no_writes = write_refusal_of(query);
         r->answers = 0;
         r->writes = r->needs_log = false;
         r->only_temporary = t->once;
