@@ -17,6 +17,7 @@
 #include "api/access_bodies.h"
 #include "api/access_documents.h"
 #include "base/cleanup.h"
+#include "cluster/database_names.h"
 #include "cluster/lifecycle.h"
 #include "core/param_warnings.h"
 #include "request/audit.h"
@@ -133,13 +134,15 @@ static void refuse_path(exchange *ex) {
 
 /* --- reads ---------------------------------------------------------------------------- */
 
+static read_level level_of(const exchange *ex) {
+        const rq_bytes level = ex->params.level;
+        return level.size > 0 ? read_level_resolve(read_level_of(level), false, ex->gw->node.role) : READ_LINEARIZABLE;
+}
+
 static void read_catalog(exchange *ex, const char *name, catalog_read_done *done) {
         static const char *const allowed[] = { COMMON_PARAMS, "level", NULL };
-        const rq_bytes level = ex->params.level;
         if (check_params(ex, allowed))
-                catalog_read(ex, name,
-                             level.size > 0 ? read_level_resolve(read_level_of(level), false, ex->gw->node.role)
-                                            : READ_LINEARIZABLE, done);
+                catalog_read(ex, name, level_of(ex), done);
 }
 
 /* A user of the catalog sees the databases in which it has a privilege. */
@@ -176,7 +179,10 @@ static void on_listed(exchange *ex, const failure_answer *refusal, const databas
         respond(ex, 200, catalog->index, is_whole ? json_incref(document) : NULL);
 }
 
-static void list(exchange *ex) { read_catalog(ex, "", on_listed); }
+static void list(exchange *ex) {
+        ex->op->ignores_restore = true; /* rqctl load --all begins with it, and may take the place of -auto-restore */
+        read_catalog(ex, "", on_listed);
+}
 
 static void on_found(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
         const char *name = ex->op->database_name.text;
@@ -193,9 +199,18 @@ static void on_found(exchange *ex, const failure_answer *refusal, const database
         }
 }
 
+static void on_looked_up(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        const char *name = ex->op->database_name.text;
+        if (refusal == NULL && level_of(ex) == READ_NONE && catalog_find_live(catalog, name) == NULL &&
+            !database_name_is_default(rq_bytes_text(name)) && database_may_be_unknown(ex->gw))
+                catalog_read(ex, name, READ_LINEARIZABLE, on_found);
+        else
+                on_found(ex, refusal, catalog);
+}
+
 static void show(exchange *ex) {
         if (database_name_read(exchange_path_after(ex, DATABASES_PATH), &ex->op->database_name))
-                read_catalog(ex, ex->op->database_name.text, on_found);
+                read_catalog(ex, ex->op->database_name.text, on_looked_up);
         else
                 refuse_path(ex);
 }

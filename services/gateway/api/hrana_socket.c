@@ -355,8 +355,11 @@ static void complete(exchange *ex) {
                 upgrade(ex);
         else if (strcmp(first.text, "database") == 0)
                 refuse_path(ex);
-        else
-                catalog_read(ex, first.text, READ_NONE, on_segment_looked_up);
+        else /* a node that has yet to catch up may lack the name */
+                catalog_read(ex, first.text,
+                             ex->gw->access_copy.was_confirmed || ex->params.level.size > 0 ? READ_NONE
+                                                                                            : READ_LINEARIZABLE,
+                             on_segment_looked_up);
 }
 
 static void gone(exchange *ex) { exchange_free(ex); }

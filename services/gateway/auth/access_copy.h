@@ -25,6 +25,7 @@ typedef struct access_copy {
         uint64_t trusted_until_us;
         /* Since the gateway's start. Until then "off" may only mean that the node has not caught up with the log. */
         bool was_confirmed;
+        bool awaits_restore;     /* -auto-restore may yet bring the users of a backup (cluster/restore_wait.h) */
 
         /* The store's last word. */
         bool is_known, is_enabled, is_damaged;

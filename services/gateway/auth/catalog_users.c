@@ -9,8 +9,11 @@ static const access_answer denied = { .verdict = ACCESS_DENIED },
                            no_memory = { .verdict = ACCESS_UNAVAILABLE,
                                          .problem = "out of memory, nothing was done, try again" },
                            unconfirmed = { .verdict = ACCESS_UNAVAILABLE,
-                                           .problem = "this node does not know the token, and cannot ask the leader "
-                                                      "whether it is new. Nothing was done: try another node" };
+                                           .problem = "this node does not know the token or user, and cannot ask the "
+                                                      "leader whether it is new. Nothing was done: try another node" },
+                           restoring = { .verdict = ACCESS_UNAVAILABLE,
+                                         .problem = "the users may still be restored from a backup. Nothing was done: "
+                                                    "try again" };
 
 static const Rq__AccessCatalog *catalog_of(const catalog_users *u) { return u->identities.copy->catalog; }
 
@@ -55,13 +58,15 @@ bool catalog_users_are_known(catalog_users *u, uint64_t now_us, access_stage sta
         return false;
 }
 
-/* Without a leader, a password is refused as in a cluster that has only the file. */
+/* One confirmation is enough for passwords and JWTs, which clients also send to a cluster that has only the file. A
+ * token can only come from the catalog. */
 bool catalog_users_are_absent(catalog_users *u, const client_credentials *c, access_stage stage,
                               access_answer *ret_answer) {
-        const bool is_token = c->basic == NULL || token_text_is_valid(c->basic->password);
-        if (u->identities.copy->was_confirmed || stage == STAGE_CONFIRMED || (stage == STAGE_FAILED && !is_token))
+        const access_copy *copy = u->identities.copy;
+        const bool is_token = token_text_is_valid(c->basic != NULL ? c->basic->password : c->token);
+        if (!copy->awaits_restore && (stage == STAGE_CONFIRMED || (copy->was_confirmed && !is_token)))
                 return true;
-        *ret_answer = stage == STAGE_FAILED ? unconfirmed : read_catalog(u, true);
+        *ret_answer = copy->awaits_restore ? restoring : stage == STAGE_FAILED ? unconfirmed : read_catalog(u, true);
         return false;
 }
 

@@ -37,7 +37,7 @@ const char *catalog_users_explain(const access_copy *copy, copy_state state);
 bool catalog_users_are_known(catalog_users *u, uint64_t now_us, access_stage stage, access_answer *ret_answer);
 
 /* For credentials that the file does not know, while access control is off. False: it may be enabled in a part of the
- * log that this node lacks, and *ret_answer says so. */
+ * log that this node lacks, or by a restore, and *ret_answer says so. */
 bool catalog_users_are_absent(catalog_users *u, const client_credentials *c, access_stage stage,
                               access_answer *ret_answer);
 

@@ -94,6 +94,7 @@ void catalog_read(exchange *client, const char *name, read_level level, catalog_
                 ex->params.min_epoch = client->params.min_epoch;
                 ex->params.has_min_epoch = client->params.has_min_epoch;
         }
+        ex->op->awaits_restore = client->admitted_id != 0 && !client->op->ignores_restore;
         ex->op->level = level;
         ex->op->way = level == READ_NONE ? WAY_QUERY : WAY_READ;
         exchange_hold(client, &for_catalog, HOLD_US);

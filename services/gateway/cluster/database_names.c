@@ -102,7 +102,7 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
 
 static bool needs_no_leader(const exchange *ex) {
         const params *p = &ex->params;
-        return p->noleader || read_level_of(p->level) == READ_NONE;
+        return p->noleader || read_level_resolve(read_level_of(p->level), false, ex->gw->node.role) == READ_NONE;
 }
 
 void database_confirm(exchange *ex, database_resolved *done) {
@@ -110,9 +110,11 @@ void database_confirm(exchange *ex, database_resolved *done) {
         catalog_read(ex, ex->op->database_name.text, READ_LINEARIZABLE, on_confirmed);
 }
 
-/* This node may be behind. Only a request that needs no leader takes its word that a name is missing. */
+bool database_may_be_unknown(const gateway *gw) { return leader_is_known(gw) || !gw->access_copy.was_confirmed; }
+
+/* Only a request that needs no leader takes this node's word that a name is missing. */
 static void on_read_locally(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        if (refusal == NULL && catalog->count == 0 && (!needs_no_leader(ex) || leader_is_known(ex->gw)))
+        if (refusal == NULL && catalog->count == 0 && (!needs_no_leader(ex) || database_may_be_unknown(ex->gw)))
                 database_confirm(ex, ex->op->on_resolved);
         else
                 on_confirmed(ex, refusal, catalog);
@@ -130,17 +132,28 @@ static bool take_hint(exchange *ex, bool may_use_cache) {
         return ex->params.database_is_hint;
 }
 
+/* The leader may have failed a moment ago. */
+static void on_leader_asked(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        if (refusal != NULL && refusal->error == ERROR_NO_LEADER)
+                catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
+        else
+                on_confirmed(ex, refusal, catalog);
+}
+
 /* A database's number is the index of the entry that created it. A node that is behind that entry can't tell a
  * session of that database that it is missing. */
 static void look_up(exchange *ex, bool locally, uint64_t expected, database_resolved *done) {
-        if (!locally && (!needs_no_leader(ex) || leader_is_known(ex->gw))) {
+        if (!locally && !needs_no_leader(ex)) {
                 database_confirm(ex, done);
                 return;
         }
         ex->op->on_resolved = done;
         if (ex->params.min_index < expected)
                 ex->params.min_index = expected;
-        catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
+        if (!locally && leader_is_known(ex->gw))
+                catalog_read(ex, ex->op->database_name.text, READ_LINEARIZABLE, on_leader_asked);
+        else
+                catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
 }
 
 void database_resolve(exchange *ex, database_lookup lookup, database_resolved *done) {

@@ -38,6 +38,10 @@ void database_confirm(exchange *ex, database_resolved *done);
 void database_settle(exchange *ex, uint64_t expected, database_resolved *done);
 void database_resolve_for(exchange *ex, uint64_t expected, database_resolved *done);
 
+/* Whether a name that this node's catalog lacks must be confirmed, even for a request that needs no leader: there is a
+ * leader to ask, or the node has not caught up with one since its start. */
+bool database_may_be_unknown(const gateway *gw);
+
 /* The database of this number is not live any more. */
 void database_forget(gateway *gw, uint64_t number);
 

@@ -9,7 +9,7 @@ enum { LOOK_MS = 100, PATIENCE_MS = 5000 };
 static void look_later(gateway *gw) { rq_timer_set(&gw->restore.timer, LOOK_MS * 1000); }
 
 static void release(gateway *gw) {
-        gw->restore.holds = false;
+        gw->restore.holds = gw->access_copy.awaits_restore = false;
         backend_restored(gw);
 }
 
@@ -56,7 +56,7 @@ static void look(void *arg) {
 
 rq_err restore_wait_init(gateway *gw) {
         rq_err r = rq_timer_init(&gw->restore.timer, gw->loop, look, gw);
-        gw->restore.holds = gw->config->restores;
+        gw->restore.holds = gw->access_copy.awaits_restore = gw->config->restores;
         if (r >= 0 && gw->restore.holds)
                 rq_timer_set(&gw->restore.timer, 0);
         return r;

@@ -1,6 +1,6 @@
 /* -auto-restore: the database of a new cluster is to be that of a backup, which rq-backup loads. Until that is
  * decided, no client is served, on any node: an application that makes its tables at its start would be there first.
- * Who loads a database by hand decides it, too.
+ * Nor is a client told that a database or a user doesn't exist. A load by hand decides it, too.
  *
  * It is decided when the default database's schema has ever been changed, or the cluster has named databases of its
  * own. Both are still known after a restart. */

@@ -102,6 +102,9 @@ static bool begin_use(reads *r, read_request *q) {
         const rq_err e = entry != NULL && entry->state == DATABASE_LIVE
                                  ? registry_use_entry(r->registry, entry, &q->use)
                                  : RQ_ENOENT;
+        if (e == RQ_ENOENT && q->database > router_catalog(r->router)->index) /* the entry that creates it */
+                return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED,
+                                       "this node has not caught up with the database yet");
         if (e == RQ_ENOENT)
                 read_refuse(r, q, RQ__REQUEST_FAILED__REASON__NO_DATABASE, "no such database");
         else if (e == RQ_EIO)

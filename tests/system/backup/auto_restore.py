@@ -21,8 +21,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from access.harness import ADMIN, ADMIN_PASSWORD, Caller, add_node, basic
 from cluster_nodes import Cluster, Refused, ask, execute, query, wait_for
 from change_history.past import history_of
+from replication.database_readiness import expect_missing, expect_unknown
 from rqnode import HttpFailure, free_port, send_signal
 
 ROWS = 20000
@@ -179,6 +181,19 @@ def the_backup_comes_late(c):
     node.wait_ready(60)
     c.check(rows_of(node) == ROWS, "it has %d rows" % rows_of(node))
     c.check(query(node, "SELECT count(*) FROM sqlite_schema", "none") == [(2,)], "and nothing else")
+
+
+def nothing_is_missing_before_the_restore(c):
+    """The backup may have any database and any user."""
+    store = Store()
+    node = add_node(c, "n1", *store.flags())
+    c.need(node.log_says("Automatic restore failed: "), "there is no backup")
+    admin = Caller(node, basic(ADMIN, ADMIN_PASSWORD))
+    expect_unknown(c, admin, "during the restore")
+    c.check(admin.request("GET", "/databases").status == 200, "rqctl load --all can list the databases")
+    store.put(database(9))
+    node.wait_ready(60)
+    expect_missing(c, admin, "after the restore")
 
 
 def it_goes_on_without(c):
@@ -499,7 +514,7 @@ def flags_that_do_not_go_together(c):
     c.check(node.root.wait(30) == 78 and "auto-restoring cannot be used when joining a cluster" in node.log(), "with -join it is refused")
 
 
-TESTS = [a_new_node, three_new_nodes, the_leader_is_killed_meanwhile, rq_backup_is_killed_meanwhile, the_backup_comes_late,
+TESTS = [a_new_node, three_new_nodes, the_leader_is_killed_meanwhile, rq_backup_is_killed_meanwhile, the_backup_comes_late, nothing_is_missing_before_the_restore,
          it_goes_on_without, by_hand_into_it, what_is_no_backup, what_sqlite_lets_people_have, the_folder_of_a_node, killed_while_it_replaces, killed_while_it_replaces_a_part, stopped_by_ctrl_c, each_backup_is_proven, encrypted_ones, a_store_that_is_not_there, flags_that_do_not_go_together]
 
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""/readyz of a node with named databases: it waits for one that catches up, but not for a tenant's long write."""
+"""/readyz of a node with named databases: it waits for one that catches up, but not for a tenant's long write. A node that
+doesn't know yet whether a database or a user exists responds with 503."""
 
 import json
 import os
@@ -9,8 +10,19 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+from access.harness import ADMIN, ADMIN_PASSWORD, Caller, add_node, basic, bearer, started
 from cluster_nodes import ask, execute, led, query, signal_all, wait_for
 from replication.long_writes import LONG, Case, LongWrite, named_database, readiness, why_not
+from rqnode import free_port
+from session.hrana_socket import Socket
+
+READ = "/db/query?q=SELECT+1"
+STRANGERS = (bearer("rq_%016d_%064d" % (1, 2)), basic("tenant", "its password"))
+LOOKUPS = [("GET", "/databases/shop" + path, None) for path in
+           ("", "?level=none", READ, READ + "&level=none", READ + "&level=auto", "/readyz?noleader", "/status", "/db/backup", "/db/changes")]
+LOOKUPS += [("POST", "/databases/shop/db/execute", ["SELECT 1"]), ("POST", "/databases/shop/db/execute?queue", ["SELECT 1"]),
+            ("POST", "/databases/shop/v2/pipeline", {"requests": []}), ("POST", "/databases/shop/session", None),
+            ("POST", "/databases/shop/fork/copy", None), ("DELETE", "/databases/shop", None)]
 
 
 def unready_rows(c, node):
@@ -88,7 +100,54 @@ def a_damaged_database_is_unready_alone(c):
     c.check(readiness([node]) + readiness([node], "?sync") == [200, 200] and query(node, "SELECT * FROM t") == [], "the node is")
 
 
-TESTS = [a_returning_node_waits_for_each_database, a_node_that_is_slower_with_a_long_write_stays_ready, a_damaged_database_is_unready_alone]
+def expect_statuses(c, admin, when, of_lookups, of_strangers):
+    def expect(wanted, who, *request):
+        response = who.request(*request)
+        c.check(response.status == wanted, "%s, %s %s: %d %r" % (when, *request[:2], response.status, response.body))
+    c.at_once([(expect, of_lookups, admin, *request) for request in LOOKUPS] +
+              [(expect, of_strangers, admin.using(stranger), "GET", READ + "&level=none") for stranger in STRANGERS])
+
+
+def expect_unknown(c, admin, when):
+    expect_statuses(c, admin, when, 503, 503)
+
+
+def expect_missing(c, admin, when):
+    expect_statuses(c, admin, when, 404, 401)
+
+
+def a_new_node_calls_nothing_missing(c):
+    def check(name, ports, members, *flags):
+        node = add_node(c, name, "-join", ",".join("127.0.0.1:%d" % port for port in members), "-join-attempts", "1000", *flags, ports=ports)
+        wait_for("its gateway", LONG, lambda: ask(node, "GET", "/readyz"))
+        expect_unknown(c, Caller(node, basic(ADMIN, ADMIN_PASSWORD)), name)
+        head = Socket(node, path="/shop").head[0]
+        c.check(b" 503 " in head, "%s, a WebSocket whose path may name a database: %r" % (name, head))
+    forming = (free_port(), free_port())
+    c.at_once([(check, "joining", (free_port(), free_port()), [free_port()]),
+               (check, "forming", forming, [forming[1], free_port(), free_port()], "-bootstrap-expect", "3")])
+
+
+def a_replica_without_a_leader_says_what_it_knows(c):
+    admin = started(c, enable=False)
+    for name in ("at-once", "later"):
+        admin.json("PUT", "/databases/" + name)
+    replica = admin.on(add_node(c, "replica", "-raft-non-voter", "-join", "127.0.0.1:%d" % admin.node.raft_port))
+    wait_for("the replica", LONG, lambda: replica.request("GET", "/readyz?sync").status == 200)
+    expect_missing(c, replica, "with a leader")
+    admin.node.kill_tree()
+    c.check(replica.within("at-once").rows("SELECT 1", "level=auto") == [(1,)], "it reads while it still believes in its leader")
+    wait_for("the loss of the leader", LONG, lambda: replica.request("GET", "/leader").status == 503)
+    c.check(replica.within("later").rows("SELECT 1", "level=auto") == [(1,)], "it reads without a leader")
+    c.check(replica.within("shop").request("GET", READ + "&level=auto").status == 404, "it had caught up, so a name is missing")
+    c.check(replica.using(STRANGERS[0]).request("GET", READ + "&level=auto").status == 503, "a token may be new")
+    replica.node.stop()
+    replica.node.start()
+    wait_for("a read after a restart", LONG, lambda: replica.within("later").rows("SELECT 1", "level=auto"))
+    expect_unknown(c, replica, "after a restart")
+
+
+TESTS = [a_new_node_calls_nothing_missing, a_replica_without_a_leader_says_what_it_knows, a_returning_node_waits_for_each_database, a_node_that_is_slower_with_a_long_write_stays_ready, a_damaged_database_is_unready_alone]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), why_not))
