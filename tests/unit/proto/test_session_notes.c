@@ -10,7 +10,7 @@ static void test_they_come_back(void **state) {
         (void) state;
         const session_notes notes = { .epoch = UINT64_MAX, .index = UINT64_MAX, .last_insert_id = INT64_MIN,
                                       .changes = INT64_MAX, .total_changes = INT64_MAX / 2, .said = UINT16_MAX,
-                                      .on = UINT16_MAX, .unknown = SESSION_LOST_ALL };
+                                      .on = 0x3f, .guard = SESSION_GUARD_MAX, .unknown = SESSION_LOST_ALL };
         session_notes back;
         char text[SESSION_NOTES_BYTES];
         session_notes_write(&notes, text);
