@@ -281,6 +281,8 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
         }
         query.interactive.clock_start_us = ex->gw->node.clock_start_us;
         query.interactive.feature_level = ex->gw->node.feature_level;
+        if (query.interactive.step != STEP_NONE)
+                query.interactive.cluster_time_us = idempotency_clock_us(ex->gw);
         if (ex->op->way == WAY_QUERY || ex->op->trip.past_consensus)
                 return message_send_query(link, ex->id, &query);
         query.timeout_us = before_ours_us(left_us);

@@ -200,18 +200,19 @@ rq_err message_send_chunk(ipc_link *link, const message_chunk *c) {
 
 static size_t query_room(const message_query *q) {
         return FIXED_BYTES_MAX + statements_size(q->statements, STATEMENTS_OF_QUERY) + q->export.size +
-               q->session.size + q->user.size + q->rights.size + 11 * WIRE_VARINT_BYTES_MAX;
+               q->session.size + q->user.size + q->rights.size + 13 * WIRE_VARINT_BYTES_MAX;
 }
 
-/* Interactive: id 1, step 2, step_budget 3, clock_start_us 4, write_lock 5, feature_level 6. */
+/* Interactive: id 1, step 2, step_budget 3, clock_start_us 4, write_lock 5, feature_level 6, cluster_time_us 7. */
 static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
-        uint8_t fields[2 + RQ_UUID_BYTES + 5 * (1 + WIRE_VARINT_BYTES_MAX)], *end;
+        uint8_t fields[2 + RQ_UUID_BYTES + 6 * (1 + WIRE_VARINT_BYTES_MAX)], *end;
         end = wire_put_bytes(fields, 1, i->id.bytes, RQ_UUID_BYTES);
         end = wire_put_number(end, 2, (uint64_t) (i->step - STEP_RUN));
         end = wire_put_number(end, 3, i->step_budget);
         end = wire_put_number(end, 4, i->clock_start_us);
         end = wire_put_number(end, 5, i->lock);
         end = wire_put_number(end, 6, i->feature_level);
+        end = wire_put_number(end, 7, i->cluster_time_us);
         return wire_put_message(p, 12, rq_bytes_of(fields, (size_t) (end - fields)));
 }
 

@@ -67,6 +67,7 @@ typedef struct message_interactive {
         uint64_t clock_start_us;   /* 0: this machine's clock is right */
         message_lock lock;
         uint32_t feature_level;
+        uint64_t cluster_time_us;
 } message_interactive;
 
 typedef enum message_branch_step { BRANCH_READ, BRANCH_WRITE, BRANCH_MAKE, BRANCH_END } message_branch_step;

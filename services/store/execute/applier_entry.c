@@ -701,7 +701,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
         request_run r = {
                 .c = c, .entry = entry, .flush = asked ? spill : drop_large, .alone = alone, .spill_fd = -1,
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
-                .clock_us = header->clock_us, .reused = &reused,
+                .time_us = marker_cluster_time_us(header), .reused = &reused,
         };
         error_code refusal = has_stale_rights(entry) ? ERROR_STALE_RIGHTS : ERROR_NONE;
         const uint64_t time_us = marker_cluster_time_us(header);

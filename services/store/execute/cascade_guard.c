@@ -64,8 +64,8 @@ static uint64_t user_of(const request_run *r) {
         return r->entry->n_groups > 0 ? r->entry->groups[r->group]->user : r->entry->user;
 }
 
-/* An end far in the future comes from a clock that was wrong. A step's clock may be slightly behind the log's. */
-static bool is_active(guard g, uint64_t clock_us) { return g.end_us > clock_us && g.end_us - clock_us <= 2 * GUARD_US; }
+/* An end far in the future is from another cluster's time, as after a restore. A step's time may be slightly behind. */
+static bool is_active(guard g, uint64_t time_us) { return g.end_us > time_us && g.end_us - time_us <= 2 * GUARD_US; }
 
 static rq_err read_active(const request_run *r, guard_list *list) {
         entry_context *c = r->c;
@@ -73,13 +73,13 @@ static rq_err read_active(const request_run *r, guard_list *list) {
         bool found;
         *list = (guard_list) { .key = "\0fk" };
         rq_put_u64(list->key + 3, user_of(r));
-        const int code = kept_answers_find(&c->kept, c->db, rq_bytes_of(list->key, KEY_BYTES), r->clock_us, &value,
+        const int code = kept_answers_find(&c->kept, c->db, rq_bytes_of(list->key, KEY_BYTES), r->time_us, &value,
                                            &found);
         if (code != SQLITE_OK)
                 return entry_failure(c) < 0 ? entry_failure(c) : connection_error(code);
         for (size_t at = 0; at + GUARD_BYTES <= value.size && list->count < GUARDS_MAX; at += GUARD_BYTES) {
                 const guard g = { .id = rq_get_u16(value.data + at), .end_us = rq_get_u64(value.data + at + 2) };
-                if (is_active(g, r->clock_us))
+                if (is_active(g, r->time_us))
                         list->guards[list->count++] = g;
         }
         return RQ_OK;
@@ -91,7 +91,7 @@ static rq_err write_list(const request_run *r, const guard_list *list) {
                 rq_put_u16(value + i * GUARD_BYTES, (uint16_t) list->guards[i].id);
                 rq_put_u64(value + i * GUARD_BYTES + 2, list->guards[i].end_us);
         }
-        const kept_record record = { .key = rq_bytes_of(list->key, KEY_BYTES), .clock_us = r->clock_us,
+        const kept_record record = { .key = rq_bytes_of(list->key, KEY_BYTES), .clock_us = r->time_us,
                                      .keep_s = CASCADE_GUARD_S, .index = r->index,
                                      .answer = rq_bytes_of(value, list->count * GUARD_BYTES) };
         return entry_keep(r->c, r->alone, &record);
@@ -113,7 +113,7 @@ static void remove_at(guard_list *list, size_t i) {
 }
 
 /* Returns its id. In a full list, the second oldest guard also stands for the oldest, and only time can end it. */
-static uint32_t add(guard_list *list, uint64_t index, uint64_t clock_us) {
+static uint32_t add(guard_list *list, uint64_t index, uint64_t time_us) {
         if (list->count == GUARDS_MAX) {
                 remove_at(list, 0);
                 list->guards[0].id = 0;
@@ -122,7 +122,7 @@ static uint32_t add(guard_list *list, uint64_t index, uint64_t clock_us) {
         while (find(list, id) < list->count)
                 id = id % SESSION_GUARD_MAX + 1;
         rq_assert(list->count < GUARDS_MAX);
-        list->guards[list->count++] = (guard) { .id = id, .end_us = clock_us + GUARD_US };
+        list->guards[list->count++] = (guard) { .id = id, .end_us = time_us + GUARD_US };
         return id;
 }
 
@@ -139,7 +139,7 @@ const char *cascade_guard_refusal(request_run *r) {
         statements_run_own(c->statements, false);
         if (r->error < 0 || list.count == 0)
                 return NULL;
-        const uint64_t left_us = list.guards[list.count - 1].end_us - r->clock_us;
+        const uint64_t left_us = list.guards[list.count - 1].end_us - r->time_us;
         (void) snprintf(r->kept_problem, sizeof r->kept_problem,
                         "not done: this statement would cascade to other rows, and this user's PRAGMA foreign_keys=OFF "
                         "went unused on another connection, as happens in a connection pool. Cascades are refused for "
@@ -166,7 +166,7 @@ rq_err cascade_guard_settle(request_run *r) {
                 return e;
         if (ended_id != 0)
                 remove_at(&list, find(&list, ended_id));
-        const uint32_t id = starts ? add(&list, r->index, r->clock_us) : 0;
+        const uint32_t id = starts ? add(&list, r->index, r->time_us) : 0;
         if (r->notes != NULL)
                 r->notes->guard = id;
         return write_list(r, &list);

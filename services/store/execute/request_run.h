@@ -63,7 +63,7 @@ typedef struct request_run {
         bool again_alone;    /* see RUN_AGAIN_ALONE */
         bool ended;          /* a statement has ended the unit's transaction by itself */
         uint64_t index;      /* the record's */
-        uint64_t clock_us;   /* the record's, or that of an open transaction's step */
+        uint64_t time_us;    /* cluster time (core/marker.h) of the record, or of a transaction's step; 0: unknown */
         uint64_t schema_index; /* of what the connection has read, if it is noted which statements are quick; else 0 */
         char kept_problem[RUN_PROBLEM_BYTES]; /* the text of a statement's error, where SQLite has another one since */
         bool failed;         /* a statement has failed; with `transaction` no other follows */

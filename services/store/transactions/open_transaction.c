@@ -322,7 +322,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->json = t->context.json;
         r->flush = flush;
         r->digests = true;
-        r->clock_us = t->clock_us;
+        r->time_us = t->cluster_time_us;
         r->no_writes = write_refusal_of(query);
         r->answers = 0;
         r->writes = r->needs_log = false;
@@ -439,6 +439,7 @@ void open_transaction_advance_clock(open_transaction *t, const Rq__Request *quer
         const uint64_t now_us = step_time_us(query->interactive);
         t->clock_us = now_us > t->clock_us ? now_us : t->clock_us + 1;
         t->seed = rq_hash_mix(t->seed, t->clock_us);
+        t->cluster_time_us = query->interactive->cluster_time_us;
 }
 
 transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request *query, const atomic_bool *stop,

@@ -17,6 +17,7 @@ struct open_transaction {
         bool schema_changed;     /* by the transaction itself */
         bool suspect;            /* a failure may have left something wrong in the connection's memory */
         uint64_t schema_index, index, clock_us;
+        uint64_t cluster_time_us; /* of its latest step */
         uint64_t settings_index; /* the applier's, when it began */
         uint64_t seed;           /* of the latest step; 0: there was none */
         uint64_t vm_steps;       /* of all its statements */
