@@ -2,7 +2,7 @@
 
 #include "core/sql_text.h"
 
-static bool is_symbol(sql_token t, char symbol) { return t.kind == SQL_TOKEN_OTHER && t.text.data[0] == symbol; }
+static bool is_symbol(sql_token t, uint8_t symbol) { return t.kind == SQL_TOKEN_OTHER && t.text.data[0] == symbol; }
 
 static bool opens_at(rq_bytes sql, size_t at) { return is_symbol(sql_text_next_token(sql, &at), '('); }
 

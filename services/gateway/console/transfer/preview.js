@@ -23,7 +23,7 @@ const CHOICES = [
   ["encoding", "Encoding", [["", "Unicode"], ["latin1", "Western (latin1)"], ["windows-1250", "Central European"], ["windows-1251", "Cyrillic"], ["shift_jis", "Japanese"], ["gb18030", "Chinese"]]],
 ];
 
-/** Whether a load applies a detected notation to a column of this type, as in the store's rows_load.c. @param {string} type */
+/** Whether a load applies a detected notation to a column of this type, as in the store's rows_table.c. @param {string} type */
 function isNumeric(type) {
   return !["text", "none"].includes(affinityOf(type)) && /int|real|floa|doub|num|dec|money/i.test(type) && !/point/i.test(type);
 }
