@@ -17,7 +17,7 @@ struct told {
         uint64_t log_clock_us;      /* the clock of the last entry when it was sampled */
         int64_t log_clock_start_us; /* as in NodeState */
         int64_t lag_us;             /* as gateways know it */
-        raft_index fallen_index;    /* the clock of this entry is below the sample; 0: none is known */
+        raft_index step_index;      /* the clock of this entry is below the sample, or far above; 0: none is known */
 };
 
 enum { LOG_CLOCK_SAMPLE_US = 1000 * 1000, LOG_CLOCK_ERROR_US = 100 * 1000 };
@@ -55,17 +55,19 @@ static rq_uuid weak_store(const consensus *c) {
         return may ? *ipc_link_incarnation(store) : (rq_uuid) {0};
 }
 
-/* The log's clock falls before the store has reported the lag that makes up for that. Cluster time must not fall in
- * between, because deadlines that were taken from it would have passed. */
+/* The log's clock jumps or falls before the store has reported the lag that makes up for that. Cluster time must not
+ * follow it in between, because clients would take their deadlines from it. */
 static bool awaits_lag(consensus *c, uint64_t clock_us) {
         struct told *told = c->told;
-        if (clock_us >= told->log_clock_us || c->clocks->steady.lag_us != told->lag_us) {
-                told->fallen_index = 0;
+        const bool has_stepped = told->log_clock_us != 0 &&
+                                 (clock_us < told->log_clock_us || steady_clock_is_jump(told->log_clock_us, clock_us));
+        if (!has_stepped || c->clocks->steady.lag_us != told->lag_us) {
+                told->step_index = 0;
                 return false;
         }
-        if (told->fallen_index == 0)
-                told->fallen_index = raft_trail_of(driver_raft(c->driver))->last;
-        return driver_stream(c->driver)->applied < told->fallen_index;
+        if (told->step_index == 0)
+                told->step_index = raft_trail_of(driver_raft(c->driver))->last;
+        return driver_stream(c->driver)->applied < told->step_index;
 }
 
 /* Gateways compute deadlines by the clock of the log, which may be ahead of this machine's. A sample is taken after

@@ -86,8 +86,6 @@ def arguments():
         parser.error("--operations, --upgrade, --proxy, --databases and --access are for rq")
     if args.nodes < 3 and (args.upgrade or "members" in args.operations):
         parser.error("--upgrade and the operation `members` need three or more nodes")
-    if args.upgrade and args.access:
-        parser.error("--upgrade cannot be combined with --access: version %s has no access control" % rolling.VERSION)
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
     has_long_writes = "long-writes" in args.operations

@@ -1,5 +1,6 @@
 """The faults: what is done to the nodes, and how it is undone."""
 
+import contextlib
 import os
 import signal
 import socket
@@ -17,6 +18,7 @@ from power import ForgetfulDisks
 from rqnode import HttpFailure
 
 STOP_SECONDS_MAX = 4.5      # silence of a service that its watchdog bears for certain
+YEAR = 365 * 86400
 BAD_WRITE_SECONDS = 10      # that the sender of one waits
 WORDS_OF_STRANGERS = (
     b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", b"SSH-2.0-OpenSSH_9.2\r\n", b"\0" * 100, b"r", b"rqP1",
@@ -31,10 +33,10 @@ WORDS_OF_STRANGERS = (
 class Clocks:
     """A wall clock for each node that can be moved while the node runs. It is set up before the nodes start."""
 
-    def __init__(self, nodes, folder, backwards):
-        """backwards: a clock may be behind. Not with certificates, which aren't valid yet then."""
+    def __init__(self, nodes, folder, is_free):
+        """is_free: a clock may be behind, or a year off. Not with certificates, which aren't valid then."""
         library = build_clock(folder)
-        self.signs = (1, -1) if backwards else (1,)
+        self.is_free = is_free
         self.files = {node: os.path.join(folder, "clock-" + node.node_id) for node in nodes}
         sanitizer = "ASAN_OPTIONS=verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")
         for node, path in self.files.items():
@@ -46,8 +48,8 @@ class Clocks:
         with open(self.files[node], "r+b") as f:
             f.write(struct.pack("q", seconds))
 
-    def move(self, node, rng):
-        seconds = rng.choice(self.signs) * rng.choice((1, 5, 60, 3600))
+    def move(self, node, rng, by_years):
+        seconds = rng.choice((1, -1) if self.is_free else (1,)) * rng.choice((1, 5, 60, 3600, *[YEAR] * 2 * by_years))
         self.set(node, seconds)
         return seconds
 
@@ -99,6 +101,8 @@ class Nemesis:
             self.kinds.update({"power cut": 16, "power cut all": 12})
         if clocks:
             self.kinds["clock"] = 10
+        if clocks and clocks.is_free:
+            self.kinds["all clocks"] = 10
         if members:
             self.kinds.update({"remove node": 24, "wipe node": 12})
         self.count = Counter()
@@ -126,6 +130,10 @@ class Nemesis:
         """The node that was replaced, and may not be a voter yet."""
         return self.members and self.members.joining
 
+    def bears_years(self):
+        """A year's jump deletes idempotency records while a member of version 0.5 is left."""
+        return self.clocks and self.clocks.is_free and not (self.upgrade and self.upgrade.old)
+
     def choose(self, only, without):
         """By words in their names."""
         self.kinds = {k: w for k, w in self.kinds.items() if (not only or any(word in k for word in only)) and not any(word in k for word in without)}
@@ -136,6 +144,8 @@ class Nemesis:
         # Amid an upgrade, a diverged node is not repaired. And without its last old member, the cluster would raise its feature level.
         if self.differs() or self.upgrade and self.upgrade.old:
             left_out += ("differing write", "remove node", "wipe node")
+        if not self.bears_years():
+            left_out += ("all clocks",)
         if self.poisoned:       # If one of the two others diverged now, no majority could tell which to copy.
             left_out += ("differing write",)
         kinds = {k: w for k, w in self.kinds.items() if k not in left_out}
@@ -247,8 +257,22 @@ class Nemesis:
 
     def _clock(self):
         node = self.victim()
-        seconds = self.clocks.move(node, self.rng)
+        seconds = self.clocks.move(node, self.rng, bool(self.bears_years()))
         return Fault("the clock of %s jumps by %+d s" % (node.node_id, seconds), [node], lambda: self.clocks.set(node, 0))
+
+    def _all_clocks(self):
+        """No node can tell that its clock is wrong. Afterwards an operator corrects them, and mostly resets the cluster's clock."""
+        seconds, resets = self.rng.choice((YEAR, -YEAR)), self.rng.random() < 0.8
+        for node in self.cluster:
+            self.clocks.set(node, seconds)
+
+        def correct():
+            for node in self.cluster:
+                self.clocks.set(node, 0)
+            with contextlib.suppress(HttpFailure):
+                if resets:
+                    ask(self.rng.choice(self.full), "POST", "/clock/reset", timeout=3.0)
+        return Fault("all clocks jump by %+d s" % seconds, [], correct)
 
     def _restart(self):
         node = self.victim()

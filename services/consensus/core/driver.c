@@ -457,8 +457,7 @@ static void work_through_time(driver *d) {
 
 void driver_turn(driver *d, uint64_t now_us, uint64_t wall_us, driver_plan *ret_plan) {
         driver_set_now(d, now_us);
-        d->turn_us = d->now_us;
-        d->wall_us = wall_us;
+        driver_set_wall(d, wall_us);
         step_events(d);
         note_alone(d);
         settle_rounds(d);

@@ -110,6 +110,8 @@ void driver_note_control(driver *d, raft_index index);
 /* Sets the time, which never goes back. */
 void driver_set_now(driver *d, uint64_t now_us);
 
+/* Sets the wall clock as of now_us. */
+void driver_set_wall(driver *d, uint64_t wall_us);
 /* Whether the log has been idle for so long that the time would soon look like a jump, or already does. */
 bool driver_clock_needs_entry(const driver *d);
 /* Whether proposals can go to this node's log now. */

@@ -120,7 +120,7 @@ static void take_appended(driver *d) {
         d->out.appended_index = 0;
 }
 
-/* This node has stopped leading: staged entries go back. This happens in a step of its own, since
+/* Staged entries go back, mostly because this node has stopped leading. That happens in a step of its own, since
  * no term begins in the same one. This node's own proposals wait for the next leader. Another
  * member learns what became of its proposals by the entries that are committed. */
 static void return_staged(driver *d) {
@@ -221,6 +221,14 @@ rq_err driver_stage(driver *d, const staged *what, rq_bytes body) {
                         return r;
         }
         return stage(d, what, body);
+}
+
+void driver_set_wall(driver *d, uint64_t wall_us) {
+        const bool had_jumped = clock_has_jumped(d);
+        d->turn_us = d->now_us;
+        d->wall_us = wall_us;
+        if (!had_jumped && clock_has_jumped(d) && entries_staged(d->entries) > 0)
+                return_staged(d); /* they are staged again, after the jump */
 }
 
 bool driver_clock_needs_entry(const driver *d) {

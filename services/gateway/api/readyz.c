@@ -41,7 +41,7 @@ static const char *describe_node(const gateway *gw, const char *health, char fie
         const int size = snprintf(fields, FIELDS_BYTES,
                                   "X-Rq-Cluster: %s\r\nX-Rq-Epoch: %016llx\r\nX-Rq-Clock: %llu\r\n"
                                   "X-Rq-Health: %s\r\nX-Rq-Users: %llu\r\n%s", id, (unsigned long long) node->epoch,
-                                  (unsigned long long) idempotency_clock_us(gw), health,
+                                  (unsigned long long) idempotency_published_clock_us(gw), health,
                                   (unsigned long long) access_users_stamp(gw->access),
                                   idempotency_has_deadlines(gw) ? "X-Rq-Features: deadlines\r\n" : "");
         (void) put_id(put_id(fields + size, "X-Rq-Node: ", node->node_id), "X-Rq-Leader: ", node->leader_id);

@@ -10,15 +10,23 @@
 
 enum { CLOCK_SKEW_US = 60 * 1000 * 1000 }; /* allowed between the node that told the time and this one */
 
+static uint64_t log_clock_us(const gateway *gw) { return rq_clock_mono_us() + (uint64_t) gw->node.log_clock_start_us; }
+
 /* An estimate of the clock that the next log entry gets. */
 static uint64_t entry_clock_us(const gateway *gw) {
-        const node_view *node = &gw->node;
-        const uint64_t mono_us = rq_clock_mono_us(), log_us = mono_us + (uint64_t) node->log_clock_start_us,
-                       own_us = node->clock_start_us != 0 ? node->clock_start_us + mono_us : rq_clock_wall_us();
+        const uint64_t start_us = gw->node.clock_start_us, log_us = log_clock_us(gw),
+                       own_us = start_us != 0 ? start_us + rq_clock_mono_us() : rq_clock_wall_us();
         return log_us > own_us ? log_us : own_us;
 }
 
 uint64_t idempotency_clock_us(const gateway *gw) { return entry_clock_us(gw) - (uint64_t) gw->node.clock.lag_us; }
+
+uint64_t idempotency_published_clock_us(const gateway *gw) {
+        const uint64_t log_us = log_clock_us(gw);
+        return gw->node.feature_level >= CLOCK_LEVEL && steady_clock_is_jump(log_us, entry_clock_us(gw))
+                       ? log_us - (uint64_t) gw->node.clock.lag_us
+                       : idempotency_clock_us(gw);
+}
 
 /* A deadline that is too late only keeps its record longer. So one that was taken from a date is accepted too, although
  * cluster time lags behind the date by all jumps. */

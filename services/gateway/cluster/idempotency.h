@@ -8,6 +8,9 @@
 
 /* Cluster time: an estimate of the next log entry's, which neither jumps nor falls (base/steady_clock.h). */
 uint64_t idempotency_clock_us(const gateway *gw);
+/* The same for clients, which keep it for a while. It leaves out a jump that isn't in the log yet, so it is too early
+ * on a node that is far behind. */
+uint64_t idempotency_published_clock_us(const gateway *gw);
 /* Whether all members enforce deadlines and fences. */
 bool idempotency_has_deadlines(const gateway *gw);
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A cluster of version 0.4 with named databases is upgraded node by node, while clients write and read every database.
+"""Clusters of versions 0.4 and 0.5 are upgraded node by node, while clients write and read every named database.
 
 No request through rq-proxy may fail, and a direct request only while its own node restarts.
 """
@@ -11,20 +11,28 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
-from cluster_nodes import PATIENT, Cluster, execute, query, state_of, wait_for, wait_links
+from access import harness
+from cluster_nodes import PATIENT, Cluster, ask, execute, query, state_of, wait_for, wait_links
 from replication.divergence import compare_now, equal_everywhere, make_leader, set_aside, status_nodes, verdicts
 from replication.graceful import Client
 from replication.upgrade import RELEASED, WithHeaders, build_released, check_clients, manage, rows_of, upgrade
 
 LONG = 120.0
 BUSY = ("default", "shop", "blog", "fork")
-IDLE = "archive"    # only version 0.4 writes to it, until the upgrade is complete
+IDLE = "archive"    # only the old version writes to it, until the upgrade is complete
+# Version 0.5 misses the letter, and so must every node while one of that version is a member.
+WRONG_IN_0_5 = (r"INSERT INTO matches VALUES('Ł' REGEXP '[A-Za-zÀ-ž\x{FE0F}\x{1F1E6}-\x{1F1FF}\x{1F300}-\x{1F5FF}\x{1F600}-\x{1F64F}"
+                r"\x{1F680}-\x{1F6FF}\x{1F900}-\x{1F9FF}\x{1FA70}-\x{1FAFF}]')")
 DIVERGENCE = re.compile(r"diverged|refuted|differs? from|(?:other|different) (?:outcomes|content)|Seeded with")
 
 
-def old_cluster(c):
-    cluster = Cluster(os.path.join(build_released(RELEASED["0.4"]), "rqd"), 3, c.args.dir, [*PATIENT, *c.args.flag])
+def old_cluster(c, version, with_users=False):
+    flags = [*PATIENT, *c.args.flag, *["-auth", "users.json"] * with_users]
+    cluster = Cluster(os.path.join(build_released(RELEASED[version]), "rqd"), 3, c.args.dir, flags)
     c.nodes.extend(cluster)
+    for node in cluster if with_users else ():
+        harness.write_users(node, harness.FILE_USERS)
+        node.headers = {"Authorization": harness.basic(harness.ADMIN, harness.ADMIN_PASSWORD)}
     cluster.start()
     cluster.wait_ready()
     wait_links(cluster)
@@ -71,10 +79,11 @@ def expect_equal_content(c, cluster, clients):
                 "%s acknowledged %d writes to %s, which has %d, %d distinct" % (client.node.node_id, len(client.done), name, rows, distinct))
 
 
-def named_databases_upgrade_under_load(c):
-    cluster = old_cluster(c)
+def upgrade_under_load(c, cluster, headers_for, while_mixed):
+    """headers_for(name): of the clients of a database. while_mixed(): runs under each leader of a mixed cluster."""
     proxy = rqproxy.started(c, cluster, "-probe-timeout", "10s")
-    clients = {Client(server, level, WithHeaders(server, {"X-Namespace": name})): name
+    proxy.headers = cluster[0].headers
+    clients = {Client(server, level, WithHeaders(server, {"X-Namespace": name, **headers_for(name)})): name
                for i, name in enumerate(BUSY)
                for server, level in ((proxy, None), (proxy, "linearizable"), (cluster[i % 3], None), (cluster[(i + 1) % 3], "weak"))}
     try:
@@ -84,9 +93,10 @@ def named_databases_upgrade_under_load(c):
             c.check(upgrade(node, c.args.rqd, clients) == 0, "%s doesn't stop cleanly" % node.node_id)
             for leader in (node, last):     # both versions lead, as the majority and as the minority
                 make_leader(leader)
+                while_mixed()
                 expect_agreement(c, cluster, clients, "after the upgrade of %s, under %s" % (node.node_id, leader.node_id))
         c.check(upgrade(last, c.args.rqd, clients) == 0, "the last node doesn't stop cleanly")
-        wait_for("feature level 6", LONG, lambda: all(state_of(node)["feature_level"] >= 6 for node in cluster))
+        wait_for("feature level 7", LONG, lambda: all(state_of(node)["feature_level"] >= 7 for node in cluster))
         execute(proxy, "INSERT INTO t(v) VALUES('last')", base="/databases/" + IDLE)
         expect_agreement(c, cluster, clients, "after the upgrade")
     finally:
@@ -98,6 +108,44 @@ def named_databases_upgrade_under_load(c):
     print("       %d requests" % sum(len(client.done) for client in clients))
 
 
+def from_0_4(c):
+    upgrade_under_load(c, old_cluster(c, "0.4"), lambda _: {}, lambda: None)
+
+
+def from_0_5_with_tokens(c):
+    cluster = old_cluster(c, "0.5", with_users=True)
+    admin = harness.Caller(cluster[0])
+    wait_for("access control", LONG, lambda: admin.json("PUT", "/access"))
+    owners = {name: admin.member(name, harness.grant("select,insert", name)) for name in BUSY}
+    revoked = admin.member("revoked", harness.grant("select"))
+    admin.json("DELETE", "/access/tokens/" + revoked.token_id)
+    manage(cluster[0], "POST", "shop/fork/dropped")
+    manage(cluster[0], "DELETE", "dropped")
+    execute(cluster[0], "CREATE TABLE matches(found)")
+
+    def check_tokens():
+        found = [caller.on(node).request("POST", "/db/query", ["SELECT 1"]).status for node in cluster for caller in (owners["default"], revoked)]
+        c.check(found == [200, 401] * 3, "a token, and a revoked one, at each node: %s" % found)
+
+    def while_mixed():
+        check_tokens()
+        for node in cluster:
+            c.check(state_of(node)["feature_level"] == 6, "the feature level of %s has risen too early" % node.node_id)
+            said = ask(node, "POST", "/clock/reset")
+            c.check(said.status == (409 if node.binary == c.args.rqd else 404), "a reset of the clock: %d %r" % (said.status, said.body))
+            execute(node, WRONG_IN_0_5)
+
+    upgrade_under_load(c, cluster, lambda name: {"Authorization": owners[name].authorization}, while_mixed)
+    check_tokens()
+    admin.json("POST", "/clock/reset")
+    execute(cluster[0], WRONG_IN_0_5)
+    manage(cluster[0], "POST", "dropped/undrop")
+    for node in cluster:
+        found = query(node, "SELECT found, count(*) FROM matches GROUP BY 1", "linearizable")
+        c.check(found == [(0, 12), (1, 1)], "%s has these results of REGEXP: %s" % (node.node_id, found))
+        c.check(len(rows_of(node, "t", ["dropped"])[0]) == 1, "a database that version 0.5 has dropped")
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main([named_databases_upgrade_under_load], cases.Case, cases.arguments(__doc__).parse_args(),
-                        lambda _: None if build_released(RELEASED["0.4"]) else "this clone lacks the commit of version 0.4"))
+    sys.exit(cases.main([from_0_4, from_0_5_with_tokens], cases.Case, cases.arguments(__doc__).parse_args(),
+                        lambda _: None if all(build_released(RELEASED[v]) for v in ("0.4", "0.5")) else "this clone lacks the released commits"))

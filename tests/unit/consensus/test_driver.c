@@ -235,10 +235,10 @@ static void test_only_a_record_that_sets_the_clock_jumps_or_falls(void **state) 
         assert_int_equal(turn_at(n, idle_us, h), 1); /* an idle log keeps up */
         assert_true(h[0].kind == RECORD_BARRIER && h[0].clock_us == idle_us);
 
-        assert_int_equal(propose(n, 1, UINT64_MAX), RQ_OK); /* before the jump */
-        assert_int_equal(turn_at(n, ahead_us, h), 3);
-        assert_true(h[0].kind == RECORD_SQL && h[0].clock_us == idle_us + 1 && record_clock_set_from_us(&h[0]) == 0);
-        assert_true(h[1].clock_us == ahead_us && record_clock_set_from_us(&h[1]) == idle_us + 1);
+        assert_int_equal(propose(n, 1, UINT64_MAX), RQ_OK); /* before the driver knows of the jump */
+        assert_int_equal(turn_at(n, ahead_us, h), 2);
+        assert_true(h[0].clock_us == ahead_us && record_clock_set_from_us(&h[0]) == idle_us);
+        assert_true(h[1].kind == RECORD_SQL && h[1].clock_us == ahead_us + 1 && record_clock_set_from_us(&h[1]) == 0);
 
         assert_int_equal(driver_propose(n->d, &reset, catalog_set_clock()), RQ_OK);
         assert_int_equal(turn_at(n, idle_us, h), 1);
