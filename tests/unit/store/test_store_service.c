@@ -484,7 +484,7 @@ static void test_a_request_names_its_database_and_kind(void **state) {
         (void) node_wait(n, node_write(n, "CREATE TABLE t (v)"));
         node_assert_text(n, node_query(n, "SELECT count(*) FROM t", .kind = RQ__REQUEST__KIND__READ), COUNT_IS(0));
         node_assert_refused(n, node_query(n, "SELECT 1", .kind = RQ__REQUEST__KIND__READ, .database = 7),
-                            RQ__REQUEST_FAILED__REASON__NO_DATABASE);
+                            RQ__REQUEST_FAILED__REASON__STORE_FAILED); /* entry 7 may yet create it */
         node_assert_refused(n, node_query(n, "SELECT 1", .kind = RQ__REQUEST__KIND__BRANCH_OPERATION),
                             RQ__REQUEST_FAILED__REASON__INVALID);
 }
