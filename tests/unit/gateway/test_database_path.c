@@ -70,7 +70,7 @@ static void test_names(void **state) {
 
 static void test_marks(void **state) {
         const session_notes widest = { UINT64_MAX, UINT64_MAX, -1, -1, INT64_C(1) << 62, UINT16_MAX, UINT16_MAX,
-                                       UINT32_MAX, SESSION_LOST_ALL, UINT64_MAX, (UINT64_C(1) << 48) - 1 };
+                                       SESSION_GUARD_MAX, SESSION_LOST_ALL, UINT64_MAX, (UINT64_C(1) << 48) - 1 };
         char text[SESSION_NOTES_BYTES];
         session_notes read;
         rq_bytes token = rq_bytes_text("t1~2~1f");

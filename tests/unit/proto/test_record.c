@@ -163,7 +163,7 @@ static void test_what_are_no_notes(void **state) {
                 if (session_notes_read(rq_bytes_text(texts[i]), &notes))
                         fail_msg("%s", texts[i]);
         const session_notes most = { UINT64_MAX, UINT64_MAX, -1, -1, INT64_C(1) << 62, UINT16_MAX, UINT16_MAX,
-                                     UINT32_MAX, SESSION_LOST_ALL, UINT64_MAX, 0 };
+                                     SESSION_GUARD_MAX, SESSION_LOST_ALL, UINT64_MAX, 0 };
         char text[SESSION_NOTES_BYTES];
         session_notes_write(&most, text);
         assert_true(session_notes_read(rq_bytes_text(text), &notes));

@@ -304,7 +304,7 @@ static void test_compressed_states_are_the_same(void **state) {
         assert_true(after.first_expiry_us == before.first_expiry_us && after.last_expiry_us > after.first_expiry_us);
         write_some(p, &rng, 9);
         assert_int_equal(assert_all_states(p), 1);
-        history_trim(files_history(p->files), after.first_expiry_us);
+        history_trim(files_history(p->files), after.first_expiry_us - p->options.history_us);
         assert_int_equal(history_span_get(files_history(p->files)).oldest.index, 1);
         history_trim(files_history(p->files), after.first_expiry_us - p->options.history_us + 1);
         assert_true(assert_all_states(p) > 1);
