@@ -513,7 +513,7 @@ static void on_headers(void *arg, http_conn *conn) {
                             "node are behind the same proxy, have the proxy pass on Host or X-Forwarded-Host");
                 return;
         }
-        const char *refusal = past_request_read(e, request, rq_bytes_of(path, path_size), &p);
+        const char *refusal = past_request_read(gw, e, request, rq_bytes_of(path, path_size), &p);
         if (refusal != NULL) {
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, refusal);
                 return;

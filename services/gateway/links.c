@@ -133,6 +133,7 @@ static rq_err on_node_state(void *arg, ipc_link *link, const ipc_frame *frame) {
                                      .clock_start_us = message->clock_start_us,
                                      .log_clock_start_us = message->log_clock_start_us,
                                      .catching_up = message->catching_up };
+                access_set_clock(gw->access, view->clock_start_us);
                 (void) steady_clock_decode(rq_bytes_of(message->clock.data, message->clock.len), &view->clock);
                 if (message->database_id.len == RQ_UUID_BYTES)
                         memcpy(view->database_id.bytes, message->database_id.data, RQ_UUID_BYTES);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
-#include "base/clock.h"
 #include "base/duration.h"
 #include "base/time_text.h"
 #include "users/users.h"
@@ -95,7 +94,7 @@ static uint64_t lifetime_us(const char *text) {
 
 uint64_t body_expiry(access_order *o, const json_t *object) {
         const char *text = json_string_value(json_object_get(object, "expires"));
-        const uint64_t now_us = rq_clock_wall_us(), after_us = text != NULL ? lifetime_us(text) : 0;
+        const uint64_t now_us = o->date_us, after_us = text != NULL ? lifetime_us(text) : 0;
         time_text time = { .us = now_us + after_us };
         if (text != NULL && strcmp(text, "never") == 0)
                 return 0;

@@ -6,7 +6,6 @@
 #include "api/access_members.h"
 #include "api/access_request.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "cluster/backend.h"
 #include "json/json_results.h"
 #include "messages/statement.h"
@@ -169,7 +168,7 @@ static void check_grant(check *c, const char *role, const Rq__AccessGrant *g, co
 
 static void on_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         check *c = exchange_own(ex);
-        const uint64_t now_us = rq_clock_wall_us();
+        const uint64_t now_us = gateway_date_us(ex->gw);
         *c = (check) { .problems = json_array(), .table_grants = json_object(), .index = access->index,
                        .is_enabled = access->enabled };
         ex->on_free = on_free;

@@ -132,7 +132,7 @@ static rq_err keep_stream(exchange *ex, pipeline *p, stream_name *ret_name) {
 enum { TTL_LINE_BYTES = sizeof CREDENTIALS_TTL_HEADER + 24 };
 
 static const char *ttl_line(const identity *who, char line[static TTL_LINE_BYTES]) {
-        const uint64_t now_us = rq_clock_wall_us();
+        const uint64_t now_us = node_date_us(who->all->clock_start_us);
         if (who->expires_us == 0)
                 return CREDENTIALS_TTL_HEADER ": unlimited\r\n";
         (void) snprintf(line, TTL_LINE_BYTES, CREDENTIALS_TTL_HEADER ": %llu\r\n",
@@ -494,7 +494,7 @@ static void on_known(void *arg, const call_result *result) {
 
 static void look_back(exchange *ex) {
         RQ_CLEANUP(rq_buf_done) rq_buf statements = {0};
-        const rq_err r = hrana_memory_question(&pipeline_of(ex)->memory, ex->gw->node.clock.lag_us, &statements);
+        const rq_err r = hrana_memory_question(&pipeline_of(ex)->memory, ex->gw, &statements);
         const call c = { .kind = CALL_REQUEST, .may_be_read = true, .typed = true, .reads_records = true,
                          .statements = rq_buf_bytes(&statements) };
         if (r < 0)

@@ -1,17 +1,16 @@
 #include "api/past_request.h"
 
 #include "api/endpoints.h"
-#include "base/clock.h"
 #include "core/moment.h"
 #include "messages/message.h"
 
 #define BRANCHES "/db/branches/"
 
-static const char *read_as_of(const endpoint *e, params *p) {
+static const char *read_as_of(const endpoint *e, uint64_t now_us, params *p) {
         moment m;
         if (!endpoint_reads_past(e) || p->has_branch)
                 return "as_of applies only to /db/query, /db/backup and a new branch: past states are read-only";
-        if (!moment_read(p->as_of, rq_clock_wall_us(), &m))
+        if (!moment_read(p->as_of, now_us, &m))
                 return "as_of must be the index of a request, a relative time such as -10m, or a time with a zone, "
                        "such as 2026-12-20T16:05:00Z or 2026-12-20T17:05:00+01:00";
         p->as_of_index = m.index;
@@ -40,7 +39,8 @@ static const char *read_branch(const endpoint *e, const http_request *request, p
         return NULL;
 }
 
-const char *past_request_read(const endpoint *e, const http_request *request, rq_bytes path, params *p) {
+const char *past_request_read(const gateway *gw, const endpoint *e, const http_request *request, rq_bytes path,
+                              params *p) {
         const size_t before = sizeof BRANCHES - 1;
         const bool in_path = path.size >= before && memcmp(path.data, BRANCHES, before) == 0 &&
                              (e->route.methods & request->method) != 0;
@@ -54,7 +54,7 @@ const char *past_request_read(const endpoint *e, const http_request *request, rq
                 problem = "invalid branch ID: use the ID that POST /db/branches returned";
         if (problem == NULL && (p->named.size > 0 || (p->has_session && (in_path || !p->has_branch))))
                 problem = "as_of and branch cannot be used in a session: omit the session";
-        return problem != NULL ? problem : p->has_as_of ? read_as_of(e, p) : NULL;
+        return problem != NULL ? problem : p->has_as_of ? read_as_of(e, gateway_date_us(gw), p) : NULL;
 }
 
 /* Nothing that is written to a branch gets into the database, so `branch` stands for `query` and `execute` there. */

@@ -303,7 +303,7 @@ static bool may_be_strict(exchange *ex) {
 
 /* Reads from and to. False: the client was answered. */
 static bool read_span(exchange *ex, rq_bytes from, moment *ret_from, moment *ret_to) {
-        const uint64_t now_us = rq_clock_wall_us();
+        const uint64_t now_us = gateway_date_us(ex->gw);
         const rq_bytes to = ex->params.to;
         *ret_to = (moment) {0};
         if (ex->params.tables.size == 0) /* as a load and rqctl call it; ignoring it would undo all tables */

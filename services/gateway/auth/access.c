@@ -40,6 +40,10 @@ struct access_control {
 static const access_answer unchecked = { .verdict = ACCESS_GRANTED, .may = RQ_MAY_ALL, .is_unchecked = true };
 
 bool access_has_file(const access_control *a) { return a->users != NULL; }
+void access_set_clock(access_control *a, uint64_t clock_start_us) {
+        a->catalog.identities.clock_start_us = clock_start_us;
+}
+
 bool access_is_on(const access_control *a) { return a->users != NULL || a->copy->is_enabled; }
 
 static bool is_open(const access_control *a) { return a->users == NULL && access_copy_is_off(a->copy); }

@@ -79,6 +79,7 @@ void access_reload(access_control *a);
 /* The copy of the catalog has changed. */
 void access_catalog_changed(access_control *a);
 
+void access_set_clock(access_control *a, uint64_t clock_start_us); /* for node_date_us() */
 bool access_is_on(const access_control *a); /* there is a file, or access control is enabled */
 bool access_has_file(const access_control *a);
 bool access_file_has_admin(const access_control *a);      /* a named user with `all` */

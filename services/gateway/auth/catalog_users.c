@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "auth/node_date.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 
@@ -141,7 +142,7 @@ static access_answer check_jwt(catalog_users *u, const client_credentials *c, ac
                 r = jwt_read_claims(c->token, key, &claims, u->problem);
         if (r < 0 && r != RQ_EINVAL)
                 return no_memory;
-        if (r < 0 || claims.not_before_us > rq_clock_wall_us()) {
+        if (r < 0 || claims.not_before_us > node_date_us(u->identities.clock_start_us)) {
                 const char *problem = r < 0 ? u->problem : "the token is not valid yet (nbf)";
                 const access_answer invalid = { .verdict = ACCESS_DENIED, .problem = problem };
                 return log_if_refused(u, c, key->name, invalid);

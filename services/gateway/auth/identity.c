@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth/node_date.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
 
 enum {
         PRIVILEGES_THAT_WRITE = PRIVILEGE_INSERT | PRIVILEGE_UPDATE | PRIVILEGE_DELETE,
@@ -181,7 +181,8 @@ identity_status identity_check(identity *who) {
                 follow_catalog(who);
         if (who->is_revoked)
                 return IDENTITY_REVOKED;
-        return who->expires_us != 0 && rq_clock_wall_us() >= who->expires_us ? IDENTITY_EXPIRED : IDENTITY_VALID;
+        return who->expires_us != 0 && node_date_us(who->all->clock_start_us) >= who->expires_us ? IDENTITY_EXPIRED
+                                                                                                 : IDENTITY_VALID;
 }
 
 uint64_t identity_revoked_index(const identity *who) {

@@ -21,6 +21,7 @@ enum {
 
 typedef struct identities {
         const access_copy *copy;
+        uint64_t clock_start_us; /* for node_date_us() */
         rq_table by_shown;
         rq_list cached;          /* the longest unused first */
         size_t rights_count;

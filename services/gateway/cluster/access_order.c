@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "request/answers.h"
 
 void *access_order_alloc(access_order *o, size_t size) {
@@ -30,6 +29,7 @@ access_order *access_order_new(const exchange *client) {
         if (o == NULL || (o->arena = rq_arena_new()) == NULL)
                 return access_order_free(o);
         rq__access_change__init(&o->change);
+        o->date_us = gateway_date_us(client->gw);
         o->change.author = copy_bytes(o, client->identity != NULL ? rq_bytes_text(client->identity->label)
                                                                   : rq_buf_bytes(&client->user));
         return o;
@@ -92,7 +92,7 @@ Rq__AccessOperation *access_order_add_token(access_order *o, const char *user, u
         op->user = access_order_text(o, user);
         op->sha256.data = (uint8_t *) copy_bytes(o, rq_bytes_of(digest.sha256, sizeof digest.sha256));
         op->sha256.len = sizeof digest.sha256;
-        op->created_us = rq_clock_wall_us();
+        op->created_us = o->date_us;
         op->expires_us = expires_us;
         return op;
 }

@@ -14,8 +14,7 @@ static uint64_t log_clock_us(const gateway *gw) { return rq_clock_mono_us() + (u
 
 /* An estimate of the clock that the next log entry gets. */
 static uint64_t entry_clock_us(const gateway *gw) {
-        const uint64_t start_us = gw->node.clock_start_us, log_us = log_clock_us(gw),
-                       own_us = start_us != 0 ? start_us + rq_clock_mono_us() : rq_clock_wall_us();
+        const uint64_t log_us = log_clock_us(gw), own_us = gateway_date_us(gw);
         return log_us > own_us ? log_us : own_us;
 }
 

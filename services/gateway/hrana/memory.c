@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/hex.h"
 #include "compat_0_3.h"
 #include "hrana/results.h"
@@ -61,10 +60,10 @@ static rq_err ask_for_fence(const hrana_memory *m, rq_buf *statements) {
         return statement_put(statements, rq_bytes_text(sql));
 }
 
-rq_err hrana_memory_question(const hrana_memory *m, int64_t lag_us, rq_buf *statements) {
+rq_err hrana_memory_question(const hrana_memory *m, const gateway *gw, rq_buf *statements) {
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
         char key[2 * HTTP_KEY_BYTES_MAX + 1];
-        const uint64_t now_us = rq_clock_wall_us() - (uint64_t) lag_us,
+        const uint64_t now_us = gateway_date_us(gw) - (uint64_t) gw->node.clock.lag_us,
                        as_of_us = m->deadline_us != 0 && m->deadline_us < now_us ? m->deadline_us : now_us;
         rq_assert(m->key.size <= HTTP_KEY_BYTES_MAX);
         rq_hex_write(m->key.data, m->key.size, key);

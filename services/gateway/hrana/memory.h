@@ -34,8 +34,8 @@ void hrana_memory_done(hrana_memory *m);
 /* Makes the call the fence of this attempt, which must precede the question if there is a deadline. Errors:
  * RQ_ENOMEM. */
 rq_err hrana_memory_fence(hrana_memory *m, call *c);
-/* Appends statements that read what an earlier attempt has left. lag_us: as in steady_clock. Errors: RQ_ENOMEM. */
-rq_err hrana_memory_question(const hrana_memory *m, int64_t lag_us, rq_buf *statements);
+/* Appends statements that read what an earlier attempt has left. Errors: RQ_ENOMEM. */
+rq_err hrana_memory_question(const hrana_memory *m, const gateway *gw, rq_buf *statements);
 /* Takes its answer, typed. Errors: RQ_ENOMEM; RQ_ETOOBIG: so much was told between two writes that it isn't known;
  * RQ_EEXIST: the key is another user's; RQ_EIO, RQ_EPROTO: that couldn't be read now;
  * RQ_ETIMEOUT: the deadline has passed, and records may be missing. */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "auth/access.h"
+#include "auth/node_date.h"
 #include "base/bytes.h"
 #include "base/rng.h"
 #include "base/steady_clock.h"
@@ -58,7 +59,7 @@ typedef struct node_view {
         uint64_t term;
         uint32_t members;             /* the number of the cluster's members; 0: not known */
         uint32_t feature_level;       /* what all members understand in the log */
-        uint64_t clock_start_us;      /* for steps of transactions */
+        uint64_t clock_start_us;      /* for node_date_us() */
         int64_t log_clock_start_us;   /* the clock of the log, minus the monotonic clock */
         steady_clock clock;
         rq_uuid database_id;          /* zero: not known */
@@ -181,6 +182,7 @@ typedef struct gateway {
 } gateway;
 
 static inline bool leader_is_known(const gateway *gw) { return gw->node.known && gw->node.leader_id[0] != '\0'; }
+static inline uint64_t gateway_date_us(const gateway *gw) { return node_date_us(gw->node.clock_start_us); }
 /* Whether the node is being drained, and load balancers have had the time to notice. */
 bool gateway_is_drained(const gateway *gw);
 /* The URL by which clients reach the HTTP port at an advertised address, which says https:// itself

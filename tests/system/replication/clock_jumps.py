@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Clocks that are wrong by a year destroy nothing, and rqctl clock repairs the cluster's time (docs/clocks.md)."""
 
+import calendar
 import json
 import os
 import sqlite3
@@ -89,6 +90,10 @@ class Clocks:
         kept, revoked = admin.new_token("shop", "90d"), admin.new_token("shop", "90d")
         admin.json("DELETE", "/access/tokens/" + revoked["id"])
         return [admin.using(harness.bearer(made["token"])).within("shop") for made in (kept, revoked)]
+
+
+def seconds_of(timestamp):
+    return calendar.timegm(time.strptime(timestamp[:19], "%Y-%m-%dT%H:%M:%S"))
 
 
 def status(caller):
@@ -183,8 +188,7 @@ def history_outlives_a_jump_until_it_is_confirmed(c):
     c.check(callers[1].request("GET", f"/db/undo?from={indexes[1] + 1}&to={indexes[1] + 2}").status == 200, "the DELETE can still be undone")
     dropped = k.admin.json("GET", "/databases")["dropped"]
     c.check(len(tokens()) == 1 and len(dropped) == 1, "the token and the dropped database are kept")
-    expires = time.mktime(time.strptime(dropped[0]["expires"][:19], "%Y-%m-%dT%H:%M:%S"))
-    c.check(abs(expires - time.time() - YEAR - DAY) < DAY, f"its deferred expiry is shown: {dropped}")
+    c.check(abs(seconds_of(dropped[0]["expires"]) - time.time() - YEAR - DAY) < DAY, f"its deferred expiry is shown: {dropped}")
     c.check("clock has jumped" in k.nodes[0].log(), "the jump is logged")
 
     c.check(harness.tool(c, k.nodes[0], "rqctl", "clock", "confirm").returncode != 0, "it asks first")
@@ -218,7 +222,7 @@ def one_wrong_clock_spares_its_node(c):
     """The cluster's clock doesn't jump, so the log has nothing to say about it."""
     k = Clocks(c, 3, "-history-time", "2h")
     k.start()
-    k.admin.sql("CREATE TABLE t(v)")
+    owner, _ = k.tenant()
     index = k.admin.sql("INSERT INTO t VALUES('first')", params="raft_index")["raft_index"]
     k.admin.sql("DELETE FROM t")
     victim = next(node for node in k.nodes if node is not led(k.nodes))
@@ -228,6 +232,9 @@ def one_wrong_clock_spares_its_node(c):
     k.set(YEAR, [victim])
     k.start()
     c.stays("its history is deleted", STORE_TICKS, lambda: k.admin.on(victim).rows("SELECT v FROM t", f"as_of={index}") == [("first",)])
+    wait_for("it to accept a token by the others' date", LONG, lambda: status(owner.on(victim)) == 200)
+    expires = k.admin.on(victim).new_token("shop", "1h")["expires"]
+    c.check(abs(seconds_of(expires) - time.time()) < DAY, f"a token that it creates expires at {expires}")
 
 
 def a_restore_replays_writes_with_deadlines(c):
