@@ -50,7 +50,8 @@ load_step load_sender_answer(load_sender *l, const node_answer *answer, char tex
                 (void) snprintf(text, LOAD_SENDER_TEXT_BYTES, "%s", answer->text);
                 return LOAD_STEP_FAILED;
         }
-        if (answer->data.size == 0) {
+        /* A file that was loaded with warnings gets a result. This sender loads no SQL, which could fail in one. */
+        if (answer->data.size == 0 || (l->last && answer->data.data[0] == LOAD_RAN)) {
                 l->is_checked = l->is_checked || l->asks;
                 return l->last ? LOAD_STEP_DONE : LOAD_STEP_NEXT;
         }

@@ -118,6 +118,15 @@ def a_new_node(c):
     c.check(query(node, "SELECT count(*) FROM sqlite_schema", "none") == [(0,)], "who has dropped all tables gets none back")
 
 
+def a_backup_whose_load_warns(c):
+    store = Store()
+    with contextlib.closing(sqlite3.connect(os.path.join(store.objects, "db.sqlite"))) as db:
+        db.executescript("CREATE TABLE t(id BLOB DEFAULT (uuid7())); INSERT INTO t VALUES(x'01')")
+    node = c.node("n1", *store.flags())
+    node.wait_ready(60)
+    c.check(rows_of(node) == 1 and "interrupted load" not in node.log(), "it is loaded at the first attempt")
+
+
 def three_new_nodes(c):
     store = Store()
     store.put(database(journal="wal"), "20260101000000_db.sqlite")  # as rqlite's, with "timestamp": true
@@ -514,7 +523,7 @@ def flags_that_do_not_go_together(c):
     c.check(node.root.wait(30) == 78 and "auto-restoring cannot be used when joining a cluster" in node.log(), "with -join it is refused")
 
 
-TESTS = [a_new_node, three_new_nodes, the_leader_is_killed_meanwhile, rq_backup_is_killed_meanwhile, the_backup_comes_late, nothing_is_missing_before_the_restore,
+TESTS = [a_new_node, a_backup_whose_load_warns, three_new_nodes, the_leader_is_killed_meanwhile, rq_backup_is_killed_meanwhile, the_backup_comes_late, nothing_is_missing_before_the_restore,
          it_goes_on_without, by_hand_into_it, what_is_no_backup, what_sqlite_lets_people_have, the_folder_of_a_node, killed_while_it_replaces, killed_while_it_replaces_a_part, stopped_by_ctrl_c, each_backup_is_proven, encrypted_ones, a_store_that_is_not_there, flags_that_do_not_go_together]
 
 
