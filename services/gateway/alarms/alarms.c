@@ -112,7 +112,8 @@ static int sql_time_stands(const alarm_facts *f, char text[static ALARM_TEXT_BYT
         const int64_t ahead_us = json_integer_value(json_find(f->consensus, "raft.clock.sql_ahead_us"));
         char by[32];
         (void) snprintf(text, ALARM_TEXT_BYTES,
-                        "the current time in SQL is %s ahead and frozen, because a leader's clock was ahead",
+                        "the current time in SQL is %s ahead and frozen: a leader's clock was ahead, or this "
+                        "node's is behind",
                         duration(ahead_us / 1000000, by));
         return f->consensus == NULL ? UNKNOWN : of_clock(ahead_us);
 }
@@ -121,16 +122,15 @@ static int sql_time_stands(const alarm_facts *f, char text[static ALARM_TEXT_BYT
 static int clock_jumped(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
         enum { DAY_S = 24 * 3600 };
         const json_t *jumps = json_find(f->consensus, "raft.clock.jumps");
-        char by[32];
         for (size_t i = 0; i < json_array_size(jumps); i++) {
                 const json_t *jump = json_array_get(jumps, i);
                 const int64_t from_s = json_integer_value(json_object_get(jump, "from_us")) / 1000000,
                               to_s = json_integer_value(json_object_get(jump, "to_us")) / 1000000;
                 if (to_s - from_s < DAY_S || f->now_s < to_s - DAY_S / 2 || f->now_s > to_s + DAY_S)
                         continue;
-                (void) snprintf(text, ALARM_TEXT_BYTES, "the cluster's clock has jumped %s ahead: tokens, dropped "
-                                "databases, history and backups are not deleted for that time",
-                                duration(to_s - from_s, by));
+                (void) snprintf(text, ALARM_TEXT_BYTES, "the cluster's clock has jumped %.1f days ahead: the deletion "
+                                "of tokens, dropped databases, history and backups is deferred",
+                                (double) (to_s - from_s) / DAY_S);
                 return RQ_HEALTH_WARNING;
         }
         return f->consensus == NULL ? UNKNOWN : RQ_HEALTH_OK;
@@ -408,7 +408,8 @@ static const row rows[] = {
         { "clock_off", "the clock is wrong", "enable time synchronization: timedatectl set-ntp true",
                                            .judge = clock_off },
         { "sql_time_stands", "the current time in SQL is ahead and frozen",
-          "if the nodes' clocks are right, run rqctl clock reset", .judge = sql_time_stands, .of_cluster = true },
+          "check the nodes' date. If it is behind, correct it; if it is right, run rqctl clock reset",
+          .judge = sql_time_stands, .of_cluster = true },
         { "clock_jumped", "the cluster's clock has jumped ahead, so deletions by age are deferred",
           "if the date is right, run rqctl clock confirm; otherwise correct it, and run rqctl clock reset",
           .judge = clock_jumped, .of_cluster = true },

@@ -328,6 +328,13 @@ static void look(exchange *ex) {
         moment from, to;
         if (!read_span(ex, ex->params.from.size > 0 ? ex->params.from : rq_bytes_text(HOUR_AGO), &from, &to))
                 return;
+        /* While it is frozen, all writes have one date, and a time would select far too many. */
+        if (ex->params.from.size > 0 && from.index == 0 &&
+            steady_clock_is_jump(gateway_date_us(ex->gw), gateway_log_clock_us(ex->gw))) {
+                api_refuse(ex, 409, ERROR_CONFLICT, "a time cannot select requests while the cluster's clock is frozen "
+                           "(see rqctl clock): pass an index. Without from, the largest requests are listed");
+                return;
+        }
         r->form = RQ__CHANGES_READ__FORM__SUMS;
         r->first_index = from.index;
         r->from_us = from.clock_us;

@@ -10,18 +10,16 @@
 
 enum { CLOCK_SKEW_US = 60 * 1000 * 1000 }; /* allowed between the node that told the time and this one */
 
-static uint64_t log_clock_us(const gateway *gw) { return rq_clock_mono_us() + (uint64_t) gw->node.log_clock_start_us; }
-
 /* An estimate of the clock that the next log entry gets. */
 static uint64_t entry_clock_us(const gateway *gw) {
-        const uint64_t log_us = log_clock_us(gw), own_us = gateway_date_us(gw);
+        const uint64_t log_us = gateway_log_clock_us(gw), own_us = gateway_date_us(gw);
         return log_us > own_us ? log_us : own_us;
 }
 
 uint64_t idempotency_clock_us(const gateway *gw) { return entry_clock_us(gw) - (uint64_t) gw->node.clock.lag_us; }
 
 uint64_t idempotency_published_clock_us(const gateway *gw) {
-        const uint64_t log_us = log_clock_us(gw);
+        const uint64_t log_us = gateway_log_clock_us(gw);
         return gw->node.feature_level >= CLOCK_LEVEL && steady_clock_is_jump(log_us, entry_clock_us(gw))
                        ? log_us - (uint64_t) gw->node.clock.lag_us
                        : idempotency_clock_us(gw);

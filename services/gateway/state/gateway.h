@@ -183,6 +183,10 @@ typedef struct gateway {
 
 static inline bool leader_is_known(const gateway *gw) { return gw->node.known && gw->node.leader_id[0] != '\0'; }
 static inline uint64_t gateway_date_us(const gateway *gw) { return node_date_us(gw->node.clock_start_us); }
+/* An estimate. It is later than the date while the cluster's clock is frozen. */
+static inline uint64_t gateway_log_clock_us(const gateway *gw) {
+        return rq_clock_mono_us() + (uint64_t) gw->node.log_clock_start_us;
+}
 /* Whether the node is being drained, and load balancers have had the time to notice. */
 bool gateway_is_drained(const gateway *gw);
 /* The URL by which clients reach the HTTP port at an advertised address, which says https:// itself

@@ -29,17 +29,17 @@ static void print_text(rq_bytes now, uint64_t entry_us, uint64_t ahead_us, const
         char from[DATE_BYTES], to[DATE_BYTES];
         (void) printf("The node's clock says %.*s.\n", TEXT_OF(now));
         if (ahead_us > AHEAD_US)
-                (void) printf("The cluster's clock is ahead, and frozen at %s. If the node's clock is right, run rqctl "
-                              "clock reset.\n", date_of(entry_us, to));
+                (void) printf("The cluster's clock is frozen at %s. If the node's date is wrong, correct it. If it is "
+                              "right, run rqctl clock reset.\n", date_of(entry_us, to));
         for (const json_value *jump = first; jump != NULL; jump = jump->next)
                 (void) printf("The cluster's clock jumped from %s to %s.\n",
                               date_of(document_number(json_member(jump, "from_us")), from),
                               date_of(document_number(json_member(jump, "to_us")), to));
-        if (first == NULL)
-                (void) puts("No jump defers deletions.");
-        else if (ahead_us <= AHEAD_US)
-                (void) puts("That time makes nothing old enough to be deleted. If it has really passed, run rqctl "
-                            "clock confirm.");
+        if (ahead_us > AHEAD_US)
+                return;
+        (void) puts(first == NULL ? "The cluster's clock is running normally."
+                                  : "Deletions by age are deferred by that time. If the date is right, rqctl clock "
+                                    "confirm ends that. If it is wrong, correct it, and run rqctl clock reset.");
 }
 
 void control_clock(control *c, int count, char **words) {

@@ -190,7 +190,14 @@ static void set_limits(change_ask *ask, uint64_t bytes, uint64_t wait_us) {
         ask->until_us = rq_clock_mono_us() + (wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
 }
 
-static rq_err read_message(asker *from, const ipc_frame *frame, uint64_t *ret_database) {
+/* No entry since the last reset of the clock is dated later. 0: not known. */
+static uint64_t newest_clock_us(const store *s) {
+        enum { SLACK_US = 5 * 1000 * 1000 }; /* for the entries that are applied while the ask runs */
+        const int64_t start_us = router_clock(s->router).start_us;
+        return start_us != 0 ? (uint64_t) start_us + rq_clock_mono_us() + SLACK_US : 0;
+}
+
+static rq_err read_message(const store *s, asker *from, const ipc_frame *frame, uint64_t *ret_database) {
         const Rq__ChangesRead *m = from->message = rq__changes_read__unpack(NULL, frame->body.size, frame->body.data);
         change_ask *ask = from->reader.ask;
         rq_err r = m == NULL ? RQ_EPROTO : RQ_OK;
@@ -200,7 +207,8 @@ static rq_err read_message(asker *from, const ipc_frame *frame, uint64_t *ret_da
         ask->newest = m->newest;
         ask->filter = (change_filter) { .row_ids_only = m->row_ids_only, .as_rqlite = m->as_rqlite,
                                         .server_sent = m->server_sent, .last_index = m->last_index,
-                                        .from_us = m->from_us, .until_us = m->until_us };
+                                        .from_us = m->from_us, .until_us = m->until_us,
+                                        .newest_us = newest_clock_us(s) };
         ask->form = m->form == RQ__CHANGES_READ__FORM__SUMS ? CHANGES_SUMMED : CHANGES_AS_LINES;
         ask->of_branch = m->branch.len > 0;
         set_limits(ask, m->max_bytes, m->wait_us);
@@ -263,7 +271,7 @@ rq_err change_links_read(change_links *n, ipc_link *link, const ipc_frame *frame
         n->count++;
         const rq_err r = reader->ask == NULL       ? RQ_ENOMEM
                          : frame->payload.size > 0 ? read_json(frame->payload, reader->ask, &reader->database)
-                                                   : read_message(from, frame, &reader->database);
+                                                   : read_message(n->store, from, frame, &reader->database);
         if (r < 0) {
                 free_ask(from);
                 asker_free(n, from);

@@ -20,6 +20,7 @@ typedef struct change_filter {
         /* For change_sums.h: */
         uint64_t last_index;    /* nothing of later entries; 0: of all */
         uint64_t from_us, until_us; /* only entries whose clock is between them; until_us 0: all later ones */
+        uint64_t newest_us;     /* a later clock is from before a reset; 0: not known */
 } change_filter;
 
 /* Whether changes of this table are wanted, where by_table isn't set. */

@@ -38,6 +38,7 @@ struct change_sums {
         rq_buf numbers;            /* int: the place in tables of what the piece at hand calls by a number */
         rq_buf touched;            /* size_t: tables that the entry at hand has changed */
         uint64_t index, clock_us;  /* of that entry; 0: there is none */
+        uint64_t date_us;          /* by which the last item was selected */
         uint64_t first, last;      /* entries that have changed something */
         uint64_t first_us, last_us, requests;
         request largest[LARGEST_MAX];
@@ -220,6 +221,15 @@ static bool select_change(change_sums *s, const change_walk *walk, const change_
         return is_wanted;
 }
 
+/* An undo reverts all entries from the first selected one to the last, so a period must select a run without gaps.
+ * Where the clock was set back, an item therefore counts as no earlier than the one before it, and one that is dated in
+ * the future as no later. */
+static bool is_in_period(change_sums *s, const change_item *item, const change_filter *filter) {
+        if (item->clock_us > s->date_us && (filter->newest_us == 0 || item->clock_us <= filter->newest_us))
+                s->date_us = item->clock_us;
+        return s->date_us >= filter->from_us && (filter->until_us == 0 || s->date_us <= filter->until_us);
+}
+
 rq_err change_sums_add(change_sums *s, rq_bytes piece, bool goes_on, const change_filter *filter,
                        change_cursor *cursor) {
         RQ_CLEANUP(change_walk_done) change_walk walk = { .in = { .bytes = piece } };
@@ -228,8 +238,7 @@ rq_err change_sums_add(change_sums *s, rq_bytes piece, bool goes_on, const chang
         s->numbers.size = 0;
         while (r >= 0 && (r = change_walk_next(&walk, &item)) == RQ_OK) {
                 if (item.index < cursor->index || (item.index == cursor->index && item.sequence < cursor->sequence) ||
-                    (filter->last_index > 0 && item.index > filter->last_index) || item.clock_us < filter->from_us ||
-                    (filter->until_us > 0 && item.clock_us > filter->until_us))
+                    (filter->last_index > 0 && item.index > filter->last_index) || !is_in_period(s, &item, filter))
                         continue;
                 if (!select_change(s, &walk, &item, filter))
                         continue;

@@ -234,9 +234,9 @@ static bool ends_load(const router *r, const record_header *header, const catalo
 static void log_step(uint64_t from_us, uint64_t to_us) {
         if (steady_clock_is_jump(from_us, to_us))
                 rq_log_event(LOG_NOTICE, RQ_MSG_CLOCK_OFF,
-                             "The cluster's clock has jumped %" PRIu64 " s ahead: the cluster was down, or the clock "
-                             "is wrong. That time makes nothing old enough to be deleted, unless you run rqctl clock "
-                             "confirm", (to_us - from_us) / 1000000);
+                             "The cluster's clock has jumped %.1f hours ahead: the cluster was down, or the clock is "
+                             "wrong. Deletions by age are deferred by that time; see rqctl clock",
+                             (double) (to_us - from_us) / 3600e6);
         else if (to_us < from_us)
                 rq_log_notice("The cluster's clock was set back by %" PRIu64 " s", (from_us - to_us) / 1000000);
 }

@@ -2,6 +2,7 @@
 """Clocks that are wrong by a year destroy nothing, and rqctl clock repairs the cluster's time (docs/clocks.md)."""
 
 import calendar
+import datetime
 import json
 import os
 import sqlite3
@@ -218,6 +219,26 @@ def a_year_behind(c):
     c.check(len(k.admin.json("GET", "/databases")["dropped"]) == 1, "the dropped database is kept")
 
 
+def an_undo_by_time_reverts_what_it_shows(c):
+    k = Clocks(c, 1)
+    k.start()
+    k.admin.sql("CREATE TABLE t(v)")
+    k.admin.sql("INSERT INTO t VALUES('before')")
+    k.set(YEAR)
+    k.admin.sql("INSERT INTO t VALUES('ahead')")
+    k.set(0)
+    wait_for("a refusal while the clock is frozen", LONG, lambda: k.admin.request("GET", "/db/undo?from=-1s").status == 409)
+    c.check(k.admin.request("GET", "/db/undo").status == 200, "the requests are still listed")
+    k.rqctl("clock", "reset", "--yes")
+    k.admin.sql("INSERT INTO t VALUES('good')")
+    since = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    k.admin.sql("INSERT INTO t VALUES('mistake')")
+    k.rqctl("undo", "--from", since, "--yes")
+    found = k.admin.rows("SELECT v FROM t ORDER BY rowid")
+    c.check(found == [("before",), ("ahead",), ("good",)], f"only the mistake is reverted: {found}")
+    c.check(k.admin.json("GET", "/db/undo")["requests"] == 5, "the last hour has all requests")
+
+
 def one_wrong_clock_spares_its_node(c):
     """The cluster's clock doesn't jump, so the log has nothing to say about it."""
     k = Clocks(c, 3, "-history-time", "2h")
@@ -268,8 +289,8 @@ def a_restore_replays_writes_with_deadlines(c):
 
 
 def main():
-    return cases.main([a_year_ahead_and_back, history_outlives_a_jump_until_it_is_confirmed, a_year_behind, one_wrong_clock_spares_its_node,
-                       a_restore_replays_writes_with_deadlines], cases.Case, cases.arguments(__doc__).parse_args())
+    return cases.main([a_year_ahead_and_back, history_outlives_a_jump_until_it_is_confirmed, a_year_behind, an_undo_by_time_reverts_what_it_shows,
+                       one_wrong_clock_spares_its_node, a_restore_replays_writes_with_deadlines], cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":

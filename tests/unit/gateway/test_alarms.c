@@ -91,7 +91,8 @@ static void clocks_that_nobody_can_judge(void **state) {
         expect(&j, 0, "clock_off", RQ_HEALTH_CRITICAL,
                "the clock is 6s ahead of the other node's: one of the two is wrong");
         expect(&j, 1, "sql_time_stands", RQ_HEALTH_CRITICAL,
-               "the current time in SQL is 1h0m0s ahead and frozen, because a leader's clock was ahead");
+               "the current time in SQL is 1h0m0s ahead and frozen: a leader's clock was ahead, "
+               "or this node's is behind");
         j = judge("{\"raft\":{\"clock\":{\"offset_us\":4000000,\"compared_with\":2}}}", NULL, NULL,
                   (alarm_facts) { .ready = true });
         assert_int_equal(j.raised, 0);
