@@ -1,8 +1,12 @@
 #include "control/load_access.h"
 
+#include "access.h"
 #include "base/base64.h"
 #include "base/cleanup.h"
+#include "catalog.h"
 #include "control/reply.h"
+#include "other_databases.h"
+#include "rights.h"
 
 #define NOT_RESTORED "the archive's users, roles and tokens were not restored"
 
@@ -17,6 +21,60 @@ const char *load_access_question(const control *c, const archive *a) {
                 return "";
         return load_access_replaces(c) ? " It also replaces all users, roles and tokens, and undoes later revocations."
                                        : " If the cluster has never had users, it gets those of the archive.";
+}
+
+/* Whether the archived role, which may be NULL, has all that this grant of GET /access/roles gives. */
+static bool covers(const Rq__AccessRole *role, uint64_t database, const json_value *grant) {
+        unsigned had = 0, has = 0;
+        for (size_t i = 0; role != NULL && i < role->n_grants; i++) {
+                const Rq__AccessGrant *g = role->grants[i];
+                const rq_bytes table = rq_bytes_text(g->table);
+                if (g->database == database &&
+                    (table.size == 0 || table_name_compare(table, document_text(grant, "table")) == 0))
+                        had |= g->privileges;
+        }
+        for (const json_value *p = document_first(grant, "privileges"); p != NULL; p = p->next)
+                has |= privilege_by_name(p->text);
+        return (has & ~(had | privileges_effective(had))) == 0;
+}
+
+/* Grants in the archive count by the database's number, because another database may have had the same name. */
+static name_list list_new_grantees(const json_value *roles, const database_catalog *archived, const char *name) {
+        const Rq__AccessCatalog *access = access_catalog_content(archived->access);
+        const catalog_entry *e = catalog_find_live(archived, name);
+        const bool is_known = access != NULL && (e != NULL || strcmp(name, ARCHIVE_DEFAULT_NAME) == 0);
+        name_list grantees = {0};
+        for (const json_value *role = roles; role != NULL; role = role->next) {
+                const rq_bytes role_name = document_text(role, "name");
+                for (const json_value *g = document_first(role, "grants"); g != NULL; g = g->next) {
+                        if (!document_is(json_member(g, "database"), name) || json_member(g, "dropped") != NULL ||
+                            covers(is_known ? access_find_role(access, role_name) : NULL,
+                                   e != NULL ? e->number : DEFAULT_DATABASE, g))
+                                continue;
+                        name_list_add(&grantees, role_name);
+                        break;
+                }
+        }
+        return grantees;
+}
+
+void load_access_warn_of_grants(control *c, const archive *a) {
+        RQ_CLEANUP(catalog_done) database_catalog archived = {0};
+        RQ_CLEANUP(reply_done) reply r = {0};
+        if (a->access.size == 0 || load_access_replaces(c))
+                return;
+        if (!document_ask(&c->s.http, "GET", "access/roles", &r.answer, &r.tree, &r.root) ||
+            catalog_decode(rq_buf_bytes(&a->access), &archived) < 0) {
+                session_warning(&c->s, "cannot compare the cluster's grants with the archive's. Check rqctl role list");
+                return;
+        }
+        for (const archive_database *d = a->databases; d < a->databases + a->count; d++) {
+                const name_list grantees = list_new_grantees(document_first(r.root, "roles"), &archived, d->name);
+                if (d->error[0] == '\0' && grantees.count > 0)
+                        session_warning(&c->s, "the database \"%s\" may have changed owners. These roles have grants "
+                                        "on it that they lack in the archive, and that will apply to the loaded data: "
+                                        "%s", d->name, grantees.text);
+        }
 }
 
 static rq_err write_body(const control *c, rq_bytes catalog, rq_buf *body) {

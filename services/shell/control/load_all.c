@@ -192,7 +192,10 @@ static bool prepare(loading *l, const char *name) {
                  l->file.scan.content.count + list_untouched(l).count > ARCHIVE_DATABASES_MAX)
                 session_error(s, "nothing was loaded: the cluster would have more than %d named databases. Drop some "
                               "first", ARCHIVE_DATABASES_MAX - 1);
-        return !s->failed && is_agreed(l, name);
+        if (s->failed)
+                return false;
+        load_access_warn_of_grants(l->control, &l->file.scan.content);
+        return is_agreed(l, name);
 }
 
 static void warn(const loading *l) {

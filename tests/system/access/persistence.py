@@ -6,6 +6,7 @@ import base64
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -176,6 +177,31 @@ def a_purged_database_gets_its_grants_back(c):
         c.check(text + ', which a later purge deleted: select on the database "shop"' in said and '"revoked"' not in said, said)
     code, said = c.command("--to", os.path.join(copy.work_dir, "shop.db"), "--database", "shop", "--to-index", str(point))
     c.check(code == 0 and "not in the file: kept, reused, revoked, shared" in said, said)
+
+
+def a_load_names_databases_with_new_grants(c):
+    admin = backed_up(c)
+    admin.json("PUT", "/access")
+    for name in ("crm", "same", "wider"):
+        admin.json("PUT", "/databases/" + name)
+    admin.role("alice", grant("schema", "crm"))
+    admin.role("steady", grant("schema", "same"), grant("select", "wider", table="t"), grant("select"))
+    point = admin.within("crm").sql("CREATE TABLE t(x)", params="raft_index")["raft_index"]
+    admin.json("DELETE", "/databases/crm")
+    admin.json("POST", "/databases/crm/purge")
+    admin.json("PUT", "/databases/crm")
+    admin.role("bob")
+    last = admin.json("POST", "/access/roles/bob/grant", grant("schema", "crm"))["index"]
+    wait_for("the log", LONG, lambda: c.stored_index() >= last)
+    file = os.path.join(admin.node.work_dir, "all.tar")
+    code, said = c.command("--all", "--to", file, "--to-index", str(point))
+    c.need(code == 0, said)
+    for added in (grant("insert", "same", table="t"), grant("select", "wider")):
+        admin.json("POST", "/access/roles/steady/grant", added)
+    expected = [("crm", "bob"), ("wider", "steady")]
+    for words, code, named in (((), 1, expected), (("--yes",), 0, expected), (("--yes", "--access", "skip"), 0, expected), (("--yes", "--access", "replace"), 0, [])):
+        done = harness.tool(c, admin.node, "rqctl", "load", "--all", file, *words)
+        c.check(done.returncode == code and sorted(re.findall(r'"(\w+)" may have changed owners.*: (.*)', done.stderr)) == named, done)
 
 
 def secrets_of(node):
@@ -391,7 +417,8 @@ def why_not(test):
 
 TESTS = [the_catalog_survives_kills_snapshots_damage_and_recovery, a_restore_takes_the_newest_catalog, a_purged_database_gets_its_grants_back,
          no_download_has_a_hash, an_archive_moves_users_to_a_new_cluster, automatic_full_backups_have_the_users,
-         an_archive_of_a_past_state_has_the_newest_users, an_older_member_prevents_enabling, an_older_node_never_serves_protected_data]
+         an_archive_of_a_past_state_has_the_newest_users, a_load_names_databases_with_new_grants,
+         an_older_member_prevents_enabling, an_older_node_never_serves_protected_data]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, moments.Case, cases.arguments(__doc__).parse_args(namespace=argparse.Namespace(seed=0)), why_not))
