@@ -229,9 +229,11 @@ static bool is_refusal(const json_value *result) {
 }
 
 static const char *remedy_for(const session *s, rq_bytes error) {
-        if (s->is_past && rq_bytes_equal(error, rq_bytes_text("attempt to change database via query operation")))
+        if (!rq_bytes_equal(error, rq_bytes_text("attempt to change database via query operation")))
+                return "";
+        if (s->is_past)
                 return ": history is read-only. Omit --as-of, or add --branch new to write to a copy";
-        return "";
+        return s->transaction.is_read_only ? ": the transaction is read-only. Begin it without READONLY" : "";
 }
 
 static rq_err on_end(void *arg, rq_buf *text) {

@@ -37,6 +37,7 @@ typedef struct open_transaction {
         bool open;                      /* since BEGIN */
         statement_list waiting;         /* its statements, unless the node's session has it open */
         bool spoiled;                   /* one of them couldn't be taken */
+        bool is_read_only;              /* BEGIN TRANSACTION READONLY */
 } open_transaction;
 
 typedef struct session {

@@ -28,8 +28,7 @@ static void run(session *s, rq_bytes sql) {
                 session_error(s, "out of memory");
                 return;
         }
-        /* Reads go to a path that is open to users who may only read. */
-        const node_sql request = { .path = s->force_writes ? "db/execute" : may_write ? "db/request" : "db/query",
+        const node_sql request = { .path = transaction_path(s, may_write),
                                    .statements = rq_buf_bytes(&statements),
                                    .may_write = may_write && !s->transaction.open, /* else COMMIT decides */
                                    .tunes = statement_tunes(sql) };
@@ -55,7 +54,7 @@ void statement_run(session *s, rq_bytes sql) {
                 session_error(s, "the statement isn't UTF-8 (%s ): convert it, as iconv -f LATIN1 -t UTF-8 does",
                               bytes);
         } else if (kind == STATEMENT_BEGIN && !transaction_is_open(s)) {
-                transaction_begin(s, statement_begins_write(sql));
+                transaction_begin(s, statement_begin_mode(sql));
         } else if (kind == STATEMENT_COMMIT && transaction_is_open(s)) {
                 transaction_commit(s);
         } else if (kind == STATEMENT_ROLLBACK && transaction_is_open(s)) {

@@ -42,13 +42,22 @@ static bool open_at_node(session *s, bool writes) {
                       : node_sql_run_own(s, for_all, "\"BEGIN\",\"SELECT 1\"", false);
 }
 
-void transaction_begin(session *s, bool writes) {
-        if (s->interactive && s->source == NULL && !s->force_writes && !s->is_branch && !open_at_node(s, writes)) {
+/* /db/query refuses writes in every version of rq, and in rqlite, whereas only rq 0.6 knows READONLY. */
+const char *transaction_path(const session *s, bool may_write) {
+        if (s->transaction.is_read_only)
+                return for_all;
+        return s->force_writes ? "db/execute" : may_write ? "db/request" : for_all;
+}
+
+void transaction_begin(session *s, begin_mode mode) {
+        if (s->interactive && s->source == NULL && !s->force_writes && !s->is_branch &&
+            !open_at_node(s, mode == BEGIN_IMMEDIATE)) {
                 transaction_done(s);
                 lose(s);
                 return;
         }
         s->transaction.open = true;
+        s->transaction.is_read_only = mode == BEGIN_READ_ONLY;
         if (s->interactive && transaction_waits_here(s))
                 (void) fputs("Statements wait here until COMMIT, and then run as one transaction.\n", s->out);
 }
@@ -105,10 +114,10 @@ void transaction_commit(session *s) {
         if (t->spoiled)
                 session_error(s, "a statement of the transaction can't be sent: nothing of it was done");
         else if (t->waiting.count > 0)
-                (void) node_sql_run(s, &(node_sql) { .path = s->force_writes ? "db/execute" : "db/request",
+                (void) node_sql_run(s, &(node_sql) { .path = transaction_path(s, true),
                                                      .statements = rq_buf_bytes(&t->waiting.json),
                                                      .transaction = true,
-                                                     .may_write = true,
+                                                     .may_write = !t->is_read_only,
                                                      .lines = t->waiting.lines,
                                                      .line_count = t->waiting.count });
         forget(s);

@@ -6,6 +6,7 @@
 #ifndef RQ_SHELL_TRANSACTION_H
 #define RQ_SHELL_TRANSACTION_H
 
+#include "core/statements.h"
 #include "session.h"
 
 enum { TRANSACTION_KEEP_S = 20 }; /* a node ends one of which it hears nothing for a minute */
@@ -20,8 +21,10 @@ static inline bool transaction_waits_here(const session *s) {
         return s->transaction.open && !transaction_is_at_node(s);
 }
 
-/* writes: others are to wait with their writes, as BEGIN IMMEDIATE asks. */
-void transaction_begin(session *s, bool writes);
+/* The path to which statements go now. */
+const char *transaction_path(const session *s, bool may_write);
+
+void transaction_begin(session *s, begin_mode mode);
 void transaction_take(session *s, rq_bytes sql); /* of one that waits here */
 void transaction_note_statement(session *s);     /* to be called behind a statement that ran at the node */
 void transaction_commit(session *s);

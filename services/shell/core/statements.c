@@ -84,11 +84,16 @@ bool statement_tunes(rq_bytes text) {
         return sql_word_is(name, "journal_mode") || sql_word_is(name, "locking_mode") || sql_word_is(name, "encoding");
 }
 
-bool statement_begins_write(rq_bytes text) {
+begin_mode statement_begin_mode(rq_bytes text) {
+        begin_mode mode = BEGIN_DEFERRED;
         size_t at = 0;
-        (void) next_word(text, &at);
-        const rq_bytes word = next_word(text, &at);
-        return sql_word_is(word, "immediate") || sql_word_is(word, "exclusive");
+        for (rq_bytes word; (word = next_word(text, &at)).size > 0;) {
+                if (sql_word_is(word, "readonly") || sql_word_is(word, "only"))
+                        return BEGIN_READ_ONLY;
+                if (sql_word_is(word, "immediate") || sql_word_is(word, "exclusive"))
+                        mode = BEGIN_IMMEDIATE;
+        }
+        return mode;
 }
 
 bool statement_adds_rows(rq_bytes text) {

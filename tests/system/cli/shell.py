@@ -168,6 +168,24 @@ def transactions(t, s):
         t.check((code, s.run("SELECT a FROM tx", "-m", "csv")[1]) == (wanted[0], "a\n%s\n" % wanted[1]), "a transaction over several options, %s: %d %r %r" % (flags, code, out, err))
 
 
+def read_only_transactions(t, s):
+    s.run("CREATE TABLE ro(a); INSERT INTO ro VALUES(1);")
+    script = "BEGIN TRANSACTION READONLY; DELETE FROM ro; COMMIT"
+    for text, flags in (("", [script]), (script, []), (".forcewrites on\n" + script, []), ("", ["--branch", "new", script]),
+                        ("begin /* */ read only; PRAGMA user_version(7); end", []), ("", ["-e", "BEGIN IMMEDIATE READONLY", "-e", "DROP TABLE ro", "-e", "END"])):
+        code, out, err = s.run(text, *flags)
+        t.check(code == 1 and "the transaction is read-only" in err, "%r %s: %d %r %r" % (text, flags, code, out, err))
+    w = Terminal(s)
+    w.sees(r"> $")
+    for keys, wanted in (("BEGIN TRANSACTION READONLY;", r"\*> "), ("DELETE FROM ro;", r"is read-only.*\*> "), ("SELECT a + 41 FROM ro;", r"42.*\*> "),
+                         ("COMMIT;", r"\d> $"), ("UPDATE ro SET a = a;", "1 row affected")):
+        w.type(keys + "\n")
+        t.check(w.sees(wanted), "at the prompt, %s: %r" % (keys, w.seen))
+    w.leave()
+    code, out, err = s.run("BEGIN READONLY; SAVEPOINT s; SELECT a FROM ro; RELEASE s; COMMIT; BEGIN; DROP TABLE ro; COMMIT;", "-m", "csv")
+    t.check((code, out) == (0, "a\n1\n"), "it reads, nothing was deleted, and the next one writes: %d %r %r" % (code, out, err))
+
+
 def around_transactions(t, s):
     """What isn't part of a transaction says so, and what holds others back does."""
     with open(os.path.join(s.folder, "tx.csv"), "w", encoding="utf-8") as f:
@@ -444,6 +462,8 @@ def as_rqlite(t, s):
         "CREATE TABLE old(id INTEGER PRIMARY KEY, v TEXT)\nINSERT INTO old(v) VALUES('ä,b'), (NULL)\nSELECT * FROM old\nSELECT * FROM nope\n.mode x\n.mode csv\n"
         "SELECT * FROM old;\n.MODE json\nSELECT * FROM old WHERE id = 1")
     t.check((code, out, err) == (0, AS_RQLITE.replace("PORT", str(s.node.http_port)), ""), "as rqlite's shell: %d %s %r" % (code, out, err))
+    code, out, err = Shell(link, s.node, s.folder).run("BEGIN TRANSACTION READONLY; DELETE FROM old; COMMIT\nBEGIN TRANSACTION READONLY")
+    t.check(out.count("ERR!") + out.count("Error") == 2 and s.run("SELECT count(*) AS n FROM old", "-m", "csv")[1] == "n\n2\n", "READONLY holds or fails: %r" % out)
     code, out, err = Shell(link, s.node, s.folder).run("SELECT 1", "--port", str(free_port()))
     t.check((code, out) == (0, "ERR! no host available to perform the request\n"), "nobody is there: %d %r %r" % (code, out, err))
 
@@ -672,7 +692,8 @@ def main():
         node.start()
         node.wait_ready()
         s = Shell(args.rqsql, node, node.work_dir)
-        for part in (scripts, transactions, around_transactions, broken_off, groups, repeated, data, of_psql, large, cluster, hosts, as_rqlite, typing, lost_commit, without_sessions):
+        for part in (scripts, transactions, read_only_transactions, around_transactions, broken_off, groups, repeated, data, of_psql, large, cluster, hosts,
+                     as_rqlite, typing, lost_commit, without_sessions):
             part(t, s)
         if t.failed:
             node.dump_log()
