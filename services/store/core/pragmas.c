@@ -216,8 +216,17 @@ pragma_verdict pragma_judge(const char *name, const char *value, bool reads, boo
 
 static bool is_sign(sql_token t, uint8_t sign) { return t.kind == SQL_TOKEN_OTHER && t.text.data[0] == sign; }
 
+static bool is_nonzero_hex(rq_bytes value) {
+        if (value.size < 2 || strncasecmp((const char *) value.data, "0x", 2) != 0)
+                return false;
+        size_t at = 2;
+        while (at < value.size && value.data[at] == '0')
+                at++;
+        return at < value.size;
+}
+
 /* at: behind PRAGMA. */
-static bool refuses(rq_bytes sql, size_t at) {
+static bool refuses(rq_bytes sql, size_t at, bool reads_hex) {
         sql_token name = sql_text_next_token(sql, &at);
         sql_token next = sql_text_next_token(sql, &at);
         if (is_sign(next, '.')) {
@@ -230,8 +239,11 @@ static bool refuses(rq_bytes sql, size_t at) {
         next = sql_text_next_token(sql, &at);
         if (next.text.size > 0 && next.text.size < sizeof value)
                 memcpy(value, next.text.data, next.text.size);
-        return (sql_token_is(name, "journal_mode") && strcasecmp(value, "wal") != 0) ||
-               (sql_token_is(name, "query_only") && is_on(value));
+        if (sql_token_is(name, "journal_mode"))
+                return strcasecmp(value, "wal") != 0;
+        if (is_sign(next, '+'))
+                next = sql_text_next_token(sql, &at);
+        return sql_token_is(name, "query_only") && (is_on(value) || (reads_hex && is_nonzero_hex(next.text)));
 }
 
 /* Behind the semicolon that ends the statement; no trigger's. */
@@ -251,7 +263,7 @@ static bool mentions_pragma(rq_bytes sql) {
         return false;
 }
 
-bool pragmas_refuse_request(rq_bytes sql) {
+bool pragmas_refuse_request(rq_bytes sql, bool reads_hex) {
         if (!mentions_pragma(sql))
                 return false; /* nearly every text ends here */
         for (rq_bytes rest = sql_start(sql); rest.size > 0 && rest.data[0] != '\0'; rest = sql_start(rest)) {
@@ -259,7 +271,7 @@ bool pragmas_refuse_request(rq_bytes sql) {
                 sql_token word = sql_text_next_token(rest, &at);
                 while (sql_token_is(word, "explain") || sql_token_is(word, "query") || sql_token_is(word, "plan"))
                         word = sql_text_next_token(rest, &at);
-                if (sql_token_is(word, "pragma") && refuses(rest, at))
+                if (sql_token_is(word, "pragma") && refuses(rest, at, reads_hex))
                         return true;
                 rest = behind(rest);
         }

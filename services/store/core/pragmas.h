@@ -60,8 +60,8 @@ pragma_of_first pragma_first(const char *name);
 bool pragma_is_known(const char *name);
 
 /* Whether one of the text's statements would change how the database file is written. Then the
- * whole request is refused, as clients of rqlite expect. */
-bool pragmas_refuse_request(rq_bytes sql);
+ * whole request is refused, as clients of rqlite expect. reads_hex: 0x1 means on, as in SQLite. */
+bool pragmas_refuse_request(rq_bytes sql, bool reads_hex);
 
 /* Whether the text has nothing but pragmas. */
 bool pragmas_only(rq_bytes sql);

@@ -39,17 +39,65 @@ void cascade_guard_note_pragma(request_run *r, bool on) {
         }
 }
 
-/* CREATE TABLE and INSERT ... SELECT only prepare the rebuild of a table: its DROP TABLE is still to come. */
-static bool uses_pragma(const statement *st) {
-        const rq_bytes sql = rq_bytes_text(sqlite3_sql(st->stmt));
+/* Without a session, the pragma ends with its request, unless that is a queued one that only consists of it. */
+static bool would_start(const request_run *r) {
+        return r->has_unused_keys_off && (r->notes != NULL || r->is_pragma_dropped);
+}
+
+/* The table that an INSERT, UPDATE, DELETE or DROP TABLE names, without its schema. The keywords before it are
+ * reserved, so a WITH clause can't contain them. */
+static sql_token target_of(rq_bytes sql) {
+        size_t at = 0;
+        sql_token t;
+        do
+                t = sql_text_next_token(sql, &at);
+        while (t.kind != SQL_TOKEN_END && !sql_token_is(t, "into") && !sql_token_is(t, "update") &&
+               !sql_token_is(t, "delete") && !sql_token_is(t, "table"));
+        if (sql_token_is(t, "delete"))
+                (void) sql_text_next_token(sql, &at); /* FROM */
+        t = sql_text_next_token(sql, &at);
+        if (sql_token_is(t, "or") || sql_token_is(t, "if")) { /* OR REPLACE, IF EXISTS */
+                (void) sql_text_next_token(sql, &at);
+                t = sql_text_next_token(sql, &at);
+        }
+        const sql_token next = sql_text_next_token(sql, &at);
+        return next.kind == SQL_TOKEN_OTHER && next.text.data[0] == '.' ? sql_text_next_token(sql, &at) : t;
+}
+
+/* Whether a foreign key refers to the table, which may have just been dropped. May set r->error. */
+static bool is_parent(request_run *r, rq_bytes table) {
+        static const char sql[] = "SELECT 1 FROM main.sqlite_schema AS s, pragma_foreign_key_list(s.name, 'main') AS k "
+                                  "WHERE s.type = 'table' AND instr(lower(s.sql), lower(?1)) "
+                                  "AND k.\"table\" = ?1 COLLATE NOCASE";
+        entry_context *c = r->c;
+        sqlite3_stmt *stmt = NULL;
+        statements_run_own(c->statements, true);
+        int code = sqlite3_prepare_v2(c->db, sql, -1, &stmt, NULL) ?:
+                   sqlite3_bind_text(stmt, 1, (const char *) table.data, (int) table.size, SQLITE_STATIC);
+        if (code == SQLITE_OK)
+                code = sqlite3_step(stmt);
+        (void) sqlite3_finalize(stmt);
+        statements_run_own(c->statements, false);
+        if (code != SQLITE_ROW && code != SQLITE_DONE && code != SQLITE_ERROR) /* the last: a table hides the pragma */
+                r->error = entry_failure(c) < 0 ? entry_failure(c) : connection_error(code);
+        return code == SQLITE_ROW;
+}
+
+/* INSERT ... SELECT only prepares the rebuild of a table: its DROP TABLE is still to come. */
+static bool has_changed_table(const request_run *r, const statement *st, rq_bytes sql) {
+        if (st->writes_temporary)
+                return false;
         if (st->changes_rows)
-                return !st->inserts || !sql_text_has_word(sql, "select");
-        return sql_word_is(sql_text_first_word(sql), "drop") && sql_text_has_word(sql, "table");
+                return sqlite3_changes64(r->c->db) > 0 && (!st->inserts || !sql_text_has_word(sql, "select"));
+        return st->changes_schema && sql_word_is(sql_text_first_word(sql), "drop") && sql_text_has_word(sql, "table");
 }
 
 void cascade_guard_note_statement(request_run *r, const statement *st) {
-        const bool is_guarded = r->notes != NULL && r->notes->guard != 0;
-        if ((r->has_unused_keys_off || is_guarded) && uses_pragma(st)) {
+        const bool has_guard = r->notes != NULL && r->notes->guard != 0 && !r->ends_guard;
+        if (r->c->level < SQL_RULES_0_6 || (!has_guard && !would_start(r)))
+                return;
+        const rq_bytes sql = rq_bytes_text(sqlite3_sql(st->stmt));
+        if (has_changed_table(r, st, sql) && is_parent(r, target_of(sql).text)) {
                 r->has_unused_keys_off = false;
                 r->ends_guard = true;
         }
@@ -143,22 +191,21 @@ const char *cascade_guard_refusal(request_run *r) {
         (void) snprintf(r->kept_problem, sizeof r->kept_problem,
                         "not done: this statement would cascade to other rows, and this user's PRAGMA foreign_keys=OFF "
                         "went unused on another connection, as happens in a connection pool. Cascades are refused for "
-                        "%d minutes after that (%u s left). Send the pragma and the statements on one connection (in "
-                        "Go, db.Conn) or to a session URL. If the cascade is intended, send PRAGMA foreign_keys=ON "
-                        "together with the statement",
+                        "%d minutes after that (%u s left), even if the migration has since been rerun correctly. Send "
+                        "the pragma and the statements on one connection (in Go, db.Conn) or to a session URL. If the "
+                        "cascade is intended, send PRAGMA foreign_keys=ON together with the statement",
                         CASCADE_GUARD_S / 60, (unsigned) ((left_us + SECOND_US - 1) / SECOND_US));
         return r->kept_problem;
 }
 
 rq_err cascade_guard_settle(request_run *r) {
         /* In SQLite the pragma does nothing inside a transaction, so no client expects it to outlast one. */
-        const bool starts = RQ_TAKE(r->has_unused_keys_off, false) && r->entry->n_steps == 0 &&
-                            (r->notes != NULL || r->is_pragma_dropped);
+        const bool starts = would_start(r) && r->entry->n_steps == 0;
         const bool is_old = r->c->level < SQL_RULES_0_6;
         const bool ends = RQ_TAKE(r->ends_guard, false) || is_old;
         const uint32_t ended_id = ends && r->notes != NULL ? RQ_TAKE(r->notes->guard, 0) : 0;
         guard_list list;
-        r->is_pragma_dropped = false;
+        r->has_unused_keys_off = r->is_pragma_dropped = false;
         if (is_old || (!starts && ended_id == 0))
                 return RQ_OK;
         const rq_err e = read_active(r, &list);

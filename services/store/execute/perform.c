@@ -370,7 +370,6 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         const bool records_header = st->sets_header && c->capture != NULL;
         const header_values header = records_header ? capture_header_values(c->db) : (header_values) {0};
         const uint64_t cascaded_rows = rq_sqlite_cascaded_rows(c->db);
-        cascade_guard_note_statement(r, st);
         vector_guard_begin(&c->vectors, vector_watch_of(st));
         step(r, st, last, result);
         judge_vectors(r, result);
@@ -407,6 +406,8 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
                 result->code = SQLITE_CONSTRAINT;
                 result->extended_code = SQLITE_CONSTRAINT_FOREIGNKEY;
         }
+        if (done && result->problem == NULL && r->error >= 0)
+                cascade_guard_note_statement(r, st);
 }
 
 static void answer_done(const request_run *r, const step_result *result, bool last) {

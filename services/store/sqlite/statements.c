@@ -523,7 +523,9 @@ bool statements_is_trusted(statements *s, rq_bytes sql, uint64_t schema_index) {
 /* --- looks at the text -------------------------------------------------------------- */
 
 bool statements_pragma_disallowed(const statements *s, rq_bytes sql) {
-        return s->authorizer.level < SQL_RULES_0_2 ? sql_text_pragma_disallowed(sql) : pragmas_refuse_request(sql);
+        const uint32_t level = s->authorizer.level;
+        return level < SQL_RULES_0_2 ? sql_text_pragma_disallowed(sql)
+                                     : pragmas_refuse_request(sql, level >= SQL_RULES_0_6);
 }
 
 bool statements_blank(rq_bytes sql) { return sql_text_blank(sql_start(sql)); }

@@ -44,7 +44,7 @@ def session_path(who):
 
 
 def is_guarded(error):
-    return all(words in (error or "") for words in ("PRAGMA foreign_keys=OFF went unused", "5 minutes", "db.Conn"))
+    return all(words in (error or "") for words in ("PRAGMA foreign_keys=OFF went unused", "5 minutes", "rerun correctly", "db.Conn", "with the statement"))
 
 
 def shop(admin, name="shop"):
@@ -106,7 +106,15 @@ def each_way_to_lose_the_pragma(c):
         pooled(who, OFF)
         stream(who).send(execute(OFF), execute("DELETE FROM nulling WHERE id = 8"), execute(ON))
 
-    ways = {"never closed": lambda who: stream(who).send(execute(OFF)),
+    def before(*statements):
+        return lambda who: stream(who).send(execute(OFF), *map(execute, statements))
+
+    ways = {"before statements that do nothing": before("DROP TABLE IF EXISTS np", "DELETE FROM cascading WHERE id = 77",
+                                                        "INSERT INTO cascading VALUES(1, 'fails')", "EXPLAIN DROP TABLE cascading"),
+            "before other tables": before("CREATE TABLE cascading_new(v)", "INSERT INTO cascading_new VALUES('cascading')",
+                                          "UPDATE cascading_new SET v = (SELECT 1 FROM cascading)", "DROP TABLE IF EXISTS cascading_new"),
+            "before a temporary table": before("CREATE TEMP TABLE nulling(v)", "INSERT INTO nulling VALUES(1)", "DROP TABLE nulling"),
+            "never closed": lambda who: stream(who).send(execute(OFF)),
             "after other pragmas": lambda who: stream(who).send({"type": "sequence", "sql": "PRAGMA cache_size = 9; " + OFF}),
             "in another spelling": lambda who: pooled(who, 'PRAGMA /* */ "foreign_keys"(0)'),
             "before a read": lambda who: stream(who).send(execute(OFF), execute("SELECT 1"), CLOSE),
@@ -140,6 +148,8 @@ def a_pragma_that_is_used_leaves_cascades_alone(c):
 
     ways = {"a script": after_a_script, "a rebuild": lambda who: on_one_stream(who, OFF, *rebuild),
             "in a transaction": lambda who: on_one_stream(who, OFF, "BEGIN", *rebuild, "COMMIT"),
+            "an update": lambda who: on_one_stream(who, OFF, 'WITH n AS (SELECT 8) UPDATE OR FAIL main."NULLING" SET id = 7 WHERE id IN n'),
+            "a delete": lambda who: on_one_stream(who, OFF, "DELETE FROM [nulling] WHERE id = 8"),
             "turned on again": lambda who: on_one_stream(who, OFF, OFF, "SELECT 1", ON),
             "one request": lambda who: who.sql(OFF, *rebuild), "a session URL": at_a_session_url}
     for number, (name, use) in enumerate(ways.items()):
@@ -225,8 +235,13 @@ def read_only_transactions(c):
     for path in ("/db/execute", "/db/request", "/db/request?session"):
         results = who.json("POST", path, [READONLY, "DELETE FROM t", "COMMIT", "UPDATE t SET x = x"])["results"]
         c.check([r.get("code") for r in results] == [None, "SQLITE_READONLY", None, None], f"{path}: {results}")
-    for sql in ("PRAGMA query_only = 1", "PRAGMA main.query_only(yes)", "PRAGMA /* */ query_only = 'on'", "PRAGMA max_page_count = 9"):
+    for sql in ("PRAGMA query_only = 1", "PRAGMA main.query_only(yes)", "PRAGMA /* */ query_only = 'on'", "PRAGMA max_page_count = 9",
+                "PRAGMA query_only=0x1", "PRAGMA query_only = +0X0000000000000000a"):
         c.check(pooled(who, sql) and "error" in who.request("POST", "/db/execute", [sql]).body.decode().replace("disallowed", "error"), sql + " fails")
+    who.request("POST", "/db/execute", ["PRAGMA query_only=0x1", "DELETE FROM t"])
+    c.check(pooled(who, "PRAGMA query_only=0x0") is None, "query_only can be turned off")
+    opened = who.json("POST", "/db/tx", [READONLY])
+    c.check("error" in opened["results"][0], "/db/tx refuses BEGIN: %s" % opened)
     c.check(state() == before, "nothing was written: %s" % json.dumps(state()))
 
 

@@ -86,6 +86,7 @@ static void test_older_entries_keep_their_outcome(void **state) {
         assert_int_equal(notes.guard, 0);
         assert_false(is_guarded(b));
         succeed(b, "BEGIN TRANSACTION READONLY; DELETE FROM child; COMMIT", NULL);
+        succeed(b, "PRAGMA query_only=0x1", NULL);
         bench_free(b);
 }
 

@@ -61,6 +61,7 @@ static void test_texts_that_are_refused_for_one(void **state) {
                 "/**/pragma/**/\"main\"/**/./**/query_only/**/(1)",
                 ";;PRAGMA query_only=yes",
                 "EXPLAIN; PRAGMA query_only=1",
+                "PRAGMA query_only=0x1",
         };
         static const char *const taken[] = {
                 "PRAGMA journal_mode", "PRAGMA journal_mode=WAL", "pragma journal_mode(\"wal\")",
@@ -69,11 +70,12 @@ static void test_texts_that_are_refused_for_one(void **state) {
                 ";",
         };
         for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
-                if (!pragmas_refuse_request(rq_bytes_text(refused[i])))
+                if (!pragmas_refuse_request(rq_bytes_text(refused[i]), true))
                         fail_msg("not refused: %s", refused[i]);
         for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
-                if (pragmas_refuse_request(rq_bytes_text(taken[i])))
+                if (pragmas_refuse_request(rq_bytes_text(taken[i]), true))
                         fail_msg("refused: %s", taken[i]);
+        assert_false(pragmas_refuse_request(rq_bytes_text("PRAGMA query_only=0x1"), false));
         assert_true(pragmas_only(rq_bytes_text("")) && pragmas_only(rq_bytes_text("; PRAGMA a=';' ; -- x\n pragma b")));
         assert_false(pragmas_only(rq_bytes_text("PRAGMA a; SELECT 1")) ||
                      pragmas_only(rq_bytes_text("DROP TABLE pragma")));
