@@ -13,8 +13,9 @@ static const access_answer denied = { .verdict = ACCESS_DENIED },
                                            .problem = "this node does not know the token or user, and cannot ask the "
                                                       "leader whether it is new. Nothing was done: try another node" },
                            restoring = { .verdict = ACCESS_UNAVAILABLE,
-                                         .problem = "the users may still be restored from a backup. Nothing was done: "
-                                                    "try again" };
+                                         .problem = "this node does not know the token or user yet, because it is "
+                                                    "waiting for the cluster to be restored from a backup "
+                                                    "(-auto-restore). Nothing was done: try again" };
 
 static const Rq__AccessCatalog *catalog_of(const catalog_users *u) { return u->identities.copy->catalog; }
 

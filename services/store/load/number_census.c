@@ -25,6 +25,7 @@ typedef enum value_kind {
 
 typedef struct example {
         uint64_t line; /* 0: there is none */
+        uint64_t record;
         char text[EXAMPLE_BYTES];
 } example;
 
@@ -35,6 +36,8 @@ typedef struct column {
 
 struct number_census {
         const rows_table *table;
+        uint64_t line, record; /* of the last row */
+        bool shares_lines;     /* a line has several records, as a JSON array may */
         column columns[];
 };
 
@@ -97,17 +100,21 @@ static value_kind kind_of(const rows_value *v, const column_needs *needs) {
         return SEEN_NULL;
 }
 
-static void remember(example *e, rq_bytes text, uint64_t line) {
+static void remember(const number_census *census, example *e, rq_bytes text) {
         if (e->line != 0)
                 return;
         const bool fits = text.size < sizeof e->text;
-        e->line = line;
+        e->line = census->line;
+        e->record = census->record;
         (void) snprintf(e->text, sizeof e->text, "%.*s%s", (int) (fits ? text.size : sizeof e->text - sizeof "..."),
                         text.size > 0 ? (const char *) text.data : "", fits ? "" : "...");
 }
 
-void number_census_add(number_census *census, rows_cursor row, uint64_t line) {
+void number_census_add(number_census *census, rows_cursor row, uint64_t line, uint64_t record) {
         const rows_table *t = census->table;
+        census->shares_lines |= line == census->line;
+        census->line = line;
+        census->record = record;
         for (uint32_t i = 0; i < t->count; i++) {
                 const column_needs *needs = &t->needs[i];
                 const rows_value v = rows_take_value(&row);
@@ -117,7 +124,7 @@ void number_census_add(number_census *census, rows_cursor row, uint64_t line) {
                 const value_kind kind = kind_of(&v, needs);
                 c->counts[kind]++;
                 if (kind >= SEEN_PLAIN && kind <= SEEN_WORD)
-                        remember(kind == SEEN_PLAIN ? &c->plain : &c->stray, v.text, line);
+                        remember(census, kind == SEEN_PLAIN ? &c->plain : &c->stray, v.text);
         }
 }
 
@@ -144,14 +151,18 @@ static void name_column(const rows_table *t, uint32_t i, char ret_name[static NA
                 (void) snprintf(ret_name, NAME_BYTES, "@%u", i + 1);
 }
 
-static void warn_of(const rows_table *t, uint32_t i, const column *c, load_warnings *warnings) {
+static void warn_of(const number_census *census, uint32_t i, load_warnings *warnings) {
+        const rows_table *t = census->table;
+        const column *c = &census->columns[i];
         const example *cause = cause_of(t, c);
         char name[NAME_BYTES];
         name_column(t, i, name);
-        load_warn(warnings, "column %.24s %s '%s' in line %llu; to read numbers, %s%s and load with numbers=%s%s",
+        load_warn(warnings, "column %.24s %s '%s' in %s %llu; to read numbers, %s%s and load with numbers=%s%s",
                   t->names[i], t->is_new ? "became TEXT because of" : "is numeric, but got the text", cause->text,
-                  (unsigned long long) cause->line, c->counts[SEEN_WORD] > 0 ? "correct other text, " : "",
-                  t->is_new ? "drop the table" : "delete the rows", name,
+                  census->shares_lines ? "record" : "line",
+                  (unsigned long long) (census->shares_lines ? cause->record : cause->line),
+                  c->counts[SEEN_WORD] > 0 ? "correct other text, " : "",
+                  t->is_new ? "drop the table" : "delete this load's rows", name,
                   c->counts[SEEN_COMMA] > 0    ? " and decimal=comma"
                   : c->counts[SEEN_EITHER] > 0 ? " (and decimal=comma, if 1,500 is 1.5)"
                                                 : "");
@@ -168,7 +179,7 @@ void number_census_warn(const number_census *census, load_warnings *warnings) {
                         continue;
                 const size_t size = strlen(others);
                 if (left == 1 || warnings->count + 1 < LOAD_WARNINGS_MAX) {
-                        warn_of(t, i, &census->columns[i], warnings);
+                        warn_of(census, i, warnings);
                         left--;
                 } else {
                         name_column(t, i, name);

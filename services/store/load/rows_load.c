@@ -18,7 +18,7 @@ typedef struct rows_load {
         rows_table table;
         number_census *census; /* NULL: there will be no warnings */
         bool has_vectors;      /* the database has a vector index */
-        uint64_t line;
+        uint64_t line, record;
         rq_buf bytes;          /* of the current value */
 } rows_load;
 
@@ -190,7 +190,7 @@ static bool insert(rows_load *l, rows_cursor *r) {
                 /* ON CONFLICT IGNORE drops the row. A view counts no change, but its triggers do. */
                 l->outcome->loaded += keeps && (c->level < SQL_RULES_0_4 || sqlite3_total_changes64(c->db) != changes);
                 if (keeps && l->census != NULL)
-                        number_census_add(l->census, row, l->line);
+                        number_census_add(l->census, row, l->line, l->record);
                 if (c->functions.rowid_max_used)
                         load_refuse(l->problem,
                                     "line %llu: rowid 9223372036854775807 needs a table with AUTOINCREMENT: ids after "
@@ -240,6 +240,7 @@ static void run_rows(rows_load *l) {
                                                                             rows_table_has_triggers(&l->table)));
         while (load_goes_on(l->problem) && rows_file_next(&l->file, &kind, &r) && kind != LOAD_ROWS_TABLE) {
                 l->line = rows_take(&r, 8);
+                l->record++;
                 if (kind == LOAD_ROWS_ROW && needs_savepoints) {
                         insert_in_savepoint(l, &r);
                 } else if (kind == LOAD_ROWS_ROW) {

@@ -24,6 +24,9 @@ enum {
 
 #define AND_OTHERS  " and others"
 #define REGEXP_NULL "NULL REGEXP x is 0 in rq, but NULL in sqlite3, Django and Turso Database"
+#define ALLOW_NULL  "write v IS NULL OR v REGEXP x"
+#define UUID_TEXT   "uuid4() and uuid7() return text in rq, not BLOBs as in Turso Database"
+#define UUID_REMEDY "; use a default such as (uuid_blob(uuid7()))"
 
 /* The state of one check. */
 typedef struct inspection {
@@ -67,11 +70,11 @@ static int run(inspection *in, char *take_sql) {
         return code & 0xff;
 }
 
-/* Returns the text that a query with the table's name as its parameter yields, or NULL. */
-static char *ask_about(const inspection *in, const char *table, const char *sql) {
+/* Returns the text that a query with one parameter yields, or NULL. */
+static char *ask_about(sqlite3 *db, const char *parameter, const char *sql) {
         RQ_CLEANUP(finalize) sqlite3_stmt *stmt = NULL;
-        const bool has_text = sqlite3_prepare_v2(in->db, sql, -1, &stmt, NULL) == SQLITE_OK &&
-                              sqlite3_bind_text(stmt, 1, table, -1, SQLITE_STATIC) == SQLITE_OK &&
+        const bool has_text = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL) == SQLITE_OK &&
+                              sqlite3_bind_text(stmt, 1, parameter, -1, SQLITE_STATIC) == SQLITE_OK &&
                               sqlite3_step(stmt) == SQLITE_ROW && sqlite3_column_type(stmt, 0) == SQLITE_TEXT;
         return has_text ? sqlite3_mprintf("%s", sqlite3_column_text(stmt, 0)) : NULL;
 }
@@ -136,7 +139,7 @@ static void inspect_calls(inspection *in, const char *table, const char *unused)
         compile(in, "SELECT * FROM \"%w\"", table, NULL);
         compile(in, "INSERT INTO \"%w\" DEFAULT VALUES", table, NULL);
         compile(in, "DELETE FROM \"%w\"", table, NULL);
-        RQ_CLEANUP(free_sql) char *columns = in->gave_up ? NULL : ask_about(in, table, sql);
+        RQ_CLEANUP(free_sql) char *columns = in->gave_up ? NULL : ask_about(in->db, table, sql);
         if (columns != NULL)
                 compile(in, "UPDATE \"%w\" SET %s", table, columns);
 }
@@ -193,13 +196,15 @@ static void on_regexp(sqlite3_context *context, int count, sqlite3_value **value
                 sqlite3_result_int(context, !has_null);
 }
 
-/* Evaluates each expression in both ways, for a row that has NULL wherever it may. */
-static void inspect_regexp_null(inspection *in, const char *table, const char *sql) {
+/* Evaluates each CHECK, or each generated column, in both ways, for a row that has NULL wherever it may. */
+static void inspect_regexp_null(inspection *in, const char *table, const char *sql, bool of_checks) {
         static const char row_sql[] = "SELECT group_concat(printf('%s AS \"%w\"', iif(\"notnull\" OR pk, '1', 'NULL'), "
                                       "name)) FROM pragma_table_xinfo(?1)";
-        RQ_CLEANUP(free_sql) char *row = ask_about(in, table, row_sql);
+        RQ_CLEANUP(free_sql) char *row = ask_about(in->db, table, row_sql);
         sql_expression e;
         for (size_t at = 0; row != NULL && sql_expressions_next_regexp(rq_bytes_text(sql), &at, &e);) {
+                if (e.is_check != of_checks)
+                        continue;
                 int codes[2];
                 for (int i = 0; i < 2; i++) {
                         in->null_is_false = i == 1;
@@ -207,9 +212,17 @@ static void inspect_regexp_null(inspection *in, const char *table, const char *s
                                                            table, (int) e.text.size, (const char *) e.text.data,
                                                            e.is_check ? "FALSE" : "NULL"));
                 }
-                if (codes[0] != codes[1])
+                if (codes[0] != codes[1] && (!of_checks || codes[1] == SQLITE_ROW))
                         report(in, table);
         }
+}
+
+static void inspect_regexp_checks(inspection *in, const char *table, const char *sql) {
+        inspect_regexp_null(in, table, sql, true);
+}
+
+static void inspect_regexp_columns(inspection *in, const char *table, const char *sql) {
+        inspect_regexp_null(in, table, sql, false);
 }
 
 /* False: an extension's REGEXP applies, or memory is out. */
@@ -232,7 +245,7 @@ typedef struct schema_check {
         const char *before, *after;      /* the warning, around the reported names */
 } schema_check;
 
-/* The checks that read rows come first, because the last two replace functions of the connection. */
+/* The checks that read rows come first, because the last three replace functions of the connection. */
 static const schema_check checks[] = {
         { .objects = "type = 'table' AND rootpage = 0 AND sql LIKE '%USING%fts%content%=%' AND NOT EXISTS "
                      "(SELECT 1 FROM sqlite_schema WHERE name = s.name || '_content' COLLATE NOCASE)",
@@ -241,8 +254,8 @@ static const schema_check checks[] = {
           .after = "; for each NAME, run INSERT INTO NAME(NAME) VALUES('rebuild')" },
         { .objects = "type = 'table' AND rootpage > 0 AND sql LIKE '%uuid%'",
           .inspect = inspect_uuid_defaults,
-          .before = "uuid4() and uuid7() return text in rq, not BLOBs as in Turso Database, so new rows get text in ",
-          .after = "; use a default such as (uuid_blob(uuid7()))" },
+          .before = UUID_TEXT ", so new rows get text in ",
+          .after = UUID_REMEDY },
         { .objects = "type IN ('table', 'trigger') AND sql NOT LIKE 'CREATE VIRTUAL%'",
           .inspect = inspect_extension_calls,
           .before = "the schema calls nondeterministic extension functions, which fail in writes: ",
@@ -253,8 +266,13 @@ static const schema_check checks[] = {
           .after = "; replace them, or add an extension" },
         { .objects = "type = 'table' AND rootpage > 0 AND sql LIKE '%regexp%'",
           .prepare = replace_regexp,
-          .inspect = inspect_regexp_null,
-          .before = REGEXP_NULL ", which changes a CHECK or generated column of ",
+          .inspect = inspect_regexp_checks,
+          .before = REGEXP_NULL ", so rows with NULL will be rejected by a CHECK of ",
+          .after = "; " ALLOW_NULL },
+        { .objects = "type = 'table' AND rootpage > 0 AND sql LIKE '%regexp%'",
+          .prepare = replace_regexp,
+          .inspect = inspect_regexp_columns,
+          .before = REGEXP_NULL ", which changes a generated column of ",
           .after = "; write iif(v IS NULL, NULL, v REGEXP x)" },
 };
 
@@ -339,13 +357,24 @@ static bool is_regexp_constraint(sqlite3 *db, rq_bytes name) {
         return false;
 }
 
+/* Whether the error is about text in a BLOB column of a STRICT table, and that table or the statement makes UUIDs. */
+static bool is_uuid_in_blob(sqlite3 *db, const char *error) {
+        static const char query[] = "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND "
+                                    "instr(?1, 'cannot store TEXT value in BLOB column ' || name || '.') AND "
+                                    "replace(lower(sql || ?1), 'uuid_blob(uuid', '') GLOB '*uuid[47(][()]*'";
+        RQ_CLEANUP(free_sql) char *found = ask_about(db, error, query);
+        return found != NULL;
+}
+
 void schema_checks_explain(sqlite3 *db, const char *error, load_warnings *warnings) {
         static const char failed[] = "CHECK constraint failed: ";
         const char *check = strstr(error, failed);
+        if (is_uuid_in_blob(db, error))
+                load_warn(warnings, UUID_TEXT UUID_REMEDY);
         if (check == NULL)
                 return;
         check += strlen(failed); /* its name, or else its expression */
         const rq_bytes name = rq_bytes_of(check, (size_t) ((strstr(check, ", in: ") ?: strchr(check, '\0')) - check));
         if (strcasestr(check, "regexp") != NULL || is_regexp_constraint(db, name))
-                load_warn(warnings, REGEXP_NULL "; if the CHECK should allow NULL, write v IS NULL OR v REGEXP x");
+                load_warn(warnings, REGEXP_NULL ", so rows with NULL will be rejected; to allow them, " ALLOW_NULL);
 }

@@ -57,7 +57,8 @@ def regexp_and_null(c):
                              ("a NOT NULL CHECK(a REGEXP 'x')", False), ("a CHECK(a IS NULL OR a REGEXP 'x')", False), ("a CHECK(a NOT REGEXP 'x')", False),
                              ("a CHECK(iif(a IS NULL, NULL, a REGEXP 'x'))", False), ("regexp CHECK(regexp > 0)", False)):
         said = schema_warnings(c, node, "CREATE TABLE t(%s);" % columns)
-        c.check("NULL REGEXP x is 0" in said and "column of t;" in said if differs else said == "", "%s: %s" % (columns, said))
+        advice = "will be rejected by a CHECK of t; write v IS NULL OR v REGEXP x" if "CHECK" in columns else "column of t; write iif(v IS NULL, NULL, v REGEXP x)"
+        c.check("NULL REGEXP x is 0" in said and said.endswith(advice) if differs else said == "", "%s: %s" % (columns, said))
     for constraints, explains in (("CHECK(a REGEXP 'x')", True), ("""CONSTRAINT "digits" CHECK (a REGEXP 'x')""", True),
                                   ("CONSTRAINT given CHECK(a NOT NULL), CHECK(a IS NULL OR a REGEXP 'x')", False)):
         failed = load(node, ("CREATE TABLE contact(a, %s); INSERT INTO contact VALUES(NULL);" % constraints).encode())
@@ -71,6 +72,9 @@ def uuids_as_blobs(c):
                          ("(id BLOB DEFAULT (uuid7_str()))", False)):
         said = schema_warnings(c, node, "CREATE TABLE t%s;" % sql)
         c.check("t.id" in said and "uuid_blob(uuid7())" in said if differs else said == "", "%s: %s" % (sql, said))
+    for default, row, explains in (("uuid7()", "DEFAULT VALUES", True), ("x'00'", "VALUES(uuid4())", True), ("uuid_blob(uuid7())", "VALUES('a')", False)):
+        failed = load(node, ("CREATE TABLE s(id BLOB PRIMARY KEY DEFAULT (%s)) STRICT; INSERT INTO s %s;" % (default, row)).encode())
+        c.check(b"cannot store TEXT" in failed.body and ("uuid_blob(uuid7())" in "".join(warnings(c, failed))) == explains, failed.body)
 
 
 def numbers_that_became_text(c):
@@ -100,6 +104,8 @@ def numbers_that_became_text(c):
 
     execute(node, "CREATE TABLE n(id, qty INTEGER)", "CREATE TABLE s(id, qty TEXT)")
     c.check("is numeric, but got the text 'n/a' in line 3" in warnings(c, load(node, csv(3, "n/a"), "?table=n"))[0], "an existing numeric column")
+    said = warnings(c, load(node, json.dumps([{"qty": v} for v in (1, 2, "n/a", 4)]).encode(), "?table=n"))
+    c.check("'n/a' in record 3; to read numbers, delete this load's rows" in said[0], "an array on one line: %s" % said)
     c.check(warnings(c, load(node, csv(3, "1 500", "+5"), "?table=n")) + warnings(c, load(node, csv(3, "n/a"), "?table=s")) == [], "converted values, and TEXT")
     c.check("numbers=@2" in warnings(c, load(node, 'id,"gr\u00f6\u00dfe ""x"""\n1,2\n2,n/a\n'.encode(), "?table=odd"))[0], "a name that needs escapes")
     said = warnings(c, load(node, b"a,b,c,d,e,f\n1,1,1,1,1,1\n-,-,-,-,-,-\n", "?table=wide"))
