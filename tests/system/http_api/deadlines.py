@@ -276,7 +276,7 @@ def a_new_leader(c):
 
 
 def clock_steps(c):
-    """A step forward ends deadlines early. A step back revives none, and refuses no new write."""
+    """A jump leaves deadlines alone, and a step of under an hour ends them early. Neither a step back nor a reset revives one, or refuses a new write."""
     node = c.node("a", start=False)
     path = os.path.join(node.work_dir, "ahead")
     with open(path, "w+b") as file:
@@ -291,8 +291,13 @@ def clock_steps(c):
         deadline = in_seconds(node, 600)
         for target, body in both_apis("once"):
             send(node, target, body, target, 1, deadline)
-        for seconds in (7200, 0, None):
-            if seconds is None:
+        ahead[:] = struct.pack("q", 7200)
+        retried = {code(send(node, target, body, target, 2, deadline)) for target, body in both_apis("once")}
+        c.check(retried == {(200, None)} and len(values(node)) == 2, "after a jump: %s, %s" % (retried, values(node)))
+        for seconds in (7200 + 1800, 0, None, "reset", None):
+            if seconds == "reset":
+                c.check(ask(node, "POST", "/clock/reset").status == 200, "the reset")
+            elif seconds is None:
                 node.stop()
                 node.start()
                 node.wait_ready()
