@@ -13,7 +13,7 @@ from replication import bad_writes
 import cluster_net
 import differing
 from replication.clocks import build_clock
-from cluster_nodes import LAUNCHER, SERVICES, ask, is_split, processes, signal_all
+from cluster_nodes import LAUNCHER, SERVICES, ask, is_split, processes, signal_all, wait_for
 from power import ForgetfulDisks
 from rqnode import HttpFailure
 
@@ -28,6 +28,16 @@ WORDS_OF_STRANGERS = (
     bytes.fromhex("1603010200010001fc0303"), bytes.fromhex("160301ffff010000"), bytes.fromhex("15030300020228"),
     # a frame with the right magic and absurd lengths
     b"rqP1" + bytes.fromhex("0100010000000000ffffffffffffffff0000000000000000"))
+
+
+def stop_once_started(node):
+    """Returns the exit code. SIGTERM kills a launcher that still checks its configuration, so this waits until it handles that."""
+    def handles_sigterm():
+        with open("/proc/%d/status" % node.root.pid, encoding="ascii") as f:
+            masks = [int(line.split()[1], 16) for line in f if line.startswith(("SigBlk", "SigCgt"))]
+        return any(mask >> (signal.SIGTERM - 1) & 1 for mask in masks)
+    wait_for("the start of " + node.node_id, 30, lambda: node.root.poll() is not None or handles_sigterm(), 0.005)
+    return node.stop()
 
 
 class Clocks:
@@ -276,7 +286,7 @@ class Nemesis:
 
     def _restart(self):
         node = self.victim()
-        code = node.stop()
+        code = stop_once_started(node)
         self.down.add(node)
         fault = Fault("SIGTERM to " + node.node_id, [node], self.revive)
         fault.exit_code = code
@@ -284,7 +294,7 @@ class Nemesis:
 
     def _upgrade(self):
         node = self.rng.choice(self.upgrade.old)
-        code = node.stop()
+        code = stop_once_started(node)
         self.upgrade.install(node)
         self.down.add(node)
         fault = Fault("upgrade of " + node.node_id, [node], self.revive)
