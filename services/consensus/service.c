@@ -142,11 +142,11 @@ static void turn(consensus *c) {
         removals_turn(c);
         digests_turn(c);
         comparison_turn(c);
-        clocks_turn(c);
         log_release_turn(c);
         backups_turn(c);
         safety_turn(c);
-        driver_turn(c->driver, rq_clock_mono_us(), clocks_wall_us(c), &plan);
+        const uint64_t wall_us = clocks_turn(c);
+        driver_turn(c->driver, rq_clock_mono_us(), wall_us, &plan);
         const raft *r = driver_raft(c->driver);
         stages_turn(&c->stages, raft_role_of(r) == RAFT_LEADER ? raft_trail_of(r)->last : 0, raft_commit_of(r));
         /* Messages go out in parallel with this node's own disk (thesis 10.2.1). Messages that promise something

@@ -343,9 +343,11 @@ static uint64_t other_voters(const consensus *c) {
  * time. */
 static json_t *clock_object(const consensus *c) {
         const uint64_t own_us = rq_clock_wall_us(), now_us = rq_clock_mono_us();
-        const int64_t sql_ahead_us = (int64_t) (driver_clock_us(c->driver) - clocks_wall_us(c));
+        const membership *m = driver_membership(c->driver, NULL);
+        const uint64_t right_us = own_us + (uint64_t) clocks_judge(c->clocks, m, own_us, now_us);
+        const int64_t sql_ahead_us = (int64_t) (driver_clock_us(c->driver) - right_us);
         size_t others;
-        const int64_t off_us = -clocks_ahead_us(c->clocks, driver_membership(c->driver, NULL), own_us, now_us, &others);
+        const int64_t off_us = -clocks_ahead_us(c->clocks, m, own_us, now_us, &others);
         json_t *o = json_object();
         if (others > 0)
                 (void) json_object_set_new(o, "offset_us", json_integer(off_us));

@@ -97,17 +97,6 @@ void clocks_on_clock(void *arg, const peer_clock *said) {
         clocks_take(c->clocks, said->from, said->wall_us, rq_clock_mono_us());
 }
 
-/* The time for new entries: this node's clock, corrected by what the other voters' clocks say. It
- * is judged anew each time. A single entry from a clock that was set since the last look would hold
- * SQL's time still for all members. */
-uint64_t clocks_wall_us(const consensus *c) {
-        if (c->o.config.witness) /* its few entries go on from the time of the last one */
-                return 0;
-        const uint64_t own_us = rq_clock_wall_us();
-        return own_us + (uint64_t) clocks_judge(c->clocks, driver_membership(c->driver, NULL), own_us,
-                                                rq_clock_mono_us());
-}
-
 static bool tells(const consensus *c) { return counts(members_find(c, c->raft_id)); }
 
 static void tell(const consensus *c, const membership *m) {
@@ -135,9 +124,9 @@ static void tell_services(consensus *c, uint64_t right_start_us) {
         c->state_dirty = true;
 }
 
-static void judge(consensus *c, const membership *m, uint64_t now_us) {
-        const uint64_t own_us = rq_clock_wall_us();
-        const int64_t before_us = c->clocks->off_us, off_us = clocks_judge(c->clocks, m, own_us, now_us);
+static void judge(consensus *c, uint64_t own_us, uint64_t now_us) {
+        const int64_t before_us = c->clocks->off_us,
+                      off_us = clocks_judge(c->clocks, driver_membership(c->driver, NULL), own_us, now_us);
         c->clocks->off_us = off_us;
         tell_services(c, off_us == 0 ? 0 : own_us + (uint64_t) off_us - now_us);
         if (off_us != 0 && before_us == 0)
@@ -168,9 +157,9 @@ uint64_t clocks_cutoff_us(const consensus *c, uint64_t period_us) {
 
 void clocks_on_hello(consensus *c) { c->clocks->next_us = 0; }
 
-void clocks_turn(consensus *c) {
+/* Tells the others this node's clock when that is due, and hands leadership over if it is off. */
+static void compare_with_members(consensus *c, uint64_t start_us, uint64_t now_us) {
         clocks *k = c->clocks;
-        const uint64_t now_us = rq_clock_mono_us(), start_us = rq_clock_wall_us() - now_us;
         const membership *m = c->unformed || c->stopping ? NULL : driver_membership(c->driver, NULL);
         if (m == NULL || m->count < 2 ||
             (now_us < k->next_us && k->tells == tells(c) && !is_worth_telling(start_us, k->own_start_us)))
@@ -180,9 +169,6 @@ void clocks_turn(consensus *c) {
         k->next_us = now_us + TELL_US;
         if (k->tells)
                 tell(c, m);
-        if (c->o.config.witness)
-                return;
-        judge(c, m, now_us);
         if (k->off_us == 0 || raft_role_of(driver_raft(c->driver)) != RAFT_LEADER ||
             (k->transfer_us != 0 && now_us - k->transfer_us < TRANSFER_US))
                 return;
@@ -190,6 +176,16 @@ void clocks_turn(consensus *c) {
         if (driver_transfer(c->driver, 0) >= 0)
                 rq_log_event(LOG_WARNING, RQ_MSG_CLOCK_OFF,
                              "This node leads, but its clock is off: handing leadership over");
+}
+
+/* The clock is judged in every loop iteration, since it may have been set, or a member may have told another time. One
+ * verdict serves the entries and the services, so that they never use different dates. */
+uint64_t clocks_turn(consensus *c) {
+        const uint64_t own_us = rq_clock_wall_us(), now_us = rq_clock_mono_us();
+        if (!c->o.config.witness)
+                judge(c, own_us, now_us);
+        compare_with_members(c, own_us - now_us, now_us);
+        return c->o.config.witness ? 0 : own_us + (uint64_t) c->clocks->off_us;
 }
 
 uint64_t clocks_deadline_us(const consensus *c) {

@@ -49,8 +49,7 @@ void clocks_on_hello(consensus *c);              /* a member may be there that d
 void clocks_on_store(consensus *c, rq_bytes steady); /* Applied.clock */
 /* What is dated before this is older than the period. 0: nothing is. */
 uint64_t clocks_cutoff_us(const consensus *c, uint64_t period_us);
-void clocks_turn(consensus *c);
+uint64_t clocks_turn(consensus *c);              /* returns the time for new entries; 0 at a witness: the last one's */
 uint64_t clocks_deadline_us(const consensus *c); /* UINT64_MAX: none */
-uint64_t clocks_wall_us(const consensus *c);     /* the time for new entries */
 
 #endif

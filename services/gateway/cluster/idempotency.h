@@ -6,7 +6,7 @@
 
 #include "cluster/operation.h"
 
-/* Cluster time: an estimate of the next log entry's, which neither jumps nor falls (base/steady_clock.h). */
+/* An estimate of the next log entry's cluster time (base/steady_clock.h). Unlike that time, it can fall. */
 uint64_t idempotency_clock_us(const gateway *gw);
 /* The same for clients, which keep it for a while. It leaves out a jump that isn't in the log yet, so it is too early
  * on a node that is far behind. */

@@ -71,6 +71,17 @@ class Clocks:
     def await_alarms(self, *names):
         wait_for(f"the alarms {names}", LONG, lambda: self.alarms() == set(names), 0.1)
 
+    def of_each(self):
+        return [self.admin.on(node).json("GET", "/status?key=store.raft.clock") for node in self.nodes]
+
+    def await_all(self, what, holds):
+        wait_for(what, LONG, lambda: all(holds(clock) for clock in self.of_each()), 0.05)
+        self.of_each()      # Consensus informs its gateway at the end of a loop iteration, so before these responses.
+
+    def await_agreement(self):
+        """Until a node has heard that the others' clocks were set too, it takes its own for wrong, and uses their old time."""
+        self.await_all("the clocks to agree", lambda clock: clock["compared_with"] == len(self.nodes) - 1 and abs(clock["offset_us"]) < 5e6)
+
     def await_sql_time(self, ahead):
         def off():
             self.admin.sql("REPLACE INTO now VALUES(1, unixepoch())")
@@ -126,16 +137,19 @@ def a_year_ahead_and_back(c):
     k.start()
     owner, revoked = k.tenant()
     writers = (k.admin, k.admin.within("shop"))
+    before = cluster_time(k.admin)      # before the last write: a jump also takes in the idle time since then
     c.check(write_in_all_ways(writers) == {200}, "writes with keys")
     proxy = rqproxy.started(c, k.nodes)
-    before = cluster_time(k.admin)
 
     k.set(YEAR)
+    k.await_agreement()
     k.await_sql_time(YEAR)
     k.await_alarms("clock_jumped")
+    k.await_all("all nodes to apply the jump", lambda clock: clock["jumps"])
     c.check(status(owner) == 401, "the token has expired by that date")
     c.check("jumped from" in k.rqctl("clock"), "rqctl clock shows the jump")
-    c.check(0 < cluster_time(k.admin) - before < 3600e6, "cluster time doesn't jump")
+    passed = cluster_time(k.admin) - before
+    c.check(0 < passed < 3600e6, f"cluster time has moved by {passed} us")
     c.check(write_in_all_ways(writers) == {200}, "their retries")
 
     # This write's record is deleted while the clock is ahead. Its deadline must stay passed after the reset.
@@ -165,6 +179,22 @@ def a_year_ahead_and_back(c):
     k.admin.json("POST", "/databases/old/undrop")
     c.check(k.admin.within("old").rows("SELECT v FROM t") == [("old",)], "the dropped database is whole")
     k.rqctl("consistency")
+
+
+def clocks_that_are_set_in_turn(c):
+    """The first one is off until the others follow. As soon as its node has heard of that, it uses the new date."""
+    k = Clocks(c, 3)
+    k.start()
+    owner, _ = k.tenant()
+    k.await_agreement()
+    for first, ahead, expected in zip(k.nodes, (YEAR, 0, YEAR), (401, 200, 401), strict=True):
+        logged = len(first.log())
+        k.set(ahead, [first])
+        wait_for("it to notice", LONG, lambda node=first, at=logged: "it doesn't lead until it is set" in node.log()[at:], 0.05)
+        k.set(ahead)
+        k.await_agreement()
+        found = [status(owner.on(node)) for node in k.nodes]
+        c.check(found == [expected] * 3, f"{ahead} s ahead, the token gets {found}")
 
 
 def history_outlives_a_jump_until_it_is_confirmed(c):
@@ -289,8 +319,9 @@ def a_restore_replays_writes_with_deadlines(c):
 
 
 def main():
-    return cases.main([a_year_ahead_and_back, history_outlives_a_jump_until_it_is_confirmed, a_year_behind, an_undo_by_time_reverts_what_it_shows,
-                       one_wrong_clock_spares_its_node, a_restore_replays_writes_with_deadlines], cases.Case, cases.arguments(__doc__).parse_args())
+    return cases.main([a_year_ahead_and_back, clocks_that_are_set_in_turn, history_outlives_a_jump_until_it_is_confirmed, a_year_behind,
+                       an_undo_by_time_reverts_what_it_shows, one_wrong_clock_spares_its_node, a_restore_replays_writes_with_deadlines],
+                      cases.Case, cases.arguments(__doc__).parse_args())
 
 
 if __name__ == "__main__":
