@@ -126,6 +126,10 @@ add_executable(hrana_load bench/hrana_load.c) # likewise, bench_hrana.py
 target_link_libraries(hrana_load PRIVATE Threads::Threads)
 set_target_properties(hrana_load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
+add_executable(delay_relay bench/delay_relay.c) # likewise, delays.py
+set_target_properties(delay_relay PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_library(slow_sync OBJECT bench/slow_sync.c)
+
 add_executable(bench_link bench/bench_link.c)
 target_link_libraries(bench_link PRIVATE rq_consensus_peer rq_test_certificates)
 set_target_properties(bench_link PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -105,7 +105,7 @@ class Ours:
         script = pathlib.Path(self.folder, "script.sql")
         script.write_text(script_of(case, self.args.scale), encoding="ascii")
         before = self.rows(case)
-        done = subprocess.run([self.generator, transport, script, str(clients), str(self.args.seconds), servers[0].host, BASE,
+        done = subprocess.run([self.generator, transport, script, str(clients), "0", str(self.args.seconds), servers[0].host, BASE,
                                *[str(server.http_port) for server in servers]], capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise BenchError("%s, %s, %s: %s" % (case, transport, route, done.stderr))
@@ -113,8 +113,8 @@ class Ours:
         added, balances = self.rows(case) - before, query(self.cluster[0], BALANCES, base=BASE)[0]
         if added != result["committed"] or len(set(balances)) != 1:
             raise BenchError("%s: %d commits have added %d rows, and the balances are %s" % (case, result["committed"], added, balances))
-        return {"req/s": result["committed"] * 1e6 / result["took_us"], "median_ms": result["median_us"] / 1000, "p99_ms": result["p99_us"] / 1000,
-                "conflict_percent": 100 * result["conflicts"] / (result["conflicts"] + result["committed"])}
+        return {"req/s": result["rate"], "median_ms": result["median_ms"], "p99_ms": result["p99_ms"],
+                "conflict_percent": 100 * result["conflicts"] / max(1, result["conflicts"] + result["measured"])}
 
 
 class Theirs:

@@ -1,10 +1,11 @@
-/* A load generator for bench_hrana.py: runs a pgbench script over Hrana, with one thread and one connection for each
- * client. It waits for each statement's result, but sends BEGIN with the first statement, as libSQL's clients do. A
- * transaction that conflicts is retried with the same values, and its latency includes that.
+/* A load generator for bench_hrana.py and delays.py: runs a pgbench script over Hrana, with one thread and one
+ * connection for each client. It waits for each statement's result, but sends BEGIN with the first statement, as
+ * libSQL's clients do. After a conflict the script is retried with the same values, and its latency includes that.
  *
- *   hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST BASE_PATH PORT...
+ *   hrana_load http|websocket SCRIPT CLIENTS WARM_UP_SECONDS SECONDS HOST BASE_PATH PORT...
  *
- * The script has lines "\set NAME random(LOW, HIGH)", then BEGIN, one statement per line with :NAME, and COMMIT.
+ * A line of the script is "\set NAME random(LOW, HIGH)", "\sleep :NAME us", or one statement with :NAME. "\gset" after
+ * a statement stores the first value of its result in :id. Only the script's first statement may be BEGIN.
  * Prints a line of JSON. Any error but a conflict ends it with exit code 1. */
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -26,14 +27,22 @@ enum { LINES_MAX = 32, NAME_BYTES = 32, TEXT_BYTES = 8192, CLIENTS_MAX = 1024, P
 
 typedef struct variable { char name[NAME_BYTES]; int64_t low, high; } variable;
 
+typedef struct step {
+        char *sql;             /* NULL: a pause */
+        size_t pause_variable;
+        bool sets_id, commits;
+} step;
+
 typedef struct load {
         bool websocket;
         const char *host, *base;
-        variable variables[LINES_MAX];
-        char *statements[LINES_MAX];
-        size_t variable_count, statement_count;
-        uint64_t until_us;
+        variable variables[LINES_MAX]; /* the first is :id */
+        step steps[LINES_MAX];
+        size_t variable_count, step_count;
+        uint64_t from_us, until_us;    /* the measured period */
 } load;
+
+typedef struct samples { uint64_t *us; size_t count, capacity; } samples;
 
 typedef struct text { char data[TEXT_BYTES]; size_t size; } text;
 
@@ -46,14 +55,33 @@ typedef struct client {
         unsigned request_id;
         int64_t values[LINES_MAX];
         text baton; /* as JSON; empty: there is no stream */
-        uint64_t *latencies_us;
-        size_t committed, capacity, conflicts;
+        samples of_script, of_steps[LINES_MAX];
+        size_t committed; /* also outside the measured period */
+        size_t conflicts;
 } client;
 
 static uint64_t now_us(void) {
         struct timespec t;
         (void) clock_gettime(CLOCK_MONOTONIC, &t);
         return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
+}
+
+static bool is_measured(const load *l, uint64_t time_us) { return time_us >= l->from_us && time_us < l->until_us; }
+
+static void add_sample(samples *s, uint64_t us) {
+        if (s->count == s->capacity) {
+                s->capacity = 2 * s->capacity + 1024;
+                s->us = realloc(s->us, s->capacity * sizeof *s->us);
+                if (s->us == NULL)
+                        errx(1, "out of memory");
+        }
+        s->us[s->count++] = us;
+}
+
+static void record_latency(const load *l, samples *s, uint64_t begun_us) {
+        const uint64_t ended_us = now_us();
+        if (is_measured(l, ended_us))
+                add_sample(s, ended_us - begun_us);
 }
 
 static void clear(text *t) { t->data[t->size = 0] = '\0'; }
@@ -158,9 +186,9 @@ static bool uses(const char *sql, const char *name) {
 static void add_execute(const client *c, text *t, size_t number) {
         const load *l = c->load;
         const char *comma = "";
-        add(t, "\"type\":\"execute\",\"stmt\":{\"sql\":\"%s\",\"named_args\":[", l->statements[number]);
+        add(t, "\"type\":\"execute\",\"stmt\":{\"sql\":\"%s\",\"named_args\":[", l->steps[number].sql);
         for (size_t i = 0; i < l->variable_count; i++) {
-                if (!uses(l->statements[number], l->variables[i].name))
+                if (!uses(l->steps[number].sql, l->variables[i].name))
                         continue;
                 add(t, "%s{\"name\":\":%s\",\"value\":{\"type\":\"integer\",\"value\":\"%" PRId64 "\"}}", comma,
                     l->variables[i].name, c->values[i]);
@@ -180,7 +208,8 @@ static void exchange_http(client *c, size_t first, size_t end, text *response) {
                 add_execute(c, &body, i);
                 add(&body, "}");
         }
-        add(&body, "%s]}", end == c->load->statement_count ? ",{\"type\":\"close\"}" : "");
+        const bool closes = c->load->steps[end - 1].commits || end == c->load->step_count;
+        add(&body, "%s]}", closes ? ",{\"type\":\"close\"}" : "");
         add(&out, "POST %s/v3/pipeline HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\n"
                   "Content-Length: %zu\r\n\r\n%s", c->load->base, c->load->host, body.size, body.data);
         transmit(c, &out);
@@ -234,27 +263,30 @@ static void open_websocket(client *c) {
 
 /* False: the commit has conflicted. */
 static bool attempt(client *c) {
-        const size_t count = c->load->statement_count;
+        static const char value_key[] = "\"value\":\"";
+        const load *l = c->load;
         text response;
-        for (size_t first = 0, end = 2; first < count; first = end++) {
-                (c->load->websocket ? exchange_websocket : exchange_http)(c, first, end, &response);
-                if (strstr(response.data, "\"error\"") == NULL)
+        for (size_t first = 0, last; first < l->step_count; first = last + 1) {
+                const char *sql = l->steps[first].sql;
+                last = first + (sql != NULL && strncmp(sql, "BEGIN", 5) == 0 && l->steps[first + 1].sql != NULL);
+                const step *s = &l->steps[last];
+                if (sql == NULL) {
+                        (void) usleep((useconds_t) c->values[s->pause_variable]);
                         continue;
-                if (end < count || strstr(response.data, "SQLITE_BUSY") == NULL)
-                        errx(1, "%s: %s", c->load->statements[end - 1], response.data);
-                return false;
+                }
+                const uint64_t begun_us = now_us();
+                (l->websocket ? exchange_websocket : exchange_http)(c, first, last + 1, &response);
+                record_latency(l, &c->of_steps[last], begun_us);
+                const bool failed = strstr(response.data, "\"error\"") != NULL;
+                if (failed && s->commits && strstr(response.data, "SQLITE_BUSY") != NULL)
+                        return false;
+                const char *value = s->sets_id ? strstr(response.data, value_key) : NULL;
+                if (failed || (s->sets_id && value == NULL))
+                        errx(1, "%s: %s", s->sql, response.data);
+                if (value != NULL)
+                        c->values[0] = strtoll(value + strlen(value_key), NULL, 10);
         }
         return true;
-}
-
-static void note_commit(client *c, uint64_t latency_us) {
-        if (c->committed == c->capacity) {
-                c->capacity = 2 * c->capacity + 1024;
-                c->latencies_us = realloc(c->latencies_us, c->capacity * sizeof *c->latencies_us);
-                if (c->latencies_us == NULL)
-                        errx(1, "out of memory");
-        }
-        c->latencies_us[c->committed++] = latency_us;
 }
 
 static void *run_client(void *arg) {
@@ -268,10 +300,12 @@ static void *run_client(void *arg) {
                         c->values[i] = v->low + (int64_t) (drawn % (uint64_t) (v->high - v->low + 1));
                 }
                 bool done;
-                while (!(done = attempt(c)) && (c->conflicts++, now_us() < l->until_us))
-                        continue;
-                if (done)
-                        note_commit(c, now_us() - begun_us);
+                while (!(done = attempt(c)) && now_us() < l->until_us)
+                        c->conflicts += is_measured(l, now_us());
+                if (!done)
+                        break;
+                c->committed++;
+                record_latency(l, &c->of_script, begun_us);
         }
         return NULL;
 }
@@ -300,24 +334,37 @@ static bool read_variable(const char *line, variable *v) {
         return v->low <= v->high;
 }
 
+static step read_step(const load *l, const char *line) {
+        char name[NAME_BYTES];
+        if (sscanf(line, "\\sleep :%31s us", name) == 1) {
+                for (size_t i = 0; i < l->variable_count; i++)
+                        if (strcmp(l->variables[i].name, name) == 0)
+                                return (step) { .pause_variable = i };
+                errx(1, "the script has no variable %s", name);
+        }
+        char *sql = strndup(line, strcspn(line, ";\\\n"));
+        if (sql == NULL)
+                errx(1, "out of memory");
+        return (step) { .sql = sql, .sets_id = strstr(line, "\\gset") != NULL, .commits = strcmp(sql, "COMMIT") == 0 };
+}
+
 static void read_script(load *l, const char *path) {
         char line[TEXT_BYTES];
         FILE *f = fopen(path, "r");
         if (f == NULL)
                 err(1, "%s", path);
+        l->variables[l->variable_count++] = (variable) { .name = "id" };
         while (fgets(line, sizeof line, f) != NULL) {
-                variable *v = &l->variables[l->variable_count];
-                line[strcspn(line, ";\n")] = '\0';
-                if (l->variable_count == LINES_MAX || l->statement_count == LINES_MAX)
+                if (l->variable_count == LINES_MAX || l->step_count + 1 == LINES_MAX)
                         errx(1, "%s has too many lines", path);
-                if (read_variable(line, v))
+                if (read_variable(line, &l->variables[l->variable_count]))
                         l->variable_count++;
-                else if ((l->statements[l->statement_count++] = strdup(line)) == NULL)
-                        errx(1, "out of memory");
+                else
+                        l->steps[l->step_count++] = read_step(l, line);
         }
         (void) fclose(f);
-        if (l->statement_count < 3)
-                errx(1, "%s has no transaction", path);
+        if (l->step_count == 0)
+                errx(1, "%s has no statement", path);
 }
 
 static int by_value(const void *a, const void *b) {
@@ -325,39 +372,63 @@ static int by_value(const void *a, const void *b) {
         return (x > y) - (x < y);
 }
 
+static double percentile_ms(samples *s, size_t percent) {
+        if (s->count == 0)
+                return 0;
+        qsort(s->us, s->count, sizeof *s->us, by_value);
+        const size_t index = s->count * percent / 100;
+        return (double) s->us[index] / 1000;
+}
+
+static void merge(samples *to, const samples *from) {
+        for (size_t i = 0; i < from->count; i++)
+                add_sample(to, from->us[i]);
+}
+
+static void report(const load *l, const client *clients, size_t count) {
+        static client all;
+        for (const client *c = clients; c < clients + count; c++) {
+                all.committed += c->committed;
+                all.conflicts += c->conflicts;
+                merge(&all.of_script, &c->of_script);
+                for (size_t i = 0; i < l->step_count; i++)
+                        merge(&all.of_steps[i], &c->of_steps[i]);
+        }
+        if (all.committed == 0)
+                errx(1, "no transaction has committed");
+        const double rate = (double) all.of_script.count * 1e6 / (double) (l->until_us - l->from_us);
+        (void) printf("{\"rate\":%.1f,\"committed\":%zu,\"measured\":%zu,\"conflicts\":%zu,\"median_ms\":%.3f,"
+                      "\"p99_ms\":%.3f,\"requests_ms\":[", rate, all.committed, all.of_script.count, all.conflicts,
+                      percentile_ms(&all.of_script, 50), percentile_ms(&all.of_script, 99));
+        for (size_t i = 0, printed = 0; i < l->step_count; i++)
+                if (all.of_steps[i].count > 0)
+                        (void) printf("%s%.3f", printed++ > 0 ? "," : "", percentile_ms(&all.of_steps[i], 50));
+        (void) puts("]}");
+}
+
 int main(int argc, char **argv) {
-        enum { FIRST_PORT = 7 };
+        enum { FIRST_PORT = 8 };
         static load l;
-        static client clients[CLIENTS_MAX], all;
+        static client clients[CLIENTS_MAX];
         const size_t count = argc > FIRST_PORT ? strtoul(argv[3], NULL, 10) : 0;
         if (count == 0 || count > CLIENTS_MAX)
-                errx(2, "usage: hrana_load http|websocket SCRIPT CLIENTS SECONDS HOST BASE_PATH PORT...");
+                errx(2, "usage: hrana_load http|websocket SCRIPT CLIENTS WARM_UP_SECONDS SECONDS HOST BASE_PATH "
+                        "PORT...");
         l.websocket = strcmp(argv[1], "websocket") == 0;
-        l.host = argv[5];
-        l.base = argv[6];
+        l.host = argv[6];
+        l.base = argv[7];
         read_script(&l, argv[2]);
         for (size_t i = 0; i < count; i++) {
                 clients[i].load = &l;
                 connect_client(&clients[i], argv[FIRST_PORT + i % (size_t) (argc - FIRST_PORT)]);
         }
-        const uint64_t begun_us = now_us();
-        l.until_us = begun_us + strtoul(argv[4], NULL, 10) * 1000000;
+        l.from_us = now_us() + strtoul(argv[4], NULL, 10) * 1000000;
+        l.until_us = l.from_us + strtoul(argv[5], NULL, 10) * 1000000;
         for (size_t i = 0; i < count; i++)
                 if (pthread_create(&clients[i].thread, NULL, run_client, &clients[i]) != 0)
                         errx(1, "cannot start a thread");
         for (size_t i = 0; i < count; i++)
                 (void) pthread_join(clients[i].thread, NULL);
-        const uint64_t took_us = now_us() - begun_us;
-        for (const client *c = clients; c < clients + count; c++) {
-                all.conflicts += c->conflicts;
-                for (size_t i = 0; i < c->committed; i++)
-                        note_commit(&all, c->latencies_us[i]);
-        }
-        if (all.committed == 0)
-                errx(1, "no transaction has committed");
-        qsort(all.latencies_us, all.committed, sizeof *all.latencies_us, by_value);
-        (void) printf("{\"committed\":%zu,\"conflicts\":%zu,\"took_us\":%" PRIu64 ",\"median_us\":%" PRIu64
-                      ",\"p99_us\":%" PRIu64 "}\n", all.committed, all.conflicts, took_us,
-                      all.latencies_us[all.committed / 2], all.latencies_us[all.committed * 99 / 100]);
+        report(&l, clients, count);
         return 0;
 }

@@ -26,24 +26,26 @@ def programs():
 
 
 class Postgres:
-    def __init__(self, folder, schema, standbys=0):
-        """With standbys a commit waits until one of them has it on disk, too."""
-        self.port = free_port()
+    def __init__(self, folder, schema, standbys=0, ports=None, environment=None):
+        """With standbys a commit waits until one of them has it on disk, too.
+        ports: the one that the primary listens on, and that of a relay through which clients and standbys reach it."""
+        own_port, self.port = ports or [free_port()] * 2
+        self.environment = {**os.environ, **(environment or {})}
         self.user = "postgres" if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
         self.running = []
         self.data = self.new_folder(folder, "postgres")
         self.call("initdb", "-D", self.data, "-A", "trust", "-U", self.user)
-        self.start(self.data, self.port)
+        self.start(self.data, own_port)
         try:
             self.sql(schema)
             for i in range(standbys):
                 data = self.new_folder(folder, "standby%d" % i)
-                self.call("pg_basebackup", *self.where()[:-1], "-D", data, "-R", "-c", "fast")
+                self.call("pg_basebackup", *self.where()[:-1], "-D", data, "-R", "-c", "fast", "-X", "fetch")  # a second connection could stall a relay
                 self.start(data, free_port())
             if standbys:
                 self.sql("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'")
                 self.sql("SELECT pg_reload_conf()")
-        except PostgresError:
+        except BaseException:
             self.stop()
             raise
 
@@ -70,7 +72,7 @@ class Postgres:
         command = [os.path.join(programs(), program), *args]
         if os.geteuid() == 0:
             command = ["runuser", "-u", "postgres", "--", *command]
-        out = subprocess.run(command, capture_output=program != "pg_ctl", text=True, check=False, cwd="/")
+        out = subprocess.run(command, capture_output=program != "pg_ctl", text=True, check=False, cwd="/", env=self.environment)
         if out.returncode != 0:
             raise PostgresError("%s: %s%s" % (program, out.stdout, out.stderr))
         return out
@@ -78,15 +80,16 @@ class Postgres:
     def sql(self, text):
         return self.call("psql", *self.where(), "-qAt", "-v", "ON_ERROR_STOP=1", "-c", text)
 
-    def rate(self, script, clients, seconds, threads=1, tries=1):
-        """How often a second pgbench runs the script, whose statements it prepares once, as drivers do. tries: after a deadlock."""
+    def rate(self, script, clients, seconds, threads=1, tries=1, warm_up=None):
+        """How often a second pgbench runs the script, whose statements it prepares once, as drivers do. tries: after a deadlock.
+        warm_up: seconds that do not count."""
         path = os.path.join(self.data, "script.sql")
         with open(path, "w", encoding="ascii") as f:
             f.write(script)
-        warm_up = int(clients > FEW_CLIENTS)
+        warm_up = int(clients > FEW_CLIENTS) if warm_up is None else warm_up
         out = self.run("pgbench", "-n", "-M", "prepared", "-f", path, "-c", str(clients), "-j", str(threads), "-T", str(seconds + warm_up), "-P", "1",
                        *(["--max-tries=%d" % tries] if tries > 1 else []), *self.where())
-        warm = re.findall(r"progress: .* s, ([\d.]+) tps", out.stderr)[1:] if warm_up else []
+        warm = re.findall(r"progress: .* s, ([\d.]+) tps", out.stderr)[warm_up:] if warm_up else []
         rates = warm or re.findall(r"tps = ([\d.]+)", out.stdout)
         if not rates:
             raise PostgresError("pgbench completed no transaction: %s%s" % (out.stdout, out.stderr))
