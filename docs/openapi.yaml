@@ -1014,6 +1014,7 @@ paths:
               properties:
                 foreign_keys: {type: boolean, default: true}
                 size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
+                concurrent: {type: boolean, default: false, description: Run its transactions concurrently}
                 owner: {$ref: '#/components/schemas/AccessName', description: 'Also create a role and a user of this name, with all privileges in the database, and a token'}
                 expires: {$ref: '#/components/schemas/Expiry', description: "Of the owner's token; default: never"}
       responses:
@@ -1087,6 +1088,7 @@ paths:
               additionalProperties: false
               properties:
                 size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
+                concurrent: {type: boolean, description: 'Default: as in the source'}
       responses:
         '201':
           description: The new database
@@ -1368,6 +1370,53 @@ paths:
       responses:
         '200':
           description: The log index after which they are not enforced
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/concurrent:
+    put:
+      operationId: enableConcurrent
+      summary: Run the transactions of the database concurrently
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The log index after which the setting is on
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    delete:
+      operationId: disableConcurrent
+      summary: Run the transactions of the database one at a time
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The log index after which the setting is off
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -3436,7 +3485,7 @@ components:
         grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
     Database:
       type: object
-      description: The default database has only name, id and state
+      description: The default database has only name, id, state and concurrent
       required: [name, id, state]
       properties:
         name: {type: string}
@@ -3444,6 +3493,7 @@ components:
         state: {enum: [live, dropped, staged, purged]}
         bytes: {type: integer, description: 'Its size on this node, without free pages. Absent for a user without select on the database'}
         size_limit: {type: integer, description: 'Bytes; 0 for no limit'}
+        concurrent: {type: boolean, description: Its transactions run concurrently. Absent if that is off}
         created: {type: string, format: date-time}
         forked_from: {type: integer, description: The id of its source. Absent for a fork of a past state}
         dropped: {type: string, format: date-time}

@@ -88,6 +88,37 @@ bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind) {
                 (entry->state == DATABASE_STAGED && kind != RECORD_SQL));
 }
 
+/* --- settings --------------------------------------------------------------------------------- */
+
+database_settings catalog_entry_settings(const catalog_entry *e) {
+        const uint32_t switches = setting_catalog_switches(UINT32_MAX);
+        database_settings settings = {0};
+        settings_set(&settings, DB_SETTING_SIZE_LIMIT, e->size_limit);
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
+                if ((switches & setting_bit(id)) != 0)
+                        settings_set(&settings, id, (e->switches & setting_bit(id)) != 0);
+        return settings;
+}
+
+database_settings catalog_settings(const database_catalog *c, uint64_t number) {
+        const catalog_entry plain = { .switches = number == DEFAULT_DATABASE ? c->default_switches : 0 };
+        return catalog_entry_settings(catalog_find(c, number) ?: &plain);
+}
+
+void catalog_change_put_settings(Rq__CatalogChange *change, const database_settings *settings) {
+        const bool creates = change->operation == RQ__CATALOG_CHANGE__OPERATION__CREATE,
+                   forks = change->operation == RQ__CATALOG_CHANGE__OPERATION__FORK,
+                   switches = change->operation == RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES;
+        if (creates)
+                change->foreign_keys = settings_get(settings, DB_SETTING_FOREIGN_KEYS) != 0;
+        if (creates || forks || change->operation == RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT)
+                change->size_limit = settings_get(settings, DB_SETTING_SIZE_LIMIT);
+        if (creates || forks || switches)
+                change->switches_on = settings_catalog_switches(settings, true);
+        if (switches)
+                change->switches_off = settings_catalog_switches(settings, false);
+}
+
 /* --- expiry ----------------------------------------------------------------------------------- */
 
 static uint64_t kept_since_us(const catalog_entry *e) {
@@ -98,10 +129,14 @@ uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock)
         return e->expires_us != 0 ? steady_clock_due_us(clock, kept_since_us(e), e->expires_us) : 0;
 }
 
-void catalog_update_due(database_catalog *c) {
+void catalog_summarize(database_catalog *c) {
         c->due_us = access_catalog_due_us(c->access, &c->clock);
+        c->switches_hash = c->default_switches;
         for (size_t i = 0; i < c->count; i++) {
-                const uint64_t at_us = catalog_entry_due_us(&c->entries[i], &c->clock);
+                const catalog_entry *e = &c->entries[i];
+                const uint64_t at_us = catalog_entry_due_us(e, &c->clock);
+                if (e->state == DATABASE_LIVE && e->switches != 0)
+                        c->switches_hash = rq_hash_mix(rq_hash_mix(c->switches_hash, e->number), e->switches);
                 if (at_us != 0 && (c->due_us == 0 || at_us < c->due_us))
                         c->due_us = at_us;
         }
@@ -122,7 +157,7 @@ static void set_clock(database_catalog *c, const record_header *header, uint64_t
                 c->clock_reset_term = header->term;
         for (size_t i = 0; i < c->count; i++)
                 redate(&c->entries[i], header->clock_us);
-        catalog_update_due(c);
+        catalog_summarize(c);
 }
 
 rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed) {
@@ -139,7 +174,7 @@ rq_err catalog_advance(database_catalog *c, const record_header *header, bool *r
         }
         c->count = kept;
         const rq_err r = c->access != NULL ? access_catalog_tidy(&c->access, c, header) : RQ_OK;
-        catalog_update_due(c);
+        catalog_summarize(c);
         return r;
 }
 
@@ -166,6 +201,16 @@ static uint64_t expiry_of(const change *ch) {
 
 static bool has_rules_0_5(const change *ch) { return ch->header->feature_level >= CATALOG_RULES_0_5; }
 
+static bool sets_switches(const change *ch) {
+        return ch->asked->operation == RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES &&
+               ch->header->feature_level >= CATALOG_RULES_0_6;
+}
+
+/* An older leader accepts a switch that it doesn't know, and older members ignore it. */
+static uint32_t known_switches(const change *ch, uint32_t switches) {
+        return switches & setting_catalog_switches(ch->header->feature_level);
+}
+
 /* The hash of the change in its receipt; 0: it gets none. All ways to create a database count as one operation,
  * because a fork of a past state is a staged CREATE and a PUBLISH. */
 static uint64_t request_of(const change *ch) {
@@ -180,6 +225,8 @@ static uint64_t request_of(const change *ch) {
         default:
                 key.high = rq_hash_mix(rq_hash_mix(rq_hash_mix(1, asked->operation), asked->number), asked->size_limit);
         }
+        if (sets_switches(ch))
+                key.high = rq_hash_mix(rq_hash_mix(key.high, asked->switches_on), asked->switches_off);
         return rq_keyed_hash(&key, rq_bytes_text(asked->name)).low | 1;
 }
 
@@ -282,6 +329,7 @@ static void create(const change *ch, bool forks) {
                 .created_us = ch->header->clock_us, .expires_us = staged ? expiry_of(ch) : 0,
                 .size_limit = asked->size_limit, .create_key = asked->key,
                 .is_namespace = asked->is_namespace && has_rules_0_5(ch),
+                .switches = known_switches(ch, asked->switches_on),
         };
         (void) snprintf(e->name, sizeof e->name, "%s", asked->name);
         ch->outcome->number = e->number;
@@ -325,6 +373,16 @@ static void set_limit(const change *ch) {
                 e->size_limit = ch->asked->size_limit;
 }
 
+static void set_switches(const change *ch) {
+        const bool is_default = strcmp(ch->asked->name, DEFAULT_DATABASE_NAME) == 0;
+        catalog_entry *e = is_default ? NULL : target(ch, DATABASE_LIVE);
+        if (!is_default && e == NULL)
+                return;
+        uint32_t *switches = is_default ? &ch->catalog->default_switches : &e->switches;
+        *switches = (*switches | known_switches(ch, ch->asked->switches_on)) &
+                    ~known_switches(ch, ch->asked->switches_off);
+}
+
 static void purge(const change *ch) {
         database_catalog *c = ch->catalog;
         const char *name = ch->asked->name;
@@ -354,7 +412,7 @@ static bool check_name(const change *ch) {
                        "digit", DATABASE_NAME_BYTES_MAX);
         else if (strcmp(name, DEFAULT_DATABASE_NAME) == 0 && creates)
                 refuse(ch, ERROR_DATABASE_EXISTS, "the database \"" DEFAULT_DATABASE_NAME "\" already exists");
-        else if (strcmp(name, DEFAULT_DATABASE_NAME) == 0)
+        else if (strcmp(name, DEFAULT_DATABASE_NAME) == 0 && !sets_switches(ch))
                 refuse(ch, ERROR_INVALID_REQUEST, "the default database cannot be dropped, and has no size limit");
         return ch->outcome->error == ERROR_NONE;
 }
@@ -362,6 +420,10 @@ static bool check_name(const change *ch) {
 static void perform(const change *ch) {
         if (!check_name(ch) || has_receipt(ch))
                 return;
+        if (sets_switches(ch)) {
+                set_switches(ch);
+                return;
+        }
         switch (ch->asked->operation) {
         case RQ__CATALOG_CHANGE__OPERATION__CREATE: create(ch, false); break;
         case RQ__CATALOG_CHANGE__OPERATION__FORK: create(ch, true); break;
@@ -380,7 +442,8 @@ static void note_name_holder(const change *ch) {
         const Rq__CatalogChange__Operation operation = ch->asked->operation;
         catalog_entry *holder = catalog_find(c, ch->outcome->number);
         bool has_namesake = false;
-        if (holder == NULL || holder->state != DATABASE_LIVE || operation == RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT)
+        if (holder == NULL || holder->state != DATABASE_LIVE || operation == RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT ||
+            sets_switches(ch))
                 return;
         for (size_t i = 0; i < c->count; i++) {
                 catalog_entry *e = &c->entries[i];
@@ -506,7 +569,7 @@ bool catalog_record_forgets(const database_catalog *c, const record_header *head
         return forgets && (c->access == NULL || !access_rights_are_stale(access_catalog_content(c->access), principal));
 }
 
-enum { OPERATION_FIELD = 2 };
+enum { OPERATION_FIELD = 2, SWITCHES_ON_FIELD = 15, SWITCHES_OFF_FIELD = 16 };
 
 rq_bytes catalog_purge_of_all(void) {
         static const uint8_t body[] = { OPERATION_FIELD << 3 | WIRE_VARINT, RQ__CATALOG_CHANGE__OPERATION__PURGE };
@@ -518,14 +581,23 @@ rq_bytes catalog_set_clock(void) {
         return rq_bytes_of(body, sizeof body);
 }
 
-Rq__CatalogChange__Operation catalog_operation_of(rq_bytes body) {
+/* 0: the body lacks the field, or is malformed. */
+static uint64_t number_in(rq_bytes body, uint32_t wanted) {
         uint32_t field;
         uint64_t number = 0;
         rq_bytes bytes;
         for (size_t at = 0; at < body.size && wire_get_field(body, &at, &field, &number, &bytes);)
-                if (field == OPERATION_FIELD)
-                        return (Rq__CatalogChange__Operation) number;
-        return RQ__CATALOG_CHANGE__OPERATION__NONE;
+                if (field == wanted)
+                        return number;
+        return 0;
+}
+
+Rq__CatalogChange__Operation catalog_operation_of(rq_bytes body) {
+        return (Rq__CatalogChange__Operation) number_in(body, OPERATION_FIELD);
+}
+
+uint32_t catalog_switches_of(rq_bytes body) {
+        return (uint32_t) (number_in(body, SWITCHES_ON_FIELD) | number_in(body, SWITCHES_OFF_FIELD));
 }
 
 static rq_err reserve_one(database_catalog *c) {
@@ -572,7 +644,7 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
         rq__catalog_change__free_unpacked(asked, &allocator);
         if (r < 0)
                 return r;
-        catalog_update_due(c);
+        catalog_summarize(c);
         if (outcome.error != ERROR_NONE)
                 outcome.number = 0;
         outcome.hash = rq_hash_mix(rq_hash_mix(outcome.number, c->count), outcome.error == ERROR_NONE);

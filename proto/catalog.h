@@ -4,6 +4,7 @@
 #define RQ_PROTO_CATALOG_H
 
 #include "access_catalog.h"
+#include "base/database_settings.h"
 #include "base/steady_clock.h"
 #include "catalog.pb-c.h"
 #include "database_record.h"
@@ -30,6 +31,7 @@ typedef struct catalog_entry {
         char name[DATABASE_NAME_BYTES_MAX + 1];
         database_state state;
         bool foreign_keys, is_fork, is_namespace;
+        uint32_t switches;
         uint64_t source, created_us, dropped_us, expires_us, size_limit, create_key, drop_key;
         uint64_t lost_name_index, took_name_index, dropped_index;
         uint64_t durable_index, bytes; /* the owner's: catalog_apply() neither reads nor changes them */
@@ -49,6 +51,8 @@ typedef struct database_catalog {
         size_t receipt_count;
         steady_clock clock;
         uint64_t clock_reset_term; /* as in Catalog */
+        uint32_t default_switches;
+        uint64_t switches_hash;    /* changes with the switches of live databases; 0: all are off */
 } database_catalog;
 
 void catalog_done(database_catalog *c);
@@ -61,12 +65,20 @@ bool database_name_is_valid(const char *name);
 catalog_entry *catalog_find(const database_catalog *c, uint64_t number);
 catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
 
+/* The settings that the catalog stores: for an entry, and for a database of this catalog or the default one. */
+database_settings catalog_entry_settings(const catalog_entry *e);
+database_settings catalog_settings(const database_catalog *c, uint64_t number);
+
+/* Sets the fields by which the change's operation takes settings. */
+void catalog_change_put_settings(Rq__CatalogChange *change, const database_settings *settings);
+
 /* Whether a RECORD_DATABASE with this inner kind is applied. entry may be NULL. */
 bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind);
 
 /* The entry clock at which a dropped or staged database is deleted, unless the clock jumps again. 0: never. */
 uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock);
-void catalog_update_due(database_catalog *c);
+/* Computes due_us and switches_hash. */
+void catalog_summarize(database_catalog *c);
 
 /* Follows the record's clock, and removes all that has expired: databases, their grants, and tokens. To be called for
  * every record of the log, whatever its kind, before anything else is done with it. *ret_changed: something was
@@ -94,6 +106,8 @@ rq_bytes catalog_purge_of_all(void);
 
 /* The operation in the body of a RECORD_CATALOG, without unpacking it. NONE: it has none, or is malformed. */
 Rq__CatalogChange__Operation catalog_operation_of(rq_bytes body);
+/* The switches that such a body sets or clears. */
+uint32_t catalog_switches_of(rq_bytes body);
 /* The body with which the leader logs a jump. */
 rq_bytes catalog_set_clock(void);
 

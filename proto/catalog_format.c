@@ -36,6 +36,7 @@ static Rq__CatalogEntry message_of(catalog_entry *e) {
         m.lost_name_index = e->lost_name_index;
         m.took_name_index = e->took_name_index;
         m.dropped_index = e->dropped_index;
+        m.switches = e->switches;
         return m;
 }
 
@@ -77,6 +78,7 @@ rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out) {
         Rq__Catalog head = RQ__CATALOG__INIT;
         head.index = c->index;
         head.term = c->term;
+        head.default_switches = c->default_switches;
         rq_err r = append_message(&head.base, out);
         if (name != NULL) {
                 catalog_entry *e = catalog_find_live(c, name);
@@ -140,7 +142,7 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
                 .expires_us = m->expires_us, .size_limit = m->size_limit, .create_key = m->create_key,
                 .drop_key = m->drop_key, .durable_index = m->durable_index, .bytes = m->bytes,
                 .is_namespace = m->is_namespace, .lost_name_index = m->lost_name_index,
-                .took_name_index = m->took_name_index, .dropped_index = m->dropped_index,
+                .took_name_index = m->took_name_index, .dropped_index = m->dropped_index, .switches = m->switches,
         };
         memcpy(e->name, m->name, strlen(m->name) + 1);
         return RQ_OK;
@@ -155,7 +157,7 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
                 .index = m->index, .term = m->term,
                 .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
                 .receipts = calloc(m->n_receipts + 1, sizeof(catalog_receipt)), .receipt_count = m->n_receipts,
-                .clock_reset_term = m->clock_reset_term,
+                .clock_reset_term = m->clock_reset_term, .default_switches = m->default_switches,
         };
         rq_err r = c.entries != NULL && c.receipts != NULL ? RQ_OK : RQ_ENOMEM;
         if (r >= 0 && !steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &c.clock))
@@ -174,7 +176,7 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
                 catalog_done(&c);
                 return r;
         }
-        catalog_update_due(&c);
+        catalog_summarize(&c);
         *ret_catalog = c;
         return RQ_OK;
 }

@@ -23,11 +23,11 @@ _rqctl() {
   user) mapfile -t COMPREPLY < <(compgen -W 'create drop hash-password list password roles' -- "$cur") ;;
   token) mapfile -t COMPREPLY < <(compgen -W 'create list revoke' -- "$cur") ;;
   jwt-key) mapfile -t COMPREPLY < <(compgen -W 'add list remove revoke' -- "$cur") ;;
-  database) mapfile -t COMPREPLY < <(compgen -W 'create drop fork limit list purge undrop' -- "$cur") ;;
+  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge undrop' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
-      mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
+      mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --role --scheme --seconds --secure --size-limit --skewed --socket
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else

@@ -19,8 +19,15 @@
 
 static rq_err on_access_state(void *arg, ipc_link *link, const ipc_frame *frame) {
         gateway *gw = arg;
-        const rq_err r = database_names_announce(gw->names, frame->payload);
-        return r < 0 ? r : access_refresh_on_state(gw, link, frame);
+        Rq__AccessState *state = rq__access_state__unpack(NULL, frame->body.size, frame->body.data);
+        (void) link;
+        if (state == NULL)
+                return RQ_EPROTO;
+        const rq_err r = database_names_announce(gw->names, state, frame->payload);
+        if (r >= 0)
+                access_refresh_on_state(gw, state);
+        rq__access_state__free_unpacked(state, NULL);
+        return r;
 }
 
 static void node_changed(gateway *gw) {

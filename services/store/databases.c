@@ -11,6 +11,7 @@
 #include "replication/size_limits.h"
 #include "replication/stream.h"
 #include "snapshots/snapshots.h"
+#include "state/access_state.h"
 #include "transfer/cuts.h"
 
 static void on_output(void *arg, database *d, apply_output *out) {
@@ -19,6 +20,8 @@ static void on_output(void *arg, database *d, apply_output *out) {
                 store_note_size(s, d);
                 outcomes_note(s, d, out);
                 change_links_applied(s->change_links, d->options.number);
+        } else if (router_catalog(s->router)->switches_hash != s->told_switches_hash) {
+                store_tell_access(s, NULL); /* a switch applies at the gateway before its client gets the result */
         }
         stream_report_soon(s, true);
         results_deliver(s->results, out);

@@ -12,7 +12,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "restore/archive_file.h"
-#include "restore/database_settings.h"
+#include "restore/settings_entry.h"
 #include "restore/fetch_thread.h"
 #include "restore/load_sender.h"
 #include "restore/restore_time.h"
@@ -265,10 +265,10 @@ static void after_settings(auto_restore *a) {
 }
 
 static void switch_settings(auto_restore *a, uint64_t database) {
-        database_settings settings;
+        settings_entry settings;
         node_requests_use(a->node, database);
         a->step = SWITCHING;
-        if (!database_settings_fill(&settings, current(a)))
+        if (!settings_entry_fill(&settings, current(a)))
                 after_settings(a);
         else if (node_requests_entry(a->node, &settings.entry) < 0)
                 look_later(a, PAUSE_MIN_MS);

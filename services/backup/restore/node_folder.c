@@ -14,7 +14,7 @@
 #include "load_chunk.h"
 #include "record.h"
 #include "restore/archive_file.h"
-#include "restore/database_settings.h"
+#include "restore/settings_entry.h"
 #include "restore/restored_access.h"
 
 enum { HEAD_BYTES = 40, END_BYTES = 12 }; /* of what rq-consensus restore is told: membership/restored.h there */
@@ -92,9 +92,9 @@ static rq_err write_load(writing *w, uint64_t database, const archive_database *
 }
 
 static rq_err write_database(writing *w, uint64_t database, const archive_database *d) {
-        database_settings settings;
+        settings_entry settings;
         const rq_err r = write_load(w, database, d);
-        if (r < 0 || !database_settings_fill(&settings, d))
+        if (r < 0 || !settings_entry_fill(&settings, d))
                 return r;
         return write_for_database(w, RECORD_SQL, rq_bytes_of(w->body, rq__sql_entry__pack(&settings.entry, w->body)));
 }

@@ -106,6 +106,9 @@ static feature needed_by_chunk(rq_bytes body) {
 }
 
 static feature needed_by_change(rq_bytes body) {
+        const uint32_t level = setting_level(catalog_switches_of(body));
+        if (level > DATABASES_LEVEL)
+                return (feature) { level, "this setting of a database can be used" };
         switch (catalog_operation_of(body)) {
         case RQ__CATALOG_CHANGE__OPERATION__SET_CLOCK:
         case RQ__CATALOG_CHANGE__OPERATION__CONFIRM_CLOCK: return set_clock;

@@ -13,7 +13,8 @@ enum { OPEN_WAIT_US = 2 * 1000 * 1000 };
 
 /* Those of add_database() in the store's status.c. */
 static const char *const sections[] = {
-        "changed_index", "changes", "foreign_keys", "history", "opened_index", "outcome_hash", "space", "sqlite3",
+        "changed_index", "changes", "foreign_keys", "history", "opened_index", "outcome_hash", "settings", "space",
+        "sqlite3",
 };
 
 /* Sizes and counts depend on every table, so they need what /db/stats needs. */

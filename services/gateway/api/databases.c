@@ -39,8 +39,17 @@ static void put_time(json_t *object, const char *name, uint64_t us) {
                 (void) json_object_set_new(object, name, json_string(text));
 }
 
-static json_t *describe_default(void) {
-        return json_pack("{s:s,s:i,s:s}", "name", DEFAULT_DATABASE_NAME, "id", 0, "state", "live");
+/* Lists only those that are on. */
+static json_t *with_switches(json_t *take_object, uint32_t switches) {
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
+                if ((switches & setting_bit(id)) != 0)
+                        take_object = document_set(take_object, setting_table[id].name, json_true());
+        return take_object;
+}
+
+static json_t *describe_default(const database_catalog *c) {
+        return with_switches(json_pack("{s:s,s:i,s:s}", "name", DEFAULT_DATABASE_NAME, "id", 0, "state", "live"),
+                             c->default_switches);
 }
 
 static json_t *describe(const exchange *ex, const catalog_entry *e) {
@@ -52,7 +61,7 @@ static json_t *describe(const exchange *ex, const catalog_entry *e) {
                 (void) json_object_set_new(object, "forked_from", json_integer((json_int_t) e->source));
         put_time(object, "dropped", e->dropped_us);
         put_time(object, "expires", catalog_entry_due_us(e, &ex->gw->node.clock));
-        return object;
+        return with_switches(object, e->switches);
 }
 
 /* Returns the caller's array, with this sentence and the roles added if any has a grant in the database. */
@@ -93,7 +102,8 @@ static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
                 return json_object();
         catalog_entry e = { .number = m->number, .state = (database_state) m->state, .is_fork = m->is_fork,
                             .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
-                            .expires_us = m->expires_us, .size_limit = m->size_limit, .bytes = m->bytes };
+                            .expires_us = m->expires_us, .size_limit = m->size_limit, .bytes = m->bytes,
+                            .switches = m->switches };
         (void) snprintf(e.name, sizeof e.name, "%s", m->name);
         return with_warnings(describe(ex, &e), ex, result);
 }
@@ -168,7 +178,7 @@ static void on_listed(exchange *ex, const failure_answer *refusal, const databas
         }
         json_t *live = json_array(), *others = json_array();
         bool is_whole = !is_visible(ex, DEFAULT_DATABASE, DEFAULT_DATABASE_NAME) ||
-                        json_array_append_new(live, describe_default()) == 0;
+                        json_array_append_new(live, describe_default(catalog)) == 0;
         for (size_t i = 0; i < catalog->count; i++) {
                 const catalog_entry *e = &catalog->entries[i];
                 if (is_visible(ex, e->number, e->name))
@@ -191,7 +201,7 @@ static void on_found(exchange *ex, const failure_answer *refusal, const database
         if (refusal != NULL || (entry == NULL && !database_name_is_default(rq_bytes_text(name)))) {
                 api_refuse_failed(ex, refusal != NULL ? refusal : &missing);
         } else if (is_visible(ex, entry != NULL ? entry->number : DEFAULT_DATABASE, name)) {
-                respond(ex, 200, catalog->index, entry != NULL ? describe_for(ex, entry) : describe_default());
+                respond(ex, 200, catalog->index, entry != NULL ? describe_for(ex, entry) : describe_default(catalog));
         } else {
                 const failure_answer denial = permit_deny(ex->identity, "any privilege in the database %s", name);
                 audit_denial(ex, rq_bytes_text(denial.text));
@@ -217,7 +227,7 @@ static void show(exchange *ex) {
 
 /* --- changes -------------------------------------------------------------------------- */
 
-enum { TAKES_FOREIGN_KEYS = 1, TAKES_SIZE_LIMIT = 2, TAKES_ID = 4, TAKES_OWNER = 8 };
+enum { TAKES_ID = 1, TAKES_OWNER = 2 };
 
 typedef struct action {
         unsigned method;
@@ -227,12 +237,12 @@ typedef struct action {
 } action;
 
 static const action actions[] = {
-        { METHOD_PUT, "", OPERATION(CREATE), TAKES_FOREIGN_KEYS | TAKES_SIZE_LIMIT | TAKES_OWNER },
+        { METHOD_PUT, "", OPERATION(CREATE), TAKES_OWNER },
         { METHOD_DELETE, "", OPERATION(DROP), TAKES_ID },
-        { METHOD_POST, "/fork/", OPERATION(FORK), TAKES_SIZE_LIMIT },
+        { METHOD_POST, "/fork/", OPERATION(FORK), 0 },
         { METHOD_POST, "/undrop", OPERATION(UNDROP), TAKES_ID },
         { METHOD_POST, "/purge", OPERATION(PURGE), TAKES_ID },
-        { METHOD_PUT, "/size-limit", OPERATION(SET_LIMIT), TAKES_SIZE_LIMIT },
+        { METHOD_PUT, "/size-limit", OPERATION(SET_LIMIT), 0 },
 };
 
 /* NULL: there is no such action. Otherwise *rest keeps what follows its path. */
@@ -249,16 +259,22 @@ static const action *find_action(unsigned method, rq_bytes *rest) {
         return NULL;
 }
 
+static bool takes_setting(const action *a, setting_id id) {
+        if (a->operation == OPERATION(CREATE) || a->operation == OPERATION(FORK))
+                return setting_is_option(id, a->operation == OPERATION(FORK));
+        return strcmp(a->path, setting_table[id].route) == 0;
+}
+
 /* Returns the problem, or NULL; so does read_options(). */
 static const char *read_member(const action *a, const char *name, const json_t *value, lifecycle_order *order) {
         const json_int_t number = json_is_integer(value) ? json_integer_value(value) : -1;
-        if (strcmp(name, "foreign_keys") == 0 && (a->members & TAKES_FOREIGN_KEYS) != 0) {
-                order->foreign_keys = json_is_true(value);
-                return json_is_boolean(value) ? NULL : "must be true or false";
-        }
-        if (strcmp(name, "size_limit") == 0 && (a->members & TAKES_SIZE_LIMIT) != 0) {
-                order->has_size_limit = true;
-                order->size_limit = (uint64_t) number;
+        const setting_id id = setting_named(name);
+        if (id != DB_SETTING_COUNT && takes_setting(a, id)) {
+                if (setting_table[id].type == SETTING_TYPE_SWITCH) {
+                        settings_set(&order->settings, id, json_is_true(value));
+                        return json_is_boolean(value) ? NULL : "must be true or false";
+                }
+                settings_set(&order->settings, id, (uint64_t) number);
                 return number >= 0 ? NULL : "must be a number of bytes, or 0 for no limit";
         }
         if (strcmp(name, "id") == 0 && (a->members & TAKES_ID) != 0) {
@@ -282,7 +298,7 @@ static const char *read_options(const action *a, json_t *options, lifecycle_orde
                         return room;
                 }
         }
-        if (a->operation == OPERATION(SET_LIMIT) && !order->has_size_limit)
+        if (a->operation == OPERATION(SET_LIMIT) && order->settings.known == 0)
                 return "the body must be {\"size_limit\":BYTES}, with 0 for no limit";
         if (json_object_get(options, "expires") != NULL && json_object_get(options, "owner") == NULL)
                 return "\"expires\" in the body applies to the token of \"owner\", which is missing";
@@ -368,7 +384,7 @@ static void change(exchange *ex) {
                 return;
         }
         const bool forks = a->operation == OPERATION(FORK), creates = a->operation == OPERATION(CREATE);
-        lifecycle_order order = { .operation = a->operation, .foreign_keys = creates,
+        lifecycle_order order = { .operation = a->operation,
                                   .as_of_index = ex->params.as_of_index, .as_of_us = ex->params.as_of_us };
         char room[PROBLEM_BYTES];
         json_auto_t *options = ex->body.size == 0 ? json_object()

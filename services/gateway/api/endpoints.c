@@ -68,6 +68,8 @@
             MAY(ALL),                    DB(P(SCHEMA)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(foreign_keys_check,      "/db/foreign-keys/check", EXACT,  GET,                         \
             MAY(QUERY),                  DB(P(SELECT)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(concurrent,              "/db/concurrent",        EXACT,  PUT | DELETE,                 \
+            MAY(ALL),                    DB(P(SCHEMA)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(branch,                  "/db/branches",          EXACT,  POST,                         \
             MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(branch_changes,          "/db/branches/",         PREFIX, GET,                          \
@@ -284,6 +286,7 @@ static const struct {
         SCOPE(embedded_export, NODE),     SCOPE(database_list, CATALOG),
         SCOPE(database_show, CATALOG),    SCOPE(database_change, CATALOG),
         SCOPE(namespaces, CATALOG),       SCOPE(access_me, NODE),
+        SCOPE(concurrent, DATABASE),
 #undef SCOPE
 };
 

@@ -49,7 +49,6 @@ static bool read_path(const exchange *ex, lifecycle_order *order, bool *ret_has_
         }
         if (rest.size < fork_size || memcmp(rest.data, fork, fork_size) != 0) {
                 order->operation = OPERATION(CREATE);
-                order->foreign_keys = true;
                 return rq_bytes_equal(rest, rq_bytes_text("/create"));
         }
         order->operation = OPERATION(FORK);
@@ -66,9 +65,10 @@ static const char *read_member(const char *name, const json_t *value, lifecycle_
         if (json_is_null(value) || json_is_false(value))
                 return NULL;
         if (order->operation == OPERATION(CREATE) && strcmp(name, "max_db_size") == 0) {
-                order->size_limit = (uint64_t) json_integer_value(value);
+                uint64_t bytes = (uint64_t) json_integer_value(value);
                 const bool is_size = json_is_integer(value) ? json_integer_value(value) > 0
-                                                            : byte_size_read(text, &order->size_limit);
+                                                            : byte_size_read(text, &bytes);
+                settings_set(&order->settings, DB_SETTING_SIZE_LIMIT, bytes);
                 return is_size ? NULL : "must be a size, such as 1000000 or \"10 MiB\"";
         }
         if (order->operation == OPERATION(FORK) && strcmp(name, "timestamp") == 0) {

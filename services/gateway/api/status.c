@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "build_info.h"
+#include "cluster/database_names.h"
 #include "cluster/documents.h"
 #include "cluster/queue.h"
 #include "server/fields.h"
@@ -172,6 +173,9 @@ static void add_store(json_t *root, const exchange *ex) {
         merge_document(store, root, "consensus", documents_of(ex, DOCUMENT_OF_CONSENSUS));
         merge_document(store, root, "store", documents_of(ex, DOCUMENT_OF_STORE));
         const bool is_described = database_status_select(ex, store);
+        /* The value that this gateway applies to transactions. */
+        (void) json_object_set_new(json_object_get(store, "settings"), setting_table[DB_SETTING_CONCURRENT].name,
+                                   json_boolean(database_is_concurrent(gw, ex->params.database)));
         familiar_status(gw, store);
         static const char *const derived[] = { "db_conf", "dir_size", "dir_size_friendly", "snapshot_store" };
         for (size_t i = 0; !is_described && i < sizeof derived / sizeof derived[0]; i++)

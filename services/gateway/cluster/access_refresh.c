@@ -199,12 +199,8 @@ static void take_state(gateway *gw, uint64_t index, bool is_enabled, bool is_dam
         apply_change(gw);
 }
 
-rq_err access_refresh_on_state(void *gw, ipc_link *link, const ipc_frame *frame) {
-        Rq__AccessState *state = rq__access_state__unpack(NULL, frame->body.size, frame->body.data);
-        access_copy *copy = &((gateway *) gw)->access_copy;
-        (void) link;
-        if (state == NULL)
-                return RQ_EPROTO;
+void access_refresh_on_state(gateway *gw, const Rq__AccessState *state) {
+        access_copy *copy = &gw->access_copy;
         (void) snprintf(copy->damage, sizeof copy->damage,
                         "a service of this node is not available, nothing was done: %s",
                         state->damaged ? state->damage : "rq-store has yet to catch up with the users in the log");
@@ -213,8 +209,6 @@ rq_err access_refresh_on_state(void *gw, ipc_link *link, const ipc_frame *frame)
                 take_state(gw, copy->announced_index, true, true);
         else
                 take_state(gw, state->index, state->enabled, state->damaged);
-        rq__access_state__free_unpacked(state, NULL);
-        return RQ_OK;
 }
 
 /* An older store announces nothing, and has no access catalog, so the waits for it end here. */

@@ -23,7 +23,7 @@ uint64_t access_refresh_read_catalog(void *gw, bool linearizable); /* for access
 bool access_refresh_doubts_off(const gateway *gw);
 
 /* Events of the links. */
-rq_err access_refresh_on_state(void *gw, ipc_link *link, const ipc_frame *frame);
+void access_refresh_on_state(gateway *gw, const Rq__AccessState *state);
 void access_refresh_on_store_up(gateway *gw, const ipc_link *link);
 void access_refresh_on_node_state(gateway *gw);
 

@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "cluster/backend.h"
+#include "request/answers.h"
 
 /* The state of a step's exchange. */
 typedef struct step {
@@ -155,6 +156,18 @@ void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_c
                 http_conn_keep_on_eof(client->conn);
         exchange_hold(client, &for_catalog, HOLD_US);
         backend_start_write(ex, on_changed);
+}
+
+void catalog_respond_with_index(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        char text[48];
+        (void) result;
+        if (refusal != NULL) {
+                api_refuse_failed(ex, refusal);
+                return;
+        }
+        (void) snprintf(text, sizeof text, "{\"index\":%llu}", (unsigned long long) ex->op->done_index);
+        api_respond(ex, &(http_head) { .status = 200, .content_type = API_JSON, .served_by = true },
+                    rq_bytes_text(text), rq_bytes_text("\n"));
 }
 
 void catalog_change_detached(gateway *gw, const Rq__CatalogChange *change) {

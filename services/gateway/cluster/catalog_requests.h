@@ -16,6 +16,9 @@ void catalog_read(exchange *client, const char *name, read_level level, catalog_
 
 void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_change_done *done);
 
+/* Responds to the client with the refusal, or with {"index":N}. */
+catalog_change_done catalog_respond_with_index;
+
 /* Proposes a change whose outcome nobody waits for. */
 void catalog_change_detached(gateway *gw, const Rq__CatalogChange *change);
 

@@ -20,6 +20,9 @@ struct database_names {
         rq_hash_key key;
         rq_table by_hash; /* of two names with one hash, only the later one is cached */
         rq_buf announced;
+        uint64_t concurrent[DATABASES_MAX + 1]; /* by rising number */
+        size_t concurrent_count;
+        bool has_caught_up; /* the store has, at some time */
 };
 
 database_names *database_names_new(void) {
@@ -47,7 +50,29 @@ database_names *database_names_free(database_names *names) {
         return NULL;
 }
 
-rq_err database_names_announce(database_names *names, rq_bytes announced) {
+/* A store that is replaying its log, or has lost its data, may know less than it has announced before. */
+static void take_concurrent(database_names *names, const Rq__AccessState *state) {
+        const bool is_current = !state->catching_up && !state->damaged;
+        if (names->has_caught_up && !is_current)
+                return;
+        names->has_caught_up = is_current;
+        names->concurrent_count = 0;
+        for (size_t i = 0; i < state->n_concurrent && i <= DATABASES_MAX; i++)
+                names->concurrent[names->concurrent_count++] = state->concurrent[i];
+}
+
+static int compare_numbers(const void *a, const void *b) {
+        const uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
+        return (x > y) - (x < y);
+}
+
+bool database_is_concurrent(const gateway *gw, uint64_t database) {
+        const database_names *names = gw->names;
+        return bsearch(&database, names->concurrent, names->concurrent_count, sizeof database, compare_numbers) != NULL;
+}
+
+rq_err database_names_announce(database_names *names, const Rq__AccessState *state, rq_bytes announced) {
+        take_concurrent(names, state);
         names->announced.size = 0;
         return rq_buf_append_bytes(&names->announced, announced);
 }

@@ -53,12 +53,11 @@ static Rq__CatalogChange change_of(job *j, Rq__CatalogChange__Operation what, ui
         return change;
 }
 
-static Rq__CatalogChange ordered_change(job *j) {
-        Rq__CatalogChange change = change_of(j, j->order.operation, j->order.number);
+static Rq__CatalogChange ordered_change(job *j, Rq__CatalogChange__Operation what) {
+        Rq__CatalogChange change = change_of(j, what, j->order.number);
         change.source = j->order.source.text;
-        change.foreign_keys = j->order.foreign_keys;
         change.is_namespace = j->order.is_namespace;
-        change.size_limit = j->order.size_limit;
+        catalog_change_put_settings(&change, &j->order.settings);
         change.key = j->key;
         if (j->order.owner != NULL) {
                 change.access = &j->order.owner->change;
@@ -69,7 +68,7 @@ static Rq__CatalogChange ordered_change(job *j) {
 
 static void propose(exchange *ex) {
         job *j = job_of(ex);
-        const Rq__CatalogChange change = ordered_change(j);
+        const Rq__CatalogChange change = ordered_change(j, j->order.operation);
         catalog_change(ex, &change, j->done);
 }
 
@@ -139,7 +138,7 @@ static void copy_past(exchange *ex) {
         export->op->on_chunk = on_chunk;
         operation_read_committed(export->op, READ_LINEARIZABLE);
         ex->params.database = j->staged;
-        ex->op->size_limit = j->order.size_limit;
+        ex->op->size_limit = settings_get(&j->order.settings, DB_SETTING_SIZE_LIMIT);
         load_begin_fed_file(ex, feed, NOT_FORKED, publish);
         if (exchange_find(&gw->exchanges, id) != NULL)
                 backend_start_call(export, on_export_failed);
@@ -174,8 +173,7 @@ static void on_staged(exchange *ex, const failure_answer *refusal, const Rq__Cat
 }
 
 static void stage(exchange *ex) {
-        Rq__CatalogChange change = ordered_change(job_of(ex));
-        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
+        Rq__CatalogChange change = ordered_change(job_of(ex), RQ__CATALOG_CHANGE__OPERATION__CREATE);
         change.staged = true;
         catalog_change(ex, &change, on_staged);
 }
@@ -189,7 +187,7 @@ static void on_setting_read(exchange *ex, unsigned status, rq_bytes result) {
         } else if (!json_is_boolean(enforced)) {
                 refuse(ex, 503, ERROR_UNAVAILABLE, rq_bytes_text(NOT_FORKED ": the source's settings are unreadable"));
         } else {
-                job_of(ex)->order.foreign_keys = json_is_true(enforced);
+                settings_set(&job_of(ex)->order.settings, DB_SETTING_FOREIGN_KEYS, json_is_true(enforced));
                 stage(ex);
         }
 }
@@ -258,8 +256,8 @@ static void on_catalog_read(exchange *ex, const failure_answer *refusal, const d
         } else {
                 j->source = source != NULL ? source->number : DEFAULT_DATABASE;
                 j->source_bytes = source != NULL ? source->bytes : 0;
-                if (source != NULL && !j->order.has_size_limit)
-                        j->order.size_limit = source->size_limit;
+                const database_settings of_source = catalog_settings(catalog, j->source);
+                settings_inherit(&j->order.settings, &of_source);
                 documents_ask(ex, DOCUMENT_OF_STORE | DOCUMENT_FIGURES, on_disk_known);
         }
 }
@@ -283,6 +281,20 @@ static uint64_t key_of(const exchange *ex, rq_bytes key) {
         return key.size > 0 ? rq_keyed_hash(&(rq_hash_key) { .low = ex->op->key_use.user }, key).low | 1 : 0;
 }
 
+/* An older leader would not refuse a switch that it doesn't know. False: the request was refused. */
+static bool check_level(exchange *ex) {
+        const Rq__CatalogChange change = ordered_change(job_of(ex), job_of(ex)->order.operation);
+        const node_view *node = &ex->gw->node;
+        const uint32_t level = setting_level(change.switches_on | change.switches_off);
+        char text[FAILURE_TEXT_BYTES];
+        if (!node->known || node->feature_level >= level)
+                return true;
+        (void) snprintf(text, sizeof text, "nothing was done: this setting needs feature level %u, and the cluster has "
+                        "%u. Upgrade all members first", level, node->feature_level);
+        refuse(ex, 409, ERROR_UPGRADE_PENDING, rq_bytes_text(text));
+        return false;
+}
+
 void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_done *done) {
         const rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
         job *j = malloc(sizeof *j);
@@ -296,6 +308,8 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
         ex->on_free = on_free;
         ex->params.has_as_of = false; /* only the export reads the past */
         ex->params.as_of_index = ex->params.as_of_us = 0;
+        if (!check_level(ex))
+                return;
         if (key.size > HTTP_KEY_BYTES_MAX)
                 refuse(ex, 400, ERROR_INVALID_REQUEST, rq_bytes_text(API_KEY_TOO_LONG));
         else if (key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)

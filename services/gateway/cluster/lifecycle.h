@@ -1,4 +1,4 @@
-/* Creates, forks, drops and restores databases, for any protocol (docs/internals/databases.md). */
+/* Creates, forks, configures, drops and restores databases, for any protocol (docs/internals/databases.md). */
 #ifndef RQ_GATEWAY_LIFECYCLE_H
 #define RQ_GATEWAY_LIFECYCLE_H
 
@@ -8,9 +8,9 @@
 typedef struct lifecycle_order {
         Rq__CatalogChange__Operation operation;
         database_name name, source;
-        bool foreign_keys, is_namespace;
-        bool has_size_limit;            /* otherwise a fork has that of its source */
-        uint64_t size_limit, number;    /* as in CatalogChange */
+        database_settings settings;     /* the others are initial, or inherited by a fork */
+        bool is_namespace;
+        uint64_t number;                /* as in CatalogChange */
         uint64_t as_of_index, as_of_us; /* of a fork; both 0: the current state */
         access_order *owner;            /* of CREATE: applied in the same entry, or NULL. lifecycle_start() takes it */
 } lifecycle_order;

@@ -2,6 +2,7 @@
 #ifndef RQ_SHELL_CONTROL_CONTROL_H
 #define RQ_SHELL_CONTROL_CONTROL_H
 
+#include "base/database_settings.h"
 #include "core/answer_tree.h"
 #include "session.h"
 
@@ -22,8 +23,8 @@ typedef struct restore_choice {
 
 /* Of the database commands. */
 typedef struct database_options {
-        uint64_t size_limit, id; /* 0: none */
-        bool has_size_limit, no_foreign_keys;
+        database_settings settings; /* those that an option has chosen */
+        uint64_t id;                /* 0: none */
 } database_options;
 
 /* Of the access commands. The strings may be NULL. */
@@ -93,6 +94,7 @@ void control_database_list(control *c, int count, char **words);
 void control_database_create(control *c, int count, char **words);
 void control_database_fork(control *c, int count, char **words);
 void control_database_limit(control *c, int count, char **words);
+void control_database_switch(control *c, int count, char **words); /* words[0] is the name of the setting */
 void control_database_drop(control *c, int count, char **words);
 void control_database_undrop(control *c, int count, char **words);
 void control_database_purge(control *c, int count, char **words);

@@ -1,7 +1,8 @@
-/* rqctl database create|list|fork|limit|drop|undrop|purge */
+/* rqctl database create|list|fork|limit|concurrent|drop|undrop|purge */
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "control/disk_use.h"
 #include "control/documents.h"
@@ -10,6 +11,8 @@
 #include "other_databases.h"
 
 enum { PATH_BYTES = 320, BODY_BYTES = 128 };
+
+#define COLUMNS "\"name\",\"id\",\"state\",\"size\",\"limit\",\"expires\""
 
 static bool read_name(control *c, const char *text, database_choice *ret_name) {
         if (database_choice_read(rq_bytes_text(text), ret_name))
@@ -71,7 +74,23 @@ static uint64_t size_of_default(control *c) {
         return all > unused ? (all - unused) * document_number(json_member(pages, "page_size")) : 0;
 }
 
-static void put_rows(control *c, rq_buf *rows, const json_value *list) {
+/* The response has only the switches that are on. */
+static name_list switches_of(const json_value *entry) {
+        name_list names = {0};
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
+                if (setting_table[id].type == SETTING_TYPE_SWITCH && json_member(entry, setting_table[id].name) != NULL)
+                        name_list_add(&names, rq_bytes_text(setting_table[id].name));
+        return names;
+}
+
+static bool has_switches(const json_value *list) {
+        const json_value *entry = list != NULL ? list->first : NULL;
+        while (entry != NULL && switches_of(entry).count == 0)
+                entry = entry->next;
+        return entry != NULL;
+}
+
+static void put_rows(control *c, rq_buf *rows, const json_value *list, bool with_switches) {
         for (const json_value *entry = list != NULL ? list->first : NULL; entry != NULL; entry = entry->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
                 const json_value *size = json_member(entry, "bytes");
@@ -85,6 +104,8 @@ static void put_rows(control *c, rq_buf *rows, const json_value *list) {
                 put_size(&row, bytes, size != NULL || bytes > 0);
                 put_size(&row, limit, limit > 0);
                 cell_put(&row, json_member(entry, "expires"));
+                if (with_switches)
+                        cell_put_text(&row, switches_of(entry).text);
                 (void) rq_buf_printf(rows, "%s%.*s]", rows->size > 0 ? "," : "", (int) row.size,
                                      (const char *) row.data);
         }
@@ -96,9 +117,11 @@ void control_database_list(control *c, int count, char **words) {
         (void) count, (void) words;
         if (!reply_ask(c, "GET", "databases", "", &r))
                 return;
-        put_rows(c, &rows, json_member(r.root, "databases"));
-        put_rows(c, &rows, json_member(r.root, "dropped"));
-        table_show(c, "[\"name\",\"id\",\"state\",\"size\",\"limit\",\"expires\"]", rq_buf_bytes(&rows));
+        const json_value *live = json_member(r.root, "databases"), *dropped = json_member(r.root, "dropped");
+        const bool with_switches = has_switches(live) || has_switches(dropped);
+        put_rows(c, &rows, live, with_switches);
+        put_rows(c, &rows, dropped, with_switches);
+        table_show(c, with_switches ? "[" COLUMNS ",\"settings\"]" : "[" COLUMNS "]", rq_buf_bytes(&rows));
 }
 
 static void report_url(control *c, const char *verb, const char *name, const reply *r) {
@@ -123,19 +146,26 @@ static void report_owner(control *c, const char *name, const reply *r) {
         control_done(c, "%.*s", TEXT_OF(secret));
 }
 
+/* Begins an object with the settings that options have chosen, unless there are none. */
+static rq_err put_settings(rq_buf *body, const database_settings *settings) {
+        rq_err r = RQ_OK;
+        for (setting_id id = 0; id < DB_SETTING_COUNT && r >= 0; id++)
+                if (settings_have(settings, id))
+                        r = settings_put_json(settings, id, body);
+        return r;
+}
+
 void control_database_create(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         const char *owner = c->access.owner;
         (void) count;
-        if (rq_buf_printf(&body, "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64,
-                          c->databases.no_foreign_keys ? "false" : "true", c->databases.size_limit) < 0 ||
-            body_put_text(&body, "owner", owner) < 0 || body_put_text(&body, "expires", c->access.expires) < 0 ||
-            rq_buf_printf(&body, "}") < 0) {
-                session_error(&c->s, "out of memory");
+        const char *text = body_end(c, &body, put_settings(&body, &c->databases.settings)
+                                                      ?: body_put_text(&body, "owner", owner)
+                                                      ?: body_put_text(&body, "expires", c->access.expires));
+        if (text == NULL)
                 return;
-        }
-        const bool describes = change(c, "PUT", words[1], "", (const char *) body.data, &r);
+        const bool describes = change(c, "PUT", words[1], "", text, &r);
         if (describes && owner == NULL)
                 report_url(c, "Created", words[1], &r);
         else if (describes)
@@ -148,18 +178,18 @@ void control_database_create(control *c, int count, char **words) {
 
 void control_database_fork(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         database_choice fork;
-        char action[PATH_BYTES - sizeof "databases/" - sizeof fork.name], body[BODY_BYTES] = "";
+        char action[PATH_BYTES - sizeof "databases/" - sizeof fork.name];
         (void) count;
         if (!read_name(c, words[1], &c->s.http.database) || !read_name(c, words[2], &fork) ||
             (c->as_of != NULL && (!moment_enter(&c->s, c->as_of) || !moment_settle_if_complete(&c->s))))
                 return;
-        if (c->databases.has_size_limit) /* otherwise the fork has its source's limit */
-                (void) snprintf(body, sizeof body, "{\"size_limit\":%" PRIu64 "}", c->databases.size_limit);
+        const char *text = body_end(c, &body, put_settings(&body, &c->databases.settings));
         /* A past state is loaded through the log, which can take longer than the node's default timeout. */
         (void) snprintf(action, sizeof action, "/fork/%s?timeout=%.32s%s%s", fork.name,
                         c->s.timeout != NULL ? c->s.timeout : "24h", c->as_of != NULL ? "&" : "", c->s.http.view);
-        if (change(c, "POST", words[1], action, body, &r))
+        if (text != NULL && change(c, "POST", words[1], action, text, &r))
                 report_url(c, "Created", fork.name, &r);
 }
 
@@ -179,6 +209,19 @@ void control_database_limit(control *c, int count, char **words) {
                 control_done(c, "The database %s has no size limit.", words[1]);
         else
                 control_done(c, "The database %s is limited to %s.", words[1], size_text(bytes, text));
+}
+
+void control_database_switch(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        const setting_id id = setting_named(words[0]);
+        const bool on = strcmp(words[2], "on") == 0;
+        (void) count;
+        rq_assert(id != DB_SETTING_COUNT);
+        c->is_misused = !on && strcmp(words[2], "off") != 0;
+        if (c->is_misused)
+                session_usage_error(&c->s, "database %s takes on or off, not %s", words[0], words[2]);
+        else if (change(c, on ? "PUT" : "DELETE", words[1], setting_table[id].route, "", &r))
+                control_done(c, "The setting %s of the database %s is %s.", words[0], words[1], words[2]);
 }
 
 void control_database_drop(control *c, int count, char **words) {

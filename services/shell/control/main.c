@@ -18,8 +18,9 @@
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
        LIST, CLUSTER,
-       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, SIZE_LIMIT, NO_FOREIGN_KEYS, ID,
-       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS };
+       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID,
+       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS,
+       SETTING /* plus a setting_id */ };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -76,6 +77,8 @@ static const control_task all[] = {
           .least = 2, .most = 2 },
         { "database limit", "NAME SIZE", "set the size limit of a database; 0 removes it",
           .run = control_database_limit, .least = 2, .most = 2 },
+        { "database concurrent", "NAME on|off", "run the transactions of a database concurrently",
+          .run = control_database_switch, .least = 2, .most = 2 },
         { "database drop", "NAME", "drop a database; it can be restored for 24 hours", .run = control_database_drop,
           .least = 1, .most = 1,
           .question = "Drop the database %s? Its clients get errors at once. It can be restored for 24 hours." },
@@ -193,6 +196,7 @@ static const struct {
         { { "install" }, "--replace", "move aside the data of any other node on those machines" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
+        { { "database create", "database fork" }, "--concurrent", "run its transactions concurrently" },
         { { "database create" }, "--no-foreign-keys", "do not enforce foreign keys" },
         { { "database create" }, "--owner USER", "also create a user confined to it, and print a token" },
         { { "database create", "token create" }, "--expires TIME", "the token's expiry: 30d, 12h, a date, or never" },
@@ -335,8 +339,9 @@ static const struct option flags[] = {
         { "list", no_argument, NULL, LIST },     { "cluster", required_argument, NULL, CLUSTER },
         { "latest", no_argument, NULL, LATEST },
         { "extensions-path", required_argument, NULL, EXTENSIONS },
-        { "size-limit", required_argument, NULL, SIZE_LIMIT },
-        { "no-foreign-keys", no_argument, NULL, NO_FOREIGN_KEYS },
+        { "size-limit", required_argument, NULL, SETTING + DB_SETTING_SIZE_LIMIT },
+        { "concurrent", no_argument, NULL, SETTING + DB_SETTING_CONCURRENT },
+        { "no-foreign-keys", no_argument, NULL, SETTING + DB_SETTING_FOREIGN_KEYS },
         { "id", required_argument, NULL, ID },
         { "role", required_argument, NULL, ROLE },       { "claims", required_argument, NULL, CLAIMS },
         { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
@@ -394,14 +399,19 @@ static rq_err take_for_bench(const session *s, bench_options *b, int flag) {
         }
 }
 
-static rq_err take_for_databases(const session *s, database_options *d, int flag) {
-        if (flag == SIZE_LIMIT) {
-                d->has_size_limit = true;
-                if (control_read_size(optarg, &d->size_limit))
-                        return RQ_OK;
-                session_usage_error(s, "--size-limit takes " CONTROL_SIZE_FORM ", not %s", optarg);
+/* The option of a switch reverses its initial value. */
+static rq_err take_setting(const session *s, database_options *d, setting_id id) {
+        const setting_row *row = &setting_table[id];
+        uint64_t value = !row->initial;
+        if (row->type == SETTING_TYPE_LIMIT && !control_read_size(optarg, &value)) {
+                session_usage_error(s, "%s takes " CONTROL_SIZE_FORM ", not %s", row->flag, optarg);
                 return RQ_EINVAL;
         }
+        settings_set(&d->settings, id, value);
+        return RQ_OK;
+}
+
+static rq_err take_id(const session *s, database_options *d) {
         d->id = strtoull(optarg, NULL, 10);
         if (optarg[strspn(optarg, "0123456789")] == '\0' && d->id > 0 && d->id <= INT64_MAX)
                 return RQ_OK;
@@ -454,9 +464,9 @@ static rq_err take(void *arg, int flag) {
         case CLUSTER: c->restore.cluster = optarg; return RQ_OK;
         case LATEST: c->restore.latest = true; return RQ_OK;
         case EXTENSIONS: c->restore.extensions = optarg; return RQ_OK;
-        case NO_FOREIGN_KEYS: c->databases.no_foreign_keys = true; return RQ_OK;
-        case SIZE_LIMIT:
-        case ID: return take_for_databases(&c->s, &c->databases, flag);
+        case SETTING ... SETTING + DB_SETTING_COUNT - 1:
+                return take_setting(&c->s, &c->databases, (setting_id) (flag - SETTING));
+        case ID: return take_id(&c->s, &c->databases);
         case DIR_FLAG: c->folder = c->s.cluster_dir = optarg; return RQ_OK;
         case SECURE: c->secure = true; return RQ_OK;
         case SSH: c->ssh = optarg; return RQ_OK;
@@ -578,8 +588,10 @@ static bool is_chosen(const restore_choice *r) {
                r->list || r->cluster != NULL;
 }
 
+enum { MESSAGE_BYTES = 96 };
+
 /* Returns the message for an option that the task would ignore, or NULL. */
-static const char *misplaced_option(const control *c, const control_task *task) {
+static const char *misplaced_option(const control *c, const control_task *task, char room[static MESSAGE_BYTES]) {
         const bool forks = task->run == control_database_fork, creates = task->run == control_database_create;
         if (c->all && task->run_all == NULL)
                 return "--all applies only to backup, load and restore";
@@ -603,10 +615,13 @@ static const char *misplaced_option(const control *c, const control_task *task) 
                 return "--dir names a directory that does not exist";
         if (c->strict && task->run != control_undo)
                 return "--strict applies only to undo";
-        if (c->databases.has_size_limit && !creates && !forks)
-                return "--size-limit applies only to database create and database fork";
-        if (c->databases.no_foreign_keys && !creates)
-                return "--no-foreign-keys applies only to database create";
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
+                if (!settings_have(&c->databases.settings, id) || creates || (forks && setting_is_option(id, true)))
+                        continue;
+                (void) snprintf(room, MESSAGE_BYTES, "%s applies only to database create%s", setting_table[id].flag,
+                                setting_is_option(id, true) ? " and database fork" : "");
+                return room;
+        }
         if (c->databases.id != 0 && task->run != control_database_undrop && task->run != control_database_purge)
                 return "--id applies only to database undrop and database purge";
         return control_misused_access_option(c, task->run);
@@ -654,7 +669,7 @@ int main(int argc, char **argv) {
                 session_usage_error(&c.s, "%s has no --json: %s", task->name, task->no_json);
                 return EXIT_OPTIONS;
         }
-        const char *misplaced = misplaced_option(&c, task);
+        const char *misplaced = misplaced_option(&c, task, (char[MESSAGE_BYTES]) {0});
         if (misplaced != NULL) {
                 session_usage_error(&c.s, "%s", misplaced);
                 return EXIT_OPTIONS;

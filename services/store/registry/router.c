@@ -255,6 +255,7 @@ static record_header stamped(const router *r, const record_header *header) {
 static rq_err route_change(router *r, const record_header *record, rq_bytes body) {
         const record_header copy = stamped(r, record), *header = &copy;
         const size_t count = r->catalog.count;
+        const uint64_t switches_hash = r->catalog.switches_hash;
         catalog_outcome outcome;
         bool copies = false;
         rq_err e = catalog_apply(&r->catalog, record, body, &outcome);
@@ -266,10 +267,10 @@ static rq_err route_change(router *r, const record_header *record, rq_bytes body
                 access_journal_write(r->journal, header->index, body, &outcome);
         if (e >= 0 && record_clock_set_from_us(record) != 0)
                 log_step(record_clock_set_from_us(record), record->clock_us);
-        /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation or a
-         * jump. */
+        /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation, a
+         * switch or a jump. */
         if (r->catalog.count < count || access_catalog_index(r->catalog.access) == header->index ||
-            record_clock_set_from_us(record) != 0)
+            record_clock_set_from_us(record) != 0 || r->catalog.switches_hash != switches_hash)
                 r->wanted_floor = header->index;
         if (e >= 0)
                 e = router_result_of_change(&r->results, &r->disk_uuid, header->index, body, &r->catalog, &outcome);
@@ -465,7 +466,7 @@ rq_err router_open(router *r) {
                 const rq_err activated = activate(r);
                 return activated < 0 ? rq_log_error(activated, "Cannot open the named databases") : RQ_OK;
         }
-        if (r->catalog.count > 0 || r->catalog.access != NULL)
+        if (r->catalog.count > 0 || r->catalog.access != NULL || r->catalog.default_switches != 0)
                 return refuse(r, RQ_ECORRUPT, "the default database is older than it");
         /* The default database hasn't reached the first floor. The router becomes active again when it does. */
         catalog_done(&r->catalog);

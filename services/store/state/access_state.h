@@ -1,4 +1,4 @@
-/* Tells the gateways when the access catalog, or the names of the databases, have changed. */
+/* Tells the gateways when the access catalog, or the names or switches of the databases, have changed. */
 #ifndef RQ_STORE_ACCESS_STATE_H
 #define RQ_STORE_ACCESS_STATE_H
 

@@ -458,6 +458,21 @@ static json_t *foreign_keys(database *d) {
                          d->state.foreign_keys.switched, "tables", tables >= 0 ? json_integer(tables) : NULL);
 }
 
+/* is_history_on: as the section `history` has it. */
+static json_t *settings(const store *s, database *d, bool is_history_on) {
+        database_settings all = catalog_settings(router_catalog(s->router), d->options.number);
+        json_t *o = json_object();
+        settings_set(&all, DB_SETTING_FOREIGN_KEYS, applier_foreign_keys(d->applier));
+        settings_set(&all, DB_SETTING_HISTORY, is_history_on);
+        settings_set(&all, DB_SETTING_CHANGES, d->state.changes_from != 0);
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
+                const uint64_t value = settings_get(&all, id);
+                const bool is_switch = setting_table[id].type == SETTING_TYPE_SWITCH;
+                (void) json_object_set_new(o, setting_table[id].name, is_switch ? json_boolean(value) : number(value));
+        }
+        return o;
+}
+
 /* The sections that differ between databases. The gateway's database_status.c lists their names. */
 static void add_database(json_t *o, const store *s, database *d, const reads_stats *reading, bool only_figures) {
         files_stats sizes;
@@ -465,7 +480,9 @@ static void add_database(json_t *o, const store *s, database *d, const reads_sta
         char hash[17];
         files_stats_get(d->files, &sizes);
         apply_thread_status(d->writer, &apply);
+        json_t *kept = history_figures(s, d, only_figures);
         if (!only_figures) {
+                (void) json_object_set_new(o, "settings", settings(s, d, json_is_true(json_object_get(kept, "on"))));
                 (void) json_object_set_new(o, "changed_index", number(store_state_changed_index(&d->state)));
                 (void) json_object_set_new(o, "opened_index", number(d->opened_index));
                 (void) snprintf(hash, sizeof hash, "%016" PRIx64, d->state.outcome_hash);
@@ -474,7 +491,7 @@ static void add_database(json_t *o, const store *s, database *d, const reads_sta
                 (void) json_object_set_new(o, "foreign_keys", foreign_keys(d));
         }
         (void) json_object_set_new(o, "changes", changes(s, d));
-        (void) json_object_set_new(o, "history", history_figures(s, d, only_figures));
+        (void) json_object_set_new(o, "history", kept);
         (void) json_object_set_new(o, "sqlite3",
                                    only_figures ? sqlite_figures(d, &sizes)
                                                 : sqlite_status(s, d, reading, &sizes, apply.queued_records > 0));

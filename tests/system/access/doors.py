@@ -35,7 +35,7 @@ DOORS = [
     ("changes", "GET", "/db/changes?once", None, GRANT), ("changes_switch", "PUT", "/db/changes", None, "all"),
     ("history", "PUT", "/db/history", None, "all"), ("forget", "POST", "/db/history/forget", None, "all"),
     ("foreign_keys", "GET", "/db/foreign-keys", None, GRANT), ("foreign_keys_switch", "PUT", "/db/foreign-keys", None, "schema"),
-    ("foreign_keys_check", "GET", "/db/foreign-keys/check", None, "select"),
+    ("foreign_keys_check", "GET", "/db/foreign-keys/check", None, "select"), ("concurrent", "DELETE", "/db/concurrent", None, "schema"),
     ("branch", "POST", "/db/branches", None, "branch"), ("branch", "POST", "/db/branches?as_of=-1s", None, "past branch"),
     ("branch_changes", "GET", f"/db/branches/{ID}/changes", None, "branch"),
     ("branch_apply", "POST", f"/db/branches/{ID}/apply", None, "branch load"), ("branch_end", "DELETE", "/db/branches/" + ID, None, "branch"),

@@ -64,7 +64,7 @@ class Base:
         keys = self.json("GET", "/db/foreign-keys?level=linearizable")
         return keys["enforced"], self.ask("GET", "/db/backup?fmt=sql").body, self.values("SELECT count(*) FROM t"), \
             self.ask("GET", "/db/changes?once").status, self.json("GET", "/db/stats")["since"], self.secret.encode() in self.ask("GET", "/db/stats").body, \
-            keys["index"] if self.name != "default" else 0
+            keys["index"] if self.name != "default" else 0, Base(self.node).json("GET", "/databases/" + self.name).get("concurrent")
 
 
 def refusal(response):
@@ -182,6 +182,7 @@ SERVED = {
     "changes": (READS, lambda b: b.ask("GET", "/db/changes?once&from=%d" % touched(b))),
     "foreign_keys": (NEITHER, plain("GET", "/db/foreign-keys")),
     "foreign_keys_switch": (NEITHER, switch("/db/foreign-keys")),
+    "concurrent": (NEITHER, switch("/db/concurrent")),
     "foreign_keys_check": (NEITHER, plain("GET", "/db/foreign-keys/check")),
     "branch": (READS, lambda b: b.ask("POST", "/db/query?branch=" + branch(b), ["SELECT v FROM t"])),
     "branch_changes": (READS, lambda b: b.ask("GET", "/db/branches/%s/changes" % branch(b))),

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/cleanup.h"
-#include "catalog.pb-c.h"
+#include "catalog.h"
 #include "database_record.h"
 #include "load_chunk.h"
 #include "membership/feature_level.h"
@@ -162,6 +162,18 @@ static void the_clock_needs_level_7(void **state) {
         assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 7);
 }
 
+static void a_concurrent_database_needs_level_7(void **state) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        (void) state;
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
+        change.switches_on = setting_bit(DB_SETTING_CONCURRENT);
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 7);
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES;
+        change.switches_off = change.switches_on;
+        change.switches_on = 0;
+        assert_int_equal(needed_by_message(RECORD_CATALOG, 0, &change.base), 7);
+}
+
 static void an_unknown_kind_needs_more_than_any_member_has(void **state) {
         const Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
         (void) state;
@@ -190,6 +202,7 @@ static void this_build_says_what_it_writes(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_clock_needs_level_7), cmocka_unit_test(a_refusal_names_the_feature_of_the_entry),
+                cmocka_unit_test(a_concurrent_database_needs_level_7),
                 cmocka_unit_test(an_unknown_kind_needs_more_than_any_member_has),
                 cmocka_unit_test(sql_is_as_old_as_the_format), cmocka_unit_test(groups_and_transactions_are_newer),
                 cmocka_unit_test(steps_and_keys_are_newest), cmocka_unit_test(sql_of_libsql_is_newest),

@@ -209,7 +209,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/db/load", RQ_MAY_LOAD },
                 { "/boot", RQ_MAY_LOAD }, { "/db/changes", RQ_MAY_QUERY },
                 { "/db/foreign-keys", RQ_MAY_QUERY }, { "/db/foreign-keys/check", RQ_MAY_QUERY },
-                { "/db/history", RQ_MAY_ALL }, { "/db/history/forget", RQ_MAY_ALL },
+                { "/db/history", RQ_MAY_ALL }, { "/db/history/forget", RQ_MAY_ALL }, { "/db/concurrent", RQ_MAY_ALL },
                 { "/db/branches", RQ_MAY_BRANCH }, { "/db/branches/x", RQ_MAY_BRANCH },
                 { "/clock/reset", RQ_MAY_ALL }, { "/clock/confirm", RQ_MAY_ALL },
                 { "/remove", RQ_MAY_REMOVE }, { "/snapshot", RQ_MAY_SNAPSHOT }, { "/reap", RQ_MAY_SNAPSHOT },

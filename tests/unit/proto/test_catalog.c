@@ -16,7 +16,7 @@
 typedef struct change {
         const char *name, *source;
         uint64_t key, number;
-        uint32_t keep_s;
+        uint32_t keep_s, on, off;
         bool staged, is_namespace;
 } change;
 
@@ -43,6 +43,8 @@ static error_code apply_change(database_catalog *c, Rq__CatalogChange__Operation
         m.number = ch->number;
         m.keep_s = ch->keep_s;
         m.staged = ch->staged;
+        m.switches_on = ch->on;
+        m.switches_off = ch->off;
         m.is_namespace = ch->is_namespace;
         return apply_bytes(c, rq_bytes_of(body, rq__catalog_change__pack(&m, body)));
 }
@@ -357,6 +359,41 @@ static void test_a_reset_keeps_the_order_and_the_periods_of_drops(void **state) 
         assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-v3.bin")));
 }
 
+static bool is_concurrent(const database_catalog *c, uint64_t number) {
+        const database_settings settings = catalog_settings(c, number);
+        return settings_get(&settings, DB_SETTING_CONCURRENT) != 0;
+}
+
+static void test_switches(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        const uint32_t bit = setting_bit(DB_SETTING_CONCURRENT);
+        (void) state;
+        expect(NONE, CREATE, "old", .on = bit); /* as an older member applies them */
+        expect(INVALID_REQUEST, SET_SWITCHES, "old", .on = bit);
+        expect(INVALID_REQUEST, SET_SWITCHES, "default", .on = bit);
+        assert_int_equal(c.switches_hash, 0);
+
+        level = CATALOG_RULES_0_6;
+        expect(NONE, CREATE, "new", .on = UINT32_MAX);
+        expect(NONE, SET_SWITCHES, "default", .on = bit);
+        expect(NO_DATABASE, SET_SWITCHES, "old", .on = bit, .number = 4);
+        const uint64_t hash = c.switches_hash;
+        reload(&c);
+        assert_true(is_concurrent(&c, 0) && !is_concurrent(&c, 1) && !is_concurrent(&c, 2) && is_concurrent(&c, 4));
+        assert_true(c.switches_hash == hash && catalog_encode(&c, &bytes) == RQ_OK);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-switches-v1.bin")));
+
+        expect(NONE, DROP, "new");
+        expect(NO_DATABASE, SET_SWITCHES, "new", .off = bit);
+        assert_int_not_equal(c.switches_hash, hash);
+        expect(NONE, UNDROP, "new");
+        assert_int_equal(c.switches_hash, hash);
+        expect(NONE, SET_SWITCHES, "new", .off = bit);
+        expect(NONE, SET_SWITCHES, "default", .off = bit);
+        assert_int_equal(c.switches_hash, 0);
+}
+
 #define with_rules_0_5(test) cmocka_unit_test_setup_teardown(test, use_rules_0_5, use_rules_0_4)
 
 int main(void) {
@@ -371,6 +408,7 @@ int main(void) {
                 with_rules_0_5(test_only_a_completed_change_has_a_receipt),
                 with_rules_0_5(test_receipts_are_bounded),
                 with_rules_0_5(test_a_name_that_changes_hands),
+                with_rules_0_5(test_switches),
                 cmocka_unit_test(test_a_jump_defers_expiry),
                 cmocka_unit_test(test_a_reset_keeps_the_order_and_the_periods_of_drops),
         };

@@ -1,6 +1,6 @@
-#include "restore/database_settings.h"
+#include "restore/settings_entry.h"
 
-bool database_settings_fill(database_settings *s, const archive_database *d) {
+bool settings_entry_fill(settings_entry *s, const archive_database *d) {
         rq__sql_entry__init(&s->entry);
         rq__changes_switch__init(&s->changes);
         s->entry.mode = RQ__SQL_MODE__SQL_REQUEST;
