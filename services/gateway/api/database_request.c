@@ -60,7 +60,7 @@ const char *database_request_name(const exchange *ex) {
 void database_request_resolve(exchange *ex, database_resolved *done) {
         const params *p = &ex->params;
         const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
-        const bool has_state = p->has_session || p->named.size > 0;
+        const bool has_state = p->session.size > 0 || p->named.size > 0;
         if (scope == SCOPE_CATALOG || database_name_is_default(p->database_name))
                 done(ex, NULL);
         else if (scope == SCOPE_NODE)

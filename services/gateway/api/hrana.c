@@ -104,6 +104,10 @@ static void answer_stopped(exchange *ex) {
                      stop->error);
 }
 
+static void answer_refusal(exchange *ex, const failure_answer *refusal) {
+        answer_error(ex, refusal->status, refusal->text, code_of_status(refusal->status), refusal->error);
+}
+
 typedef struct stream_name {
         char room[HRANA_BATON_BYTES];
         const char *baton;       /* NULL: the stream is closed */
@@ -183,8 +187,7 @@ static void answer_results(exchange *ex) {
         answer(ex, r, &p->results, &nothing);
 }
 
-static void answer_entries(hrana_run *run) {
-        exchange *ex = run->work.client;
+static void answer_entries(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         RQ_CLEANUP(rq_buf_done) rq_buf entries = {0};
         stream_name name;
@@ -192,8 +195,26 @@ static void answer_entries(hrana_run *run) {
         if (r >= 0)
                 r = hrana_put_cursor(&p->results, p->body.encoding, name.baton, name.base_url);
         if (r >= 0)
-                r = hrana_put_entries(&entries, p->body.encoding, &run->answer);
+                r = hrana_put_entries(&entries, p->body.encoding, &p->run.answer);
         answer(ex, r, &p->results, &entries);
+}
+
+static void on_baton_checked(exchange *ex, const failure_answer *refusal) {
+        if (refusal != NULL)
+                answer_refusal(ex, refusal);
+        else if (pipeline_of(ex)->form == FORM_CURSOR)
+                answer_entries(ex);
+        else
+                answer_results(ex);
+}
+
+/* A baton names its database. The request's first call has confirmed the number, unless there was none, as for a lone
+ * BEGIN. */
+static void answer_stream(exchange *ex) {
+        if (pipeline_of(ex)->closed)
+                answer_results(ex);
+        else
+                database_check_hint(ex, on_baton_checked);
 }
 
 /* Hrana 1: a single request, which has a stream of its own. */
@@ -278,7 +299,7 @@ static void go_on(exchange *ex) {
                         return;
                 }
                 if (!any) {
-                        answer_results(ex);
+                        answer_stream(ex);
                         return;
                 }
                 if (p->closed && problem[0] == '\0')
@@ -376,7 +397,7 @@ static void on_sole_done(hrana_run *run) {
         if (run->stop.status != 0)
                 answer_stopped(run->work.client);
         else if (form == FORM_CURSOR)
-                answer_entries(run);
+                answer_stream(run->work.client);
         else if (form == FORM_SINGLE)
                 answer_single(run);
         else
@@ -658,7 +679,7 @@ static void start(exchange *ex) {
 static void on_settled(exchange *ex, const failure_answer *refusal) {
         const rq_bytes baton = pipeline_of(ex)->body.baton;
         if (refusal != NULL)
-                answer_error(ex, refusal->status, refusal->text, code_of_status(refusal->status), refusal->error);
+                answer_refusal(ex, refusal);
         else if (baton.size > 0 && database_mark_of(baton) != ex->params.database)
                 answer_invalid(ex, DATABASE_TOKEN_IS_FOREIGN("baton"));
         else
@@ -670,13 +691,20 @@ static bool leaves_open(const hrana_request *request, void *arg) {
         return request->kind != HRANA_CLOSE;
 }
 
-/* A baton names its database, so a request that has or gets one cannot begin with a hint. */
+static bool is_no_describe(const hrana_request *request, void *arg) {
+        (void) arg;
+        return request->kind != HRANA_DESCRIBE;
+}
+
+/* A new stream begins with the cached number, which its first call confirms. A describe cannot: it reads this node's
+ * store at no consistency level, and would bind the stream to a database that was dropped a moment ago. */
 static void settle_database(exchange *ex) {
         const pipeline *p = pipeline_of(ex);
-        const bool is_stream = p->form == FORM_PIPELINE || p->form == FORM_CURSOR;
-        if (ex->params.database_is_hint && is_stream &&
-            (p->body.baton.size > 0 || visit_requests(p, leaves_open, NULL)))
+        if (p->body.baton.size > 0)
                 database_settle(ex, database_mark_of(p->body.baton), on_settled);
+        else if (ex->params.database_is_hint && p->form == FORM_PIPELINE && !visit_requests(p, is_no_describe, NULL) &&
+                 visit_requests(p, leaves_open, NULL))
+                database_check_hint(ex, on_settled);
         else
                 on_settled(ex, NULL);
 }

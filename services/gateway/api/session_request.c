@@ -5,6 +5,7 @@
 #include "api/sql_body.h"
 #include "base/cleanup.h"
 #include "cluster/backend.h"
+#include "cluster/database_names.h"
 #include "hrana/lost_transaction.h"
 #include "hrana/streams.h"
 #include "json/json_results.h"
@@ -200,11 +201,18 @@ static void end_behind(session_request *r, size_t count) {
         r->next = next;
 }
 
+/* Whether the first call of a new session has found that its database is missing. */
+static bool lacks_database(const session_request *r, const session_result *result) {
+        const exchange *ex = r->work.client;
+        return result->error == ERROR_NO_DATABASE && ex->op->done_index == 0 && ex->params.session.size == 0 &&
+               r->lock.named == NULL;
+}
+
 static void on_result(session_work *work, const session_result *result) {
         session_request *r = (session_request *) work;
         rq_bytes results, error;
         rq_err e = RQ_OK;
-        if (result->refusal != NULL && result->status != 0 && r->at == 0) {
+        if (result->refusal != NULL && result->status != 0 && (r->at == 0 || lacks_database(r, result))) {
                 refuse_all(r, result->status, result->is_partial ? ERROR_OUTCOME_UNKNOWN : result->error,
                            result->refusal);
         } else if (result->refusal != NULL && result->status == 0 && result->code == ERROR_SQLITE_ABORT &&
@@ -297,6 +305,13 @@ static void respond(session_request *r) {
         api_respond(ex, &head, rq_buf_bytes(r->pretty ? &pretty : &document), (rq_bytes) {0});
 }
 
+static void on_database_checked(exchange *ex, const failure_answer *refusal) {
+        if (refusal != NULL)
+                api_refuse_failed(ex, refusal);
+        else
+                respond(((own_state *) exchange_own(ex))->request);
+}
+
 static void resume(session_work *work) {
         session_request *r = (session_request *) work;
         while (r->at < r->run.size) {
@@ -306,7 +321,7 @@ static void resume(session_work *work) {
                         return;
                 r->at = r->next;
         }
-        respond(r);
+        database_check_hint(work->client, on_database_checked); /* a new session's text names the database */
 }
 
 /* --- the request -------------------------------------------------------------------------- */

@@ -188,6 +188,26 @@ void database_resolve(exchange *ex, database_lookup lookup, database_resolved *d
                 look_up(ex, lookup == LOOKUP_LOCAL, DEFAULT_DATABASE, done);
 }
 
+static void on_hint_checked(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, ex->op->database_name.text) : NULL;
+        if (refusal != NULL || (entry != NULL && entry->number == ex->params.database))
+                on_confirmed(ex, refusal, catalog);
+        else
+                look_up(ex, false, ex->params.database, ex->op->on_resolved);
+}
+
+void database_check_hint(exchange *ex, database_resolved *done) {
+        if (!ex->params.database_is_hint) {
+                done(ex, NULL);
+                return;
+        }
+        const read_level level = read_level_resolve(read_level_of(ex->params.level), false, ex->gw->node.role);
+        ex->op->on_resolved = done;
+        catalog_read(ex, ex->op->database_name.text,
+                     needs_no_leader(ex) ? READ_NONE : level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE,
+                     on_hint_checked);
+}
+
 void database_settle(exchange *ex, uint64_t expected, database_resolved *done) {
         if (RQ_TAKE(ex->params.database_is_hint, false) && ex->params.database != expected)
                 look_up(ex, false, expected, done);

@@ -37,6 +37,10 @@ void database_resolve(exchange *ex, database_lookup lookup, database_resolved *d
 /* Reads the catalog again, after database_resolve(). The read is linearizable. */
 void database_confirm(exchange *ex, database_resolved *done);
 
+/* For a request that is about to name its database in a baton or a session text. If the number is still a hint, checks
+ * it as a read at the request's consistency level would: by default, that costs the leader no round trip. */
+void database_check_hint(exchange *ex, database_resolved *done);
+
 /* For a request whose session, baton or transaction has a number. If that is the cached one, it is no longer a hint.
  * Otherwise the name is confirmed, and the caller compares the numbers. database_settle() follows database_resolve(),
  * and database_resolve_for() replaces it. */

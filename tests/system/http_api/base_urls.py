@@ -367,6 +367,69 @@ def a_name_that_moves(c):
     c.check(Base(node).values("SELECT count(*) FROM t") == [0], "the default database was written to")
 
 
+def new_streams():
+    """Ways to begin a stream or a session with some statements. Each returns a function that continues it."""
+    def pipeline(b, *statements, first=(), **headers):
+        requests = [*first, *({"type": "execute", "stmt": stmt(sql)} for sql in statements)]
+        baton = document(b.ask("POST", "/v3/pipeline", {"requests": requests}, **headers))["baton"]
+        return lambda *more: b.pipeline(*more, baton=baton, close=True)
+
+    def cursor(b, *statements):
+        response = b.ask("POST", "/v3/cursor", {"batch": {"steps": [{"stmt": stmt(sql)} for sql in statements]}})
+        baton = json.loads(response.body.splitlines()[0])["baton"]
+        return lambda *more: b.pipeline(*more, baton=baton, close=True)
+
+    def session(b, *statements):
+        text = b.json("POST", "/db/request?session", list(statements))["session"]
+        return lambda *more: b.ask("POST", "/db/request?session=" + text, list(more))
+
+    return {"pipeline": pipeline, "cursor": cursor, "session": session,
+            "keyed": lambda b, *statements: pipeline(b, *statements, Idempotency_Key=os.urandom(8).hex()),
+            "describe": lambda b, *statements: pipeline(b, *statements, first=[{"type": "describe", "sql": "SELECT 1"}])}
+
+
+@proxy_form.direct_only(proxy_form.OWN_CONNECTIONS)
+def the_first_call_confirms_the_name(c):
+    node = started(c)
+    default, shop = Base(node), create(node, "shop")
+
+    def store_reads(begin, b, statements):
+        before = int(default.ask("GET", "/status?key=store.counters.queries").body)
+        c.check(b.secret.encode() in begin(b, *statements)(READ, *["COMMIT"] * (statements[0] == "BEGIN")).body, "the stream continues")
+        return int(default.ask("GET", "/status?key=store.counters.queries").body) - before
+
+    for name, begin in new_streams().items():
+        for statements in (["BEGIN", READ], ["BEGIN", WRITE], [READ], ["BEGIN"]):
+            # A read that the node makes for itself only adds to a count.
+            named, plain_reads = (min(store_reads(begin, b, statements) for _ in range(3)) for b in (shop, default))
+            is_checked = name == "describe" or (statements == ["BEGIN"] and name != "keyed")  # looking up a key is a call
+            c.check(named - plain_reads == is_checked, "%s, %s: %d reads of the catalog" % (name, statements, named - plain_reads))
+
+
+@proxy_form.direct_only(proxy_form.CHOOSES_NODE)
+def a_new_stream_finds_the_successor(c):
+    """The name moves through another node, so this node's cache keeps the old number."""
+    cluster = c.started(2)
+    leader, (follower,) = cluster.leader(), cluster.followers()
+    create(leader, "shop")
+    for b, other in ((Base(follower, "shop"), leader), (Base(leader, "shop"), follower)):
+        for name, begin in new_streams().items():
+            for statements in (["BEGIN", WRITE], ["BEGIN"], [WRITE, "BEGIN"], ["PRAGMA recursive_triggers=ON", "BEGIN"]):
+                b.values(READ)
+                drop(other, "shop")
+                create(other, "shop")
+                response = begin(b, *statements)(WRITE, "COMMIT")
+                c.check(response.status == 200 and b.values("SELECT count(*) FROM t") == [1 + statements.count(WRITE)],
+                        "%s, %s: %s %s" % (name, statements, response.status, response.body))
+    for statements in (["BEGIN"], ["BEGIN", READ]):
+        for use in (lambda: b.pipeline(*statements), lambda: b.ask("POST", "/db/request?session", statements)):
+            b.values(READ)
+            drop(other, "shop")
+            response = use()
+            c.check(refusal(response) == (404, "NO_DATABASE"), "%s without a successor: %s %s" % (statements, response.status, response.body))
+            create(other, "shop")
+
+
 def waits(node, count):
     wait_for("%d requests wait" % count, 60, lambda: len(Base(node).json("GET", "/requests")["requests"]) >= count)
 
@@ -485,7 +548,8 @@ def a_session_at_a_node_that_is_behind(c):
     c.check(b.ask("POST", "/db/query?level=none&session=" + session, [READ]).status == 200, "the session continues")
 
 
-TESTS = [a_session_at_a_node_that_is_behind, status_describes_the_database, every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves, locks_and_queues, forgetting, own_urls]
+TESTS = [a_session_at_a_node_that_is_behind, status_describes_the_database, every_endpoint, unclear_requests, foreign_tokens, a_name_that_moves,
+         the_first_call_confirms_the_name, a_new_stream_finds_the_successor, locks_and_queues, forgetting, own_urls]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
