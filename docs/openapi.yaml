@@ -220,6 +220,7 @@ paths:
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/write'}
+        - {$ref: '#/components/parameters/concurrent'}
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/timings'}
         - {$ref: '#/components/parameters/transaction'}
@@ -3094,6 +3095,11 @@ components:
       name: write
       in: query
       description: The writes of others wait for this transaction from its beginning, as for `BEGIN IMMEDIATE`
+      schema: {type: boolean, const: true}
+    concurrent:
+      name: concurrent
+      in: query
+      description: Begins a concurrent transaction, as `BEGIN CONCURRENT` does
       schema: {type: boolean, const: true}
     row_ids_only:
       name: row_ids_only

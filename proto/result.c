@@ -7,14 +7,34 @@
 /* The fields of Result. */
 enum {
         LAST = 1, INDEX, VIA_LOG, ENDED, WINDOW, WINDOW_AT, WINDOW_BYTES, FIRST_REQUEST,
-        HAS_STATUS, FIRST_ERROR, REQUEST_ERROR, TRANSACTION, SESSION,
+        HAS_STATUS, FIRST_ERROR, REQUEST_ERROR, TRANSACTION, SESSION, GENERATED,
 };
+enum { ID_RANGE_BYTES = 12 };
 
 static uint8_t *put_code(uint8_t *p, uint32_t field, error_code code) {
         if (code == ERROR_NONE)
                 return p;
         const char *name = error_code_name(code);
         return wire_put_bytes(p, field, name, strlen(name));
+}
+
+static uint8_t *put_generated(uint8_t *p, const result_status *status) {
+        uint8_t ranges[ID_FLOORS_MAX * ID_RANGE_BYTES];
+        for (size_t i = 0; i < status->floor_count; i++) {
+                rq_put_u64(ranges + i * ID_RANGE_BYTES, (uint64_t) status->generated[i].first);
+                rq_put_u32(ranges + i * ID_RANGE_BYTES + 8, status->generated[i].count);
+        }
+        return wire_put_bytes(p, GENERATED, ranges, status->floor_count * ID_RANGE_BYTES);
+}
+
+static bool take_generated(rq_bytes ranges, result_status *status) {
+        if (ranges.size % ID_RANGE_BYTES != 0 || ranges.size / ID_RANGE_BYTES > ID_FLOORS_MAX)
+                return false;
+        status->floor_count = ranges.size / ID_RANGE_BYTES;
+        for (size_t i = 0; i < status->floor_count; i++)
+                status->generated[i] = (id_range) { .first = (int64_t) rq_get_u64(ranges.data + i * ID_RANGE_BYTES),
+                                                    .count = rq_get_u32(ranges.data + i * ID_RANGE_BYTES + 8) };
+        return true;
 }
 
 size_t result_header_encode(const result_header *header, uint8_t out[static RESULT_HEADER_BYTES_MAX]) {
@@ -35,7 +55,7 @@ size_t result_header_encode(const result_header *header, uint8_t out[static RESU
         p = wire_put_number(p, TRANSACTION, status->transaction);
         if (status->session[0] != '\0')
                 p = wire_put_bytes(p, SESSION, status->session, strlen(status->session));
-        return (size_t) (p - out);
+        return (size_t) (put_generated(p, status) - out);
 }
 
 static bool take_session(rq_bytes text, result_status *status) {
@@ -75,6 +95,10 @@ rq_err result_header_decode(rq_bytes body, result_header *header) {
                         break;
                 case SESSION:
                         if (!take_session(bytes, status))
+                                return RQ_EPROTO;
+                        break;
+                case GENERATED:
+                        if (!take_generated(bytes, status))
                                 return RQ_EPROTO;
                         break;
                 default: break; /* of a later version */

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "error_code.h"
+#include "id_floor.h"
 #include "session_notes.h"
 
 /* What a transaction step has left. The numbers are those of Result.Transaction. */
@@ -27,6 +28,8 @@ typedef struct result_status {
         transaction_state transaction;
         uint64_t first_request;   /* of a replayed result: key_use.request of its idempotency record; else 0 */
         char session[SESSION_NOTES_BYTES]; /* the session's state after the request; empty: it has no session */
+        size_t floor_count;       /* of a step */
+        id_range generated[ID_FLOORS_MAX]; /* under each floor */
 } result_status;
 
 /* One message of a result. */
@@ -41,7 +44,7 @@ typedef struct result_header {
         result_status status;
 } result_header;
 
-enum { RESULT_HEADER_BYTES_MAX = 384 };
+enum { RESULT_HEADER_BYTES_MAX = 512 };
 
 /* Returns the size. With `last` it writes the status, and derives has_status and ended. */
 size_t result_header_encode(const result_header *header, uint8_t out[static RESULT_HEADER_BYTES_MAX]);

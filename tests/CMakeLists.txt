@@ -84,6 +84,11 @@ set_tests_properties(store/test_environment store/test_files_crash store/test_re
 foreach(name access open_transaction quick_steps read_bounds) # unit/store/counted_clock.h
   target_link_options(store_test_${name} PRIVATE -Wl,--wrap=rq_clock_mono_us -Wl,--wrap=rq_clock_mono_ns)
 endforeach()
+# The gateway's part of concurrent transactions.
+foreach(name commit_queue conflict_debts insert_history sql_hint)
+  target_sources(store_test_concurrent_transactions PRIVATE ../services/gateway/core/${name}.c)
+endforeach()
+target_include_directories(store_test_concurrent_transactions PRIVATE ../services/gateway)
 # They test reads of cached pages, which tmpfs does not support.
 set_tests_properties(store/test_pin store/test_read_bounds PROPERTIES ENVIRONMENT RQ_TEST_ON_DISK=1)
 target_compile_definitions(store_test_extensions PRIVATE RQ_TEST_LIB_DIR="${CMAKE_BINARY_DIR}/tests/extensions")

@@ -1,5 +1,5 @@
 /* Passes on, unread, what the gateways of all nodes say to each other: whose turn it is to write
- * (services/gateway/cluster/turn.h). */
+ * (services/gateway/cluster/lock_messages.h). */
 #ifndef RQ_CONSENSUS_RELAY_H
 #define RQ_CONSENSUS_RELAY_H
 

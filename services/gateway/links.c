@@ -13,7 +13,7 @@
 #include "cluster/leader_wait.h"
 #include "cluster/queue.h"
 #include "cluster/roll_call.h"
-#include "cluster/turn.h"
+#include "cluster/write_locks.h"
 #include "consensus.pb-c.h"
 #include "core/basic_auth.h"
 
@@ -32,7 +32,7 @@ static rq_err on_access_state(void *arg, ipc_link *link, const ipc_frame *frame)
 
 static void node_changed(gateway *gw) {
         const bool leader_found = leader_note(gw);
-        turn_node_changed(gw);
+        write_locks_on_node_state(gw);
         access_refresh_on_node_state(gw);
         queue_on_node_state(gw, leader_found);
         exchange_tell_node_state(gw);
@@ -176,9 +176,9 @@ static rq_err on_reply(void *arg, ipc_link *link, const ipc_frame *frame) {
 }
 
 static rq_err on_store_status(void *arg, ipc_link *link, const ipc_frame *frame) {
-        if (frame->request_id != TURN_STORE_PROBE_ID)
+        if (frame->request_id != LOCK_STORE_PROBE_ID)
                 return on_reply(arg, link, frame);
-        turn_store_replied(arg);
+        write_locks_on_store_reply(arg);
         return RQ_OK;
 }
 
@@ -198,7 +198,7 @@ static void note_process(service_seen *seen, const ipc_link *link) {
 }
 
 static rq_err on_word(void *arg, ipc_link *link, const ipc_frame *frame) {
-        return roll_call_take(arg, frame) ? RQ_OK : turn_on_word(arg, link, frame);
+        return roll_call_take(arg, frame) ? RQ_OK : write_locks_on_frame(arg, link, frame);
 }
 
 /* NODE_STATE follows. Until then consensus counts as not there. */
@@ -252,7 +252,7 @@ static const ipc_rule consensus_rules[] = {
         { IPC_TRANSFER_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_REMOVE_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_STATUS, IPC_CONSENSUS, 0, STATUS_BYTES_MAX, on_reply },
-        { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, TURN_WORD_BYTES_MAX, on_word },
+        { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, LOCK_MESSAGE_BYTES_MAX, on_word },
         { IPC_ALARMS, IPC_CONSENSUS, 0, 0, alarm_watch_on_ask },
         { IPC_JOIN_CHECK, IPC_CONSENSUS, SMALL_BODY, BASIC_AUTH_BYTES_MAX, join_users_on_check },
 };

@@ -19,7 +19,7 @@
 #include "cluster/join_users.h"
 #include "cluster/queue.h"
 #include "cluster/restore_wait.h"
-#include "cluster/turn.h"
+#include "cluster/write_locks.h"
 #include "dispatch.h"
 #include "figures/otlp.h"
 #include "figures/past_watch.h"
@@ -33,7 +33,7 @@
 typedef struct service {
         gateway gw; /* first: freeing it frees all */
         write_queues queues;
-        write_turns turns;
+        write_locks locks;
         rq_timer stop_timer;
         void (*on_stopped)(void *arg);
         void *on_stopped_arg;
@@ -140,7 +140,7 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
                 return RQ_ENOMEM;
         gateway *gw = &s->gw;
         gw->queues = &s->queues;
-        gw->turns = &s->turns;
+        gw->locks = &s->locks;
         gw->loop = loop;
         gw->config = config;
         gw->run_dir_fd = run_dir_fd;
@@ -153,11 +153,11 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         rq_list_init(&gw->node_waits);
         gw->leaderless_since_us = gw->started_mono_us;
         endpoints_name_metrics(&gw->metrics);
-        rq_list_init(&s->turns.all);
+        rq_list_init(&s->locks.all);
 
         rq_err r = queue_init(gw);
         if (r >= 0)
-                r = turn_init(gw);
+                r = write_locks_init(gw);
         if (r >= 0)
                 r = restore_wait_init(gw);
         if (r >= 0)
@@ -204,7 +204,7 @@ gateway *gateway_free(gateway *gw) {
         gw->stopping = true;
         (void) http_server_free(gw->http); /* gives up every exchange of a client */
         queue_done(gw);
-        turn_done(gw);
+        write_locks_done(gw);
         rq_timer_done(&gw->restore.timer);
         rq_timer_done(&gw->otlp_timer);
         alarm_watch_done(gw);
@@ -262,6 +262,6 @@ void gateway_stop(gateway *gw, void (*on_stopped)(void *arg), void *arg) {
         http_server_stop(gw->http, on_http_stopped, gw);
         drain_stop(gw);
         queue_stop(gw, look_stopped);
-        turn_stop(gw);
+        write_locks_stop(gw);
         exchange_tell_node_state(gw);
 }

@@ -23,6 +23,7 @@ static const feature plain        = { BASE_LEVEL,             "this can be done"
                      foreign_keys = { FOREIGN_KEYS_LEVEL,     "foreign keys can be switched" },
                      databases    = { DATABASES_LEVEL,        "named databases can be used" },
                      grants       = { ACCESS_LEVEL,           "access control can be used" },
+                     id_floors    = { ID_FLOORS_LEVEL,        "transactions can be concurrent" },
                      set_clock    = { CLOCK_LEVEL,            "the cluster's clock can be reset or confirmed" };
 
 static bool is_word_byte(char c) { return isalnum((unsigned char) c) || c == '_' || (unsigned char) c >= 0x80; }
@@ -75,6 +76,9 @@ static feature needed_by_sql(rq_bytes body, rq_arena *arena) {
         const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(arena), body.size, body.data);
         if (entry == NULL) /* the store judges an entry that can't be decoded */
                 return plain;
+        for (size_t i = 0; i < entry->n_steps; i++)
+                if (entry->steps[i]->n_floors > 0)
+                        return id_floors;
         if (entry->foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
                 return foreign_keys;
         if (entry->session != NULL)

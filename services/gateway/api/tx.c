@@ -159,7 +159,8 @@ static void start(exchange *ex, session_phase phase) {
         }
         ex->on_free = on_free;
         step->session = (session) { .gw = ex->gw, .phase = phase, .database = ex->params.database,
-                                    .transaction = request->id };
+                                    .transaction = request->id,
+                                    .mode = ex->params.concurrent ? SQL_BEGINS_CONCURRENT : SQL_BEGINS_DEFERRED };
         session_work_init(&step->work, &protocol, &step->session, ex);
         if (begins && ex->params.has_session && !session_restore_state(&step->session, ex->params.session)) {
                 api_refuse_invalid(ex, API_BAD_SESSION);
@@ -186,7 +187,8 @@ static void complete(exchange *ex) {
         const bool begins = request->command == ON_BEGIN;
         if (has_statements(request) && !(begins && request->body.bytes == 0) && !sql_body_end(ex, &body))
                 return;
-        const bool writes = ex->params.write || (body.statement_count > 0 && !body.all_may_be_read);
+        const bool writes = ex->params.write || ex->params.concurrent ||
+                            (body.statement_count > 0 && !body.all_may_be_read);
         const bool is_foreign = session_id_is_foreign(ex->gw, &request->id);
         if (body.problem[0] != '\0' && !(begins && body.is_empty))
                 api_refuse_invalid(ex, body.problem);

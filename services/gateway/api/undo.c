@@ -5,7 +5,7 @@
  *   POST /db/branches/ID/apply   makes the changes of a branch in the database
  *
  * For a POST, this node's store writes a plan, which goes through the log as a load. The plan must account for every
- * write before its last chunk, so that chunk is made under the write lock (turn.h), after all earlier writes are
+ * write before its last chunk, so that chunk is made under the write lock (writers.h), after all earlier writes are
  * applied here. */
 #include <stdio.h>
 
@@ -14,7 +14,7 @@
 #include "cluster/backend.h"
 #include "cluster/change_tables.h"
 #include "cluster/loads.h"
-#include "cluster/turn.h"
+#include "cluster/writers.h"
 #include "core/moment.h"
 #include "load_changes.h"
 #include "record.h"
@@ -194,7 +194,7 @@ static void take_lock(exchange *ex) {
                 ex->op->interactive.id = rq_uuid_random();
                 ex->deadline_us = rq_clock_mono_us() + ANSWER_WAIT_US;
         }
-        if (!turn_take(ex, take_lock))
+        if (!writers_take_lock(ex, take_lock))
                 return;
         ((undo_request *) exchange_own(ex))->form = RQ__CHANGES_READ__FORM__PLAN_FINISH;
         load_flush(ex);
@@ -265,7 +265,7 @@ static void ask(exchange *ex) {
 static void end_plan(exchange *ex) {
         backend_cancel(ex->gw, ex->id);
         if (!rq_uuid_is_zero(&ex->op->interactive.id))
-                turn_give_back(ex->gw, ex->params.database, &ex->op->interactive.id);
+                writers_end(ex->gw, ex->params.database, &ex->op->interactive.id, WRITER_ENDED);
 }
 
 /* Version 0.3 would execute the changes by its own rules, which can write to the wrong row. */

@@ -8,8 +8,8 @@
 #include "cluster/access_refresh.h"
 #include "cluster/database_names.h"
 #include "cluster/idempotency.h"
-#include "cluster/late_lock.h"
-#include "cluster/turn.h"
+#include "cluster/write_locks.h"
+#include "cluster/writers.h"
 #include "compat_0_3.h"
 #include "json/json_seconds.h"
 #include "messages/statement.h"
@@ -51,6 +51,7 @@ static uint64_t now_us(void) { return rq_clock_mono_us(); }
 static void finish_failed(exchange *ex, const failure_answer *answer) {
         gateway *gw = ex->gw;
         http_conn *conn = ex->conn;
+        writers_end_write(ex);
         ex->op->done_status = (result_status) {0};
         if (ex->op->waits_for_news && ex->state != EX_STREAMING &&
             (ex->op->failed_for == FAILED_TIMEOUT || ex->op->failed_for == FAILED_ENDED)) {
@@ -355,7 +356,7 @@ static bool is_permitted(exchange *ex, uint64_t now) {
 
 static void try_send(exchange *ex) {
         ex->op->error = ERROR_NONE;
-        if (is_write(ex) && ((ex->params.database_is_hint && backend_confirms_name(ex)) || turn_wait(ex, try_send)))
+        if (is_write(ex) && (backend_confirms_name(ex) || writers_hold_back(ex, try_send)))
                 return;
         uint64_t now = now_us();
         if (now >= ex->deadline_us || write_is_too_late(ex, now)) {
@@ -489,7 +490,7 @@ static void on_name_checked(exchange *ex, const failure_answer *refusal) {
 }
 
 bool backend_confirms_name(exchange *ex) {
-        if (!ex->params.database_is_hint || !turn_is_taken(ex->gw, ex->params.database))
+        if (!ex->params.database_is_hint || !writers_may_stall(ex))
                 return false;
         rq_list_remove(&ex->waiting);
         database_confirm(ex, on_name_checked);
@@ -504,8 +505,8 @@ static void on_no_database(exchange *ex) {
                 return;
         }
         ex->op->trip.link_lost = false;
-        turn_give_back(ex->gw, ex->params.database, &ex->op->interactive.id);
-        turn_look_soon(ex->gw);
+        writers_end(ex->gw, ex->params.database, &ex->op->interactive.id, WRITER_ENDED);
+        write_locks_look_soon(ex->gw);
         database_confirm(ex, on_name_checked);
 }
 
@@ -517,7 +518,7 @@ static void on_stale_rights(exchange *ex) {
         }
         ex->op->trip.link_lost = false;
         begin_anew(ex);
-        turn_look_soon(ex->gw);
+        write_locks_look_soon(ex->gw);
         access_refresh(ex, false, on_users_read);
 }
 
@@ -645,6 +646,7 @@ static void on_file_result(exchange *ex, const result_header *result, rq_bytes p
 }
 
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece) {
+        writers_end_write(ex);
         if (result->status.request_error == ERROR_NO_DATABASE && !ex->op->of_catalog) {
                 on_no_database(ex);
                 return;
@@ -746,8 +748,8 @@ void backend_on_failed(exchange *ex, const failure *f) {
                 move_to_log(ex);
                 return;
         }
-        if (f->reason == FAILED_NEEDS_LOCK && ex->op->interactive.lock == LOCK_OFFERED && ex->state == EX_SENT) {
-                late_lock_take(ex);
+        if (f->reason == FAILED_NEEDS_LOCK && ex->op->interactive.lock == STEP_OFFERS_LOCK && ex->state == EX_SENT) {
+                writers_run_locked(ex);
                 return;
         }
         failure whole = *f;
@@ -863,7 +865,7 @@ void backend_consensus_down(gateway *gw) {
 /* Writes wait on: the store keeps their results, or consensus tells that they are lost. But if a part of a result has
  * come, the write is done, and nobody tells the rest. */
 void backend_store_down(gateway *gw) {
-        turn_store_gone(gw);
+        write_locks_on_store_gone(gw);
         exchange *ex;
         for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;) {
                 if (ex->state == EX_STREAMING)
@@ -955,8 +957,9 @@ static void on_deadline(exchange *ex) {
 }
 
 static void on_exchange_end(exchange *ex) {
+        writers_end_write(ex);
         operation_reset(ex->op);
-        turn_look_soon(ex->gw);
+        write_locks_look_soon(ex->gw);
 }
 
 const exchange_hooks backend_exchange_hooks = { .operation_bytes = sizeof(operation), .reset = on_exchange_end,

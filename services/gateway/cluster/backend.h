@@ -27,7 +27,7 @@ void backend_start_write(exchange *ex, operation_done *done);
 /* As backend_start() for a client's request, but done gets the answer. */
 void backend_start_call(exchange *ex, operation_done *done);
 
-/* A hint must not make a request wait for the write lock of a database that was dropped. True: its name is being
+/* A hint must not make a request wait for a transaction of a database that was dropped. True: its name is being
  * confirmed, and then it starts again (operation.restart). */
 bool backend_confirms_name(exchange *ex);
 

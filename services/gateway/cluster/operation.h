@@ -4,6 +4,7 @@
 #define RQ_GATEWAY_OPERATION_H
 
 #include "core/consistency.h"
+#include "core/sql_hint.h"
 #include "gzip/gzip.h"
 #include "ipc/ipc_window.h"
 #include "messages/message.h"
@@ -76,6 +77,8 @@ struct operation {
         bool has_deadline;      /* key_deadline_us is the client's X-Rq-Deadline, not derived from the arrival */
         bool is_above_limit;    /* its database exceeds size_limit */
         message_interactive interactive;   /* a step of a transaction that the store keeps open */
+        sql_begin_mode begin_mode;         /* of its first step */
+        bool writes;            /* that step or its transaction is meant to write (writers.h) */
         char session[SESSION_NOTES_BYTES]; /* the session state that its statements begin with; empty: no session */
         /* Sends a write that isn't statements. NULL: it is statements. */
         rq_err (*send)(exchange *ex, ipc_link *link, uint64_t timeout_us);
@@ -111,6 +114,8 @@ struct operation {
 
         /* Private to the cluster client. */
         operation_trip trip;
+        bool was_admitted, locks_briefly;   /* of a step (writers.c) */
+        uint64_t queue_key, queue_database; /* of a plain insert in a commit queue; key 0: it is in none */
         documents documents;
         void (*on_resolved)(exchange *ex, const failure_answer *refusal); /* database_names.h, access_refresh.h */
         uint32_t flushes_left;    /* queues that queue_flush_before() still waits for */

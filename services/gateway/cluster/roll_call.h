@@ -1,5 +1,5 @@
 /* Asks the gateway of every full node which access catalog it enforces, and what its users file allows. The messages
- * travel like those of turn_words.h. They may be lost, so the question is repeated. */
+ * travel like those of lock_messages.h. They may be lost, so the question is repeated. */
 #ifndef RQ_GATEWAY_ROLL_CALL_H
 #define RQ_GATEWAY_ROLL_CALL_H
 

@@ -25,6 +25,8 @@
         X(requests_in_flight) X(requests_refused_inflight)                      \
         X(reads_sent) X(writes_sent) X(reads_cancelled) X(reads_sent_again)     \
         X(reads_moved_to_log) X(turns_timed_out) X(answers_unknown)             \
+        X(concurrent_begun) X(concurrent_conflicts) X(concurrent_fallbacks)     \
+        X(write_lock_waits) X(commit_queue_waits)                               \
         X(deadlines_passed) X(results_unclaimed)                                \
         X(link_consensus_up) X(link_store_up)
 

@@ -65,6 +65,7 @@ static const struct param {
         { "queue", FLAG, FIELD(queue), -1 },
         { "wait", FLAG, FIELD(wait), -1 },
         { "write", FLAG, FIELD(write), -1 },
+        { "concurrent", FLAG, FIELD(concurrent), -1 },
         { "redirect", FLAG, FIELD(redirect), -1 },
         { "sync", FLAG, FIELD(sync), -1 },
         { "nonvoters", FLAG, FIELD(nonvoters), -1 },
@@ -204,7 +205,7 @@ static bool read_index(rq_bytes text, params *out, int64_t *ret_index) {
 /* Other flags are not checked: rqlite's JDBC driver sends wait=false and freshness_strict=false with each request. */
 static bool changes_a_write(const struct param *flag) {
         return flag->value == (int) offsetof(params, transaction) || flag->value == (int) offsetof(params, queue) ||
-               flag->value == (int) offsetof(params, write);
+               flag->value == (int) offsetof(params, write) || flag->value == (int) offsetof(params, concurrent);
 }
 
 static bool means_off(rq_bytes text) {

@@ -172,13 +172,74 @@ sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name) {
 
 sql_begin_mode sql_begin_mode_of(rq_bytes sql) {
         sql_begin_mode mode = SQL_BEGINS_DEFERRED;
-        for (rq_bytes word = next_word(&sql); word.size > 0; word = next_word(&sql)) {
+        unsigned position = 0;
+        for (rq_bytes word = next_word(&sql); word.size > 0; word = next_word(&sql), position++) {
                 if (sql_word_is(word, "readonly") || sql_word_is(word, "only"))
                         return SQL_BEGINS_READ_ONLY;
-                if (sql_word_is(word, "immediate") || sql_word_is(word, "exclusive"))
+                if (sql_word_is(word, "immediate"))
                         mode = SQL_BEGINS_IMMEDIATE;
+                else if (sql_word_is(word, "exclusive"))
+                        mode = SQL_BEGINS_EXCLUSIVE;
+                else if (position == 1 && sql_word_is(word, "concurrent")) /* later, it is the transaction's name */
+                        mode = SQL_BEGINS_CONCURRENT;
         }
         return mode;
+}
+
+/* The rows after VALUES, or 1. Moves *at to the end of the statement. */
+static uint32_t count_rows(rq_bytes sql, size_t *at) {
+        uint32_t rows = 0, depth = 0;
+        bool in_values = false;
+        while (*at < sql.size && sql.data[*at] != ';') {
+                const uint8_t c = sql.data[*at];
+                const sql_lexeme lexeme = sql_scan(sql, *at);
+                if (depth == 0 && lexeme.kind == SQL_LEXEME_WORD)
+                        in_values = sql_word_is(rq_bytes_of(sql.data + *at, lexeme.end - *at), "values");
+                rows += c == '(' && depth == 0 && in_values;
+                depth += c == '(';
+                depth -= c == ')' && depth > 0;
+                *at = lexeme.end;
+        }
+        return rows > 0 ? rows : 1;
+}
+
+void insert_plan_add(insert_plan *plan, rq_bytes sql) {
+        rq_bytes rest = skip_nothing(sql);
+        const rq_bytes word = take_word(&rest);
+        if (sql_word_is(word, "create") || sql_word_is(word, "alter") || sql_word_is(word, "drop")) {
+                plan->changes_schema = true;
+                return;
+        }
+        if ((sql_word_is(word, "select") || sql_word_is(word, "update")) && memchr(sql.data, ';', sql.size) == NULL)
+                return;
+        size_t at = 0;
+        for (uint32_t table; (table = sql_next_insert_table(sql, &at)) != 0;) {
+                size_t i = 0;
+                while (i < plan->count && plan->inserts[i].table != table)
+                        i++;
+                if (i == ID_FLOORS_MAX)
+                        continue;
+                plan->count += i == plan->count;
+                plan->inserts[i].table = table;
+                plan->inserts[i].rows += count_rows(sql, &at);
+        }
+}
+
+uint32_t sql_shape_hash(rq_bytes sql) {
+        enum { HASHED_BYTES_MAX = 1024, HASHED_WORDS_MAX = 32 };
+        uint32_t hash = 1;
+        sql.size = sql.size < HASHED_BYTES_MAX ? sql.size : HASHED_BYTES_MAX;
+        for (size_t at = 0, words = 0; at < sql.size && words < HASHED_WORDS_MAX;) {
+                const uint8_t c = sql.data[at];
+                const sql_lexeme lexeme = sql_scan(sql, at);
+                if ((lexeme.kind == SQL_LEXEME_WORD && (c < '0' || c > '9')) ||
+                    (lexeme.kind == SQL_LEXEME_QUOTED && c != '\'')) {
+                        hash = hash * 31 + table_name_hash(rq_bytes_of(sql.data + at, lexeme.end - at));
+                        words++;
+                }
+                at = lexeme.end;
+        }
+        return hash;
 }
 
 static bool makes_trigger(rq_bytes sql) {

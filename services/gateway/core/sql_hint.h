@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
+#include "id_floor.h"
 
 /* Whether the statement may be a read: it begins with SELECT, VALUES, WITH, EXPLAIN or PRAGMA, or
  * has nothing but blanks and comments. */
@@ -53,8 +54,22 @@ typedef enum sql_move { SQL_STAYS, SQL_BEGIN, SQL_COMMIT, SQL_ROLLBACK, SQL_SAVE
 sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name);
 
 /* For SQL_BEGIN. Read-only is libSQL's READONLY, or the standard's READ ONLY. */
-typedef enum sql_begin_mode { SQL_BEGINS_DEFERRED, SQL_BEGINS_IMMEDIATE, SQL_BEGINS_READ_ONLY } sql_begin_mode;
+typedef enum sql_begin_mode {
+        SQL_BEGINS_DEFERRED, SQL_BEGINS_READ_ONLY, SQL_BEGINS_IMMEDIATE, SQL_BEGINS_EXCLUSIVE, SQL_BEGINS_CONCURRENT
+} sql_begin_mode;
 sql_begin_mode sql_begin_mode_of(rq_bytes sql);
+static inline bool sql_begins_to_write(sql_begin_mode mode) { return mode >= SQL_BEGINS_IMMEDIATE; }
+
+/* The first tables that statements insert into, and how many rows they list. {0} is empty. */
+typedef struct insert_plan {
+        size_t count;
+        struct { uint32_t table, rows; } inserts[ID_FLOORS_MAX];
+        bool changes_schema; /* one of the texts begins with CREATE, ALTER or DROP */
+} insert_plan;
+void insert_plan_add(insert_plan *plan, rq_bytes sql);
+
+/* Equal for texts whose beginnings differ only in their literals. */
+uint32_t sql_shape_hash(rq_bytes sql);
 
 /* Walks the statements of a text, but for those within a trigger: {.rest = text}. */
 typedef struct sql_walk {

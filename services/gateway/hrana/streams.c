@@ -105,15 +105,17 @@ static bool take_idle(rq_bytes baton, hrana_stream *ret_stream) {
 static const struct {
         const char *text;
         session_phase phase;
-        bool is_read_only;
+        sql_begin_mode mode;
 } pending_marks[] = {
-        { "-p", PHASE_DEFERRED, false }, { "-i", PHASE_IMMEDIATE, false }, { "-r", PHASE_DEFERRED, true },
+        { "-p", PHASE_DEFERRED, SQL_BEGINS_DEFERRED },   { "-r", PHASE_DEFERRED, SQL_BEGINS_READ_ONLY },
+        { "-i", PHASE_IMMEDIATE, SQL_BEGINS_IMMEDIATE }, { "-x", PHASE_IMMEDIATE, SQL_BEGINS_EXCLUSIVE },
+        { "-c", PHASE_IMMEDIATE, SQL_BEGINS_CONCURRENT },
 };
 enum { PENDING_MARK_COUNT = sizeof pending_marks / sizeof pending_marks[0] };
 
 static const char *pending_mark(const session *s) {
         for (size_t i = 0; i < PENDING_MARK_COUNT; i++)
-                if (pending_marks[i].phase == s->phase && pending_marks[i].is_read_only == s->is_read_only)
+                if (pending_marks[i].phase == s->phase && pending_marks[i].mode == s->mode)
                         return pending_marks[i].text;
         return "";
 }
@@ -129,7 +131,7 @@ bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
                         continue;
                 session_restore_settings(s, s->settings, s->settings_on);
                 s->phase = pending_marks[i].phase;
-                s->is_read_only = pending_marks[i].is_read_only;
+                s->mode = pending_marks[i].mode;
                 s->transaction = session_transaction_id_new();
                 return true;
         }

@@ -9,6 +9,7 @@
 
 enum {
         FIXED_BYTES_MAX = 256, /* numbers and flags of any message here, with tags */
+        FLOOR_BYTES_MAX = 2 + 3 * (1 + WIRE_VARINT_BYTES_MAX),
 };
 
 _Static_assert((int) STATEMENTS_BYTES_MAX < (int) RECORD_BODY_BYTES_MAX &&
@@ -200,12 +201,21 @@ rq_err message_send_chunk(ipc_link *link, const message_chunk *c) {
 
 static size_t query_room(const message_query *q) {
         return FIXED_BYTES_MAX + statements_size(q->statements, STATEMENTS_OF_QUERY) + q->export.size +
-               q->session.size + q->user.size + q->rights.size + 13 * WIRE_VARINT_BYTES_MAX;
+               q->session.size + q->user.size + q->rights.size + 13 * WIRE_VARINT_BYTES_MAX +
+               q->interactive.floor_count * (size_t) FLOOR_BYTES_MAX;
 }
 
-/* Interactive: id 1, step 2, step_budget 3, clock_start_us 4, write_lock 5, feature_level 6, cluster_time_us 7. */
+/* IdFloor: table 1, id 2, skip 3. */
+static uint8_t *put_floor(uint8_t *p, uint32_t field, const id_floor *floor) {
+        uint8_t fields[FLOOR_BYTES_MAX], *end = wire_put_number(fields, 1, floor->table);
+        end = wire_put_number(wire_put_number(end, 2, (uint64_t) floor->id), 3, floor->skip);
+        return wire_put_message(p, field, rq_bytes_of(fields, (size_t) (end - fields)));
+}
+
+/* Interactive: id 1, step 2, step_budget 3, clock_start_us 4, write_lock 5, feature_level 6, cluster_time_us 7,
+ * floors 8. */
 static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
-        uint8_t fields[2 + RQ_UUID_BYTES + 6 * (1 + WIRE_VARINT_BYTES_MAX)], *end;
+        uint8_t fields[2 + RQ_UUID_BYTES + 6 * (1 + WIRE_VARINT_BYTES_MAX) + ID_FLOORS_MAX * FLOOR_BYTES_MAX], *end;
         end = wire_put_bytes(fields, 1, i->id.bytes, RQ_UUID_BYTES);
         end = wire_put_number(end, 2, (uint64_t) (i->step - STEP_RUN));
         end = wire_put_number(end, 3, i->step_budget);
@@ -213,6 +223,8 @@ static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
         end = wire_put_number(end, 5, i->lock);
         end = wire_put_number(end, 6, i->feature_level);
         end = wire_put_number(end, 7, i->cluster_time_us);
+        for (size_t n = 0; n < i->floor_count; n++)
+                end = put_floor(end, 8, &i->floors[n]);
         return wire_put_message(p, 12, rq_bytes_of(fields, (size_t) (end - fields)));
 }
 

@@ -58,7 +58,7 @@ rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction
 
 /* A step of a transaction that the store keeps open (Interactive). */
 typedef enum message_step { STEP_NONE, STEP_RUN, STEP_BEGIN, STEP_COMMIT, STEP_ROLLBACK, STEP_ONCE } message_step;
-typedef enum message_lock { LOCK_UNSTATED, LOCK_OFFERED, LOCK_TAKEN } message_lock;
+typedef enum message_lock { STEP_AS_IT_IS, STEP_OFFERS_LOCK, STEP_CATCHES_UP } message_lock; /* Interactive.WriteLock */
 
 typedef struct message_interactive {
         message_step step;         /* STEP_NONE: the query isn't part of such a transaction */
@@ -68,6 +68,8 @@ typedef struct message_interactive {
         message_lock lock;
         uint32_t feature_level;
         uint64_t cluster_time_us;
+        uint8_t floor_count;
+        id_floor floors[ID_FLOORS_MAX];
 } message_interactive;
 
 typedef enum message_branch_step { BRANCH_READ, BRANCH_WRITE, BRANCH_MAKE, BRANCH_END } message_branch_step;

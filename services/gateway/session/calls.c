@@ -4,8 +4,7 @@
 
 #include "cluster/backend.h"
 #include "cluster/idempotency.h"
-#include "cluster/late_lock.h"
-#include "cluster/turn.h"
+#include "cluster/writers.h"
 #include "core/sql_hint.h"
 #include "request/audit.h"
 #include "request/permit.h"
@@ -17,7 +16,6 @@ typedef struct caller {
         call_done *done;
         void *arg;
         call_kind kind;
-        bool takes_lock;
 } caller;
 
 _Static_assert(sizeof(caller) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
@@ -41,9 +39,14 @@ static void finish(exchange *ex, const call_result *result) {
         const rq_uuid *transaction = &ex->op->interactive.id;
         ex->op->has_ended = result->ended; /* or the lock's next holder would wait for it through the log */
         if (result->ended && result->via_log && result->status == 200)
-                turn_give_back_committed(ex->gw, ex->params.database, transaction);
-        else if (result->ended || own.kind == CALL_ROLLBACK || (own.kind == CALL_BEGIN && result->status != 200))
-                turn_give_back(ex->gw, ex->params.database, transaction);
+                writers_end(ex->gw, ex->params.database, transaction,
+                            result->fields.error == ERROR_TRANSACTION_CONFLICT ? WRITER_CONFLICTED : WRITER_COMMITTED);
+        else if (own.kind == CALL_ROLLBACK)
+                writers_end(ex->gw, ex->params.database, transaction, WRITER_ROLLED_BACK);
+        else if (result->ended || (own.kind == CALL_BEGIN && result->status != 200))
+                writers_end(ex->gw, ex->params.database, transaction, WRITER_ENDED);
+        else
+                writers_note_step(ex, result->status == 200 ? &result->fields : NULL);
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
         if (client != NULL && exchange_waits_for(client, &for_call)) {
                 exchange_end_wait(client);
@@ -259,8 +262,8 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
                         c->kind > CALL_BEGIN || c->describe);
         if (c->reads_records)
                 operation_read_committed(op, READ_LINEARIZABLE);
-        if (c->kind == CALL_RUN && !c->may_be_read)
-                late_lock_offer(ex);
+        op->begin_mode = c->mode;
+        op->writes = c->kind == CALL_BEGIN ? c->writes : !c->may_be_read;
         if (c->in_session)
                 (void) operation_enter_session(ex, c->session);
         const rq_err r = rq_buf_append_bytes(&op->statements, c->statements);
@@ -275,27 +278,28 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         return message_put_key(&op->more, &field);
 }
 
-/* Begins a transaction that sees all writes from before it got the write lock. If writes of this node are still in
- * progress, it begins with a strong read, which is ordered after them. */
-static void begin_locked(exchange *ex) {
-        ex->op->done = on_done; /* call_of() finds it by this: its client may leave while it waits */
-        ex->op->restart = begin_locked;
-        if (backend_confirms_name(ex) || !turn_take(ex, begin_locked))
-                return;
-        const bool is_contended = turn_writes_are_under_way(ex->gw, ex->params.database);
-        operation_read_committed(ex->op, is_contended ? READ_STRONG : READ_WEAK);
-        ex->op->needs_committed = !turn_is_caught_up(ex);
+/* The rollback is sent first, so that a step that has been waiting finds its transaction ended. */
+static void send_rollback(exchange *ex) {
+        gateway *gw = ex->gw;
+        const uint64_t database = ex->params.database;
+        const rq_uuid transaction = ex->op->interactive.id;
         backend_start_call(ex, on_done);
+        writers_end(gw, database, &transaction, WRITER_ROLLED_BACK);
 }
 
 static void send_call(exchange *ex) {
-        const caller *own = exchange_own(ex);
-        if (own->takes_lock)
-                begin_locked(ex);
-        else if (own->kind == CALL_RESOLVE)
+        const call_kind kind = kind_of(ex);
+        ex->op->done = on_done; /* call_of() finds it by this: its client may leave while it waits */
+        if (kind == CALL_BEGIN)
+                writers_begin(ex);
+        else if (kind == CALL_RUN)
+                writers_run(ex);
+        else if (kind == CALL_ROLLBACK)
+                send_rollback(ex);
+        else if (kind == CALL_RESOLVE)
                 propose_transaction(ex);
         else
-                backend_start_call(ex, own->kind == CALL_COMMIT ? on_prepared : on_done);
+                backend_start_call(ex, kind == CALL_COMMIT ? on_prepared : on_done);
 }
 
 static void resume_start(exchange *ex, bool is_granted, uint64_t credit) {
@@ -329,9 +333,7 @@ void call_start(exchange *client, const call *c, call_done *done, void *arg) {
                                            .fields = { .error = ERROR_OVERLOADED }, .retry_after_s = 1 });
                 return;
         }
-        *(caller *) exchange_own(ex) = (caller) { .client_id = client->id, .done = done, .arg = arg, .kind = c->kind,
-                                                  .takes_lock = c->kind == CALL_BEGIN && c->writes &&
-                                                                client->may_write };
+        *(caller *) exchange_own(ex) = (caller) { .client_id = client->id, .done = done, .arg = arg, .kind = c->kind };
         exchange_hold(client, &for_call, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
         if (client->op->share != NULL)
                 send_within_budget(ex, client->op->share, c->statements);
@@ -362,7 +364,6 @@ void call_cancel(const exchange *client, bool steps) {
         } else if (steps && (kind == CALL_BEGIN || kind == CALL_RUN)) {
                 backend_on_gone(ex);
                 call_discard(client->gw, database, &transaction);
-                turn_give_back(client->gw, database, &transaction);
         }
 }
 
@@ -383,12 +384,14 @@ bool call_end(const exchange *client) {
 
 void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         exchange *ex = exchange_open_internal(gw, LINK_WAIT_MS * 1000);
-        if (ex == NULL)
-                return; /* the store's idle timeout ends it */
+        if (ex == NULL) { /* the store's idle timeout ends it */
+                writers_end(gw, database, transaction, WRITER_ROLLED_BACK);
+                return;
+        }
         ex->params.database = database;
         ex->op->kind = EXCHANGE_OWN;
         ex->op->way = WAY_QUERY;
         ex->op->interactive = (message_interactive) { .step = STEP_ROLLBACK, .id = *transaction };
         *(caller *) exchange_own(ex) = (caller) { .kind = CALL_ROLLBACK };
-        backend_start_call(ex, on_done);
+        send_rollback(ex);
 }

@@ -27,7 +27,8 @@ typedef struct call {
         call_kind kind;
         rq_uuid transaction;
         rq_bytes statements;   /* messages/statement.h */
-        bool writes;           /* CALL_BEGIN: takes the write lock, which prevents conflicts (cluster/turn.h) */
+        sql_begin_mode mode;   /* of the BEGIN that has started its transaction */
+        bool writes;           /* CALL_BEGIN: the transaction is meant to write (cluster/writers.h) */
         bool may_be_read;      /* CALL_REQUEST: by the first words of all statements (core/sql_hint.h) */
         bool describe;         /* describes the statements, and runs none of them */
         bool reads_only;       /* writes are refused, as in a read-only transaction */

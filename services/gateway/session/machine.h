@@ -9,7 +9,7 @@ typedef enum session_phase {
         PHASE_IDLE,          /* autocommit */
         PHASE_COMMIT_FAILED, /* autocommit, but a ROLLBACK that follows the failed COMMIT is not an error */
         PHASE_DEFERRED,      /* after BEGIN; the store opens the transaction with its first statement */
-        PHASE_IMMEDIATE,     /* likewise, and that statement takes the write lock */
+        PHASE_IMMEDIATE,     /* likewise, and the transaction is meant to write */
         PHASE_OPEN,          /* the transaction is open at the store */
         PHASE_ABORTED,       /* it is lost, and statements fail until the client ends it */
         PHASE_IN_DOUBT,      /* likewise, but it may have been committed: COMMIT and ROLLBACK ask the log */

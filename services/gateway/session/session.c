@@ -16,7 +16,7 @@ session_action session_fire(session *s, session_event event) {
         if (!session_in_transaction(s) || t.action == DO_DEFER) {
                 rq_buf_done(&s->savepoints);
                 rq_buf_done(&s->commit_key);
-                s->is_read_only = false;
+                s->mode = SQL_BEGINS_DEFERRED;
         }
         if (t.discards && !(event == ON_RESET && s->gw->stopping))
                 call_discard(s->gw, s->database, &s->transaction);

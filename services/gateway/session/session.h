@@ -15,7 +15,7 @@ typedef struct session {
         session_phase phase;     /* set it only to restore a session; afterwards session_fire() changes it */
         uint64_t database;       /* the number of its database, from its first call on, or from its baton */
         rq_uuid transaction;
-        bool is_read_only;       /* the transaction refuses writes */
+        sql_begin_mode mode;     /* of the transaction */
         rq_buf savepoints;       /* the open ones, if one of them began the transaction (savepoints.h) */
         rq_buf commit_key;       /* the idempotency key of its last COMMIT, for PHASE_IN_DOUBT */
         uint8_t settings, settings_on;   /* set by PRAGMA: bits of 1 << sql_setting */

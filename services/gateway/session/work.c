@@ -318,7 +318,7 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
                         return;
                 }
                 s->transaction = session_transaction_id_new();
-                s->is_read_only = c.reads_only;
+                s->mode = c.mode;
         }
         if (action == DO_DEFER || action >= DO_SUCCEED) {
                 respond(w, action == DO_DEFER ? DO_SUCCEED : action, NULL);
@@ -328,15 +328,24 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
         if (kinds[action] == CALL_BEGIN || (action == DO_AUTOCOMMIT && with_settings))
                 put_settings(w);
         c.writes |= action == DO_START_LOCKED;
-        if (s->is_read_only && (action == DO_START || action == DO_RUN))
+        c.mode = s->mode;
+        if (s->mode == SQL_BEGINS_READ_ONLY && (action == DO_START || action == DO_RUN))
                 c = (call) { .reads_only = true, .may_be_read = true, .describe = c.describe };
         start_call(w, kinds[action], &c);
 }
 
-static session_event command_of(const session_work *w, rq_bytes sql) {
+/* Below the level of concurrent transactions all writers are alike, and older nodes know only one such baton. */
+static sql_begin_mode begin_mode_of(const session_work *w, rq_bytes sql) {
+        const sql_begin_mode mode = w->move == SQL_BEGIN ? sql_begin_mode_of(sql) : SQL_BEGINS_DEFERRED;
+        const node_view *node = &w->session->gw->node;
+        return sql_begins_to_write(mode) && node->known && node->feature_level < ID_FLOORS_LEVEL ? SQL_BEGINS_IMMEDIATE
+                                                                                                 : mode;
+}
+
+static session_event command_of(const session_work *w, sql_begin_mode mode) {
         switch (w->move) {
         case SQL_BEGIN:
-                return sql_begin_mode_of(sql) == SQL_BEGINS_IMMEDIATE ? ON_BEGIN_IMMEDIATE : ON_BEGIN;
+                return sql_begins_to_write(mode) ? ON_BEGIN_IMMEDIATE : ON_BEGIN;
         case SQL_COMMIT:
                 return ON_COMMIT;
         case SQL_ROLLBACK:
@@ -461,8 +470,8 @@ static void run(session_work *w, rq_bytes sql, bool may_cut) {
                          .writes = w->move == SQL_STAYS && !reads,
                          /* A text that begins with a pragma looks like a read, and its setting must not be lost. */
                          .in_session = reads && !sql_is_plain_read(sql) && sql_mentions(sql, "foreign_keys"),
-                         .reads_only = w->move == SQL_BEGIN && sql_begin_mode_of(sql) == SQL_BEGINS_READ_ONLY };
-        dispatch(w, command_of(w, sql), c, !c.may_be_read);
+                         .mode = begin_mode_of(w, sql) };
+        dispatch(w, command_of(w, c.mode), c, !c.may_be_read);
 }
 
 static void begin_statement(session_work *w) {

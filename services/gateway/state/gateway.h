@@ -159,7 +159,7 @@ typedef struct gateway {
         rq_list node_waits;           /* exchanges that wait for the node's state to change */
         uint64_t leaderless_since_us; /* monotonic; 0: a leader is known */
         struct write_queues *queues;  /* cluster/queue.h */
-        struct write_turns *turns;    /* cluster/turn.h */
+        struct write_locks *locks;    /* cluster/write_locks.h */
         struct database_names *names; /* cluster/database_names.h */
         restore_wait restore;
         drain drain;

@@ -99,18 +99,27 @@ rq_bytes sql_text_first_word(rq_bytes sql) {
         return t.kind == SQL_TOKEN_WORD ? t.text : (rq_bytes) {0};
 }
 
-bool sql_text_is_vacuum(rq_bytes sql, rq_bytes *ret_rest) {
-        size_t at = 0;
+/* Whether the statement ends at `at`, or after one optional word. */
+static bool ends_after(rq_bytes sql, size_t at, const char *optional, rq_bytes *ret_rest) {
         sql_token t = sql_text_next_token(sql, &at);
-        if (!sql_token_is(t, "vacuum"))
-                return false;
-        t = sql_text_next_token(sql, &at);
-        if (sql_token_is(t, "main"))
+        if (sql_token_is(t, optional))
                 t = sql_text_next_token(sql, &at);
         if (t.kind != SQL_TOKEN_END && t.kind != SQL_TOKEN_SEMICOLON)
                 return false;
         *ret_rest = t.kind == SQL_TOKEN_END ? (rq_bytes) {0} : rq_bytes_of(sql.data + at, sql.size - at);
         return true;
+}
+
+bool sql_text_is_vacuum(rq_bytes sql, rq_bytes *ret_rest) {
+        size_t at = 0;
+        return sql_token_is(sql_text_next_token(sql, &at), "vacuum") && ends_after(sql, at, "main", ret_rest);
+}
+
+bool sql_text_is_begin_concurrent(rq_bytes sql, rq_bytes *ret_rest) {
+        size_t at = 0;
+        return sql_token_is(sql_text_next_token(sql, &at), "begin") &&
+               sql_token_is(sql_text_next_token(sql, &at), "concurrent") &&
+               ends_after(sql, at, "transaction", ret_rest);
 }
 
 bool sql_text_has_word(rq_bytes sql, const char *word) {

@@ -38,4 +38,7 @@ rq_bytes sql_text_first_word(rq_bytes sql);
 /* Whether it is VACUUM of this database, with nothing else said. *ret_rest is what follows it. */
 bool sql_text_is_vacuum(rq_bytes sql, rq_bytes *ret_rest);
 
+/* The same for BEGIN CONCURRENT [TRANSACTION]. */
+bool sql_text_is_begin_concurrent(rq_bytes sql, rq_bytes *ret_rest);
+
 #endif

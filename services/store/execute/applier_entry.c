@@ -22,6 +22,7 @@
 #include "log/log.h"
 #include "log_entry.pb-c.h"
 #include "sqlite/connection.h"
+#include "sqlite/id_floors.h"
 #include "sqlite/stmt_rows.h"
 #include "sqlite/temporary_image.h"
 
@@ -63,7 +64,10 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 r->count = step->statements;
                 r->answers = 0;
                 r->inserted = false;
+                id_floors floors;
+                id_floors_begin(&floors, r->c->db, step->floors, r->c->level >= ID_FLOORS_LEVEL ? step->n_floors : 0);
                 request_run_step(r);
+                id_floors_end(r->c->db);
                 if (r->error < 0 || r->again_alone) {
                         request_run_abandon(r);
                         return NULL;

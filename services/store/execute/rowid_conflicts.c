@@ -2,31 +2,10 @@
 
 #include <stdatomic.h>
 
-#include "base/checksum.h"
-#include "core/sql_text.h"
+#include "id_floor.h"
 
-static uint32_t hash_of(rq_bytes name) {
-        uint64_t hash = 0;
-        for (size_t i = 0; i < name.size; i++)
-                hash = rq_hash_mix(hash, name.data[i] | 0x20u); /* ignores the case of letters */
-        return (uint32_t) hash | 1;
-}
-
-/* Returns the hash of the next table that follows INTO, or 0 at the end. */
 static uint32_t next_table(const Rq__Statement *text, size_t *at) {
-        const rq_bytes sql = rq_bytes_of(text->sql.data, text->sql.len);
-        for (sql_token t; (t = sql_text_next_token(sql, at)).kind != SQL_TOKEN_END;) {
-                /* A quoted word ends with its quote, and is no keyword. */
-                if (!sql_token_is(t, "into") || t.text.data + t.text.size != sql.data + *at)
-                        continue;
-                sql_token name = sql_text_next_token(sql, at);
-                size_t ahead = *at;
-                const sql_token dot = sql_text_next_token(sql, &ahead);
-                if (dot.kind == SQL_TOKEN_OTHER && dot.text.data[0] == '.')
-                        name = sql_text_next_token(sql, &ahead);
-                return hash_of(name.text);
-        }
-        return 0;
+        return sql_next_insert_table(rq_bytes_of(text->sql.data, text->sql.len), at);
 }
 
 static uint32_t second_of(uint64_t clock_us) { return (uint32_t) (clock_us / 1000000); }

@@ -384,13 +384,18 @@ static rq_err prepare_text(statements *s, rq_bytes sql, statement *ret, cached_s
         return stmt != NULL ? take_prepared(s, sql, consumed, stmt, ret_cached) : RQ_OK;
 }
 
-/* An index of vectors is prepared as one that every SQLite knows. */
+/* BEGIN CONCURRENT and an index of vectors are prepared as statements that every SQLite knows. */
 static rq_err prepare_new(statements *s, rq_bytes sql, statement *ret, cached_statement **ret_cached,
                           rq_bytes *ret_rest) {
         RQ_CLEANUP(rq_buf_done) rq_buf instead = {0};
         const char *problem;
         rq_bytes nothing;
         rq_err r;
+        if (s->authorizer.level >= SQL_RULES_0_6 && sql_text_is_begin_concurrent(sql, ret_rest)) {
+                r = prepare_text(s, rq_bytes_text("BEGIN"), ret, ret_cached, &nothing);
+                ret->place = NULL;
+                return r;
+        }
         if (!is_writer(s) || s->authorizer.level < SQL_RULES_0_3 ||
             !sql_vector_index_read(sql, &instead, ret_rest, &problem, &r))
                 return prepare_text(s, sql, ret, ret_cached, ret_rest);

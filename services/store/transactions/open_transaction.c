@@ -209,6 +209,15 @@ static rq_err note_step(open_transaction *t, const Rq__Request *query, uint64_t 
         step.seed = seed;
         step.answers = t->run.answers;
         step.denials = t->run.denials;
+        Rq__IdFloor floors[ID_FLOORS_MAX], *used[ID_FLOORS_MAX];
+        step.floors = used;
+        for (size_t i = 0; i < t->ids.count; i++) {
+                floors[i] = (Rq__IdFloor) RQ__ID_FLOOR__INIT;
+                floors[i].table = t->ids.floors[i].table;
+                floors[i].id = t->ids.floors[i].id;
+                if (floors[i].id != 0 && t->ids.generated[i].count > 0)
+                        used[step.n_floors++] = &floors[i];
+        }
         return r < 0 ? r : put_message(&t->entry, STEPS_FIELD, &step.base);
 }
 
@@ -334,7 +343,9 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         view_set_clock(t->view, t->clock_us);
         json_begin(r->json, &options);
         crash_reading(query->n_statements > 0 ? query : NULL);
+        id_floors_begin(&t->ids, t->context.db, query->interactive->floors, query->interactive->n_floors);
         request_run_step(r);
+        id_floors_end(t->context.db);
         crash_reading(NULL);
         t->vm_steps += t->context.functions.steps;
         if (r->schema_changed)
@@ -381,6 +392,7 @@ static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Reques
 static transaction_outcome describe(open_transaction *t, const Rq__Request *query) {
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         rq_err r = RQ_OK;
+        t->ids.count = 0;
         json_begin(t->context.json, &options);
         for (size_t i = 0; r >= 0 && i < query->n_statements; i++)
                 r = stmt_describe(t->context.statements,
@@ -524,6 +536,7 @@ transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Reque
                 json_error_result(t->context.json, "FOREIGN KEY constraint failed", false);
                 json_end(t->context.json, NULL);
                 t->answer_is_entry = false;
+                t->ids.count = 0;
                 return json_failed(t->context.json) ? break_off(t, "out of memory: the transaction was rolled back")
                                                     : TRANSACTION_GOES_ON;
         }
@@ -550,6 +563,8 @@ result_status open_transaction_status(const open_transaction *t) {
                 return (result_status) { .transaction = t->entry.size > 0 ? TX_PREPARED : TX_COMMITTED };
         result_status status = *json_status(t->context.json);
         status.transaction = t->begun ? TX_OPEN : TX_ABORTED;
+        status.floor_count = t->ids.count;
+        memcpy(status.generated, t->ids.generated, t->ids.count * sizeof status.generated[0]);
         return status;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "execute/request_run.h"
+#include "sqlite/id_floors.h"
 #include "storage/view.h"
 #include "transactions/open_transaction.h"
 #include "transactions/session_tables.h"
@@ -37,6 +38,7 @@ struct open_transaction {
 
         /* For the step at hand. */
         const Rq__Request *query;
+        id_floors ids;
         const atomic_bool *stop;
         uint64_t deadline_us, rows, bytes_sent;
         transaction_send send;

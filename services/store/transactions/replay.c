@@ -16,10 +16,14 @@ static bool discard(void *arg, uint64_t index, rq_bytes json) {
 static bool replay(open_transaction *t, const Rq__SqlEntry *done, const Rq__Request *limits, const atomic_bool *stop) {
         const step_io io = { .stop = stop, .send = discard, .timeout_us = limits->db_timeout_us };
         Rq__Request again = *limits;
+        Rq__Interactive interactive = *limits->interactive;
+        again.interactive = &interactive;
         again.statements = done->statements;
         for (size_t i = 0; i < done->n_steps; i++) {
                 const Rq__TransactionStep *step = done->steps[i];
                 again.n_statements = step->statements;
+                interactive.floors = step->floors;
+                interactive.n_floors = step->n_floors;
                 t->clock_us = step->clock_us;
                 t->seed = step->seed;
                 open_transaction_execute(t, &again, &io);

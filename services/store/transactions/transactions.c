@@ -452,20 +452,21 @@ static step_outcome run_once(transactions *t, const Rq__Request *query, const at
 }
 
 /* Continues on the current state if the earlier steps have the same results there. Otherwise the transaction keeps its
- * snapshot, and its commit reports the conflict. */
-static void move_to_present(transactions *t, entry *e, const Rq__Request *query, const atomic_bool *stop) {
-        open_transaction *unused = e->transaction, *fresh;
-        if (open_transaction_is_current(e->transaction) ||
-            take_connection(t, spares_take(&t->spares, 0), &fresh) < 0)
-                return;
-        if (open_transaction_repeat(fresh, e->transaction, query, stop)) {
+ * snapshot, and this returns false. */
+static bool move_to_present(transactions *t, entry *e, const Rq__Request *query, const atomic_bool *stop) {
+        open_transaction *old = e->transaction, *fresh;
+        if (open_transaction_is_current(old))
+                return true;
+        if (take_connection(t, spares_take(&t->spares, 0), &fresh) < 0)
+                return false;
+        const bool moves = open_transaction_repeat(fresh, old, query, stop);
+        if (moves) {
                 (void) pthread_mutex_lock(&t->mutex);
                 e->transaction = fresh;
                 (void) pthread_mutex_unlock(&t->mutex);
-        } else {
-                unused = fresh;
         }
-        keep_connection(t, unused);
+        keep_connection(t, moves ? old : fresh);
+        return moves;
 }
 
 static bool asks_for_lock(const entry *e, const Rq__Request *query) {
@@ -499,9 +500,14 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
                 ret_result->in = e->transaction;
                 return STEP_NEEDS_LOCK;
         }
-        if (step->write_lock == RQ__INTERACTIVE__WRITE_LOCK__TAKEN)
-                move_to_present(t, e, query, stop);
-        return outcome_of(t, e, false, open_transaction_run(e->transaction, query, stop, send, arg), ret_result);
+        const bool is_behind = step->write_lock == RQ__INTERACTIVE__WRITE_LOCK__TAKEN &&
+                               !move_to_present(t, e, query, stop);
+        const transaction_outcome ran = open_transaction_run(e->transaction, query, stop, send, arg);
+        const step_outcome outcome = outcome_of(t, e, false, ran, ret_result);
+        /* Its ids may be taken already, so the floors of later transactions must not be derived from them. */
+        for (size_t i = 0; is_behind && i < ret_result->status.floor_count; i++)
+                ret_result->status.generated[i].first = 0;
+        return outcome;
 }
 
 /* --- on the loop's thread ---------------------------------------------------------------------- */

@@ -1,0 +1,306 @@
+#include "cluster/writers.h"
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "cluster/backend.h"
+#include "cluster/database_names.h"
+#include "cluster/write_locks.h"
+#include "feature_levels.h"
+#include "messages/statement.h"
+
+enum {
+        SCANNED_BYTES_MAX = 256 * 1024, /* of a request's SQL */
+        IMPATIENT_PART    = 10,         /* of a brief place, while brief locks are not allowed */
+        STALL_US          = LOCK_TICK_MS * 1000,
+};
+
+static const exchange_wait for_barrier = { .on_deadline = exchange_go_on };
+
+static write_lock *lock_of(const exchange *ex) { return write_locks_find(ex->gw, ex->params.database); }
+static bool holds_lock(const exchange *ex) { return write_lock_is_held_by(lock_of(ex), &ex->op->interactive.id); }
+
+/* Whatever sends the exchange will see that it is too late. */
+static bool may_not_wait(const exchange *ex) { return rq_clock_mono_us() >= ex->deadline_us || ex->gw->stopping; }
+
+static void send_step(exchange *ex) { backend_start_call(ex, ex->op->done); }
+
+static uint64_t key_of(const rq_uuid *transaction) {
+        return rq_get_u64(transaction->bytes) ^ rq_get_u64(transaction->bytes + 8);
+}
+
+static queue_member *member_of(const write_lock *lock, const rq_uuid *transaction) {
+        return lock != NULL ? commit_queue_find(lock->queue, key_of(transaction)) : NULL;
+}
+
+static void end_member(write_lock *lock, queue_member *m, member_outcome outcome) {
+        if (member_is_queued(m))
+                write_lock_advance_soon(lock);
+        commit_queue_end(lock->queue, m, outcome);
+}
+
+static insert_plan plan_of(const exchange *ex) {
+        insert_plan plan = {0};
+        size_t left = SCANNED_BYTES_MAX;
+        rq_bytes sql;
+        for (size_t at = 0; left > 0 && statements_next(rq_buf_bytes(&ex->op->statements), &at, &sql);) {
+                sql.size = sql.size < left ? sql.size : left;
+                left -= sql.size;
+                insert_plan_add(&plan, sql);
+        }
+        return plan;
+}
+
+/* --- transactions with the lock --------------------------------------------------------- */
+
+bool writers_take_lock(exchange *ex, void (*again)(exchange *ex)) {
+        write_lock *lock = may_not_wait(ex) ? NULL : write_locks_find_or_add(ex->gw, ex->params.database);
+        if (lock != NULL && !write_lock_take(lock, ex, again))
+                return false;
+        if (lock != NULL && ex->op->locks_briefly)
+                write_lock_make_brief(lock);
+        return true;
+}
+
+/* Right after the lock was taken: whether the store is known to have applied all earlier writes. */
+static bool is_caught_up(const exchange *ex, bool is_contended) {
+        return !is_contended && holds_lock(ex) && lock_of(ex)->follows_commit;
+}
+
+/* The transaction must see all writes from before it got the lock. If writes of this node are still in progress, it
+ * begins with a strong read, which is ordered after them. */
+static void begin_locked(exchange *ex) {
+        if (backend_confirms_name(ex) || !writers_take_lock(ex, begin_locked))
+                return;
+        const bool is_contended = writes_are_in_progress(ex->gw, ex->params.database);
+        operation_read_committed(ex->op, is_contended ? READ_STRONG : READ_WEAK);
+        ex->op->needs_committed = !is_caught_up(ex, is_contended);
+        send_step(ex);
+}
+
+static void on_barrier(exchange *barrier, unsigned status, rq_bytes result) {
+        exchange *ex = exchange_find(&barrier->gw->exchanges, *(const uint64_t *) exchange_own(barrier));
+        (void) status;
+        (void) result;
+        exchange_free(barrier);
+        if (ex != NULL && exchange_waits_for(ex, &for_barrier))
+                exchange_go_on(ex);
+}
+
+/* A read of its own waits for the earlier writes. The step itself must not pass through consensus, where it could
+ * outlast its timeout and be overtaken by the next one. */
+static void run_after_writes(exchange *ex) {
+        const uint64_t left_us = exchange_time_left_us(ex), limit_us = write_lock_brief_us(ex->gw);
+        const bool is_contended = writes_are_in_progress(ex->gw, ex->params.database);
+        exchange *barrier = NULL;
+        if (!is_caught_up(ex, is_contended))
+                barrier = exchange_open_internal(ex->gw, left_us < limit_us ? left_us : limit_us);
+        if (barrier == NULL) {
+                send_step(ex);
+                return;
+        }
+        *(uint64_t *) exchange_own(barrier) = ex->id;
+        barrier->params.database = ex->params.database;
+        ex->go_on = send_step;
+        exchange_hold(ex, &for_barrier, left_us);
+        backend_start_internal(barrier, WAY_READ, is_contended ? READ_STRONG : READ_WEAK, "SELECT 1", on_barrier);
+}
+
+static void run_locked(exchange *ex) {
+        if (ex->op->locks_briefly && !write_lock_allows_brief(lock_of(ex))) {
+                write_lock_release(lock_of(ex), &ex->op->interactive.id, false);
+                send_step(ex);
+        } else if (writers_take_lock(ex, run_locked)) {
+                ex->op->interactive.lock = STEP_CATCHES_UP;
+                run_after_writes(ex);
+        }
+}
+
+void writers_run_locked(exchange *ex) {
+        ex->op->interactive.lock = STEP_AS_IT_IS;
+        ex->op->locks_briefly = true;
+        ex->params.database_is_hint = false; /* the transaction was found in this database */
+        exchange_renew_id(ex);
+        run_locked(ex);
+}
+
+/* --- concurrent transactions ------------------------------------------------------------ */
+
+static void run_member(exchange *ex, write_lock *lock, queue_member *m, const insert_plan *plan,
+                       writer_resume *again) {
+        message_interactive *step = &ex->op->interactive;
+        if (plan->count > 0 && !may_not_wait(ex)) {
+                if (m->state == MEMBER_OPEN && (backend_confirms_name(ex) || write_lock_holds_back(lock, ex, again)))
+                        return;
+                const bool needs_current = commit_queue_reserve(lock->queue, m, plan, rq_clock_mono_us(), step->floors);
+                step->floor_count = (uint8_t) plan->count;
+                step->lock = needs_current && step->step == STEP_RUN ? STEP_CATCHES_UP : STEP_AS_IT_IS;
+                write_lock_note_place(lock, m);
+        }
+        send_step(ex);
+}
+
+static bool may_be_concurrent(const exchange *ex) {
+        const gateway *gw = ex->gw;
+        const sql_begin_mode mode = ex->op->begin_mode;
+        return ex->may_write && gw->node.role == ROLE_LEADER && gw->node.feature_level >= ID_FLOORS_LEVEL &&
+               (mode == SQL_BEGINS_CONCURRENT ||
+                (mode != SQL_BEGINS_EXCLUSIVE && database_is_concurrent(gw, ex->params.database)));
+}
+
+/* A member keeps its place for as long as it would have kept the lock. NULL: it takes the lock, or memory is short. */
+static queue_member *admit(exchange *ex, write_lock *lock) {
+        operation *op = ex->op;
+        rq_bytes first = {0};
+        size_t at = 0;
+        if (lock->queue == NULL && (lock->queue = commit_queue_new()) == NULL)
+                return NULL;
+        lock->queue_used_us = rq_clock_mono_us();
+        write_locks_start_ticking(ex->gw);
+        (void) statements_next(rq_buf_bytes(&op->statements), &at, &first);
+        const uint32_t shape = sql_shape_hash(first);
+        const bool allows_brief = write_lock_allows_brief(lock);
+        if (commit_queue_falls_back(lock->queue, shape) && (op->writes || allows_brief)) {
+                ex->gw->metrics.gateway.concurrent_fallbacks++;
+                op->locks_briefly = !op->writes;
+                return NULL;
+        }
+        queue_member *m = commit_queue_admit(lock->queue, key_of(&op->interactive.id), lock->queue_used_us);
+        if (m == NULL)
+                return NULL;
+        ex->gw->metrics.gateway.concurrent_begun++;
+        m->shape = shape;
+        m->patience_us = op->writes ? ex->gw->config->turn_us
+                                    : write_lock_brief_us(ex->gw) / (allows_brief ? 1 : IMPATIENT_PART);
+        return m;
+}
+
+/* It starts here again after a wait for a place, and when its database's name has got another number. */
+void writers_begin(exchange *ex) {
+        operation *op = ex->op;
+        op->restart = writers_begin;
+        op->interactive.floor_count = 0;
+        write_lock *lock = may_be_concurrent(ex) ? write_locks_find_or_add(ex->gw, ex->params.database) : NULL;
+        const insert_plan plan = lock != NULL ? plan_of(ex) : (insert_plan) {0};
+        queue_member *m = member_of(lock, &op->interactive.id);
+        if (lock != NULL && m == NULL && !plan.changes_schema && !RQ_TAKE(op->was_admitted, true))
+                m = admit(ex, lock);
+        if (m != NULL && m->state != MEMBER_OVERTAKEN) {
+                if (op->writes && op->level == READ_NONE)
+                        operation_read_committed(op, READ_WEAK);
+                run_member(ex, lock, m, &plan, writers_begin);
+        } else if (ex->may_write && (op->writes || op->locks_briefly)) {
+                begin_locked(ex);
+        } else {
+                send_step(ex);
+        }
+}
+
+void writers_run(exchange *ex) {
+        operation *op = ex->op;
+        write_lock *lock = lock_of(ex);
+        queue_member *m = member_of(lock, &op->interactive.id);
+        if (m == NULL || (m->state != MEMBER_OPEN && m->state != MEMBER_PLACED)) {
+                if (op->writes && ex->may_write && !holds_lock(ex) && write_lock_allows_brief(lock))
+                        op->interactive.lock = STEP_OFFERS_LOCK;
+                send_step(ex);
+                return;
+        }
+        const insert_plan plan = op->describe ? (insert_plan) {0} : plan_of(ex);
+        if (plan.changes_schema && m->state == MEMBER_OPEN) {
+                op->locks_briefly = m->patience_us < ex->gw->config->turn_us;
+                end_member(lock, m, MEMBER_ABORTED);
+                run_locked(ex);
+        } else {
+                run_member(ex, lock, m, &plan, writers_run);
+        }
+}
+
+void writers_note_step(const exchange *ex, const result_status *status) {
+        const message_interactive *step = &ex->op->interactive;
+        write_lock *lock = step->floor_count > 0 ? lock_of(ex) : NULL;
+        queue_member *m = member_of(lock, &step->id);
+        if (m == NULL)
+                return;
+        const bool has_run = status != NULL && status->floor_count == step->floor_count;
+        commit_queue_note(lock->queue, m, step->floors, has_run ? status->generated : NULL, step->floor_count);
+        write_lock_advance_soon(lock);
+}
+
+void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, writer_end how) {
+        write_lock *lock = write_locks_find(gw, database);
+        if (lock == NULL)
+                return;
+        queue_member *m = member_of(lock, transaction);
+        const bool is_committing = m != NULL && (m->state == MEMBER_COMMITTING || m->state == MEMBER_PROPOSED);
+        gw->metrics.gateway.concurrent_conflicts += m != NULL && how == WRITER_CONFLICTED;
+        if (m != NULL && !(how == WRITER_ROLLED_BACK && is_committing))
+                end_member(lock, m, how == WRITER_COMMITTED    ? MEMBER_COMMITTED
+                                    : how == WRITER_CONFLICTED ? MEMBER_CONFLICTED
+                                                               : MEMBER_ABORTED);
+        exchange *step = how == WRITER_ROLLED_BACK ? write_lock_waiter_of(lock, transaction) : NULL;
+        const uint64_t step_id = step != NULL && step->op->way != WAY_PROPOSE ? step->id : 0;
+        if (step_id != 0)
+                exchange_end_wait(step);
+        write_lock_release(lock, transaction, how == WRITER_COMMITTED || how == WRITER_CONFLICTED);
+        if (step_id != 0 && (step = exchange_find(&gw->exchanges, step_id)) != NULL)
+                send_step(step); /* the store tells it that its transaction is over */
+}
+
+/* --- entries ---------------------------------------------------------------------------- */
+
+static queue_member *member_of_entry(const exchange *ex, const write_lock *lock) {
+        const operation *op = ex->op;
+        if (op->queue_key != 0)
+                return op->queue_database == lock->database ? commit_queue_find(lock->queue, op->queue_key) : NULL;
+        return op->statements.size == 0 ? member_of(lock, &op->interactive.id) : NULL;
+}
+
+/* NULL: it inserts nothing, or memory is short. */
+static queue_member *admit_plain(exchange *ex, write_lock *lock) {
+        operation *op = ex->op;
+        const insert_plan plan = plan_of(ex);
+        const uint64_t now_us = rq_clock_mono_us(), key = ++ex->gw->locks->last_key;
+        writers_end_write(ex);
+        queue_member *m = plan.count > 0 && commit_queue_find(lock->queue, key) == NULL
+                                  ? commit_queue_admit(lock->queue, key, now_us)
+                                  : NULL;
+        if (m == NULL)
+                return NULL;
+        op->queue_key = key;
+        op->queue_database = lock->database;
+        commit_queue_reserve_plain(lock->queue, m, &plan, now_us);
+        return m;
+}
+
+bool writers_hold_back(exchange *ex, void (*again)(exchange *ex)) {
+        const operation *op = ex->op;
+        write_lock *lock = op->of_catalog || op->changes_no_rows ? NULL : lock_of(ex);
+        if (lock == NULL || (lock->queue == NULL && !lock_blocks_writes(lock->state)) || may_not_wait(ex))
+                return false;
+        queue_member *m = member_of_entry(ex, lock);
+        if (!member_is_queued(m) && write_lock_holds_back(lock, ex, again))
+                return true;
+        if (m == NULL && lock->queue != NULL && op->send == NULL && !holds_lock(ex))
+                m = admit_plain(ex, lock);
+        if (!member_is_queued(m))
+                return false;
+        const uint64_t left_us = exchange_time_left_us(ex);
+        return write_lock_queues(lock, m, ex, ex->params.database_is_hint && left_us > STALL_US ? STALL_US : left_us,
+                                 again);
+}
+
+bool writers_may_stall(const exchange *ex) {
+        const write_lock *lock = lock_of(ex);
+        if (lock == NULL)
+                return false;
+        const queue_member *m = ex->op->queue_key != 0 ? member_of_entry(ex, lock) : NULL;
+        return member_is_queued(m) ? rq_clock_mono_us() >= m->since_us + STALL_US : lock_blocks_writes(lock->state);
+}
+
+void writers_leave_queue(exchange *ex) {
+        write_lock *lock = write_locks_find(ex->gw, ex->op->queue_database);
+        const uint64_t key = RQ_TAKE(ex->op->queue_key, 0);
+        queue_member *m = lock != NULL ? commit_queue_find(lock->queue, key) : NULL;
+        if (m != NULL)
+                end_member(lock, m, MEMBER_ABORTED);
+}

@@ -1,0 +1,62 @@
+/* Orders this node's writes to a database so that transactions rarely conflict. Only waiting and the choice of ids
+ * depend on this component: the log alone decides whether a transaction commits (docs/decisions/0041).
+ *
+ *   writer                      before it runs                        before its entry is proposed
+ *   --------------------------  ------------------------------------  -----------------------------------------
+ *   plain write                                                       waits for the lock's release. An insert
+ *                                                                     also joins the commit queue, if there is one
+ *   deferred transaction        takes the lock briefly at a           waits for the lock's release
+ *                               contended insert (decision 0180)
+ *   immediate transaction       takes the lock
+ *   concurrent transaction      at its first insert, waits for the    waits for earlier members of the queue
+ *   (decision 0330)             lock's release and joins the queue
+ *
+ * A concurrent transaction takes the lock instead at a follower, for a schema change, and after conflicts. The lock's
+ * holder starts when the queue is drained.
+ *
+ *   writers.c               the table above
+ *   write_lock.c            one database's lock, and the waits for it and for its queue
+ *   core/lock_machine.c     the lock's states
+ *   core/commit_queue.c     the members' states, floors and order
+ *   lock_coordinator.c      the leader's part
+ *   write_locks.c           all databases' locks, and silent processes */
+#ifndef RQ_GATEWAY_WRITERS_H
+#define RQ_GATEWAY_WRITERS_H
+
+#include "cluster/operation.h"
+
+/* Each of these sends a step of the transaction ex->op->interactive.id, now or later. op->done gets the result. */
+void writers_begin(exchange *ex); /* by op->begin_mode and op->writes */
+void writers_run(exchange *ex);   /* by op->writes */
+/* The store has refused the step with NEEDS_LOCK. It is sent again, even if the lock can't be had. */
+void writers_run_locked(exchange *ex);
+
+/* After a step that has left its transaction open. status: of its result; NULL: it has none. */
+void writers_note_step(const exchange *ex, const result_status *status);
+
+typedef enum writer_end {
+        WRITER_COMMITTED,  /* this node has applied its entry */
+        WRITER_CONFLICTED, /* likewise */
+        WRITER_ENDED,      /* in any other way */
+        WRITER_ROLLED_BACK, /* a step of it may still wait, or its commit may be in progress */
+} writer_end;
+
+/* Gives up the transaction's lock, its request for it, and its place. */
+void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, writer_end how);
+
+/* Takes the lock for ex->op->interactive.id. True: it has the lock, or its time is over. False: `again` is called. */
+bool writers_take_lock(exchange *ex, void (*again)(exchange *ex));
+
+/* For an entry that is about to be proposed. True: it waits, and `again` is called, at the latest at its deadline. */
+bool writers_hold_back(exchange *ex, void (*again)(exchange *ex));
+/* Whether ex would wait for a transaction that may belong to a dropped database. */
+bool writers_may_stall(const exchange *ex);
+
+/* To be called when a write has an outcome, or its exchange ends. */
+void writers_leave_queue(exchange *ex);
+static inline void writers_end_write(exchange *ex) {
+        if (ex->op->queue_key != 0)
+                writers_leave_queue(ex);
+}
+
+#endif
