@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "server/http_conn.h"
 #include "server/http_encoding.h"
 #include "server/http_state.h"
@@ -105,10 +106,12 @@ static char *put_head(http_conn *conn, const http_head *head, size_t body_size) 
                 server->metrics->answers_4xx++;
 
         char *p = (char *) out->data + out->size;
+        if (!RQ_TAKE(conn->sent_first_byte, false))
+                *p++ = 'H';
         if (head->status == 200) {
-                p = put(p, "HTTP/1.1 200 OK\r\n");
+                p = put(p, "TTP/1.1 200 OK\r\n");
         } else {
-                p = put_decimal(put(p, "HTTP/1.1 "), head->status);
+                p = put_decimal(put(p, "TTP/1.1 "), head->status);
                 *p++ = ' ';
                 p = put(put(p, reason_of(head->status)), "\r\n");
         }

@@ -27,6 +27,24 @@ void http_conn_keep_on_eof(http_conn *conn) {
         conn->keep_on_eof = true;
 }
 
+static void on_reset(void *arg) { conn_lost(arg); }
+
+/* A closed socket looks like a half-closed one until it gets data, which it answers with a reset. Every response begins
+ * with the same byte, so that can be sent early. */
+static void probe_for_close(http_conn *conn) {
+        if (!conn->detects_close || !conn->eof || conn->state != CONN_WAIT || conn->answer != ANSWER_NONE ||
+            conn->sent_first_byte || rq_buf_append_text(transport_out(&conn->transport), "H") < 0)
+                return;
+        conn->sent_first_byte = true;
+        transport_watch_reset(&conn->transport, on_reset);
+        server_dirty(conn->server, conn);
+}
+
+void http_conn_detect_close(http_conn *conn) {
+        conn->detects_close = true;
+        probe_for_close(conn);
+}
+
 void http_conn_take_any_size(http_conn *conn) {
         conn->any_size = true;
         encoding_leave_body(conn);
@@ -251,6 +269,7 @@ static void on_eof(http_conn *conn) {
                 conn_lost(conn);
         else if (!conn->keep_on_eof && !conn->deadline.set)
                 server_set_deadline(conn->server, conn, HTTP_EOF_GRACE_MS * 1000);
+        probe_for_close(conn);
 }
 
 static void on_readable(void *arg) {

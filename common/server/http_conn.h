@@ -111,6 +111,10 @@ void http_conn_release(http_conn *conn);
  * such a client is given up soon, and a read is cancelled. */
 void http_conn_keep_on_eof(http_conn *conn);
 
+/* For a complete request that holds or awaits something that others need. If the client has closed the connection,
+ * on_gone is called within a round trip. A client that has only ended its side is treated as before. */
+void http_conn_detect_close(http_conn *conn);
+
 /* The request's body may be of any size, and comes as it was sent, even if it is gzip. The code
  * that takes it says when there is room for more. While throttled, no more of it is read, and the
  * client's time stands still. What was read already still comes, at most HTTP_READ_BYTES. */

@@ -64,7 +64,7 @@ static int on_message_begin(llhttp_t *parser) {
         conn->body_bytes = conn->progress_bytes = 0;
         conn->in.head_bytes = 0;
         conn->in.has_target = conn->in.is_wide = conn->in.value_open = false;
-        conn->expects_continue = conn->keep_on_eof = conn->any_size = conn->throttled = false;
+        conn->expects_continue = conn->keep_on_eof = conn->detects_close = conn->any_size = conn->throttled = false;
         return 0;
 }
 

@@ -110,6 +110,8 @@ struct http_conn {
         bool told;               /* handlers know of the request */
         bool keep_alive, close_after, linger_after, chunked, no_body;
         bool eof, keep_on_eof;
+        bool detects_close;      /* see http_conn_detect_close() */
+        bool sent_first_byte;    /* of the response, ahead of the rest */
         const char *probe;       /* another protocol is spoken (http_conn_upgrade()); NULL: it is HTTP */
         bool probed;             /* the probe was sent, and nothing has come since */
         bool any_size, throttled; /* the body has no limit; it isn't read for now */

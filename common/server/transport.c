@@ -1,11 +1,13 @@
 #include "server/transport.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -226,6 +228,11 @@ void transport_done(transport *t) {
                 event_free(t->readable);
         if (t->writable != NULL)
                 event_free(t->writable);
+        if (t->reset != NULL) {
+                const int duplicate = event_get_fd(t->reset);
+                event_free(t->reset);
+                (void) close(duplicate);
+        }
         if (t->ssl != NULL) {
                 if (t->state == TRANSPORT_OPEN && !t->broken)
                         (void) SSL_shutdown(t->ssl); /* our word that nothing was cut off */
@@ -268,6 +275,27 @@ void transport_want_read(transport *t, bool wanted) {
         (void) (wanted ? event_add(t->readable, NULL) : event_del(t->readable));
         if (wanted && t->ssl != NULL && SSL_has_pending(t->ssl))
                 event_active(t->readable, EV_READ, 0);
+}
+
+static void on_reset_event(evutil_socket_t fd, short what, void *arg) {
+        const transport *t = arg;
+        struct pollfd state = { .fd = fd }; /* only POLLHUP and POLLERR are reported */
+        (void) what;
+        if (poll(&state, 1, 0) > 0)
+                t->on_reset(t->arg);
+}
+
+/* The end of input stays readable, so the event is edge-triggered. libevent allows only one mode per descriptor. */
+void transport_watch_reset(transport *t, void (*on_reset)(void *arg)) {
+        const int duplicate = t->reset == NULL ? fcntl(t->fd, F_DUPFD_CLOEXEC, 0) : -1;
+        if (duplicate < 0)
+                return;
+        t->on_reset = on_reset;
+        t->reset = event_new(event_get_base(t->readable), duplicate, EV_READ | EV_ET | EV_PERSIST, on_reset_event, t);
+        if (t->reset == NULL)
+                (void) close(duplicate);
+        else if (event_priority_set(t->reset, 0) == 0)
+                (void) event_add(t->reset, NULL);
 }
 
 typedef union socket_address {

@@ -38,6 +38,7 @@ typedef struct transport {
         transport_tls *shared;    /* NULL: the connection is plain in any case */
         struct ssl_st *ssl;       /* NULL: plain */
         struct event *readable, *writable;
+        struct event *reset;      /* NULL: resets are not watched. Owns a duplicate of fd */
         rq_buf out;
         size_t out_sent;      /* how many bytes of out the kernel has */
         bool reading, writing;
@@ -47,6 +48,7 @@ typedef struct transport {
         uint32_t key_updates;     /* TLS key updates since data came last */
         void (*on_readable)(void *arg);
         void (*on_writable)(void *arg); /* there is room again: call transport_flush() */
+        void (*on_reset)(void *arg);
         void (*on_tls_failed)(void *arg, const char *problem); /* NULL unless this side is the client */
         void *arg;
 } transport;
@@ -67,6 +69,10 @@ void transport_cut(transport *t);
  * RQ_EAGAIN (nothing is there), RQ_EPIPE (the connection is lost). */
 rq_err transport_read(transport *t, void *data, size_t size, size_t *ret_size);
 void transport_want_read(transport *t, bool wanted);
+
+/* After the end of input, reading cannot tell that the peer has reset the connection. This calls on_reset then. It does
+ * nothing if it was called before, or if memory or descriptors are short. */
+void transport_watch_reset(transport *t, void (*on_reset)(void *arg));
 
 static inline bool transport_is_open(const transport *t) { return t->state == TRANSPORT_OPEN; }
 

@@ -29,6 +29,7 @@ typedef enum body_form { FORM_PIPELINE, FORM_CURSOR, FORM_SINGLE, FORM_STATEMENT
 typedef struct pipeline {
         hrana_run run;
         hrana_stream stream;
+        hrana_claim claim;
         hrana_memory memory;     /* with an Idempotency-Key */
         bool lost_texts;         /* sent again, and the stream's stored SQL is gone */
         bool is_open;            /* the baton's stream was found */
@@ -322,6 +323,7 @@ static void on_free(exchange *ex) {
         pipeline *p = own->pipeline;
         if (p == NULL)
                 return;
+        hrana_claim_release(&p->claim);
         hrana_stream_end(&p->stream); /* nobody has its baton */
         hrana_run_done(&p->run);
         hrana_memory_done(&p->memory);
@@ -655,6 +657,14 @@ static bool writes_nothing(const hrana_request *request, void *stream) {
         return !hrana_request_writes(stream, request);
 }
 
+/* Without its stream, a request may be replaying a commit. */
+static void supersede(exchange *ex, bool is_same) {
+        if (is_same && pipeline_of(ex)->is_open)
+                answer_error(ex, 409, HRANA_SUPERSEDED_TEXT, "SQLITE_ABORT", ERROR_NOT_COMMITTED);
+        else
+                answer_error(ex, 504, HRANA_SUPERSEDED_TEXT, "OUTCOME_UNKNOWN", ERROR_OUTCOME_UNKNOWN);
+}
+
 static void start(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         named_refusal refusal;
@@ -665,6 +675,7 @@ static void start(exchange *ex) {
                 answer_error(ex, 409, text, "SQLITE_ERROR", ERROR_CONFLICT);
                 return;
         }
+        hrana_claim_take(&p->claim, &p->run.work, p->body.baton, supersede);
         if (ex->params.named.size == 0) {
                 start_on_session(ex);
                 return;

@@ -20,6 +20,7 @@ typedef struct session_request {
         session_work work;       /* the first member */
         named_lock lock;
         hrana_stream stream;     /* a session without a URL. With a transaction, its text is a baton */
+        hrana_claim claim;
         bool may_write, pretty;
         bool is_failed_over;     /* a proxy has sent the token of a transaction that this node does not hold */
         rq_bytes run;            /* its statements, */
@@ -329,6 +330,7 @@ static void resume(session_work *work) {
 static void on_free(exchange *ex) {
         session_request *r = ((own_state *) exchange_own(ex))->request;
         sql_body_done(ex);
+        hrana_claim_release(&r->claim);
         session_work_done(&r->work);
         named_unlock(&r->lock);
         hrana_stream_end(&r->stream);
@@ -370,9 +372,15 @@ static void on_granted(session_work *work, const named_refusal *refusal) {
                 resume(work);
 }
 
+static void supersede(exchange *ex, bool is_same) {
+        api_refuse(ex, is_same ? 409 : 504, is_same ? ERROR_NOT_COMMITTED : ERROR_OUTCOME_UNKNOWN,
+                   HRANA_SUPERSEDED_TEXT);
+}
+
 static void enter(exchange *ex, session_request *r) {
         const rq_bytes text = ex->params.session;
         named_refusal refusal;
+        hrana_claim_take(&r->claim, &r->work, text, supersede);
         if (ex->params.named.size > 0) {
                 named_session *n = named_find_for(ex, ex->params.named, &refusal);
                 const named_need need = holds_for_all(r->run, sql_only_reads) ? NAMED_ONLY_READS : NAMED_MAY_WRITE;

@@ -25,8 +25,10 @@ enum {
 
 hrana_streams *hrana_streams_new(void) {
         hrana_streams *streams = calloc(1, sizeof *streams);
-        if (streams != NULL)
-                rq_list_init(&streams->kept);
+        if (streams == NULL)
+                return NULL;
+        rq_list_init(&streams->kept);
+        rq_list_init(&streams->claims);
         return streams;
 }
 
@@ -138,6 +140,50 @@ bool hrana_stream_begin_again(hrana_stream *stream, rq_bytes baton) {
         return false;
 }
 
+static bool read_transaction(const exchange *client, rq_bytes baton, rq_uuid *ret_id) {
+        rq_uuid shown;
+        if (baton.size < 1 + NAME_DIGITS || !hrana_baton_has_transaction(baton) ||
+            !session_id_parse(rq_bytes_of(baton.data + 1, NAME_DIGITS), &shown))
+                return false;
+        *ret_id = session_id_for(client, shown);
+        return true;
+}
+
+/* NULL: no request with a baton of this transaction can be superseded. */
+static const hrana_claim *find_claim(const exchange *client, const rq_uuid *transaction) {
+        const rq_list *claims = &client->gw->hrana->claims;
+        for (rq_list *node = claims->next; node != claims; node = node->next) {
+                const hrana_claim *claim = RQ_LIST_ENTRY(node, hrana_claim, node);
+                const exchange *earlier = claim->work->client;
+                const session_phase phase = claim->work->session->phase;
+                if (rq_uuid_equal(&claim->transaction, transaction) && owner_of(earlier) == owner_of(client) &&
+                    earlier->params.database == client->params.database && phase_is_active(phase) &&
+                    phase != PHASE_COMMITTING && phase != PHASE_ROLLING_BACK)
+                        return claim;
+        }
+        return NULL;
+}
+
+void hrana_claim_take(hrana_claim *claim, session_work *work, rq_bytes baton,
+                      void (*supersede)(exchange *client, bool is_same)) {
+        const exchange *client = work->client;
+        hrana_streams *streams = client->gw->hrana;
+        rq_uuid id;
+        if (!read_transaction(client, baton, &id))
+                return;
+        const bool is_kept = find(streams, client->params.database, &id) != NULL;
+        for (const hrana_claim *earlier; !is_kept && (earlier = find_claim(client, &id)) != NULL;)
+                earlier->supersede(earlier->work->client, rq_uuid_equal(&earlier->work->session->transaction, &id));
+        *claim = (hrana_claim) { .transaction = id, .work = work, .supersede = supersede };
+        rq_list_append(&streams->claims, &claim->node);
+}
+
+void hrana_claim_release(hrana_claim *claim) {
+        if (claim->work != NULL)
+                rq_list_remove(&claim->node);
+        claim->work = NULL;
+}
+
 /* "tID-NUMBER-SETTINGS-ON.NOTES". If the transaction isn't here any more, or has gone on without its client, nobody
  * knows what became of it: the last request may have been its COMMIT. The session then goes on with the baton's notes.
  * Without them it would forget its temporary tables, and their names would mean tables of the database. */
@@ -146,8 +192,7 @@ static bool take_transaction(const exchange *client, uint64_t database, rq_bytes
         char text[HRANA_BATON_BYTES];
         unsigned number, said, on;
         rq_uuid id;
-        if (baton.size < 1 + NAME_DIGITS || baton.size >= sizeof text || !hrana_baton_has_transaction(baton) ||
-            !session_id_parse(rq_bytes_of(baton.data + 1, NAME_DIGITS), &id))
+        if (baton.size >= sizeof text || !read_transaction(client, baton, &id))
                 return false;
         memcpy(text, baton.data, baton.size);
         text[baton.size] = '\0';
@@ -157,7 +202,6 @@ static bool take_transaction(const exchange *client, uint64_t database, rq_bytes
         session_notes notes = {0};
         if (dot != NULL && !session_notes_read(rq_bytes_text(dot + 1), &notes))
                 return false;
-        id = session_id_for(client, id);
         kept_stream *k = find(streams, database, &id);
         if (k != NULL && k->owner != owner_of(client))
                 return false;

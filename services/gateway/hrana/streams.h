@@ -11,10 +11,12 @@
 #include "database_mark.h"
 #include "hrana/stream.h"
 #include "request/exchange.h"
+#include "session/work.h"
 
 typedef struct hrana_streams {
         rq_table by_baton;
         rq_list kept;            /* the longest unused first */
+        rq_list claims;          /* hrana_claim */
         size_t text_bytes;       /* stored, of all */
         uint64_t count;          /* batons given for streams with nothing to remember */
 } hrana_streams;
@@ -30,6 +32,26 @@ hrana_streams *hrana_streams_new(void); /* NULL: out of memory */
 hrana_streams *hrana_streams_free(hrana_streams *streams); /* accepts NULL, returns it */
 
 static inline bool hrana_baton_has_transaction(rq_bytes baton) { return baton.size > 0 && baton.data[0] == 't'; }
+
+/* A request in progress that came with the baton of a transaction. If another request brings a baton of the same
+ * transaction, the client has given up on the first one: it is rolling back, or sending the request again. The first
+ * one must not go on to take the write lock, since nobody would get its new baton. */
+typedef struct hrana_claim {
+        rq_list node;
+        rq_uuid transaction;
+        session_work *work;      /* NULL: it claims nothing */
+        /* Must respond to the request, which rolls its transaction back. is_same: that is still the baton's. */
+        void (*supersede)(exchange *client, bool is_same);
+} hrana_claim;
+
+#define HRANA_SUPERSEDED_TEXT                                                                                          \
+        "a later request has used the same baton or session text, and the open transaction was rolled back"
+
+/* Supersedes the earlier request with this baton's transaction, unless that is ending it or has none open, and
+ * registers this one. Does nothing for other batons. To be called before the request waits for anything. */
+void hrana_claim_take(hrana_claim *claim, session_work *work, rq_bytes baton,
+                      void (*supersede)(exchange *client, bool is_same));
+void hrana_claim_release(hrana_claim *claim); /* accepts a zeroed one */
 
 /* Takes the stream out; baton: empty: a new one. A transaction that nobody knows here any more is in doubt.
  * false: there is no other stream of this baton (any more); *ret_stream then has the notes and settings that the

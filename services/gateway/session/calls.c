@@ -254,7 +254,8 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         op->as_query = client->op->as_query;
         op->in_read_transaction = c->reads_only && client->may_write;
         /* Without statements it is a fence, or asks whether a commit happened: often that of the lock's holder. */
-        op->changes_no_rows = c->is_setting || (c->statements.size == 0 && rq_uuid_is_zero(&c->transaction));
+        op->changes_no_rows = c->is_setting || c->kind == CALL_RESOLVE ||
+                              (c->statements.size == 0 && rq_uuid_is_zero(&c->transaction));
         op->interactive = (message_interactive) { .step = steps[c->kind], .id = c->transaction,
                                                   .step_budget = ex->gw->config->write_step_budget };
         /* After its first step a transaction has its snapshot, and needs no log position. */

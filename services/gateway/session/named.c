@@ -87,6 +87,9 @@ void named_end(gateway *gw, named_session *n) {
         (void) rq_table_remove(&gw->named->by_name, place_of(&n->name));
         rq_list_remove(&n->node);
         n->ended = true;
+        /* A WebSocket or a waiting request keeps the session. Its next statement finds the transaction lost. */
+        if (is_used(n) && n->holder == NULL && n->session.phase == PHASE_OPEN)
+                call_discard(gw, n->session.database, &n->session.transaction);
         free_unused(n);
 }
 

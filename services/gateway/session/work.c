@@ -282,6 +282,8 @@ static void start_call(session_work *w, call_kind kind, call *c) {
         w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE || (kind == CALL_REQUEST && !c->may_be_read);
         if (w->may_be_logged && w->client->conn != NULL) /* a half-closed client still gets the outcome */
                 http_conn_keep_on_eof(w->client->conn);
+        if ((kind == CALL_BEGIN || kind == CALL_RUN) && w->client->conn != NULL) /* it may wait for the write lock */
+                http_conn_detect_close(w->client->conn);
         const bool was_in_call_start = w->in_call_start;
         w->waiting = w->in_call_start = true;
         call_start(w->client, c, on_call_done, w);

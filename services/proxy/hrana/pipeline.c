@@ -308,6 +308,8 @@ static void send_stream(pipeline *p, workspace *w, hrana_body *body) {
         spool_done(&p->body);
         if (r >= 0)
                 r = charge(p);
+        if (!p->is_closed) /* a transaction whose new baton nobody gets would keep the write lock */
+                http_conn_detect_close(p->conn);
         if (r >= 0 && problem[0] == '\0' && !p->lacks_text)
                 r = stream_call_start(&p->call, &p->position, p->is_cursor, p->effect, rq_buf_bytes(&members));
         if (r < 0)

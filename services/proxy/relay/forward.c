@@ -134,10 +134,18 @@ static void on_body(exchange *ex, rq_bytes piece) {
                 refuse(f, r);
 }
 
+/* Whether the request may leave a transaction open, with the write lock. */
+static bool may_be_step(const traffic *t) {
+        return t->kind == TRAFFIC_TX_BEGIN || t->kind == TRAFFIC_TX_STEP ||
+               (t->kind == TRAFFIC_WRITE && (t->has_session || t->is_session_url));
+}
+
 static void on_complete(exchange *ex) {
         forward *f = (forward *) ex;
         if (f->request.mode != RETRY_READ && f->request.mode != RETRY_LOOKUP && f->traffic.kind != TRAFFIC_TX_STEP)
                 http_conn_keep_on_eof(f->conn);
+        if (may_be_step(&f->traffic))
+                http_conn_detect_close(f->conn);
         if (f->request.flow == CALL_UPLOAD) {
                 write_upload(f, (rq_bytes) {0}, true);
                 return;
