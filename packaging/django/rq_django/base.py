@@ -66,6 +66,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
     features_class = DatabaseFeatures
     introspection_class = DatabaseIntrospection
     ops_class = DatabaseOperations
+    transaction_modes = frozenset(["CONCURRENT", "DEFERRED", "EXCLUSIVE", "IMMEDIATE"])
 
     init_commands: list[str]
 

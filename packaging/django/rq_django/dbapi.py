@@ -8,13 +8,14 @@ import sqlite3
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from .stream import Json, Stream, error_of
+from .stream import Json, Stream
 
 Parameters = Sequence[Any] | Mapping[str, Any]
 Row = tuple[Any, ...]
 Value = int | float | str | bytes | None
 
 BATCH_STATEMENTS = 500
+BEGINS = re.compile(r"BEGIN(?: (?:DEFERRED|IMMEDIATE|EXCLUSIVE|CONCURRENT)?)?")  # as Django and this module write it
 MODIFIES_ROWS = re.compile(r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*(?:INSERT|UPDATE|DELETE|REPLACE)\b", re.I)
 
 
@@ -111,12 +112,10 @@ class Connection:
         return self.cursor().execute(sql, parameters)
 
     def commit(self) -> None:
-        if self.in_transaction:
-            self.execute("COMMIT")
+        self.stream.end("COMMIT")
 
     def rollback(self) -> None:
-        if self.in_transaction:
-            self.execute("ROLLBACK")
+        self.stream.end("ROLLBACK")
 
     def close(self) -> None:
         if self._stream is not None:
@@ -138,7 +137,10 @@ class Cursor:
 
     def execute(self, sql: str, parameters: Parameters = ()) -> "Cursor":
         modifies = self._start(sql)
-        result = self.connection.stream.request({"type": "execute", "stmt": statement(sql, parameters)})
+        if BEGINS.fullmatch(sql) and not parameters:
+            self.connection.stream.begin(sql)
+            return self
+        result = self.connection.stream.execute(statement(sql, parameters))
         self.description = tuple((column["name"], *[None] * 6) for column in result["cols"]) or None
         self._rows = rows_of(result)
         if modifies:
@@ -152,12 +154,8 @@ class Cursor:
         self._start(sql)
         self.rowcount = 0
         remaining = iter(parameter_sets)
-        while steps := [{"stmt": statement(sql, parameters), "condition": {"type": "ok", "step": i - 1} if i else None}
-                        for i, parameters in enumerate(itertools.islice(remaining, BATCH_STATEMENTS))]:
-            result = self.connection.stream.request({"type": "batch", "batch": {"steps": steps}})
-            for failure in filter(None, result["step_errors"]):
-                raise error_of(failure)
-            self.rowcount += sum(step["affected_row_count"] for step in result["step_results"])
+        while statements := [statement(sql, parameters) for parameters in itertools.islice(remaining, BATCH_STATEMENTS)]:
+            self.rowcount += sum(result["affected_row_count"] for result in self.connection.stream.execute_all(statements))
         return self
 
     def fetchone(self) -> Row | None:

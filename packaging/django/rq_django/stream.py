@@ -85,6 +85,7 @@ class Stream:
 
     def __init__(self, url: str, user: str, password: str, timeout: float | None, ca_file: str | None) -> None:
         self.in_transaction = False
+        self._unsent_begin: str | None = None
         self._baton: str | None = None
         self._timeout = timeout
         self._tls = tls_context(ca_file) if urlsplit(url).scheme == "https" else None
@@ -94,17 +95,35 @@ class Stream:
         if user:
             self._headers["Authorization"] = "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
-    def request(self, request: Json) -> Json:
-        """Returns the request's result, or raises its error."""
-        document = self._pipeline([request, {"type": "get_autocommit"}])
-        result, autocommit = document["results"]
-        if autocommit["type"] == "ok":
-            self.in_transaction = not autocommit["response"]["is_autocommit"]
-        self._follow(document.get("base_url"))
-        if result["type"] == "error":
-            raise error_of(result["error"])
-        found: Json = result["response"]["result"]
-        return found
+    def begin(self, sql: str) -> None:
+        """Begins a transaction. rq defers BEGIN until the first statement anyway, so it is sent with that."""
+        if self.in_transaction:
+            self.execute({"sql": sql})  # fails, unless the last transaction is in doubt
+        else:
+            self.in_transaction, self._unsent_begin = True, sql
+
+    def end(self, sql: str) -> None:
+        """Sends COMMIT or ROLLBACK, if the server has a transaction."""
+        if self._unsent_begin is not None:
+            self.in_transaction, self._unsent_begin = False, None
+        elif self.in_transaction:
+            self.execute({"sql": sql})
+
+    def execute(self, statement: Json) -> Json:
+        """Returns the statement's result, or raises its error."""
+        if self._unsent_begin is not None:
+            return self.execute_all([statement])[0]
+        return self._request({"type": "execute", "stmt": statement})
+
+    def execute_all(self, statements: list[Json]) -> list[Json]:
+        """Returns their results. Stops at the first error, and raises it."""
+        begin = [] if self._unsent_begin is None else [{"sql": self._unsent_begin}]
+        steps = [{"stmt": statement, "condition": {"type": "ok", "step": i - 1} if i else None} for i, statement in enumerate(begin + statements)]
+        result = self._request({"type": "batch", "batch": {"steps": steps}})
+        for failure in filter(None, result["step_errors"]):
+            raise error_of(failure)
+        results: list[Json] = result["step_results"][len(begin):]
+        return results
 
     def close(self) -> None:
         """Rolls back an open transaction. If the node is unreachable, the transaction expires there."""
@@ -114,9 +133,23 @@ class Stream:
         except sqlite3.Error:
             pass
         finally:
-            self.in_transaction = False
+            self.in_transaction, self._unsent_begin = False, None
             for endpoint in filter(None, (self._home, self._owner)):
                 endpoint.http.close()
+
+    def _request(self, request: Json) -> Json:
+        """If the whole request fails, the stream keeps its baton from before an unsent BEGIN, and sends that again."""
+        document = self._pipeline([request, {"type": "get_autocommit"}])
+        result, autocommit = document["results"]
+        self._follow(document.get("base_url"))
+        if self._unsent_begin is not None and result["type"] == "ok" and result["response"]["result"]["step_errors"][0] is None:
+            self._unsent_begin = None
+        if self._unsent_begin is None and autocommit["type"] == "ok":
+            self.in_transaction = not autocommit["response"]["is_autocommit"]
+        if result["type"] == "error":
+            raise error_of(result["error"])
+        found: Json = result["response"]["result"]
+        return found
 
     def _follow(self, base_url: str | None) -> None:
         home = urlsplit(self._home.url)

@@ -1,14 +1,18 @@
 """Tests of what rq_django adds to Django's SQLite backend, compared with that backend: python backend_tests.py URL [TEST...]."""
 
 import base64
+import contextlib
 import datetime as dt
 import decimal
+import json
 import os
+import pathlib
 import sqlite3
 import sys
 import unittest
 import urllib.request
 import zoneinfo
+from unittest import mock
 
 import django
 from django.conf import settings
@@ -17,13 +21,15 @@ URL = sys.argv.pop(1)
 RQ = {"ENGINE": "rq_django", "NAME": URL, "USER": os.environ.get("RQ_USER", ""), "PASSWORD": os.environ.get("RQ_PASSWORD", "")}
 PLAIN = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
 settings.configure(USE_TZ=True, TIME_ZONE="UTC", DEFAULT_AUTO_FIELD="django.db.models.AutoField", DATABASES={
-    "default": RQ, "plain": PLAIN, "rq local": {**RQ, "TIME_ZONE": "America/New_York"}, "plain local": {**PLAIN, "TIME_ZONE": "America/New_York"}})
+    "default": RQ, "plain": PLAIN, "rq local": {**RQ, "TIME_ZONE": "America/New_York"}, "plain local": {**PLAIN, "TIME_ZONE": "America/New_York"},
+    **{mode: {**RQ, "OPTIONS": {"transaction_mode": mode}} for mode in ("IMMEDIATE", "EXCLUSIVE", "CONCURRENT")}})
 django.setup()
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import IntegrityError, OperationalError, connection, connections, models, transaction
 from django.db.models import F, Max, Value, Window, functions
-from rq_django import temporal
+from django.test.utils import CaptureQueriesContext
+from rq_django import stream, temporal
 
 ZONES = [*map(zoneinfo.ZoneInfo, ("UTC", "Europe/Berlin", "America/Chicago", "Australia/Lord_Howe", "Africa/Casablanca", "Asia/Kathmandu", "Pacific/Apia", "Etc/GMT-10")),
          dt.timezone(-dt.timedelta(hours=5, minutes=17))]
@@ -235,6 +241,104 @@ class Connections(WithTable):
         database.close()
         with self.assertRaises(sqlite3.ProgrammingError):
             cursor.execute("SELECT 1")
+
+
+@contextlib.contextmanager
+def requests_sent():
+    """A list that gets the SQL of each HTTP request, with at most two words of each statement."""
+    sent, post = [], stream.Endpoint.post
+
+    def record(endpoint, body, headers):
+        request = json.loads(body)["requests"][0]
+        steps = request["batch"]["steps"] if "batch" in request else [request]
+        sent.append([" ".join(step["stmt"]["sql"].split('"')[0].split()[:2]) for step in steps])
+        return post(endpoint, body, headers)
+    with mock.patch.object(stream.Endpoint, "post", record):
+        yield sent
+
+
+class Transactions(WithTable):
+    INSERT = "INSERT INTO tests_event(id) VALUES(%s)"
+
+    def assert_ids(self, *ids):
+        self.assertEqual(tuple(Event.objects.order_by("id").values_list("id", flat=True)), ids)
+
+    def test_begin_is_sent_with_the_first_statement(self):
+        for alias, begin in (("default", "BEGIN"), *((mode, "BEGIN " + mode) for mode in ("IMMEDIATE", "EXCLUSIVE", "CONCURRENT"))):
+            with self.subTest(alias), CaptureQueriesContext(connections[alias]) as logged, requests_sent() as sent:
+                with transaction.atomic(alias):
+                    event = Event.objects.using(alias).create()
+                    self.assertEqual(Event.objects.using(alias).filter(id=event.id).update(day=None), 1)
+                self.assertEqual(sent, [[begin, "INSERT INTO"], ["UPDATE"], ["COMMIT"]])
+                self.assertEqual(logged[0]["sql"], begin)
+
+    def test_an_empty_transaction_sends_nothing(self):
+        committed = []
+        with requests_sent() as sent:
+            with transaction.atomic():
+                transaction.on_commit(lambda: committed.append(True))
+            with self.assertRaises(KeyError), transaction.atomic():
+                raise KeyError
+            Event.objects.create(id=1)
+        self.assertEqual((sent, committed), ([["INSERT INTO"]], [True]))
+        self.assertEqual(run(other(), "SELECT id FROM tests_event"), [(1,)])
+
+    def test_executemany_without_autocommit(self):
+        database = other()
+        database.set_autocommit(False)
+        with requests_sent() as sent, database.cursor() as cursor:
+            self.assertEqual(cursor.executemany(self.INSERT, [(1,), (2,)]).rowcount, 2)
+            database.rollback()
+        self.assertEqual(sent, [["BEGIN", "INSERT INTO", "INSERT INTO"], ["ROLLBACK"]])
+        self.assert_ids()
+
+    def test_a_failed_first_statement_leaves_the_transaction_open(self):
+        run(connection, self.INSERT, [1])
+        for error, sql, parameters in ((IntegrityError, self.INSERT, [1]), (OperationalError, "SELEC", None), (OverflowError, self.INSERT, [2**70])):
+            with self.subTest(error), transaction.atomic():
+                self.assertRaises(error, run, connection, sql, parameters)
+                run(connection, self.INSERT, [2])
+                transaction.set_rollback(True)
+            self.assert_ids(1)
+
+    def test_a_failed_first_request_does_not_lose_the_begin(self):
+        with transaction.atomic():
+            with mock.patch.object(stream.Endpoint, "post", side_effect=stream.error("SQLITE_CANTOPEN", "unreachable")):
+                self.assertRaises(OperationalError, run, connection, self.INSERT, [1])
+            run(connection, self.INSERT, [2])
+            transaction.set_rollback(True)
+        self.assert_ids()
+
+    def test_a_savepoint_comes_first(self):
+        for rolls_back, kept in ((True, ()), (False, (2,))):
+            with transaction.atomic():
+                with self.assertRaises(KeyError), transaction.atomic():
+                    Event.objects.create(id=1)
+                    raise KeyError
+                with transaction.atomic():
+                    Event.objects.create(id=2)
+                transaction.set_rollback(rolls_back)
+            self.assert_ids(*kept)
+
+    def test_begin_within_a_transaction(self):
+        with transaction.atomic(), self.assertRaisesRegex(OperationalError, "within a transaction"):
+            run(connection, "BEGIN")
+
+    def test_the_readmes_loop_retries_a_conflict_at_commit(self):
+        readme = (pathlib.Path(__file__).parents[3] / "packaging/django/README.md").read_text(encoding="utf-8")
+        names = {"transaction": transaction, "OperationalError": OperationalError}
+        exec("def retry" + readme.split("def retry")[1].split("```")[0], names)  # noqa: S102
+        finished = []
+
+        def append():
+            count = Event.objects.count()
+            Event.objects.create(id=count + 1)
+            if not finished:
+                run(other(), self.INSERT, [7])
+            finished.append(count)
+        names["retry"](append)
+        self.assertEqual(finished, [0, 1])
+        self.assert_ids(2, 7)
 
 
 if __name__ == "__main__":
