@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
+#include "base/database_settings.h"
 
 #define ARCHIVE_DEFAULT_NAME  "default"
 #define ARCHIVE_SUFFIX        ".sqlite"
@@ -17,16 +18,10 @@
 enum { ARCHIVE_DATABASES_MAX = 1001, ARCHIVE_NAME_BYTES = 64, ARCHIVE_ERROR_BYTES = 200 };
 enum { ARCHIVE_ACCESS_BYTES_MAX = 20 * 1024 * 1024 };
 
-/* A plain SQLite file has no settings, and an archive of version 0.4 has only some. */
-typedef enum archive_setting { SETTING_UNKNOWN, SETTING_OFF, SETTING_ON } archive_setting;
-
-static inline archive_setting archive_setting_of(bool on) { return on ? SETTING_ON : SETTING_OFF; }
-
 typedef struct archive_database {
         char name[ARCHIVE_NAME_BYTES];
-        archive_setting foreign_keys, history, changes;
+        database_settings settings;      /* a plain SQLite file has none, and an older archive only some */
         bool is_namespace;               /* libSQL's create call has made it */
-        uint64_t size_limit;
         uint64_t offset, bytes;          /* of its file in the archive; a writer needs no offset */
         uint32_t checksum;               /* CRC-32C of that file */
         char error[ARCHIVE_ERROR_BYTES]; /* why the file must not be restored; "": it is sound */

@@ -13,23 +13,18 @@ enum { VERSION_0_4 = 1, VERSION_0_5 = 2 };
 
 static uint32_t access_checksum(const archive *a) { return rq_crc32c(0, a->access.data, a->access.size); }
 
-static rq_err write_setting(const char *name, archive_setting setting, rq_buf *out) {
-        if (setting == SETTING_UNKNOWN)
-                return RQ_OK;
-        return rq_buf_printf(out, ",\"%s\":%s", name, setting == SETTING_ON ? "true" : "false");
+/* A limit is a string, since JSON numbers end below its range. */
+static rq_err write_setting(const database_settings *s, setting_id id, rq_buf *out) {
+        if (setting_table[id].type == SETTING_TYPE_LIMIT)
+                return rq_buf_printf(out, ",\"%s\":\"%" PRIu64 "\"", setting_table[id].name, settings_get(s, id));
+        return settings_have(s, id) ? settings_put_json(s, id, out) : RQ_OK;
 }
 
-/* The size limit is a string, since JSON numbers end below its range. */
 static rq_err write_database(const char *before, const archive_database *d, rq_buf *out) {
-        rq_err r = rq_buf_printf(out, "%s\n{\"name\":\"%s\",\"size_limit\":\"%" PRIu64 "\",\"crc32c\":%" PRIu32 "%s",
-                                 before, d->name, d->size_limit, d->checksum,
+        rq_err r = rq_buf_printf(out, "%s\n{\"name\":\"%s\",\"crc32c\":%" PRIu32 "%s", before, d->name, d->checksum,
                                  d->is_namespace ? ",\"namespace\":true" : "");
-        if (r >= 0)
-                r = write_setting("foreign_keys", d->foreign_keys, out);
-        if (r >= 0)
-                r = write_setting("history", d->history, out);
-        if (r >= 0)
-                r = write_setting("changes", d->changes, out);
+        for (setting_id id = 0; id < DB_SETTING_COUNT && r >= 0; id++)
+                r = write_setting(&d->settings, id, out);
         if (r >= 0 && d->error[0] != '\0')
                 r = rq_buf_append_text(out, ",\"error\":") ?: json_text_append(out, rq_bytes_text(d->error));
         return r < 0 ? r : rq_buf_append_text(out, "}");
@@ -52,26 +47,37 @@ rq_err manifest_write(const archive *a, rq_buf *out) {
         return r < 0 ? r : rq_buf_append_text(out, "\n]}\n");
 }
 
-static archive_setting setting_of(int value) { return value < 0 ? SETTING_UNKNOWN : archive_setting_of(value != 0); }
+/* False: it is malformed. */
+static bool read_setting(const json_t *entry, setting_id id, database_settings *s) {
+        const json_t *value = json_object_get(entry, setting_table[id].name);
+        const char *digits = json_string_value(value) ?: "";
+        char *end = NULL;
+        if (value == NULL)
+                return true;
+        if (setting_table[id].type == SETTING_TYPE_SWITCH) {
+                settings_set(s, id, json_is_true(value));
+                return json_is_boolean(value);
+        }
+        settings_set(s, id, strtoull(digits, &end, 10));
+        return end != digits && *end == '\0';
+}
 
 static bool read_database(json_t *entry, archive_database *d, const archive_database **altered) {
-        const char *name = "", *limit = "", *error = "";
-        int foreign_keys = -1, history = -1, changes = -1, is_namespace = 0;
+        const char *name = "", *error = "";
+        int is_namespace = 0;
         json_int_t checksum = d->checksum;
-        char *end = NULL;
-        if (json_unpack(entry, "{s:s, s:s, s?b, s?b, s?b, s?b, s?I, s?s}", "name", &name, "size_limit", &limit,
-                        "foreign_keys", &foreign_keys, "history", &history, "changes", &changes, "namespace",
-                        &is_namespace, "crc32c", &checksum, "error", &error) != 0)
+        if (json_unpack(entry, "{s:s, s?b, s?I, s?s}", "name", &name, "namespace", &is_namespace, "crc32c", &checksum,
+                        "error", &error) != 0)
                 return false;
-        d->foreign_keys = setting_of(foreign_keys);
-        d->history = setting_of(history);
-        d->changes = setting_of(changes);
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
+                if (!read_setting(entry, id, &d->settings))
+                        return false;
         d->is_namespace = is_namespace != 0;
-        d->size_limit = strtoull(limit, &end, 10);
         (void) snprintf(d->error, sizeof d->error, "%s", error);
         if (checksum != d->checksum && *altered == NULL)
                 *altered = d;
-        return strcmp(name, d->name) == 0 && end != limit && *end == '\0' && (foreign_keys >= 0 || error[0] != '\0');
+        return strcmp(name, d->name) == 0 && settings_have(&d->settings, DB_SETTING_SIZE_LIMIT) &&
+               (settings_have(&d->settings, DB_SETTING_FOREIGN_KEYS) || error[0] != '\0');
 }
 
 rq_err manifest_read(rq_bytes text, archive *a, const archive_database **ret_altered) {

@@ -8,10 +8,10 @@ const setting_row setting_table[DB_SETTING_COUNT] = {
                                       .level = 5, .initial = true, .is_inherited = true },
         [DB_SETTING_SIZE_LIMIT]   = { "size_limit", "/size-limit", "--size-limit", SETTING_TYPE_LIMIT,
                                       .level = 5, .in_catalog = true, .is_inherited = true },
-        [DB_SETTING_HISTORY]      = { "history", "/db/history", NULL, SETTING_TYPE_SWITCH,
-                                      .level = 4, .initial = true, .is_inherited = true },
         [DB_SETTING_CHANGES]      = { "changes", "/db/changes", NULL, SETTING_TYPE_SWITCH,
                                       .level = 3 },
+        [DB_SETTING_HISTORY]      = { "history", "/db/history", NULL, SETTING_TYPE_SWITCH,
+                                      .level = 4, .initial = true, .is_inherited = true },
         [DB_SETTING_CONCURRENT]   = { "concurrent", "/db/concurrent", "--concurrent", SETTING_TYPE_SWITCH,
                                       .level = 7, .in_catalog = true, .is_inherited = true },
 };

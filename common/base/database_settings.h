@@ -15,8 +15,8 @@
 typedef enum setting_id {
         DB_SETTING_FOREIGN_KEYS,
         DB_SETTING_SIZE_LIMIT,
-        DB_SETTING_HISTORY,
         DB_SETTING_CHANGES,
+        DB_SETTING_HISTORY,
         DB_SETTING_CONCURRENT,
         DB_SETTING_COUNT,
 } setting_id;

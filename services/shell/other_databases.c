@@ -1,6 +1,7 @@
 #include "other_databases.h"
 
 #include "base/cleanup.h"
+#include "base/database_settings.h"
 
 enum { LISTED_MAX = 10, NAME_BYTES_MAX = 64 };
 
@@ -15,6 +16,16 @@ void name_list_add(name_list *list, rq_bytes name) {
                 list->listed_bytes += (size_t) snprintf(end, space, "%s%.*s", list->count > 1 ? ", " : "",
                                                         name.size < NAME_BYTES_MAX ? (int) name.size : NAME_BYTES_MAX,
                                                         (const char *) name.data);
+}
+
+name_list switches_in(const json_value *object) {
+        name_list names = {0};
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
+                const json_value *value = json_member(object, setting_table[id].name);
+                if (setting_table[id].in_catalog && value != NULL && value->kind == JSON_TRUE)
+                        name_list_add(&names, rq_bytes_text(setting_table[id].name));
+        }
+        return names;
 }
 
 /* NULL: the node has no such document. */

@@ -13,6 +13,9 @@ typedef struct name_list {
 
 void name_list_add(name_list *list, rq_bytes name);
 
+/* The catalog's switches that are on in an entry of /databases, or in the settings of /status. Accepts NULL. */
+name_list switches_in(const json_value *object);
+
 /* Whether the node says that the user lacks this cluster permission. Asking leaves no denial in the node's audit log.
  * of_file: only a user of the -auth file needs it. */
 bool user_lacks_permission(session *s, const char *permission, bool of_file);

@@ -32,7 +32,7 @@ typedef struct replay {
         node_link *node;
         node_copy wanted;          /* the catalog, then a named database's settings, then the file */
         rq_buf document;           /* of the first two */
-        archive_database settings;
+        archive_database chosen;
         bool copying, written, finished;
         unsigned retries;
         rq_err result;
@@ -180,26 +180,24 @@ static rq_err choose_database(replay *x) {
         if (r < 0 || live.databases == NULL)
                 return r < 0 ? r : RQ_ENOMEM;
         live.databases[live.count++] = (archive_database) { .name = DEFAULT_DATABASE_NAME };
-        for (size_t i = 0; i < catalog.count; i++) {
-                if (catalog.entries[i].state != DATABASE_LIVE)
-                        continue;
-                memcpy(live.databases[live.count].name, catalog.entries[i].name, sizeof chosen->name);
-                live.databases[live.count++].size_limit = catalog.entries[i].size_limit;
-        }
+        for (size_t i = 0; i < catalog.count; i++)
+                if (catalog.entries[i].state == DATABASE_LIVE)
+                        memcpy(live.databases[live.count++].name, catalog.entries[i].name, sizeof chosen->name);
         r = archive_choose(&live, x->plan->database, &chosen, x->problem);
         if (r < 0)
                 return r;
         const catalog_entry *named = catalog_find_live(&catalog, chosen->name);
-        x->settings = *chosen;
         x->wanted.content = named != NULL ? COPY_FOREIGN_KEYS : COPY_FILE;
         x->wanted.database = named != NULL ? named->number : DEFAULT_DATABASE;
+        x->chosen = *chosen;
+        x->chosen.settings = catalog_settings(&catalog, x->wanted.database);
         return RQ_OK;
 }
 
 static rq_err read_foreign_keys(replay *x) {
         json_auto_t *report = json_loadb((const char *) x->document.data, x->document.size, 0, NULL);
         const json_t *enforced = json_object_get(report, "enforced");
-        x->settings.foreign_keys = archive_setting_of(json_is_true(enforced));
+        settings_set(&x->chosen.settings, DB_SETTING_FOREIGN_KEYS, json_is_true(enforced));
         return json_is_boolean(enforced) ? RQ_OK : RQ_EPROTO;
 }
 
@@ -274,6 +272,6 @@ rq_err replay_to_file(const replay_plan *plan, archive_database *ret_settings, r
         rq_timer_set(&x.poll, POLL_US);
         rq_loop_run(x.loop);
         if (x.result >= 0)
-                *ret_settings = x.settings;
+                *ret_settings = x.chosen;
         return x.result;
 }

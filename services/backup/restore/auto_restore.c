@@ -45,6 +45,7 @@ typedef enum step {
         CREATING,
         PUBLISHING,
         SWITCHING,   /* the settings of a published database; of the default one, before its load */
+        CONFIGURING, /* the default database's switches in the catalog; others get theirs when they are created */
         LIMITING,    /* last, since a database above its size limit takes no load */
         GRANTING,    /* users, roles and tokens: after the named databases, to which their grants refer */
         CLEARING,    /* what an earlier load has left */
@@ -58,7 +59,7 @@ static const char *const step_names[] = {
         [LOOKING] = "waiting", [ASKING] = "waiting", [FETCHING] = "fetching", [CLEARING] = "loading",
         [LOADING] = "loading", [LISTING] = "waiting", [PURGING] = "loading", [CREATING] = "loading",
         [PUBLISHING] = "loading", [SWITCHING] = "loading", [LIMITING] = "loading", [GRANTING] = "loading",
-        [GIVING_UP] = "loading", [SETTLING] = "deciding", [DECIDED] = "decided",
+        [GIVING_UP] = "loading", [SETTLING] = "deciding", [DECIDED] = "decided", [CONFIGURING] = "loading",
 };
 
 struct auto_restore {
@@ -240,18 +241,18 @@ static void load(auto_restore *a, uint64_t database) {
 }
 
 static void change_catalog(auto_restore *a, step next, Rq__CatalogChange__Operation operation) {
-        archive_database *settings = current(a);
+        archive_database *d = current(a);
         Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
         change.operation = operation;
-        change.name = settings->name;
+        change.name = d->name;
+        catalog_change_put_settings(&change, &d->settings);
         if (next == CREATING) {
-                change.foreign_keys = settings->foreign_keys == SETTING_ON;
-                change.is_namespace = settings->is_namespace;
+                change.size_limit = 0; /* until LIMITING */
+                change.is_namespace = d->is_namespace;
                 change.staged = true;
                 change.key = RESTORE_KEY;
         }
         change.number = next == PUBLISHING || next == LIMITING ? a->number : 0;
-        change.size_limit = next == LIMITING ? settings->size_limit : 0;
         a->step = next;
         if (node_requests_change(a->node, &change) < 0)
                 look_later(a, PAUSE_MIN_MS);
@@ -260,6 +261,8 @@ static void change_catalog(auto_restore *a, step next, Rq__CatalogChange__Operat
 static void after_settings(auto_restore *a) {
         if (is_at_named(a))
                 change_catalog(a, LIMITING, RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT);
+        else if (settings_catalog_switches(&current(a)->settings, true) != 0)
+                change_catalog(a, CONFIGURING, RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES);
         else
                 load(a, DEFAULT_DATABASE);
 }
@@ -268,7 +271,7 @@ static void switch_settings(auto_restore *a, uint64_t database) {
         settings_entry settings;
         node_requests_use(a->node, database);
         a->step = SWITCHING;
-        if (!settings_entry_fill(&settings, current(a)))
+        if (!settings_entry_fill(&settings, &current(a)->settings))
                 after_settings(a);
         else if (node_requests_entry(a->node, &settings.entry) < 0)
                 look_later(a, PAUSE_MIN_MS);
@@ -333,6 +336,8 @@ static void on_catalog_changed(auto_restore *a, const node_answer *answer) {
                                             : NULL;
         if (result != NULL && a->step == PURGING) {
                 change_catalog(a, CREATING, RQ__CATALOG_CHANGE__OPERATION__CREATE);
+        } else if (result != NULL && result->error[0] == '\0' && a->step == CONFIGURING) {
+                load(a, DEFAULT_DATABASE);
         } else if (result == NULL || result->error[0] != '\0' || result->database == NULL) {
                 (void) snprintf(a->problem, sizeof a->problem, "cannot restore the database \"%s\": %s",
                                 current(a)->name, result != NULL ? result->error : answer->text);
@@ -465,6 +470,7 @@ static void on_answer(void *arg, const node_answer *answer) {
         case PURGING:
         case CREATING:
         case PUBLISHING:
+        case CONFIGURING:
         case LIMITING: on_catalog_changed(a, answer); return;
         case GRANTING: on_access_restored(a, answer); return;
         case SWITCHING: on_switched(a, answer); return;
@@ -507,6 +513,7 @@ static void on_timer(void *arg) {
         case CREATING:
         case PUBLISHING:
         case SWITCHING:
+        case CONFIGURING:
         case LIMITING:
         case GRANTING:
         case FETCHING:

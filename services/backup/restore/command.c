@@ -74,14 +74,26 @@ static void say(const char *what, const full_source *source, const fetched *f, c
 
 /* --- a database file ------------------------------------------------------------- */
 
+/* First the body of a PUT /databases/NAME that recreates them. Older nodes refuse a switch that they don't know, so it
+ * omits those of the catalog that are off. */
 static void say_settings(const archive_database *d) {
-        if (d->foreign_keys != SETTING_UNKNOWN)
-                (void) printf("The database \"%s\" had these settings, which are not in the file: "
-                              "{\"foreign_keys\":%s,\"size_limit\":%" PRIu64 "}\n",
-                              d->name, d->foreign_keys == SETTING_ON ? "true" : "false", d->size_limit);
-        if (d->changes != SETTING_UNKNOWN && d->history != SETTING_UNKNOWN)
-                (void) printf("Its other settings: changes %s, history %s\n", d->changes == SETTING_ON ? "on" : "off",
-                              d->history == SETTING_ON ? "on" : "off");
+        RQ_CLEANUP(rq_buf_done) rq_buf options = {0}, others = {0};
+        const database_settings *s = &d->settings;
+        rq_err r = RQ_OK;
+        if (!settings_have(s, DB_SETTING_FOREIGN_KEYS) && settings_catalog_switches(s, true) == 0)
+                return;
+        for (setting_id id = 0; id < DB_SETTING_COUNT && r >= 0; id++) {
+                if (!settings_have(s, id) || (settings_catalog_switches(s, false) & setting_bit(id)) != 0)
+                        continue;
+                r = setting_is_option(id, false) ? settings_put_json(s, id, &options)
+                                                 : rq_buf_printf(&others, "%s%s %s", others.size > 0 ? ", " : "",
+                                                                 setting_table[id].name, s->values[id] ? "on" : "off");
+        }
+        if (r >= 0 && options.size > 0)
+                (void) printf("The database \"%s\" had these settings, which are not in the file: %s}\n", d->name,
+                              (const char *) options.data);
+        if (r >= 0 && others.size > 0)
+                (void) printf("Its other settings: %s\n", (const char *) others.data);
 }
 
 static void say_lines(const rq_buf *lines) {

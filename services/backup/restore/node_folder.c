@@ -94,19 +94,29 @@ static rq_err write_load(writing *w, uint64_t database, const archive_database *
 static rq_err write_database(writing *w, uint64_t database, const archive_database *d) {
         settings_entry settings;
         const rq_err r = write_load(w, database, d);
-        if (r < 0 || !settings_entry_fill(&settings, d))
+        if (r < 0 || !settings_entry_fill(&settings, &d->settings))
                 return r;
         return write_for_database(w, RECORD_SQL, rq_bytes_of(w->body, rq__sql_entry__pack(&settings.entry, w->body)));
 }
 
-static rq_err write_named(writing *w, archive_database *d) {
+static rq_err write_change(writing *w, Rq__CatalogChange__Operation operation, archive_database *d) {
         Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
-        change.operation = RQ__CATALOG_CHANGE__OPERATION__CREATE;
+        change.operation = operation;
         change.name = d->name;
-        change.size_limit = d->size_limit;
         change.is_namespace = d->is_namespace;
-        const size_t size = rq__catalog_change__pack(&change, w->body);
-        const rq_err r = write_record(w, RECORD_CATALOG, rq_bytes_of(w->body, size));
+        catalog_change_put_settings(&change, &d->settings);
+        return write_record(w, RECORD_CATALOG, rq_bytes_of(w->body, rq__catalog_change__pack(&change, w->body)));
+}
+
+static rq_err write_default(writing *w, archive_database *d) {
+        const rq_err r = write_database(w, DEFAULT_DATABASE, d);
+        if (r < 0 || settings_catalog_switches(&d->settings, true) == 0)
+                return r;
+        return write_change(w, RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES, d);
+}
+
+static rq_err write_named(writing *w, archive_database *d) {
+        const rq_err r = write_change(w, RQ__CATALOG_CHANGE__OPERATION__CREATE, d);
         return r < 0 ? r : write_database(w, w->header.index, d);
 }
 
@@ -126,7 +136,7 @@ static rq_err write_log(writing *w) {
         /* Behind nothing: index, term and clock are 0. */
         rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
         if (r >= 0)
-                r = write_database(w, DEFAULT_DATABASE, &w->all.databases[0]);
+                r = write_default(w, &w->all.databases[0]);
         for (size_t i = 1; i < w->all.count && r >= 0; i++)
                 r = write_named(w, &w->all.databases[i]);
         if (r >= 0)

@@ -152,6 +152,8 @@ void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_c
                 return;
         }
         exchange_permit_as(ex, client);
+        if (client->rule.kind == RULE_DATABASE) /* the rights are checked again, in the same database */
+                ex->params.database = client->params.database;
         if (client->conn != NULL)
                 http_conn_keep_on_eof(client->conn);
         exchange_hold(client, &for_catalog, HOLD_US);

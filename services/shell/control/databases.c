@@ -74,18 +74,9 @@ static uint64_t size_of_default(control *c) {
         return all > unused ? (all - unused) * document_number(json_member(pages, "page_size")) : 0;
 }
 
-/* The response has only the switches that are on. */
-static name_list switches_of(const json_value *entry) {
-        name_list names = {0};
-        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
-                if (setting_table[id].type == SETTING_TYPE_SWITCH && json_member(entry, setting_table[id].name) != NULL)
-                        name_list_add(&names, rq_bytes_text(setting_table[id].name));
-        return names;
-}
-
 static bool has_switches(const json_value *list) {
         const json_value *entry = list != NULL ? list->first : NULL;
-        while (entry != NULL && switches_of(entry).count == 0)
+        while (entry != NULL && switches_in(entry).count == 0)
                 entry = entry->next;
         return entry != NULL;
 }
@@ -105,7 +96,7 @@ static void put_rows(control *c, rq_buf *rows, const json_value *list, bool with
                 put_size(&row, limit, limit > 0);
                 cell_put(&row, json_member(entry, "expires"));
                 if (with_switches)
-                        cell_put_text(&row, switches_of(entry).text);
+                        cell_put_text(&row, switches_in(entry).text);
                 (void) rq_buf_printf(rows, "%s%.*s]", rows->size > 0 ? "," : "", (int) row.size,
                                      (const char *) row.data);
         }

@@ -77,14 +77,25 @@ static bool create(loading *l) {
                                         : ask(l, "PUT", "databases", "", "{}");
 }
 
-static bool set_limit(loading *l, uint64_t bytes) {
+static bool set(loading *l, setting_id id, uint64_t value) {
+        const setting_row *row = &setting_table[id];
         char body[BODY_BYTES];
-        (void) snprintf(body, sizeof body, "{\"size_limit\":%" PRIu64 "}", bytes < INT64_MAX ? bytes : INT64_MAX);
-        return ask(l, "PUT", "databases", "/size-limit", body);
+        if (row->type == SETTING_TYPE_SWITCH)
+                return ask(l, value != 0 ? "PUT" : "DELETE", "databases", row->route, "");
+        (void) snprintf(body, sizeof body, "{\"%s\":%" PRIu64 "}", row->name, value < INT64_MAX ? value : INT64_MAX);
+        return ask(l, "PUT", "databases", row->route, body);
 }
 
-static bool set(loading *l, const char *path, archive_setting setting) {
-        return setting == SETTING_UNKNOWN || ask(l, setting == SETTING_ON ? "PUT" : "DELETE", "databases", path, "");
+/* Skips a setting of the catalog that is off and stays off: the database, or an older cluster, may not have it. */
+static bool set_all(loading *l, const json_value *existing) {
+        const database_settings *s = &l->current->settings;
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
+                const setting_row *row = &setting_table[id];
+                const bool is_off = row->in_catalog && !document_is_true(json_member(existing, row->name));
+                if (settings_have(s, id) && (s->values[id] != 0 || !is_off) && !set(l, id, s->values[id]))
+                        return false;
+        }
+        return true;
 }
 
 static bool upload(loading *l) {
@@ -112,7 +123,7 @@ static const char *revert(loading *l, bool was_created, uint64_t old_limit) {
         if (was_created)
                 state = !l->is_uncertain && ask(l, "DELETE", "databases", "", "") ? "was not restored"
                                                                                   : "was created, but may be empty";
-        else if (old_limit != 0 && !set_limit(l, old_limit))
+        else if (old_limit != 0 && !set(l, DB_SETTING_SIZE_LIMIT, old_limit))
                 state = "may not be loaded, and may have lost its size limit";
         http_cancelled |= was_cancelled;
         return state;
@@ -120,16 +131,13 @@ static const char *revert(loading *l, bool was_created, uint64_t old_limit) {
 
 /* The limit is off during the load, because a database may have outgrown it. Returns NULL, or the database's state. */
 static const char *load_current(loading *l) {
-        const archive_database *d = l->current;
-        const json_value *existing = find_existing(l, d->name);
+        const json_value *existing = find_existing(l, l->current->name);
         const uint64_t old_limit = document_number(json_member(existing, "size_limit"));
         if (existing == NULL && !create(l))
                 return l->is_uncertain ? "may have been created empty" : "was not restored";
-        if ((old_limit != 0 && !set_limit(l, 0)) || !upload(l))
+        if ((old_limit != 0 && !set(l, DB_SETTING_SIZE_LIMIT, 0)) || !upload(l))
                 return revert(l, existing == NULL, old_limit);
-        const bool is_set = set(l, "/db/foreign-keys", d->foreign_keys) && set(l, "/db/history", d->history) &&
-                            set(l, "/db/changes", d->changes) && (d->size_limit == 0 || set_limit(l, d->size_limit));
-        return is_set ? NULL : "is loaded, but lacks some of its settings";
+        return set_all(l, existing) ? NULL : "is loaded, but lacks some of its settings";
 }
 
 static bool load_one(loading *l, const archive_database *d) {
@@ -204,7 +212,7 @@ static void warn(const loading *l) {
         const name_list untouched = list_untouched(l);
         if (untouched.count > 0)
                 session_warning(s, "these databases are not in the archive, and are unchanged: %s", untouched.text);
-        if (a->databases[0].foreign_keys == SETTING_UNKNOWN && a->databases[0].error[0] == '\0')
+        if (!settings_have(&a->databases[0].settings, DB_SETTING_FOREIGN_KEYS) && a->databases[0].error[0] == '\0')
                 session_warning(s, "the file has no settings for the default database. Check rqctl foreign-keys");
 }
 

@@ -31,6 +31,7 @@ typedef struct view {
         uint64_t unenforced_ids[UNENFORCED_IDS_MAX]; /* the first of them */
         uint64_t named_count, dropped_count; /* databases, as the leader has them, or else another node */
         char database[64];  /* the named database that the address selects; "": none */
+        name_list switches; /* of the catalog, that are on in the selected database */
         bool has_indirect;  /* a reachable node could not be asked for its own status */
         disk_use disk;
 } view;
@@ -288,6 +289,8 @@ static void note_databases(view *v, const json_value *status, bool leads) {
                 keep(v->database, document_find(status, "store.database_name"));
         if (leads)
                 note_unenforced_keys(v, status);
+        if (leads || v->switches.count == 0)
+                v->switches = switches_in(document_find(status, "store.settings"));
         if (databases != NULL && (v->named_count == 0 || leads)) {
                 v->named_count = document_number(json_member(databases, "count"));
                 v->dropped_count = document_number(json_member(databases, "dropped"));
@@ -397,6 +400,9 @@ static void show_databases(const view *v) {
                 (void) fprintf(out, "Named databases: %llu, and %llu dropped (rqctl database list). The table shows "
                                     "the size of the default database.\n",
                                (unsigned long long) v->named_count, (unsigned long long) v->dropped_count);
+        if (v->switches.count > 0)
+                (void) fprintf(out, "Settings that are on in the database %s: %s.\n",
+                               is_named ? v->database : "default", v->switches.text);
         if (has_others)
                 show_notable_databases(v);
         else if (v->unenforced_count > 0)

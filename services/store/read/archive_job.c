@@ -63,9 +63,7 @@ read_event *archive_job_run(read_worker *w, read_job *job) {
                 end_member(&s);
                 held_state_check(&held, &job->stop);
         }
-        member->foreign_keys = held.foreign_keys;
-        member->history = held.history;
-        member->changes = held.changes;
+        settings_merge(&member->settings, &held.settings);
         memcpy(member->error, held.error, sizeof member->error);
         return s.gave_up || atomic_load(&job->stop) ? NULL : read_event_new(job, READ_LAST, a->index, (rq_bytes) {0});
 }

@@ -22,7 +22,8 @@ struct archive_source {
 
 static void add(archive_source *s, const catalog_entry *entry, uint64_t *numbers) {
         archive_database *d = &s->content.databases[s->content.count];
-        *d = (archive_database) { .size_limit = entry->size_limit, .is_namespace = entry->is_namespace };
+        *d = (archive_database) { .settings = catalog_settings(router_catalog(s->router), entry->number),
+                                  .is_namespace = entry->is_namespace };
         memcpy(d->name, entry->name, sizeof d->name);
         numbers[s->content.count] = entry->number;
         s->entries[s->content.count++] = *entry;
@@ -47,7 +48,7 @@ static rq_err begin(archive_source *s, cuts *all, const Rq__Archive *options) {
                 if (c->entries[i].state == DATABASE_LIVE)
                         add(s, &c->entries[i], numbers);
         const bool is_plain = options->plain_if_alone && !options->skips_failed && s->content.count == 1 &&
-                              s->content.access.size == 0;
+                              s->content.access.size == 0 && c->default_switches == 0;
         s->job = (archive_job) { .index = c->index, .vacuumed = options->vacuum, .is_plain = is_plain };
         s->skips_failed = options->skips_failed;
         return cut_begin(all, c->index, numbers, s->content.count, options->vacuum, &s->job.cut);

@@ -25,12 +25,11 @@ static void note(held_state *h, const char *what, const char *why) {
 static void end_snapshot(held_state *h) { (void) sqlite3_close(RQ_TAKE(h->snapshot, NULL)); }
 
 void held_state_open(held_state *h, files *f, const store_state *state) {
-        *h = (held_state) {
-                .index = state->index,
-                .foreign_keys = archive_setting_of(foreign_keys_enforced(state->foreign_keys, files_foreign_keys(f))),
-                .history = archive_setting_of(state->history),
-                .changes = archive_setting_of(state->changes_from != 0),
-        };
+        *h = (held_state) { .index = state->index };
+        settings_set(&h->settings, DB_SETTING_FOREIGN_KEYS,
+                     foreign_keys_enforced(state->foreign_keys, files_foreign_keys(f)));
+        settings_set(&h->settings, DB_SETTING_CHANGES, state->changes_from != 0);
+        settings_set(&h->settings, DB_SETTING_HISTORY, state->history);
         const rq_err r = files_open_snapshot(f, &h->snapshot);
         if (r < 0)
                 note(h, "it cannot be read: ", rq_err_text(r));

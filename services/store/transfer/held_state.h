@@ -13,7 +13,7 @@ typedef struct held_state {
         bool is_copied;
         int fd;            /* of that copy */
         uint64_t index, bytes;
-        archive_setting foreign_keys, history, changes;
+        database_settings settings;      /* those that the catalog doesn't store */
         char error[ARCHIVE_ERROR_BYTES]; /* the first one; "": none */
 } held_state;
 

@@ -153,6 +153,8 @@ def owners(c):
         shop.within("shop").sql("CREATE TABLE %s(x)" % node.node_id)
         found = [who.request("POST", "/db/query", ["SELECT 1"]).status for who in (shop, shop.within("blog"))]
         c.check(found == [403, 403], "other databases: %s" % found)
+        found = [who.request("PUT", "/db/concurrent").status for who in (shop.within("shop"), shop, shop.within("blog"))]
+        c.check(found == [200, 403, 403], "an owner switches only its own database: %s" % found)
     before = admin.json("GET", "/access")
     for text in ('role "shop" already exists', "rqctl user drop shop and rqctl role drop shop"):
         t.expect(1, text, "database create second --owner shop")

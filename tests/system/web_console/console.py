@@ -267,6 +267,9 @@ def cluster(c):
     console = console_of(c, first)
     b = console.browser
     console.page("Cluster")
+    b.one(".settings [data-key=concurrent] dd", "off")
+    ask(first, "PUT", "/db/concurrent")
+    b.one(".settings [data-key=concurrent] dd", "on")
     b.press("tr:nth-child(2) button", "Make leader")
     b.press("dialog button", "Make leader")
     b.one(".message", "is now the leader")

@@ -53,11 +53,19 @@ function diskUse(store) {
   ];
 }
 
+/** A switch is a boolean, and a limit is in bytes. @param {boolean | number} value */
+function settingText(value) {
+  if (typeof value === "boolean") return value ? "on" : "off";
+  return value > 0 ? bytes(value) : "none";
+}
+
 class ClusterPage {
   constructor() {
     this.members = h("tbody");
     this.writes = h("p.writes", { hidden: true });
     this.own = h("dl.figures");
+    this.settingList = h("dl.figures.settings");
+    this.settingsTitle = h("h2", { hidden: true }, `Settings of the database ${databaseName || "default"}`);
     this.disk = h("tbody");
     this.services = h("tbody");
     this.message = h("p.message", { role: "status", hidden: true });
@@ -67,7 +75,8 @@ class ClusterPage {
       this.writes, h("h2", {}, `This node, ${session.node}`), this.own,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Service", "State", "Since", "Restarts"].map((t) => h("th", {}, t)))), this.services)),
       h("h2", {}, "Disk usage"),
-      h("div.wide", {}, h("table.stacked.disk", {}, h("thead", {}, h("tr", {}, ["Data", "Size", "Expires"].map((t) => h("th", {}, t)))), this.disk)));
+      h("div.wide", {}, h("table.stacked.disk", {}, h("thead", {}, h("tr", {}, ["Data", "Size", "Expires"].map((t) => h("th", {}, t)))), this.disk)),
+      this.settingsTitle, this.settingList);
   }
 
   /** @param {AbortSignal} signal */
@@ -116,6 +125,8 @@ class ClusterPage {
       ["Last fsync", seconds((raft.log?.fsync_us_last ?? NaN) / 1e6)],
     ];
     fill(this.own, figures.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value ?? "–"))));
+    this.settingsTitle.hidden = !store.settings;
+    renew(this.settingList, Object.entries(store.settings ?? {}).map(([name, value]) => h("div", { "data-key": name }, h("dt", {}, name), h("dd", {}, settingText(value)))));
     renew(this.disk, diskUse(store).map(([name, size, expiry]) => h("tr", { "data-key": name }, h("th", { scope: "row" }, name),
       h("td.numeric", {}, bytes(size)), h("td", { "data-title": expiry ? "Expires" : null }, expiry))));
     renew(this.services, (status.services?.children ?? []).map((/** @type {any} */ s) => h("tr", { "data-key": s.name }, h("th", { scope: "row" }, s.name),

@@ -20,23 +20,37 @@
 enum { COUNT = 3 };
 
 static const char *const contents[COUNT] = { "default pages", "shop pages", "" };
+
+/* In the order of setting_id. */
+#define SETTINGS(known, ...) .settings = { known, { __VA_ARGS__ } }
+enum {
+        OF_FAILED = 1 << DB_SETTING_SIZE_LIMIT,
+        OF_0_4    = OF_FAILED | 1 << DB_SETTING_FOREIGN_KEYS,
+        OF_0_5    = OF_0_4 | 1 << DB_SETTING_CHANGES | 1 << DB_SETTING_HISTORY,
+        OF_0_6    = OF_0_5 | 1 << DB_SETTING_CONCURRENT,
+};
+
 static const archive_database of_0_4[COUNT] = {
         { .name = "default" },
-        { .name = "shop", .foreign_keys = SETTING_ON, .size_limit = UINT64_MAX },
-        { .name = "b-2", .foreign_keys = SETTING_OFF },
+        { .name = "shop", SETTINGS(OF_0_4, true, UINT64_MAX) },
+        { .name = "b-2", SETTINGS(OF_0_4, false, 0) },
 };
 static const archive_database of_0_5[COUNT] = {
-        { .name = "default", .foreign_keys = SETTING_ON, .history = SETTING_OFF, .changes = SETTING_ON },
-        { .name = "shop", .foreign_keys = SETTING_OFF, .history = SETTING_ON, .changes = SETTING_OFF,
-          .is_namespace = true, .size_limit = UINT64_MAX },
-        { .name = "b-2", .error = "it is \"damaged\"" },
+        { .name = "default", SETTINGS(OF_0_5, true, 0, true, false) },
+        { .name = "shop", SETTINGS(OF_0_5, false, UINT64_MAX, false, true), .is_namespace = true },
+        { .name = "b-2", SETTINGS(OF_FAILED, false, 0), .error = "it is \"damaged\"" },
+};
+static const archive_database of_0_6[COUNT] = {
+        { .name = "default", SETTINGS(OF_0_6, true, 0, true, false, false) },
+        { .name = "shop", SETTINGS(OF_0_6, false, UINT64_MAX, false, true, true), .is_namespace = true },
+        { .name = "b-2", SETTINGS(OF_FAILED, false, 0), .error = "it is \"damaged\"" },
 };
 
 static rq_buf make_archive(void) {
         rq_buf out = {0};
         archive_database all[COUNT];
         for (size_t i = 0; i < COUNT; i++) {
-                all[i] = of_0_5[i];
+                all[i] = of_0_6[i];
                 all[i].bytes = strlen(contents[i]);
                 all[i].checksum = rq_crc32c(0, contents[i], strlen(contents[i]));
                 assert_int_equal(archive_begin_member(&all[i], &out), RQ_OK);
@@ -55,8 +69,8 @@ static void check_archive(int fd, bool verifies, const archive_database *wanted)
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         assert_int_equal(archive_read(fd, verifies, &a, &problem), RQ_OK);
         assert_int_equal(a.count, COUNT);
-        assert_true(rq_bytes_equal(rq_buf_bytes(&a.access), rq_bytes_text(wanted == of_0_5 ? USERS : "")));
-        assert_int_equal(a.access_enabled, wanted == of_0_5);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&a.access), rq_bytes_text(wanted != of_0_4 ? USERS : "")));
+        assert_int_equal(a.access_enabled, wanted != of_0_4);
         for (size_t i = 0; i < COUNT; i++) {
                 const archive_database *d = &a.databases[i];
                 char content[32] = {0};
@@ -66,11 +80,9 @@ static void check_archive(int fd, bool verifies, const archive_database *wanted)
                 assert_string_equal(content, contents[i]);
                 assert_string_equal(d->name, wanted[i].name);
                 assert_string_equal(d->error, wanted[i].error);
-                assert_int_equal(d->foreign_keys, wanted[i].foreign_keys);
-                assert_int_equal(d->history, wanted[i].history);
-                assert_int_equal(d->changes, wanted[i].changes);
+                assert_int_equal(d->settings.known, wanted[i].settings.known);
+                assert_memory_equal(d->settings.values, wanted[i].settings.values, sizeof d->settings.values);
                 assert_int_equal(d->is_namespace, wanted[i].is_namespace);
-                assert_true(d->size_limit == wanted[i].size_limit);
         }
 }
 
@@ -78,14 +90,16 @@ static void test_the_golden_samples_stay_readable(void **state) {
         RQ_CLEANUP(rq_buf_done) rq_buf made = make_archive();
         const bool writes = getenv("RQ_WRITE_GOLDEN") != NULL;
         RQ_CLEANUP(rq_closep) int v1 = open(RQ_GOLDEN_DIR "/archive.v1.tar", O_CLOEXEC | O_RDONLY);
-        RQ_CLEANUP(rq_closep) int v2 = open(RQ_GOLDEN_DIR "/archive.v2.tar",
-                                            O_CLOEXEC | (writes ? O_RDWR | O_CREAT : O_RDONLY), 0644);
+        RQ_CLEANUP(rq_closep) int v2 = open(RQ_GOLDEN_DIR "/archive.v2.tar", O_CLOEXEC | O_RDONLY);
+        RQ_CLEANUP(rq_closep) int newest = open(RQ_GOLDEN_DIR "/archive-concurrent.v2.tar",
+                                                O_CLOEXEC | (writes ? O_RDWR | O_CREAT : O_RDONLY), 0644);
         (void) state;
         if (writes)
-                assert_int_equal(rq_write_whole_at(v2, rq_buf_bytes(&made), 0), RQ_OK);
+                assert_int_equal(rq_write_whole_at(newest, rq_buf_bytes(&made), 0), RQ_OK);
         for (int verifies = 0; verifies < 2; verifies++) {
                 check_archive(v1, verifies, of_0_4);
                 check_archive(v2, verifies, of_0_5);
+                check_archive(newest, verifies, of_0_6);
         }
 }
 
@@ -94,7 +108,7 @@ static void test_every_truncation_is_refused(void **state) {
         RQ_CLEANUP(rq_closep) int fd = memfd_create("archive", MFD_CLOEXEC);
         (void) state;
         assert_int_equal(rq_write_whole_at(fd, rq_buf_bytes(&made), 0), RQ_OK);
-        check_archive(fd, true, of_0_5);
+        check_archive(fd, true, of_0_6);
         for (off_t size = (off_t) made.size - 1; size >= 0; size--) {
                 RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
                 archive a = {0};
