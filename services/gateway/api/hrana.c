@@ -46,6 +46,7 @@ typedef struct pipeline {
         rq_buf base_url;         /* of a named database */
         rq_err err;              /* of putting results together */
         bool closed, inside;
+        bool knows_close, has_close; /* among its requests */
         bool again;              /* a request is done, and the next has not started */
 } pipeline;
 
@@ -357,7 +358,6 @@ static pipeline *new_pipeline(exchange *ex) {
         }
         p->stream.session.gw = ex->gw;
         hrana_run_init(&p->run, &p->stream, ex, on_done);
-        p->run.goes_on = goes_on;
         return p;
 }
 
@@ -387,6 +387,18 @@ static bool visit_requests(const pipeline *p, bool (*visit)(const hrana_request 
                        (!any || (problem[0] == '\0' && visit(&request, arg)));
         (void) rq_arena_free(arena);
         return good;
+}
+
+static bool leaves_open(const hrana_request *request, void *arg) {
+        (void) arg;
+        return request->kind != HRANA_CLOSE;
+}
+
+static bool ends_stream(hrana_run *run) {
+        pipeline *p = pipeline_of(run->work.client);
+        if (p->form == FORM_PIPELINE && !RQ_TAKE(p->knows_close, true))
+                p->has_close = !visit_requests(p, leaves_open, NULL);
+        return p->form == FORM_PIPELINE ? p->has_close : p->form != FORM_CURSOR;
 }
 
 static bool never(const hrana_run *run) {
@@ -675,6 +687,8 @@ static void start(exchange *ex) {
                 answer_error(ex, 409, text, "SQLITE_ERROR", ERROR_CONFLICT);
                 return;
         }
+        p->run.goes_on = goes_on;
+        p->run.ends_stream = ends_stream;
         hrana_claim_take(&p->claim, &p->run.work, p->body.baton, supersede);
         if (ex->params.named.size == 0) {
                 start_on_session(ex);
@@ -695,11 +709,6 @@ static void on_settled(exchange *ex, const failure_answer *refusal) {
                 answer_invalid(ex, DATABASE_TOKEN_IS_FOREIGN("baton"));
         else
                 start(ex);
-}
-
-static bool leaves_open(const hrana_request *request, void *arg) {
-        (void) arg;
-        return request->kind != HRANA_CLOSE;
 }
 
 static bool is_no_describe(const hrana_request *request, void *arg) {

@@ -333,6 +333,11 @@ static bool is_followed(const session_work *work) {
         return hrana_is_followed(run, run->until > 0 ? run->until + 2 : run->step + 1);
 }
 
+static bool is_self_contained(session_work *work) {
+        hrana_run *run = (hrana_run *) work;
+        return run->ends_stream != NULL && run->ends_stream(run);
+}
+
 /* --- steps ------------------------------------------------------------------------ */
 
 static void start_batch_transaction(hrana_run *run, rq_bytes begin) {
@@ -442,7 +447,8 @@ static bool begin_batch(hrana_run *run) {
 void hrana_run_init(hrana_run *run, hrana_stream *stream, exchange *client, void (*done)(hrana_run *run)) {
         static const session_protocol protocol = {
                 .put = put, .on_result = on_result, .resume = on_step, .is_followed = is_followed,
-                .before_call = before_call, .after_call = after_call, .typed = true,
+                .before_call = before_call, .after_call = after_call, .is_self_contained = is_self_contained,
+                .typed = true,
         };
         *run = (hrana_run) { .stream = stream, .done = done };
         session_work_init(&run->work, &protocol, &stream->session, client);

@@ -25,6 +25,8 @@ struct hrana_run {
 
         /* Whether a statement may follow on the session, behind the request at hand. NULL: it may. */
         bool (*goes_on)(const hrana_run *run);
+        /* Whether the stream ends with the client's HTTP request. NULL: it doesn't. */
+        bool (*ends_stream)(hrana_run *run);
 
         bool is_retried;         /* the client retries transient failures, so the first one stops the run */
         rq_uuid lost;            /* this transaction was lost in a failover, and fails like one with a conflict */

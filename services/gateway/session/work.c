@@ -255,6 +255,11 @@ static void fill_call(session_work *w, call *c) {
         c->session = rq_bytes_text(s->state);
 }
 
+/* If such a request's client has gone, nobody would release the write lock that it takes. */
+static bool may_leave_open(session_work *w) {
+        return w->has_url || w->protocol->is_self_contained == NULL || !w->protocol->is_self_contained(w);
+}
+
 static void start_call(session_work *w, call_kind kind, call *c) {
         session *s = w->session;
         call_result supplied;
@@ -282,7 +287,7 @@ static void start_call(session_work *w, call_kind kind, call *c) {
         w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE || (kind == CALL_REQUEST && !c->may_be_read);
         if (w->may_be_logged && w->client->conn != NULL) /* a half-closed client still gets the outcome */
                 http_conn_keep_on_eof(w->client->conn);
-        if ((kind == CALL_BEGIN || kind == CALL_RUN) && w->client->conn != NULL) /* it may wait for the write lock */
+        if ((kind == CALL_BEGIN || kind == CALL_RUN) && w->client->conn != NULL && may_leave_open(w))
                 http_conn_detect_close(w->client->conn);
         const bool was_in_call_start = w->in_call_start;
         w->waiting = w->in_call_start = true;

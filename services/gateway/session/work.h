@@ -29,6 +29,8 @@ typedef struct session_protocol {
         void (*resume)(session_work *work);
         /* Optional: whether another statement may follow the current ones on this session. By default it may. */
         bool (*is_followed)(const session_work *work);
+        /* Optional: whether the client's request also ends the session, and so leaves no transaction open. */
+        bool (*is_self_contained)(session_work *work);
         /* Optional: may give a call its key. Returns 1 to supply its outcome in place of making it, else 0.
          * Errors: RQ_ENOMEM. */
         int (*before_call)(session_work *work, call *c, call_result *ret_result);

@@ -8,6 +8,7 @@ import json
 import os
 import socket
 import sys
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -171,6 +172,22 @@ def a_half_closed_client_gets_its_response(c: cases.Case) -> None:
     c.check(wait_for("a response after a half-close", 60, commits), "the transaction commits")
 
 
+def a_whole_transaction_needs_no_listener(c: cases.Case) -> None:
+    """Its request closes the stream, so it cannot leave the lock taken. A node that is too slow drops such a client."""
+    node = started(c)
+
+    def commits() -> bool:
+        insert = new_insert()
+        target, body = Hrana(node).request("BEGIN", insert, "COMMIT")
+        body["requests"].append({"type": "close"})
+        with locked(node):
+            send_waiting(node, (target, body), insert).close()
+            time.sleep(0.05)    # for the node to see the end of the connection
+        check_lock_is_free(c, node, "a whole transaction")
+        return was_kept(node, insert)
+    c.check(wait_for("a transaction whose client has gone", 60, commits), "the transaction commits")
+
+
 def websockets(c: cases.Case) -> None:
     """Requests of a stream keep their order, so ROLLBACK and close_stream let the step run, and end it right after."""
     node = started(c)
@@ -209,7 +226,7 @@ def a_deleted_session_url(c: cases.Case) -> None:
 
 
 TESTS = [a_rollback_overtakes_a_waiting_step, a_resent_step_replaces_the_first, the_client_disconnects,
-         a_half_closed_client_gets_its_response, websockets, a_deleted_session_url]
+         a_half_closed_client_gets_its_response, a_whole_transaction_needs_no_listener, websockets, a_deleted_session_url]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
