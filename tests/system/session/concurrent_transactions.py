@@ -157,6 +157,20 @@ def conflicts_and_migrations_take_the_lock(c):
         c.check(line + "\n" in figures, "/metrics lacks " + line)
 
 
+def many_tables(c):
+    """Ids are reserved in 32 tables; in further ones they are only estimated. The ninth table of a text gets no floor."""
+    node, = start(c, 1)
+    plain(node, "".join("CREATE TABLE t%d(v);" % i for i in range(33)))
+    for count, per_text, outcome in ((32, 8, True), (33, 1, True), (9, 9, "SQLITE_BUSY")):
+        first, second = Tx(node), Tx(node)
+        for tx in (first, second):
+            for at in range(0, count, per_text):
+                text = "".join("INSERT INTO t%d VALUES(0);" % i for i in range(at, at + per_text))
+                tx.send({"type": "sequence", "sql": text})
+        c.check([first.commit(), second.commit()] == [True, outcome], "%d tables, %d per text" % (count, per_text))
+    c.check([plain(node, "SELECT count(*) FROM t%d" % i) for i in (8, 31, 32)] == [[[5]], [[4]], [[2]]], "the rows")
+
+
 def a_slow_client_loses_its_place(c):
     node, = start(c, 1, ["-transaction-turn-timeout", "5s", *PATIENT])
     slow = Tx(node, "BEGIN")
@@ -205,5 +219,5 @@ def a_kept_lock_is_recalled(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([commits_follow_the_order_of_ids, only_those_who_ask_get_gaps, conflicts_and_migrations_take_the_lock,
-                         a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
+                         many_tables, a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
                         cases.Case, cases.arguments(__doc__).parse_args()))
