@@ -33,13 +33,17 @@ void transaction_done(session *s) {
  *
  * A node of rqlite would keep a lone BEGIN for all its clients, so a read asks first. Another read follows the BEGIN,
  * since a transaction that begins with a write holds other writes back, and nobody is to wait for people who think. */
-static bool open_at_node(session *s, bool writes) {
+static bool open_at_node(session *s, begin_mode mode) {
+        static const struct { const char *path, *statements; } requests[] = {
+                [BEGIN_DEFERRED]   = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
+                [BEGIN_READ_ONLY]  = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
+                [BEGIN_IMMEDIATE]  = { "db/request", "\"BEGIN IMMEDIATE\",\"SELECT 1\"" },
+                [BEGIN_EXCLUSIVE]  = { "db/request", "\"BEGIN EXCLUSIVE\",\"SELECT 1\"" },
+                [BEGIN_CONCURRENT] = { "db/request", "\"BEGIN CONCURRENT\",\"SELECT 1\"" },
+        };
         if (!s->has_sessions && !node_sql_run_own(s, for_all, "\"SELECT 1\"", false))
                 return false;
-        if (!s->has_sessions)
-                return true;
-        return writes ? node_sql_run_own(s, "db/request", "\"BEGIN IMMEDIATE\",\"SELECT 1\"", false)
-                      : node_sql_run_own(s, for_all, "\"BEGIN\",\"SELECT 1\"", false);
+        return !s->has_sessions || node_sql_run_own(s, requests[mode].path, requests[mode].statements, false);
 }
 
 /* /db/query refuses writes in every version of rq, and in rqlite, whereas only rq 0.6 knows READONLY. */
@@ -50,8 +54,7 @@ const char *transaction_path(const session *s, bool may_write) {
 }
 
 void transaction_begin(session *s, begin_mode mode) {
-        if (s->interactive && s->source == NULL && !s->force_writes && !s->is_branch &&
-            !open_at_node(s, mode == BEGIN_IMMEDIATE)) {
+        if (s->interactive && s->source == NULL && !s->force_writes && !s->is_branch && !open_at_node(s, mode)) {
                 transaction_done(s);
                 lose(s);
                 return;

@@ -12,16 +12,14 @@
 #include "show/text.h"
 
 static const char *const of_sql[] = {
-        "ALTER",      "ANALYZE", "AND",     "AS",        "ASC",       "BEGIN",    "BETWEEN",    "BY",     "CASE",
-        "CAST",       "CHECK",   "COLLATE", "COLUMN",    "COMMIT",    "CONFLICT", "CONSTRAINT", "COUNT",  "CREATE",
-        "CROSS",      "DEFAULT", "DELETE",  "DESC",      "DISTINCT",  "DO",       "DROP",       "ELSE",   "END",
-        "EXCEPT",     "EXISTS",  "EXPLAIN", "FILTER",    "FOREIGN",   "FROM",     "GLOB",       "GROUP",  "HAVING",
-        "IN",         "INDEX",   "INSERT",  "INTERSECT", "INTO",      "IS",       "ISNULL",     "JOIN",   "KEY",
-        "LEFT",       "LIKE",    "LIMIT",   "NOT",       "NOTHING",   "NOTNULL",  "NULL",       "OFFSET", "ON",
-        "OR",         "ORDER",   "OVER",    "PARTITION", "PLAN",      "PRAGMA",   "PRIMARY",    "QUERY",  "RECURSIVE",
-        "REFERENCES", "REINDEX", "RENAME",  "REPLACE",   "RETURNING", "ROLLBACK", "SELECT",     "SET",    "STRICT",
-        "TABLE",      "THEN",    "TRIGGER", "UNION",     "UNIQUE",    "UPDATE",   "USING",      "VALUES", "VIEW",
-        "VIRTUAL",    "WHEN",    "WHERE",   "WINDOW",    "WITH",      "WITHOUT",
+        "ALTER", "ANALYZE", "AND", "AS", "ASC", "BEGIN", "BETWEEN", "BY", "CASE", "CAST", "CHECK", "COLLATE", "COLUMN",
+        "COMMIT", "CONCURRENT", "CONFLICT", "CONSTRAINT", "COUNT", "CREATE", "CROSS", "DEFAULT", "DELETE", "DESC",
+        "DISTINCT", "DO", "DROP", "ELSE", "END", "EXCEPT", "EXCLUSIVE", "EXISTS", "EXPLAIN", "FILTER", "FOREIGN",
+        "FROM", "GLOB", "GROUP", "HAVING", "IMMEDIATE", "IN", "INDEX", "INSERT", "INTERSECT", "INTO", "IS", "ISNULL",
+        "JOIN", "KEY", "LEFT", "LIKE", "LIMIT", "NOT", "NOTHING", "NOTNULL", "NULL", "OFFSET", "ON", "OR", "ORDER",
+        "OVER", "PARTITION", "PLAN", "PRAGMA", "PRIMARY", "QUERY", "RECURSIVE", "REFERENCES", "REINDEX", "RENAME",
+        "REPLACE", "RETURNING", "ROLLBACK", "SELECT", "SET", "STRICT", "TABLE", "THEN", "TRIGGER", "UNION", "UNIQUE",
+        "UPDATE", "USING", "VALUES", "VIEW", "VIRTUAL", "WHEN", "WHERE", "WINDOW", "WITH", "WITHOUT",
 };
 
 static const char *const functions[] = {

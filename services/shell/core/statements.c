@@ -90,8 +90,12 @@ begin_mode statement_begin_mode(rq_bytes text) {
         for (rq_bytes word; (word = next_word(text, &at)).size > 0;) {
                 if (sql_word_is(word, "readonly") || sql_word_is(word, "only"))
                         return BEGIN_READ_ONLY;
-                if (sql_word_is(word, "immediate") || sql_word_is(word, "exclusive"))
+                if (sql_word_is(word, "immediate"))
                         mode = BEGIN_IMMEDIATE;
+                else if (sql_word_is(word, "exclusive"))
+                        mode = BEGIN_EXCLUSIVE;
+                else if (sql_word_is(word, "concurrent"))
+                        mode = BEGIN_CONCURRENT;
         }
         return mode;
 }

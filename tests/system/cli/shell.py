@@ -18,7 +18,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import proxy_form
-from cluster_nodes import wait_for
+from cluster_nodes import ask, wait_for
 from http_api.http_tls import Bench
 from rqnode import Node, Tally, exit_on_sigterm, free_port
 
@@ -225,6 +225,31 @@ def around_transactions(t, s):
     w.sees(r"\d> $")
     t.check(other.wait(60) == 0, "until its end")
     w.leave()
+
+
+def concurrent_transactions(t, s):
+    code, out, err = s.run("CREATE TABLE co(id INTEGER PRIMARY KEY);\nBEGIN CONCURRENT TRANSACTION;\nINSERT INTO co VALUES(NULL);\nCOMMIT;\n"
+                           "begin concurrent;\nINSERT INTO co VALUES(NULL);\nROLLBACK;\nSELECT id FROM co;", "-m", "csv")
+    t.check((code, out) == (0, "id\n1\n"), "BEGIN CONCURRENT in a script: %d %r %r" % (code, out, err))
+    first, second = Terminal(s, "-m", "csv"), Terminal(s, "-m", "csv")
+    for w, rowid in ((first, 2), (second, 3)):
+        w.sees("> $")
+        w.type("begin conc\t;\n")
+        t.check(w.sees(r"urrent .*\*> $"), "CONCURRENT is completed, and begins a transaction: %r" % w.seen)
+        w.type("insert into co values(null) returning id + 40 as n;\n")
+        t.check(w.sees(r"\n4%d\r.*\*> $" % rowid), "each open transaction gets its own id: %r" % w.seen)
+    for w in (first, second):
+        w.type("commit;\n")
+        t.check(w.sees(r"\d> $") and "Error" not in w.seen, "both commit: %r" % w.seen)
+    second.leave()
+    t.check(ask(s.node, "PUT", "/db/concurrent").status == 200, "the setting is switched on")
+    first.type("begin exclusive;\n")
+    first.sees(r"\*> $")
+    t.check(ask(s.node, "POST", "/db/execute?timeout=200ms", ["DELETE FROM co"]).status == 503, "with the setting, BEGIN EXCLUSIVE takes the write lock")
+    first.type("rollback;\n")
+    first.sees(r"\d> $")
+    first.leave()
+    t.check(ask(s.node, "DELETE", "/db/concurrent").status == 200 and s.run("DROP TABLE co")[0] == 0, "the setting is switched off")
 
 
 def broken_off(t, s):
@@ -692,8 +717,8 @@ def main():
         node.start()
         node.wait_ready()
         s = Shell(args.rqsql, node, node.work_dir)
-        for part in (scripts, transactions, read_only_transactions, around_transactions, broken_off, groups, repeated, data, of_psql, large, cluster, hosts,
-                     as_rqlite, typing, lost_commit, without_sessions):
+        for part in (scripts, transactions, read_only_transactions, around_transactions, concurrent_transactions, broken_off, groups, repeated, data, of_psql, large,
+                     cluster, hosts, as_rqlite, typing, lost_commit, without_sessions):
             part(t, s)
         if t.failed:
             node.dump_log()

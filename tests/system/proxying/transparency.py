@@ -105,6 +105,24 @@ def a_stop_releases_the_write_lock(c):
     c.check(query(node, "SELECT v FROM t") == [(3,)], "the transaction was rolled back")
 
 
+def concurrent_transactions_follow_the_leader(c):
+    """Anywhere else they would take the write lock, and so could not be open together."""
+    cluster = c.started(3, [*PATIENT, "-transaction-turn-timeout", "60s"])
+    front = c.front(cluster.nodes, ["-probe-timeout", "10s"])
+    write(front, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
+    ask(led(cluster), "POST", "/leader?wait")
+    wait_for("the proxy follows the leader", 10, lambda: front.current(cluster) is led(cluster))
+    insert, stream, socket = "INSERT INTO t(v) VALUES('%s')", Stream(front), Socket(front)
+    socket.hello()
+    stream.send(execute("BEGIN CONCURRENT"), execute(insert % "HTTP"))
+    socket.ask(OPEN, execute("BEGIN CONCURRENT TRANSACTION"), execute(insert % "WebSocket"))
+    name = document(ask(front, "POST", "/db/tx?concurrent", [insert % "/db/tx"]))["transaction"]
+    commits = [*stream.send(execute("COMMIT")), *socket.ask(execute("COMMIT")), document(ask(front, "POST", "/db/tx/%s/commit" % name))]
+    stream.send(batch(("BEGIN CONCURRENT", None), (insert % "batch", {"type": "ok", "step": 0}), ("COMMIT", {"type": "ok", "step": 1})))
+    rows = query(front, "SELECT v FROM t ORDER BY id")
+    c.check(rows == [("HTTP",), ("WebSocket",), ("/db/tx",), ("batch",)], "all have committed, in order: %s, after %s" % (rows, commits))
+
+
 def queued_writes_keep_their_order(c):
     cluster = c.started(3, [*PATIENT, "-write-queue-timeout", "2s"])
     front = c.front(cluster.nodes)
@@ -144,4 +162,4 @@ def names_that_move(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([sessions_and_refusals, hosts, handshakes, applied_writes_say_so, reads_have_no_unknown_outcome, a_stop_releases_the_write_lock,
-                         queued_writes_keep_their_order, names_that_move], hrana_case.Case, cases.arguments(__doc__).parse_args()))
+                         concurrent_transactions_follow_the_leader, queued_writes_keep_their_order, names_that_move], hrana_case.Case, cases.arguments(__doc__).parse_args()))
