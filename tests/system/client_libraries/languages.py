@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The examples of docs/languages.md, as they stand there, with the published packages: against one node, and against three
-of which the leader has just died; and connections.py. One whose tools aren't installed is skipped, and said so. Packages are kept in
---work."""
+of which the leader has just died; and connections.py and retries.py. One whose tools aren't installed is skipped, and said so. Packages
+are kept in --work."""
 
 import http.client
 import http.server
@@ -62,6 +62,7 @@ def drizzle(folder):
 
 
 def prisma_packages(folder):
+    os.environ["CHECKPOINT_DISABLE"] = "1"      # Otherwise its command line reports to its makers.
     return npm(folder, "prisma@7.10.1", "@prisma/client@7.10.1", "@prisma/adapter-libsql@7.10.0", "@libsql/client@0.17.4")
 
 
@@ -371,7 +372,7 @@ console.log(await db.execute("SELECT 1"));
 
 
 def main():
-    from client_libraries import connections    # which needs this file
+    from client_libraries import connections, retries    # which need this file
     from proxying.hrana_clients import clients_through_the_proxy
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", help="where packages and programs are kept (default: build/languages, build/setups)")
@@ -385,7 +386,7 @@ def main():
         tests += (javascript_with_an_embedded_replica, javascript_when_a_node_dies, javascript_with_large_integers, javascript_with_an_authority,
                   python_with_an_authority, drizzle_kit)
     else:
-        tests += javascript_behind_a_load_balancer, *connections.TESTS, clients_through_the_proxy
+        tests += javascript_behind_a_load_balancer, *connections.TESTS, *retries.TESTS, clients_through_the_proxy
     tests = [test for test in tests if test.__name__.removeprefix("connection_of_") not in args.without]
 
     def skip(test):
