@@ -41,12 +41,7 @@ class Client:
             n += 1
             begin, away = time.monotonic(), self.away
             try:
-                if self.level in ASKS:
-                    self.ask(client)
-                elif self.level:
-                    query(self.node, "SELECT count(*) FROM t WHERE id < 50", self.level, client=client)
-                else:
-                    execute(self.node, ["INSERT INTO t(v) VALUES(?)", "%s-%d" % (self.node.node_id, n)], client=client)
+                self.request(client, n)
                 self.done.append((begin, time.monotonic()))
             except (HttpFailure, Refused) as e:
                 if not away and not self.away:
@@ -55,6 +50,14 @@ class Client:
                 time.sleep(0.02)
             time.sleep(0.002 if self.level is None else 0.01)
         client.close()
+
+    def request(self, client, n):
+        if self.level in ASKS:
+            self.ask(client)
+        elif self.level:
+            query(self.node, "SELECT count(*) FROM t WHERE id < 50", self.level, client=client)
+        else:
+            execute(self.node, ["INSERT INTO t(v) VALUES(?)", "%s-%d" % (self.node.node_id, n)], client=client)
 
     def ask(self, client):
         method, target, body, wanted = ASKS[self.level]

@@ -79,6 +79,12 @@ def expect_equal_content(c, cluster, clients):
                 "%s acknowledged %d writes to %s, which has %d, %d distinct" % (client.node.node_id, len(client.done), name, rows, distinct))
 
 
+def expect_no_divergence(c, cluster):
+    for node in cluster:
+        reports = [line for line in node.log().splitlines() if DIVERGENCE.search(line)]
+        c.check(not reports and not set_aside(node), "%s reports a divergence: %s" % (node.node_id, reports[:2]))
+
+
 def upgrade_under_load(c, cluster, headers_for, while_mixed):
     """headers_for(name): of the clients of a database. while_mixed(): runs under each leader of a mixed cluster."""
     proxy = rqproxy.started(c, cluster, "-probe-timeout", "10s")
@@ -102,9 +108,7 @@ def upgrade_under_load(c, cluster, headers_for, while_mixed):
     finally:
         check_clients(clients, c)
     expect_equal_content(c, cluster, clients)
-    for node in cluster:
-        reports = [line for line in node.log().splitlines() if DIVERGENCE.search(line)]
-        c.check(not reports and not set_aside(node), "%s reports a divergence: %s" % (node.node_id, reports[:2]))
+    expect_no_divergence(c, cluster)
     print("       %d requests" % sum(len(client.done) for client in clients))
 
 
