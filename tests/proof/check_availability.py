@@ -4,8 +4,7 @@ import bisect
 import math
 from collections import defaultdict
 
-from history import ACKED, CHANGES, CURRENT, LOAD, PAST, TRANSACTION
-from transactor import ONE_REQUEST
+from history import ACKED, CHANGES, CURRENT, LOAD, PAST
 
 PROXY = "proxy"     # the `node` of an operation that went through it
 # Errors that the workloads cause themselves.
@@ -41,7 +40,7 @@ def check_availability(history, faulty, tolerated):
     node was faulty."""
     problems, judged = [], 0
     for op in history:
-        if op.node != PROXY or op.kind == LOAD or (op.kind == TRANSACTION and op.how != ONE_REQUEST):     # The proxy retries no load.
+        if op.node != PROXY or op.kind == LOAD or op.begins:     # The proxy retries no load, and no interactive transaction.
             continue
         nodes = {node for node, begin, end in faulty if begin < op.end and op.begin < end}
         if len(nodes) > tolerated:

@@ -1,6 +1,7 @@
 """Lists and sets: nothing is lost, nothing is there twice, and no read is older than its level allows. Also changes and past states."""
 
 import bisect
+import itertools
 from collections import Counter
 
 from history import ACKED, ADD, APPEND, CURRENT, FAILED, LIST, MEMBERS, PAST, by_key
@@ -150,9 +151,10 @@ def check_changes(reads, appends, final):
     """Readers of /db/changes get each row of the lists once, in order, under the index that its writer was told.
 
     A read asks from the index `value` on, and gets all up to `index`. `told` is [(index, rowid, key, value), ...].
-    final: as for check_lists(). Rows are only appended, so their rowids follow each other.
+    final: as for check_lists(). Rows are only appended, so their rowids rise. Concurrent transactions leave gaps.
     """
     rows = {rowid: (key, value) for key, own in final.items() for rowid, value in own}
+    follows = dict(itertools.pairwise(sorted(rows)))
     acked = sorted((op.index, op.told) for op in appends if op.kind == APPEND and op.outcome == ACKED and op.index and op.told)
     places = {}     # client: (index, rowid) up to which it has read
     problems = []
@@ -162,7 +164,7 @@ def check_changes(reads, appends, final):
         for _, rowid, key, value in op.told:
             if rows.get(rowid) != (key, value):
                 problems.append("wrong event: %r has %s as row %d, the table has %s" % (op, (key, value), rowid, rows.get(rowid)))
-            elif last is not None and rowid != last + 1:
+            elif last is not None and rowid != follows.get(last):
                 problems.append("%s: %r has row %d after row %d" % ("missed" if rowid > last else "twice", op, rowid, last))
             last = rowid
         due = acked[bisect.bisect_left(acked, (op.value,)):bisect.bisect_left(acked, (op.index + 1,))]

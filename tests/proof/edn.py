@@ -10,7 +10,7 @@ import itertools
 import json
 import os
 
-from history import ACKED, ADD, APPEND, CHANGES, CURRENT, FAILED, LOAD, LOADED, PAST, READ, SWAP, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, CURRENT, FAILED, LOAD, LOADED, ORDER, PAST, POLL, READ, SWAP, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 TYPES = {ACKED: "ok", FAILED: "fail", UNKNOWN: "info"}
 PROCESSES = 1000    # more than there are clients
@@ -45,9 +45,11 @@ def _values(op):
         return op.kind, *[(op.key, op.value)] * 2
     if op.kind == TRANSFER:
         return op.kind, *[dict(zip(("from", "to", "amount", "id"), (*op.expected, op.value)))] * 2
+    if op.kind == ORDER:
+        return op.kind, {"id": op.value, "lines": op.expected}, {"id": op.value, "lines": op.expected, "rowids": sorted((op.told or {}).items())}
     if op.kind == LOADED:
         return "read", (op.key, None), (op.key, list(op.told.items()) if done else None)
-    asked = {CHANGES: op.value, PAST: {"key": op.key, "as-of": op.value}}.get(op.kind, op.key)
+    asked = {CHANGES: op.value, PAST: {"key": op.key, "as-of": op.value}, POLL: {"table": op.key, "after": op.value}}.get(op.kind, op.key)
     return "read", (asked, None), (asked, op.told if done else None)
 
 
@@ -58,7 +60,7 @@ def _events(ops):
         process = processes.setdefault(op.client, op.client)
         name, asked, told = _values(op)
         common = {"process": process, "f": Keyword(name)}
-        details = {key: value for key, value in (("workload", op.workload), ("node", op.node), ("level", op.level), ("how", op.how)) if value}
+        details = {key: value for key, value in (("workload", op.workload), ("node", op.node), ("level", op.level), ("how", op.how), ("begins", op.begins)) if value}
         outcome, error = TYPES[op.outcome], op.text
         if op.kind == SWAP and op.outcome == ACKED and not op.told:
             outcome, error = "fail", Keyword("another-value")

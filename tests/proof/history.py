@@ -25,12 +25,15 @@ TRANSACTION = "txn"
 CHANGES, PAST = "changes", "past"
 # load: value is (client, seq), which all its rows have. loaded: `told` is {value: its number of rows}.
 LOAD, LOADED = "load", "loaded"
+# order: value is (client, seq), expected its number of lines, `told` is {0: its id, n: the id of its nth line}.
+# poll: key is a table, value the highest id that the client has seen, `told` the ids above that.
+ORDER, POLL = "order", "poll"
 CURRENT = ("linearizable", "strong")     # levels whose answers are never stale
 
 
 class Op:
     __slots__ = ("kind", "key", "value", "expected", "told", "level", "node", "client", "begin", "end", "outcome", "text", "hung",
-                 "workload", "how", "index", "rowids")
+                 "workload", "how", "index", "rowids", "begins", "open")
 
     def __init__(self, kind, key=None, value=None, expected=None, level="", client=0, node=""):
         self.kind = kind
@@ -47,6 +50,8 @@ class Op:
         self.hung = False       # the server had the request, and didn't answer in time
         self.workload = ""
         self.how = ""           # by which part of the API
+        self.begins = ""        # the statement that begins it, if it is an interactive transaction
+        self.open = None        # of an interactive order: (when it had its id, when it sent its commit)
         self.index = None       # in the log, if the answer says it
         self.rowids = None      # (the rowid that a write was told, the one that a later request was told of the same write)
 

@@ -11,15 +11,17 @@ import time
 from collections import Counter, defaultdict
 
 import loader
+import orders
 import transactor
 from check_bank import check_bank
 from check_lists import check_changes, check_lists, check_past, check_sets
 from check_loads import check_loads
+from check_orders import TABLES as ORDER_TABLES, check_orders
 from check_predicates import VALUES, check_predicates
 from check_registers import check_registers
 from check_transactions import check_transactions
 from connection import CLIENT_TIMEOUT, Connections, NoResult
-from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, ORDER, PAST, POLL, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 
 ACCOUNTS, BALANCE = 8, 100
 BANK = (ACCOUNTS, ACCOUNTS * BALANCE)
@@ -35,11 +37,14 @@ WORKLOADS = {
     "keys": ({APPEND: 5, LIST: 2}, (4,), 150),
     "changes": ({CHANGES: 2}, (), 0),
     "past": ({APPEND: 4, PAST: 3}, (5,), 150),
+    "orders": ({ORDER: 4, POLL: 6}, (), 0),
     "predicates": ({TRANSACTION: 12}, (0, 1), 60),
     "loads": ({LOAD: 1, LOADED: 3}, (0,), 150),
 }
 # The workloads that run only on request: (their table, their schema).
 OPTIONAL = {"predicates": ("ranged", transactor.RANGES), "loads": ("loaded", loader.SCHEMA)}
+# How an order begins if it isn't BEGIN CONCURRENT, with weights. An empty string is one request.
+OTHER_ORDERS = {"": 4, transactor.DEFERRED: 3, transactor.IMMEDIATE: 3, transactor.EXCLUSIVE: 1}
 OF_RQLITE = ("registers", "lists", "sets", "bank", "transactions")
 PROBES = 9      # the list that Worker.probe() appends to
 LEVELS = {"linearizable": 45, "strong": 15, "weak": 20, "none": 20}
@@ -50,7 +55,7 @@ EXPECTED = {TRANSFER: "CHECK", PAST: "no such table"}     # errors of SQL: the s
 
 
 def tables(workloads):
-    return (*TABLES, *(table for name, (table, _) in OPTIONAL.items() if name in workloads))
+    return (*TABLES, *ORDER_TABLES * ("orders" in workloads), *(table for name, (table, _) in OPTIONAL.items() if name in workloads))
 
 
 def schema(own_clock, workloads):
@@ -65,6 +70,7 @@ def schema(own_clock, workloads):
             "CREATE TABLE member(id INTEGER PRIMARY KEY, k INTEGER, client INTEGER, seq INTEGER)",
             "CREATE INDEX member_k ON member(k)",
             transactor.TABLE,
+            *orders.SCHEMA * ("orders" in workloads),
             *(sql for name, (_, own) in OPTIONAL.items() if name in workloads for sql in own),
             *(["INSERT INTO acct(id, bal) VALUES(?, ?)", i, BALANCE] for i in range(ACCOUNTS))]
 
@@ -75,6 +81,8 @@ def statements(op):
         return [["INSERT INTO xfer(client, seq) VALUES(?, ?)", *op.value],
                 ["UPDATE acct SET bal = bal + ? WHERE id = ?", amount, target],
                 ["UPDATE acct SET bal = bal - ? WHERE id = ?", amount, source]]
+    if op.kind == POLL:
+        return [["SELECT id FROM %s WHERE id > ? ORDER BY id" % op.key, op.value]]
     if op.kind in (APPEND, ADD):
         return [["INSERT INTO %s(k, client, seq) VALUES(?, ?, ?)" % ("lst" if op.kind == APPEND else "member"), op.key, *op.value]]
     return [{READ: ["SELECT v FROM reg WHERE k = ?", op.key],
@@ -94,8 +102,9 @@ class Shared:
         self.nodes, self.is_rq, self.first_index, self.surprises = nodes, is_rq, first_index, surprises
         self.kinds = {(name, kind): weight for name in workloads for kind, weight in WORKLOADS[name][0].items()}
         self.joining = lambda: None     # the node that was wiped, and may still be replaying the log
+        self.has_old_nodes = lambda: False      # which refuse /db/tx?concurrent
         self.hints = {}             # key: a value that a register was seen to have
-        self.values = {}            # each (client, seq) once: an hour of lists would else take gigabytes
+        self.values = {}            # each (client, seq) and polled id once: an hour of lists would else take gigabytes
         self._count = Counter()
         self._lock = threading.Lock()
 
@@ -115,6 +124,8 @@ class Shared:
             return rows[0][0] if rows else None
         if op.kind in (LIST, MEMBERS, PAST):
             return [self.values.setdefault(value, value) for value in map(tuple, rows)]
+        if op.kind == POLL:
+            return [self.values.setdefault(rowid, rowid) for (rowid,) in rows]
         if op.kind == LOADED:
             return {(client, seq): count for client, seq, count in rows}
         if op.kind == TOTAL:
@@ -131,10 +142,13 @@ class Shared:
 class Worker:
     """One client, at one node or, if it roams, at changing ones. (If all roamed, all would soon wait for the one that is stopped.)"""
 
+    concurrent_share = 0.15     # of the operations that can be BEGIN CONCURRENT transactions
+
     def __init__(self, number, shared, seed, nodes=None):
         self.number = number
         self.nodes = nodes or shared.nodes
         self.shared = shared
+        self.kinds = shared.kinds
         self.rng = random.Random("%d/%d" % (seed, number))
         self.connections = Connections(shared.is_rq, shared.surprises, shared.token)
         self.history = []
@@ -145,13 +159,18 @@ class Worker:
         self.placed = []                    # its appends of the workload "past" whose indexes it was told
         self.session = None                 # (the session's text, the session's last append)
         self.place = shared.first_index     # from which it reads changes next
+        self.polled = dict.fromkeys(ORDER_TABLES, 0)    # the highest id that it has seen
         self.lacking = set()                # the nodes that no longer have the changes from there
 
     def step(self):
         if self.roams and self.rng.random() < 0.1:
             self.node = self.any_node()
-        workload, kind = self.rng.choices(list(self.shared.kinds), list(self.shared.kinds.values()))[0]
+        workload, kind = self.rng.choices(list(self.kinds), list(self.kinds.values()))[0]
         op = self.make(workload, kind)
+        if self.shared.is_rq and (kind in (TRANSFER, TRANSACTION, ORDER) or (workload, kind) == ("lists", APPEND)) and self.rng.random() < self.concurrent_share:
+            self.make_interactive(op, transactor.CONCURRENT)
+            if kind in (TRANSFER, APPEND):
+                return self.record(op, self.node, self._transfer if kind == TRANSFER else self._append)
         if workload in ("registers", "bank"):
             return self.record(op, self.node, self.send)
         return self.record(op, self.node, getattr(self, "_" + workload))
@@ -163,6 +182,13 @@ class Worker:
 
     def any_node(self):
         return self.rng.choice(self.nodes)
+
+    def make_interactive(self, op, begins, needs_sql_begin=False):
+        needs_sql_begin |= begins == transactor.EXCLUSIVE or begins == transactor.CONCURRENT and self.shared.has_old_nodes()
+        op.begins, op.how = begins, self.rng.choice(transactor.WITH_SQL_BEGIN if needs_sql_begin else list(transactor.WAYS))
+
+    def think(self):
+        """Is called before the commit of an order."""
 
     def may_find_nothing(self, op, node):
         """A wiped node serves reads at level none before it has the tables, or the named databases."""
@@ -178,7 +204,7 @@ class Worker:
             op.key = self.shared.key(rng, workload)
         if kind in (WRITE, SWAP):
             op.value = "%d-%d" % (self.number, self.seq)
-        elif kind in (APPEND, ADD, TRANSFER, LOAD):
+        elif kind in (APPEND, ADD, TRANSFER, LOAD, ORDER):
             op.value = (self.number, self.seq)
         if kind == SWAP:
             op.expected = self.shared.hints.get(op.key)
@@ -186,7 +212,9 @@ class Worker:
                 op.kind = WRITE
         elif kind == TRANSFER:
             op.expected = (*rng.sample(range(ACCOUNTS), 2), rng.randrange(1, 40))
-        elif kind in (READ, LIST, MEMBERS, TOTAL, LOADED):
+        elif kind == ORDER:
+            op.expected = rng.choices(list(orders.LINE_COUNTS), list(orders.LINE_COUNTS.values()))[0]
+        elif kind in (READ, LIST, MEMBERS, TOTAL, LOADED, POLL):
             op.level = rng.choices(list(LEVELS), list(LEVELS.values()))[0]
         return op
 
@@ -287,25 +315,62 @@ class Worker:
         answer = self.send(op, node, "&as_of=%d" % op.value)
         op.index = answer["as_of"]["index"] if answer else None
 
+    def _append(self, op, node):
+        def work(transaction):
+            transaction.run("INSERT INTO lst(k, client, seq) VALUES(%d, %d, %d)" % (op.key, *op.value))
+            op.told = int(transaction.last_id)
+        transactor.interact(self.connections, node, op, work, True)
+
+    def _transfer(self, op, node):
+        """The client computes the source's balance, so a lost update changes the sum."""
+        def work(transaction):
+            source, target, amount = op.expected
+            ((balance,),) = transaction.run("SELECT bal FROM acct WHERE id = %d" % source)
+            transaction.run("INSERT INTO xfer(client, seq) VALUES(%d, %d)" % op.value)
+            transaction.run("UPDATE acct SET bal = %d WHERE id = %d" % (int(balance) - amount, source))
+            transaction.run("UPDATE acct SET bal = bal + %d WHERE id = %d" % (amount, target))
+        transactor.interact(self.connections, node, op, work, True)
+
+    def _orders(self, op, node):
+        if op.kind == POLL:
+            op.key = self.rng.choice(ORDER_TABLES)
+            op.value = self.polled[op.key]
+            if self.send(op, node):
+                self.polled[op.key] = max([op.value, *op.told])
+            return
+        begins = op.begins or self.rng.choices(list(OTHER_ORDERS), list(OTHER_ORDERS.values()))[0]
+        self.place_order(op, node, begins, self.think, self.rng.random() < 0.9, self.rng.random() < 0.6)
+
+    def place_order(self, op, node, begins, think, keeps, is_unique):
+        if begins:
+            self.make_interactive(op, begins, is_unique)     # /db/tx begins before it has the unique statement
+            orders.interactive(self.connections, node, op, self.rng, think, keeps, is_unique)
+        else:
+            op.how = transactor.ONE_REQUEST
+            orders.plain(self.connections, node, op)
+
+    def _transact(self, op, node):
+        if not op.begins:
+            op.how = self.rng.choice((transactor.ONE_REQUEST, *transactor.WAYS)) if self.shared.is_rq else transactor.ONE_REQUEST
+            op.begins = "" if op.how == transactor.ONE_REQUEST else transactor.DEFERRED
+        transactor.transact(self.connections, node, op, self.rng.random() < 0.9)
+
     def _transactions(self, op, node):
-        rng = self.rng
-        op.how = rng.choice((transactor.ONE_REQUEST, *transactor.WAYS)) if self.shared.is_rq else transactor.ONE_REQUEST
-        op.value = []
+        rng, op.value = self.rng, []
         for _ in range(rng.randint(1, 4)):
             self.seq += 1
             key = self.shared.key(rng, op.workload)
             op.value.append((APPEND, key, self.seq * 100 + self.number) if rng.random() < 0.5 else (READ, key, None))
-        transactor.transact(self.connections, node, op, rng.random() < 0.9)
+        self._transact(op, node)
 
     def _predicates(self, op, node):
         """Mostly it reads a range and then inserts, as an application that checks a constraint does."""
-        rng = self.rng
-        op.how, op.value = rng.choice((transactor.ONE_REQUEST, *transactor.WAYS)), []
+        rng, op.value = self.rng, []
         for n in range(rng.randint(2, 4)):
             self.seq += 1
             key, bounds = self.shared.key(rng, op.workload), tuple(sorted(rng.choices(range(VALUES), k=2)))
             op.value.append((APPEND, key, self.seq * 100 + self.number) if rng.random() < (0.6 if n else 0.1) else (READ, key, bounds))
-        transactor.transact(self.connections, node, op, rng.random() < 0.9)
+        self._transact(op, node)
 
     def _loads(self, op, node):
         if op.kind == LOAD:
@@ -395,6 +460,7 @@ def verify(history, rows, workloads):
         loaded[key][client, seq] += 1
     checks = {
         "predicates": lambda own: check_predicates(own, ranged),
+        "orders": lambda own: check_orders(own, {table: [row[1:] for row in rows[table]] for table in ORDER_TABLES}),
         "loads": lambda own: check_loads(own, loaded),
         "registers": lambda own: check_registers(own, {row[1]: row[2] for row in rows["reg"]}),
         "sets": lambda own: check_sets(own, sets),

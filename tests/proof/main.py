@@ -20,6 +20,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(1, os.path.join(HERE, "../system"))
 from replication import bad_writes
 import cluster_net
+import concurrency
 import edn
 import load
 import power
@@ -91,7 +92,7 @@ def arguments():
     has_long_writes = "long-writes" in args.operations
     if has_long_writes and not bad_writes.has_compiler():
         parser.error("the operation `long-writes` needs a C compiler")
-    most_clients = 98 - args.nodes * has_long_writes
+    most_clients = 98 - concurrency.CLIENTS - args.nodes * has_long_writes
     if not 0 < args.clients <= most_clients:
         parser.error("--clients: 1 to %d" % most_clients)
     if not os.access(args.server, os.X_OK):

@@ -23,6 +23,8 @@ CHECKED = {
     "keys": "a write with an Idempotency-Key is done once, and has one answer",
     "changes": "each change of a row comes once, in order",
     "past": "a past state has exactly the writes up to its index",
+    "orders": "generated ids are those that clients were told, and rise in commit order; a poller misses no row",
+    "concurrency": "orders overlap; without faults, no other writer makes a concurrent one conflict",
     "predicates": "transactions that read ranges are strictly serializable: no phantoms",
     "loads": "a load is atomic, and is neither lost nor done twice",
     "backups": "a backup is the state at its index, with every write acknowledged before it",

@@ -16,11 +16,12 @@ from check_bank import check_bank
 from check_forks import SUMMARY, Fork, check_forks
 from check_lists import check_changes, check_lists, check_past, check_sets
 from check_loads import ROWS, check_loads
+from check_orders import check_orders, overlapping
 from check_predicates import check_predicates
 from check_registers import check_registers
 from check_tokens import DENIED, Revocation, Use, check_tokens
 from check_transactions import check_transactions
-from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, PAST, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
+from history import ACKED, ADD, APPEND, CHANGES, FAILED, LIST, LOAD, LOADED, MEMBERS, ORDER, PAST, POLL, READ, SWAP, TOTAL, TRANSACTION, TRANSFER, UNKNOWN, WRITE, Op
 from trial import compare_dumps
 
 BANK = (2, 200)
@@ -345,6 +346,7 @@ class ChangesTest(unittest.TestCase):
                 (["missed"], [events(1, 25, a)]), (["missed"], [events(1, 35, a, c)]), (["missed"], [events(1, 25, a, (21, 2, 0, "b"))]),
                 (["twice"], [events(1, 15, a), events(16, 19, a)]), (["wrong event"], [events(1, 15, (10, 1, 0, "z"))])):
             self.assertEqual(words(check_changes(reads, [written], {0: [(1, "a"), (2, "b"), (3, "c")]})), wanted, reads)
+        self.assertFalse(check_changes([events(1, 35, a, c)], [], {0: [(1, "a"), (3, "c")]}))     # a gap between rowids
 
 
 class PastTest(unittest.TestCase):
@@ -434,10 +436,10 @@ class BankTest(CheckerTest):
 
 
 class AvailabilityTest(unittest.TestCase):
-    def problems(self, faults, begin=10, end=11, text="503 no leader", kind=WRITE, how=""):
+    def problems(self, faults, begin=10, end=11, text="503 no leader", kind=WRITE, begins=""):
         """A request through the proxy fails. The nodes serve requests at the times 5 and 20."""
         failed = op(kind, begin, end, outcome=FAILED, level="")
-        failed.node, failed.text, failed.how = PROXY, text, how
+        failed.node, failed.text, failed.begins = PROXY, text, begins
         history = [failed]
         for node, at in itertools.product(("n1", "n2", "n3"), (5, 20)):
             history.append(op(WRITE, at, at + 1, level=""))
@@ -461,8 +463,8 @@ class AvailabilityTest(unittest.TestCase):
         self.assertEqual(outages([(["w"], 1, 2)], [], [("w", 1.5, 1.6), ("w", 3, 4), ("w", 8, 9)]), [("w", 1, 4)])
 
     def test_only_autocommit(self):
-        self.assertFalse(self.problems([], kind=TRANSACTION, how="Hrana"))
-        self.assertTrue(self.problems([], kind=TRANSACTION, how="one request"))
+        self.assertFalse(self.problems([], kind=TRANSACTION, begins="BEGIN"))
+        self.assertTrue(self.problems([], kind=TRANSACTION))
 
     def test_intended_errors(self):
         self.assertFalse(self.problems([], text="200 CHECK constraint failed: bal >= 0"))
@@ -574,6 +576,66 @@ class LoadTest(unittest.TestCase):
         self.assertEqual(self.kinds(ACKED, 0), {"lost"})
         self.assertEqual(self.kinds(FAILED, ROWS), {"ghost"})
         self.assertEqual(self.kinds(ACKED, ROWS, 0), {"stale"})
+
+
+class OrderTest(unittest.TestCase):
+    """Two orders overlap, and commit. The first has id 1 and the lines 1 and 2; the second has id 3 and the line 5."""
+
+    def setUp(self):
+        self.first, self.second = op(ORDER, 0, 4, (1, 1), {0: 1, 1: 1, 2: 2}, expected=2), op(ORDER, 1, 5, (2, 1), {0: 3, 1: 5}, expected=1)
+        self.first.open, self.second.open = (1, 3), (2, 4)
+        self.final = {"orders": [(1, 1, 1), (3, 2, 1)], "lines": [(1, 1, 1, 1, 1), (2, 1, 1, 1, 2), (5, 2, 1, 3, 1)], "audit": [(1, 1, 1, 1, 1), (2, 2, 1, 3, 2)]}
+
+    def kinds(self, *more, **tables):
+        return kinds_of(check_orders([self.first, self.second, *more], self.final | tables))
+
+    def test_outcomes(self):
+        without_second = {table: rows[:-1] for table, rows in self.final.items()}
+        for outcome, if_there, if_absent in ((ACKED, set(), {"lost"}), (FAILED, {"ghost"}, set()), (UNKNOWN, set(), set())):
+            self.second.outcome = outcome
+            self.assertEqual((self.kinds(), self.kinds(**without_second)), (if_there, if_absent), outcome)
+
+    def test_a_part_of_a_failed_order(self):
+        failed = op(ORDER, 0, 1, (3, 1), outcome=FAILED, expected=1)
+        self.assertEqual(self.kinds(failed, lines=[*self.final["lines"], (6, 3, 1, 4, 1)]), {"ghost"})
+        self.assertEqual(self.kinds(failed, audit=[*self.final["audit"], (3, 3, 1, 4, 3)]), {"ghost"})
+
+    def test_rows(self):
+        for table, rows in self.final.items():
+            self.assertEqual(self.kinds(**{table: rows[:-1]}), {"torn"}, table)
+            self.assertEqual(self.kinds(**{table: [*rows, (9, *rows[-1][1:])]}), {"torn"}, table)
+        self.assertEqual(self.kinds(orders=[*self.final["orders"], (9, 9, 9)]), {"unasked"})
+
+    def test_told_ids(self):
+        for outcome, told in itertools.product((ACKED, UNKNOWN), ({0: 2, 1: 5}, {0: 3, 1: 4})):
+            self.second.outcome, self.second.told = outcome, told
+            self.assertEqual(self.kinds(), {"wrong id"})
+
+    def test_parents(self):
+        self.assertEqual(self.kinds(lines=[*self.final["lines"][:2], (5, 2, 1, 1, 1)]), {"wrong parent"})
+        self.assertEqual(self.kinds(audit=[(1, 1, 1, 1, 1), (2, 2, 1, 1, 2)]), {"wrong parent"})
+
+    def test_commit_order(self):
+        self.assertEqual(self.kinds(audit=[(1, 2, 1, 3, 1), (2, 1, 1, 1, 2)]), {"out of order"})
+        self.first.told = self.second.told = None
+        self.assertEqual(self.kinds(lines=[(1, 1, 1, 1, 1), (2, 2, 1, 3, 1), (5, 1, 1, 1, 2)]), {"out of order"})
+
+    def test_real_time(self):
+        self.first.open, self.first.end = (1, 6), 7
+        self.assertEqual(self.kinds(), {"against real time"})
+
+    def test_polls(self):
+        for wanted, after, told, begin, level in (
+                (None, 0, [1, 2, 5], 6, "strong"), (None, 2, [5], 6, "strong"), (None, 5, [], 6, "strong"), (None, 0, [1, 2], 4.5, "strong"),
+                (None, 0, [], 6, "none"), ("stale", 0, [1, 2], 6, "strong"), ("missed", 0, [5], 6, "none"), ("missed", 1, [5], 6, "none"),
+                ("dirty", 0, [1, 2, 3], 6, "none"), ("dirty", 2, [5, 5], 6, "none")):
+            self.assertEqual(self.kinds(op(POLL, begin, 7, after, told, level=level, key="lines")), {wanted} - {None}, (after, told, begin, level))
+
+    def test_overlap(self):
+        self.assertEqual(overlapping([self.second, self.first]), [self.second])
+        for outcome, times in ((FAILED, (2, 4)), (ACKED, (3.5, 4)), (ACKED, None)):
+            self.second.outcome, self.second.open = outcome, times
+            self.assertFalse(overlapping([self.first, self.second]))
 
 
 class BackupTest(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""Transactions that append to lists and read them, or insert rows and read ranges, in each way that the API has."""
+"""Transactions in each way that the API has, and those that append to lists and read them, or insert rows and read ranges."""
 
 import time
 
@@ -12,6 +12,8 @@ RANGES = ["CREATE TABLE ranged(id INTEGER PRIMARY KEY, k INTEGER, v INTEGER)", "
 PARAMS = "level=linearizable&timeout="
 BREAKS = "INSERT INTO txn VALUES(-1, NULL)"
 ASK_AGAIN_SECONDS = 60.0
+DEFERRED, CONCURRENT, IMMEDIATE, EXCLUSIVE = "BEGIN", "BEGIN CONCURRENT", "BEGIN IMMEDIATE", "BEGIN EXCLUSIVE"
+PARAMS_OF_BEGIN = {DEFERRED: "", CONCURRENT: "&concurrent", IMMEDIATE: "&write"}    # for /db/tx
 
 
 class Refusal(Exception):
@@ -51,17 +53,28 @@ def rows_of(result):
     return result.get("values")
 
 
-class Named:
-    """/db/tx"""
+class Way:
+    """One interactive transaction. Subclasses have begin(sql), run(sql), which returns the rows, commit() and roll_back()."""
 
     def __init__(self, connections, node):
-        self.connections, self.node, self.path = connections, node, None
+        self.connections, self.node = connections, node
+        self.last_id = None     # as the last response has it
 
-    def begin(self):
-        self.path = "/db/tx/" + self.connections.post(self.node, "/db/tx?" + PARAMS + self.connections.timeout, None)["transaction"]
+    def take(self, result):
+        self.last_id = result.get("last_insert_id")
+        return rows_of(result)
+
+
+class Named(Way):
+    """/db/tx"""
+
+    path = None
+
+    def begin(self, sql):
+        self.path = "/db/tx/" + self.connections.post(self.node, "/db/tx?" + PARAMS + self.connections.timeout + PARAMS_OF_BEGIN[sql], None)["transaction"]
 
     def run(self, sql):
-        return rows_of(self.connections.post(self.node, "%s?timeout=%s" % (self.path, self.connections.timeout), [sql], normal=self.connections.lost)["results"][0])
+        return self.take(self.connections.post(self.node, "%s?timeout=%s" % (self.path, self.connections.timeout), [sql], normal=self.connections.lost)["results"][0])
 
     def commit(self):
         """It is sent again until the answer is definite, as the manual says."""
@@ -83,11 +96,10 @@ class Named:
             self.connections.text(self.node, "DELETE", "%s?timeout=%s" % (self.path, self.connections.timeout), normal=self.connections.lost)
 
 
-class InSession:
+class InSession(Way):
     """BEGIN and COMMIT as requests of a session."""
 
-    def __init__(self, connections, node):
-        self.connections, self.node, self.state = connections, node, None
+    state = None
 
     def run(self, sql):
         try:
@@ -97,10 +109,10 @@ class InSession:
                 raise Refusal(e.text, True) from None
             raise
         self.state = answer["session"]
-        return rows_of(answer["results"][0])
+        return self.take(answer["results"][0])
 
-    def begin(self):
-        self.run("BEGIN")
+    def begin(self, sql):
+        self.run(sql)
 
     def commit(self):
         self.run("COMMIT")
@@ -120,10 +132,12 @@ class InStream(InSession):
         result = answer["results"][0]
         if result["type"] != "ok":
             raise Refusal("%(code)s: %(message)s" % result["error"], result["error"]["code"] in ("SQLITE_BUSY", "SQLITE_ABORT"))
+        self.last_id = result["response"]["result"].get("last_insert_rowid")
         return [[cell["value"] for cell in row] for row in result["response"]["result"]["rows"]]
 
 
 WAYS = {"/db/tx": Named, "session": InSession, "Hrana": InStream}
+WITH_SQL_BEGIN = ("session", "Hrana")
 ONE_REQUEST = "one request"
 
 
@@ -132,15 +146,21 @@ def transact(connections, node, op, keeps):
     op.told = []
     if op.how == ONE_REQUEST:
         _in_one_request(connections, node, op, keeps)
-        return
+    else:
+        interact(connections, node, op, lambda transaction: op.told.extend(answered(step, transaction.run(statement(op, step))) for step in op.value), keeps)
+
+
+def interact(connections, node, op, work, keeps):
+    """Runs work(transaction) after op.begins, in the way op.how, and sets the outcome."""
     transaction = WAYS[op.how](connections, node)
     try:
-        transaction.begin()
-        for step in op.value:
-            op.told.append(answered(step, transaction.run(statement(op, step))))
+        transaction.begin(op.begins)
+        work(transaction)
         op.text = "" if keeps else "rolled back"
     except (NoResult, Refusal) as e:
         op.text = str(e)
+        if "UNIQUE constraint" in op.text:      # a generated id that is taken
+            connections.surprises[op.text] += 1
     op.outcome = FAILED     # nothing is kept without a commit
     try:
         if op.text:

@@ -7,6 +7,7 @@ import time
 from collections import Counter
 
 from replication import bad_writes
+import concurrency
 import databases
 import differing
 import load
@@ -70,8 +71,9 @@ class Trial:
         self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed, [TARGET]) if args.databases else None
         self.upgrade = upgrade
         self.members = Members(cluster, self.full) if "members" in args.operations else None
-        self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not (upgrade and upgrade.old)) if "backups" in args.operations else None
+        self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not self.has_old_nodes()) if "backups" in args.operations else None
         self.long_writes = LongWrites(self.full, args.seed) if "long-writes" in args.operations else None
+        self.concurrency = concurrency.Concurrency(self.tenants, args.seed) if "orders" in args.workloads else None
         self.load = self.tokens = None
         self.begin = self.end = time.monotonic()
 
@@ -112,9 +114,10 @@ class Trial:
 
     def prepare_tenants(self):
         def workers(tenant, shared, first, direct, proxied, seed):
-            shared.joining = self.nemesis.joining
+            shared.joining, shared.has_old_nodes = self.nemesis.joining, self.has_old_nodes
             return [*(load.Worker(first + n, shared, seed) for n in range(direct)),
-                    *(ProxiedWorker(first + direct + n, shared, seed, self.proxy, tenant) for n in range(proxied))]
+                    *(ProxiedWorker(first + direct + n, shared, seed, self.proxy, tenant) for n in range(proxied)),
+                    *(concurrency.LeaderClient(100 - concurrency.CLIENTS + n, shared, seed, self.full) for n in range(concurrency.CLIENTS if self.concurrency else 0))]
         args, (default, *named) = self.args, self.tenants
         more = [databases.BALLAST] * bool(named) + [tokens.TABLE] * args.access
         shared = default.prepare(args, self.surprises, bad_writes.TABLE, differing.TABLE, *more)
@@ -127,9 +130,12 @@ class Trial:
             tenant.workers = workers(tenant, tenant.prepare(args, self.surprises, *more), 2 * len(self.full) - 1,
                                      databases.CLIENTS, databases.PROXIED_CLIENTS if self.proxy else 0, args.seed + i)
 
+    def has_old_nodes(self):
+        return bool(self.upgrade and self.upgrade.old)
+
     def operators(self):
         """The clients other than those of the workloads. Each has start(), stop(), summary() and the event `quit`."""
-        return [one for one in (self.long_writes, self.backups, self.tokens, self.lifecycle) if one]
+        return [one for one in (self.concurrency, self.long_writes, self.backups, self.tokens, self.lifecycle) if one]
 
     def history(self):
         return [op for tenant in self.tenants for op in tenant.history()]
@@ -287,7 +293,7 @@ class Trial:
 
     def check_operations(self):
         """Also after a trial that has stopped early, since these problems may be the cause."""
-        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade)) if part}
+        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade), ("concurrency", self.concurrency)) if part}
         found |= self.backups.findings() if self.backups else {}
         found |= {"tokens": self.tokens.findings()} if self.tokens else {}
         for name, problems in found.items():
@@ -329,7 +335,7 @@ class Trial:
     def run(self):
         self.setup()
         strikes = 0
-        while self.elapsed(strikes) < 1 or self.upgrade and self.upgrade.old:
+        while self.elapsed(strikes) < 1 or self.has_old_nodes():
             self.strike(self.elapsed(strikes))
             strikes += 1
             if strikes % QUIET_EVERY == 0:
@@ -340,9 +346,13 @@ class Trial:
             wait_for("enough acknowledged operations, of every kind", 120, lambda: self.has_enough() and not self.untried(), 0.2)
         if self.upgrade:
             self.upgrade.verify()
+        if self.concurrency:
+            self.concurrency.await_overlap()
         for operator in self.operators():
             operator.stop()
         self.load.stop()
+        if self.concurrency:
+            self.concurrency.check_queue()
         self.end = time.monotonic()
         self.progress(strikes)
         for node in (node for tenant in self.tenants for node in tenant.nodes):       # a queue tries its writes again until they are made

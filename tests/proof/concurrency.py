@@ -1,0 +1,135 @@
+"""Concurrent transactions in a trial: clients that follow the leader, the setting `concurrent`, and the rules of the commit queue."""
+
+import contextlib
+import random
+import threading
+import time
+from collections.abc import Callable
+
+import load
+import transactor
+from check_orders import overlapping
+from cluster_nodes import ask, raft_state, wait_for
+from databases import Tenant
+from history import ACKED, APPEND, ORDER, POLL, TRANSACTION, TRANSFER, Op
+from nemesis import Fault
+from rqnode import HttpFailure, Node, NodeError
+
+CLIENTS = 3     # of each database
+THINK_SECONDS = {0.03: 940, 0.15: 55, 2.0: 5}   # upper bounds, with their weights; after one second, a client loses its place
+SWITCH_SECONDS = 6.0
+# A rival, and how it begins. Each starts after a concurrent transaction has its id, and tries to commit first.
+RIVALS = {"concurrent transaction": transactor.CONCURRENT, "lock holder": transactor.EXCLUSIVE, "plain insert": ""}
+HEAD_START_SECONDS, ROUNDS, ROUNDS_SECONDS = 0.05, 3, 30
+
+
+class LeaderClient(load.Worker):
+    """Runs mostly orders, at the leader, since only there are transactions concurrent. servers: the nodes of shared.nodes."""
+
+    concurrent_share = 0.8
+
+    def __init__(self, number: int, shared: load.Shared, seed: int, servers: list[Node]) -> None:
+        super().__init__(number, shared, seed)
+        self.servers, self.roams = servers, False
+        self.kinds = {(workload, kind): weight * (8 if kind == ORDER else 1) for (workload, kind), weight in shared.kinds.items()
+                      if kind in (ORDER, POLL, TRANSACTION, TRANSFER) or (workload, kind) == ("lists", APPEND)}
+        self.seeks_leader = True
+
+    def think(self) -> None:
+        time.sleep(self.rng.uniform(0, self.rng.choices(list(THINK_SECONDS), list(THINK_SECONDS.values()))[0]))
+
+    def is_at_leader(self) -> bool:
+        """If not, it moves to the next node."""
+        at = self.nodes.index(self.node)
+        if (raft_state(self.servers[at], 0.5) or {}).get("state") == "Leader":
+            return True
+        self.node = self.nodes[(at + 1) % len(self.nodes)]
+        return False
+
+    def step(self) -> Op:
+        if self.seeks_leader or self.rng.random() < 0.2:
+            self.seeks_leader = not self.is_at_leader()
+        return super().step()
+
+    def order(self, begins: str, think: Callable[[], None] = lambda: None) -> Op:
+        """One order with one line, which it tries to commit."""
+        op = self.make("orders", ORDER)
+        op.expected = 1
+        return self.record(op, self.node, lambda op, node: self.place_order(op, node, begins, think, keeps=True, is_unique=True))
+
+
+def race(first: LeaderClient, rival: LeaderClient, begins: str) -> str:
+    """Returns what went wrong, or an empty string if both have committed."""
+    wait_for("the leader", 30, first.is_at_leader, 0.02)
+    rival.node = first.node
+    thread = threading.Thread(target=rival.order, args=(begins,))
+
+    def let_rival_try() -> None:
+        thread.start()
+        time.sleep(HEAD_START_SECONDS)
+    op = first.order(transactor.CONCURRENT, let_rival_try)
+    if thread.ident is None:
+        return op.text
+    thread.join()
+    ops = [op, rival.history[-1]]
+    if any(one.outcome != ACKED for one in ops):
+        return "; ".join("%r %s" % (one, one.text) for one in ops)
+    return "they did not overlap" if begins == transactor.CONCURRENT and not overlapping(ops) else ""
+
+
+class Concurrency:
+    """Switches the setting of each database on and off. Only who takes the write lock may depend on it."""
+
+    def __init__(self, tenants: list[Tenant], seed: int) -> None:
+        self.tenants = tenants
+        self.rng = random.Random("%d/concurrency" % seed)
+        self.problems: list[str] = []
+        self.switches = 0
+        self.quit = threading.Event()
+        self.thread = threading.Thread(target=self._switch, daemon=True)
+
+    def start(self) -> None:
+        self.thread.start()
+
+    def _switch(self) -> None:
+        is_on = dict.fromkeys(self.tenants, False)
+        while not self.quit.wait(self.rng.uniform(0, SWITCH_SECONDS / len(self.tenants))):
+            tenant = self.rng.choice(self.tenants)
+            with contextlib.suppress(HttpFailure):
+                if ask(self.rng.choice(tenant.nodes), "DELETE" if is_on[tenant] else "PUT", "/db/concurrent?timeout=2s", timeout=5.0).status == 200:
+                    is_on[tenant] = not is_on[tenant]
+                    self.switches += 1
+
+    def stop(self) -> None:
+        self.quit.set()
+        self.thread.join()
+
+    def await_overlap(self) -> None:
+        """While the clients still run. Without an overlap, the trial has tested only the write lock."""
+        try:
+            wait_for("orders that overlap in each database", 60, lambda: all(overlapping(tenant.history()) for tenant in self.tenants), 0.2)
+            wait_for("a switch of the setting", 60, lambda: self.switches, 0.2)
+        except NodeError as e:
+            self.problems.append("untested: %s" % e)
+
+    def check_queue(self) -> None:
+        """After the faults and the clients have stopped, no rival may cause a conflict. A busy machine may, so each gets many tries."""
+        first, rival, *_ = (worker for worker in self.tenants[-1].workers if isinstance(worker, LeaderClient))
+        for name, begins in RIVALS.items():
+            results: list[str] = []
+
+            def has_passed() -> bool:
+                results.append(race(first, rival, begins))
+                return results[-ROUNDS:] == [""] * ROUNDS
+            try:
+                wait_for("%d races in a row" % ROUNDS, ROUNDS_SECONDS, has_passed, 0.001)
+            except NodeError as e:
+                failed = list(filter(None, results))
+                self.problems.append("overtaken by a %s: in %d of %d races: %s" % (name, len(failed), len(results), failed[-1] if failed else e))
+
+    def summary(self, faults: list[Fault]) -> str:
+        ops = [op for tenant in self.tenants for op in tenant.history() if op.kind == ORDER]
+        overlaps = [op for tenant in self.tenants for op in overlapping(tenant.history())]
+        return "orders: %d committed, %d conflicts; %d overlapped another, %d of them during a fault; %d switches of the setting" % (
+            sum(op.outcome == ACKED for op in ops), sum("database is locked" in op.text for op in ops), len(overlaps),
+            sum(any(fault.begin < op.end and op.begin < fault.end for fault in faults) for op in overlaps), self.switches)
