@@ -454,32 +454,31 @@ static void test_what_commits_is_serial_on_plain_sqlite(void **state) {
         }
 }
 
-/* A node of version 0.5 ignores floors, so all nodes must. */
-static void test_floors_count_only_from_their_level_on(void **state) {
-        world *w = *state;
-        for (int i = 0; i < 2; i++) {
-                begin(w, &w->clients[i]);
-                plan_insert(&w->clients[i].steps[0], ORDERS, 1, 0);
-                run(w, &w->clients[i]);
-        }
-        assert_int_equal(last_id_told(&w->clients[1]), 2);
-        roll_back(w, &w->clients[0]);
-        prepare_commit(w, &w->clients[1]);
+/* The sample inserts an order under the floor 2. Version 0.5 ignores floors, so below their level all nodes must. */
+static void test_the_golden_entry_by_level(void **state) {
+        uint8_t sample[256];
+        FILE *f = fopen(RQ_GOLDEN_DIR "/sql-entry-floors-v1.bin", "rb");
+        (void) state;
+        assert_non_null(f);
+        const size_t size = fread(sample, 1, sizeof sample, f);
+        (void) fclose(f);
         for (uint32_t level = ID_FLOORS_LEVEL - 1; level <= ID_FLOORS_LEVEL; level++) {
+                const bool knows = level == ID_FLOORS_LEVEL;
                 bench *b = bench_new();
                 bench_open(b);
                 b->feature_level = level;
                 entry(b, SCHEMA);
                 entry(b, "BEGIN CONCURRENT; INSERT INTO lines(v) VALUES(1); COMMIT");
-                queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_buf_bytes(&w->clients[1].entry));
+                queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(sample, size));
+                request(b, "SELECT max(id) FROM orders");
                 assert_int_equal(run_queued(b, 0), RQ_OK);
-                const bool knows = level == ID_FLOORS_LEVEL;
                 assert_int_equal(b->out.results[1].status.error, knows ? ERROR_NONE : ERROR_SQLITE_ERROR);
                 assert_int_equal(b->out.results[2].status.error, knows ? ERROR_NONE : ERROR_TRANSACTION_CONFLICT);
-                free(answers(b));
+                char *text = answers(b);
+                assert_non_null(strstr(text, knows ? "[[2]]" : "[[null]]"));
+                free(text);
                 bench_free(b);
         }
-        end(w, &w->clients[1], MEMBER_ABORTED);
 }
 
 int main(void) {
@@ -490,7 +489,7 @@ int main(void) {
                 IN_WORLD(test_commits_out_of_order_conflict),
                 IN_WORLD(test_a_lone_client_gets_the_ids_of_sqlite),
                 IN_WORLD(test_what_commits_is_serial_on_plain_sqlite),
-                IN_WORLD(test_floors_count_only_from_their_level_on),
+                cmocka_unit_test(test_the_golden_entry_by_level),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
