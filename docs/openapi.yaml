@@ -221,6 +221,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/write'}
         - {$ref: '#/components/parameters/concurrent'}
+        - {$ref: '#/components/parameters/exclusive'}
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/timings'}
         - {$ref: '#/components/parameters/transaction'}
@@ -3100,6 +3101,11 @@ components:
       name: concurrent
       in: query
       description: Begins a concurrent transaction, as `BEGIN CONCURRENT` does
+      schema: {type: boolean, const: true}
+    exclusive:
+      name: exclusive
+      in: query
+      description: Takes the write lock even in a database with the setting `concurrent`, as `BEGIN EXCLUSIVE` does
       schema: {type: boolean, const: true}
     row_ids_only:
       name: row_ids_only

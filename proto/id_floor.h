@@ -21,7 +21,7 @@ typedef struct id_floor {
 /* The ids that a step has generated under one floor. */
 typedef struct id_range {
         int64_t first;  /* 0: unknown */
-        uint32_t count; /* from the first to the last, at most ID_GAP_MAX; 0: there were none */
+        uint32_t count; /* from the first to the last, at most ID_GAP_MAX; 0: no row has got one */
 } id_range;
 
 /* Identifies a table in a floor; never 0. Ignores quotes, and the case of ASCII letters. */

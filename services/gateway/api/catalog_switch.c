@@ -8,10 +8,15 @@
 #include "api/endpoints.h"
 #include "base/assert.h"
 #include "cluster/lifecycle.h"
+#include "request/answers.h"
 
 static void complete(exchange *ex) {
         lifecycle_order order = { .operation = RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES,
                                   .number = ex->params.database };
+        if (ex->body.size > 0) {
+                api_refuse_invalid(ex, "this request takes no body: PUT switches the setting on, and DELETE off");
+                return;
+        }
         (void) snprintf(order.name.text, sizeof order.name.text, "%s", database_request_name(ex));
         for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
                 if (strcmp(setting_table[id].route, ex->endpoint->route.path) == 0)

@@ -69,7 +69,7 @@
         ROW(foreign_keys_check,      "/db/foreign-keys/check", EXACT,  GET,                         \
             MAY(QUERY),                  DB(P(SELECT)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(concurrent,              "/db/concurrent",        EXACT,  PUT | DELETE,                 \
-            MAY(ALL),                    DB(P(SCHEMA)),           TEXT, BODY_NONE, NOTHING)         \
+            MAY(ALL),                    DB(P(SCHEMA)),           TEXT, 4096,      NOTHING)         \
         ROW(branch,                  "/db/branches",          EXACT,  POST,                         \
             MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(branch_changes,          "/db/branches/",         PREFIX, GET,                          \

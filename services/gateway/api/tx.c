@@ -147,6 +147,13 @@ static void on_free(exchange *ex) {
         free(step);
 }
 
+static sql_begin_mode mode_of(const params *p) {
+        return p->exclusive    ? SQL_BEGINS_EXCLUSIVE
+               : p->concurrent ? SQL_BEGINS_CONCURRENT
+               : p->write      ? SQL_BEGINS_IMMEDIATE
+                               : SQL_BEGINS_DEFERRED;
+}
+
 static void start(exchange *ex, session_phase phase) {
         static const session_protocol protocol = { .put = put, .on_result = on_result, .resume = respond,
                                                    .is_stateless = true };
@@ -159,8 +166,7 @@ static void start(exchange *ex, session_phase phase) {
         }
         ex->on_free = on_free;
         step->session = (session) { .gw = ex->gw, .phase = phase, .database = ex->params.database,
-                                    .transaction = request->id,
-                                    .mode = ex->params.concurrent ? SQL_BEGINS_CONCURRENT : SQL_BEGINS_DEFERRED };
+                                    .transaction = request->id, .mode = mode_of(&ex->params) };
         session_work_init(&step->work, &protocol, &step->session, ex);
         if (begins && ex->params.has_session && !session_restore_state(&step->session, ex->params.session)) {
                 api_refuse_invalid(ex, API_BAD_SESSION);
@@ -187,11 +193,13 @@ static void complete(exchange *ex) {
         const bool begins = request->command == ON_BEGIN;
         if (has_statements(request) && !(begins && request->body.bytes == 0) && !sql_body_end(ex, &body))
                 return;
-        const bool writes = ex->params.write || ex->params.concurrent ||
+        const bool writes = sql_begins_to_write(mode_of(&ex->params)) ||
                             (body.statement_count > 0 && !body.all_may_be_read);
         const bool is_foreign = session_id_is_foreign(ex->gw, &request->id);
         if (body.problem[0] != '\0' && !(begins && body.is_empty))
                 api_refuse_invalid(ex, body.problem);
+        else if (ex->params.concurrent && ex->params.exclusive)
+                api_refuse_invalid(ex, "a transaction cannot be both 'concurrent' and 'exclusive': remove one");
         else if (is_foreign && (request->command != ON_COMMIT || !ex->may_write))
                 api_refuse(ex, 421, ERROR_WRONG_NODE,
                            "this transaction is open at another node: send its requests to the one where it began. "

@@ -1,5 +1,6 @@
 #include "cluster/writers.h"
 
+#include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/backend.h"
@@ -10,6 +11,7 @@
 
 enum {
         SCANNED_BYTES_MAX = 256 * 1024, /* of a request's SQL */
+        HASHED_BYTES_MAX  = 4096,       /* of a transaction's first statement and its parameters */
         IMPATIENT_PART    = 10,         /* of a brief place, while brief locks are not allowed */
         STALL_US          = LOCK_TICK_MS * 1000,
 };
@@ -35,7 +37,7 @@ static queue_member *member_of(const write_lock *lock, const rq_uuid *transactio
 static void end_member(write_lock *lock, queue_member *m, member_outcome outcome) {
         if (member_is_queued(m))
                 write_lock_advance_soon(lock);
-        commit_queue_end(lock->queue, m, outcome);
+        commit_queue_end(lock->queue, m, outcome, rq_clock_mono_us());
 }
 
 static insert_plan plan_of(const exchange *ex) {
@@ -147,19 +149,25 @@ static bool may_be_concurrent(const exchange *ex) {
                 (mode != SQL_BEGINS_EXCLUSIVE && database_is_concurrent(gw, ex->params.database)));
 }
 
+static transaction_run run_of(const operation *op, uint64_t now_us) {
+        rq_bytes sql = {0};
+        size_t size = 0;
+        (void) statements_next(rq_buf_bytes(&op->statements), &size, &sql);
+        size = size < HASHED_BYTES_MAX ? size : HASHED_BYTES_MAX;
+        return (transaction_run) { .shape = sql_shape_hash(sql), .begun_us = now_us,
+                                   .statement = size > 0 ? rq_crc32c(0, op->statements.data, size) : 0 };
+}
+
 /* A member keeps its place for as long as it would have kept the lock. NULL: it takes the lock, or memory is short. */
 static queue_member *admit(exchange *ex, write_lock *lock) {
         operation *op = ex->op;
-        rq_bytes first = {0};
-        size_t at = 0;
         if (lock->queue == NULL && (lock->queue = commit_queue_new()) == NULL)
                 return NULL;
         lock->queue_used_us = rq_clock_mono_us();
         write_locks_start_ticking(ex->gw);
-        (void) statements_next(rq_buf_bytes(&op->statements), &at, &first);
-        const uint32_t shape = sql_shape_hash(first);
+        const transaction_run run = run_of(op, lock->queue_used_us);
         const bool allows_brief = write_lock_allows_brief(lock);
-        if (commit_queue_falls_back(lock->queue, shape) && (op->writes || allows_brief)) {
+        if (commit_queue_falls_back(lock->queue, &run) && (op->writes || allows_brief)) {
                 ex->gw->metrics.gateway.concurrent_fallbacks++;
                 op->locks_briefly = !op->writes;
                 return NULL;
@@ -168,7 +176,7 @@ static queue_member *admit(exchange *ex, write_lock *lock) {
         if (m == NULL)
                 return NULL;
         ex->gw->metrics.gateway.concurrent_begun++;
-        m->shape = shape;
+        m->run = run;
         m->patience_us = op->writes ? ex->gw->config->turn_us
                                     : write_lock_brief_us(ex->gw) / (allows_brief ? 1 : IMPATIENT_PART);
         return m;
@@ -224,6 +232,11 @@ void writers_note_step(const exchange *ex, const result_status *status) {
         const bool has_run = status != NULL && status->floor_count == step->floor_count;
         commit_queue_note(lock->queue, m, step->floors, has_run ? status->generated : NULL, step->floor_count);
         write_lock_advance_soon(lock);
+}
+
+bool writers_was_overtaken(const exchange *ex) {
+        const queue_member *m = member_of(lock_of(ex), &ex->op->interactive.id);
+        return m != NULL && m->state == MEMBER_OVERTAKEN;
 }
 
 void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, writer_end how) {

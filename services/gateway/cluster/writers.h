@@ -34,6 +34,9 @@ void writers_run_locked(exchange *ex);
 /* After a step that has left its transaction open. status: of its result; NULL: it has none. */
 void writers_note_step(const exchange *ex, const result_status *status);
 
+/* Whether the transaction has lost its place in the commit queue. */
+bool writers_was_overtaken(const exchange *ex);
+
 typedef enum writer_end {
         WRITER_COMMITTED,  /* this node has applied its entry */
         WRITER_CONFLICTED, /* likewise */

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/table.h"
-#include "core/conflict_debts.h"
 #include "core/insert_history.h"
 
 struct commit_queue {
@@ -63,7 +62,9 @@ commit_queue *commit_queue_free(commit_queue *q) {
 
 /* --- members ---------------------------------------------------------------------------- */
 
-bool commit_queue_falls_back(commit_queue *q, uint32_t shape) { return conflict_debts_need_lock(&q->debts, shape); }
+bool commit_queue_falls_back(commit_queue *q, const transaction_run *run) {
+        return conflict_debts_need_lock(&q->debts, run);
+}
 
 queue_member *commit_queue_admit(commit_queue *q, uint64_t key, uint64_t now_us) {
         rq_assert(commit_queue_find(q, key) == NULL);
@@ -82,9 +83,9 @@ queue_member *commit_queue_find(const commit_queue *q, uint64_t key) {
         return q != NULL ? rq_table_get(&q->members, key) : NULL;
 }
 
-void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome) {
+void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome, uint64_t now_us) {
         if (outcome != MEMBER_ABORTED)
-                conflict_debts_note(&q->debts, m->shape, outcome == MEMBER_CONFLICTED);
+                conflict_debts_note(&q->debts, &m->run, outcome == MEMBER_CONFLICTED, now_us);
         if (outcome == MEMBER_COMMITTED && m->table_count > 0) {
                 insert_history_age(&q->history, m->tables[0].table);
                 for (size_t i = 0; i < m->table_count; i++)
@@ -100,7 +101,7 @@ bool commit_queue_sweep(commit_queue *q, uint64_t before_us) {
         for (queue_member *m = next_in(&q->unplaced, NULL), *next; m != NULL; m = next) {
                 next = next_in(&q->unplaced, m);
                 if (m->since_us < before_us)
-                        commit_queue_end(q, m, MEMBER_ABORTED);
+                        commit_queue_end(q, m, MEMBER_ABORTED, before_us);
         }
         return q->members.count == 0;
 }
@@ -180,12 +181,13 @@ bool commit_queue_reserve(commit_queue *q, queue_member *m, const insert_plan *p
         commit_queue_reserve_plain(q, m, plan, now_us);
         for (size_t i = 0; i < plan->count; i++) {
                 const uint32_t table = plan->inserts[i].table;
-                const member_table *t = find_or_add(m, table);
-                const id_range so_far = t != NULL ? t->generated : (id_range) {0};
+                member_table spare = {0}, *t = find_or_add(m, table) ?: &spare;
+                const id_range so_far = t->generated;
                 /* Earlier members that have not reached this table probably will. */
                 insert_history_note(&q->history, m->tables[0].table, table, so_far.count + plan->inserts[i].rows);
-                ret_floors[i] = so_far.count > 0 ? (id_floor) { .table = table, .id = so_far.first }
+                ret_floors[i] = so_far.count > 0 ? (id_floor) { .table = table, .id = t->has_floor ? so_far.first : 0 }
                                                  : floor_of(q, m, table);
+                t->has_floor = ret_floors[i].id != 0 || ret_floors[i].skip != 0;
                 needs_current |= so_far.count == 0 && ret_floors[i].id == 0 &&
                                  !insert_history_has_client_keys(&q->history, table);
         }
@@ -208,16 +210,19 @@ void commit_queue_note(commit_queue *q, queue_member *m, const id_floor *floors,
                 return;
         for (size_t i = 0; generated != NULL && i < count; i++) {
                 member_table *t = find_or_add(m, floors[i].table);
-                insert_history_note_keys(&q->history, floors[i].table, generated[i].count > 0);
+                insert_history_note_keys(&q->history, floors[i].table,
+                                         generated[i].count > 0 || generated[i].first != 0);
                 if (t == NULL || generated[i].count == 0)
                         continue;
                 extend(&t->generated, generated[i]);
                 insert_history_note(&q->history, m->tables[0].table, t->table, t->generated.count);
         }
         size_t kept = 0;
-        for (size_t i = 0; i < m->table_count; i++)
+        for (size_t i = 0; i < m->table_count; i++) {
+                m->tables[i].planned = 0;
                 if (m->tables[i].generated.count > 0)
-                        m->tables[kept++] = (member_table) { m->tables[i].table, 0, m->tables[i].generated };
+                        m->tables[kept++] = m->tables[i];
+        }
         m->table_count = kept;
         if (kept == 0)
                 move(m, MEMBER_OPEN, &q->unplaced);

@@ -10,6 +10,7 @@
 #define RQ_GATEWAY_COMMIT_QUEUE_H
 
 #include "base/list.h"
+#include "core/conflict_debts.h"
 #include "core/sql_hint.h"
 
 /* The transitions are in commit_queue.c. A member may end in any state. */
@@ -30,11 +31,12 @@ typedef struct member_table {
         uint32_t table;
         uint32_t planned;  /* rows of the step in progress */
         id_range generated;
+        bool has_floor;    /* other members may have lower ids that it does not see */
 } member_table;
 
 typedef struct queue_member {
         /* The caller sets these. */
-        uint32_t shape;       /* sql_shape_hash() of its first statement */
+        transaction_run run;
         uint64_t patience_us; /* how long it may keep its place without committing */
         uint64_t waiter;      /* identifies the request that waits to propose it; 0: none does */
         /* The caller may read these. */
@@ -52,13 +54,13 @@ typedef struct commit_queue commit_queue;
 commit_queue *commit_queue_new(void);             /* NULL: out of memory */
 commit_queue *commit_queue_free(commit_queue *q); /* accepts NULL, returns it */
 
-/* To be called once for each transaction. True: those of its shape conflict too often, and it should take the lock. */
-bool commit_queue_falls_back(commit_queue *q, uint32_t shape);
+/* To be called once for each transaction. True: similar ones have conflicted, and it should take the lock. */
+bool commit_queue_falls_back(commit_queue *q, const transaction_run *run);
 
 /* No member may have this key yet. NULL: out of memory. */
 queue_member *commit_queue_admit(commit_queue *q, uint64_t key, uint64_t now_us);
 queue_member *commit_queue_find(const commit_queue *q, uint64_t key); /* q may be NULL */
-void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome);
+void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome, uint64_t now_us);
 
 /* Before a step of an OPEN or PLACED member: gives it a place, and a floor for each table of the plan. True: the
  * highest id of some table is unknown, so the step should run on the current state. */

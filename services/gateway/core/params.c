@@ -66,6 +66,7 @@ static const struct param {
         { "wait", FLAG, FIELD(wait), -1 },
         { "write", FLAG, FIELD(write), -1 },
         { "concurrent", FLAG, FIELD(concurrent), -1 },
+        { "exclusive", FLAG, FIELD(exclusive), -1 },
         { "redirect", FLAG, FIELD(redirect), -1 },
         { "sync", FLAG, FIELD(sync), -1 },
         { "nonvoters", FLAG, FIELD(nonvoters), -1 },
@@ -205,7 +206,8 @@ static bool read_index(rq_bytes text, params *out, int64_t *ret_index) {
 /* Other flags are not checked: rqlite's JDBC driver sends wait=false and freshness_strict=false with each request. */
 static bool changes_a_write(const struct param *flag) {
         return flag->value == (int) offsetof(params, transaction) || flag->value == (int) offsetof(params, queue) ||
-               flag->value == (int) offsetof(params, write) || flag->value == (int) offsetof(params, concurrent);
+               flag->value == (int) offsetof(params, write) || flag->value == (int) offsetof(params, concurrent) ||
+               flag->value == (int) offsetof(params, exclusive);
 }
 
 static bool means_off(rq_bytes text) {

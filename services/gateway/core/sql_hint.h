@@ -58,6 +58,8 @@ typedef enum sql_begin_mode {
         SQL_BEGINS_DEFERRED, SQL_BEGINS_READ_ONLY, SQL_BEGINS_IMMEDIATE, SQL_BEGINS_EXCLUSIVE, SQL_BEGINS_CONCURRENT
 } sql_begin_mode;
 sql_begin_mode sql_begin_mode_of(rq_bytes sql);
+/* A mistyped mode, or a second one. Empty: there is none. Other words are ignored, as they always were. */
+rq_bytes sql_begin_mistake(rq_bytes sql);
 static inline bool sql_begins_to_write(sql_begin_mode mode) { return mode >= SQL_BEGINS_IMMEDIATE; }
 
 /* The first tables that statements insert into, and how many rows they list. {0} is empty. */

@@ -138,6 +138,7 @@ static void on_committed(exchange *ex, unsigned status, rq_bytes document) {
         const operation *op = ex->op;
         call_result result = result_of(ex, status, document);
         result.ended = true;
+        result.was_overtaken = result.fields.error == ERROR_TRANSACTION_CONFLICT && writers_was_overtaken(ex);
         result.unknown = status == 200 ? op->result_cut
                                        : op->failed_how == FAILED_UNKNOWN || op->failed_how == FAILED_COMMITTED;
         if (result.fields.error == ERROR_NOT_COMMITTED)

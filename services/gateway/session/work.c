@@ -64,6 +64,14 @@ static bool is_conflict(const session_work *w, const call_result *done) {
         return (w->kind == CALL_COMMIT || w->kind == CALL_RESOLVE) && done->fields.error == ERROR_TRANSACTION_CONFLICT;
 }
 
+static const char *conflict_text(const call_result *done) {
+        if (rq_bytes_equal(result_outline_of(done->document).request.message, rq_bytes_text(SETTINGS_CLASH_TEXT)))
+                return SETTINGS_CLASH_TEXT;
+        return !done->was_overtaken ? CLASH_TEXT
+                                    : CLASH_TEXT ". It was too slow after its first insert, and lost its place in the "
+                                                 "commit queue: shorten it, or use BEGIN EXCLUSIVE";
+}
+
 /* A node puts a transaction that it does not know in doubt. Running it again fails in the same way, if the cause is a
  * load balancer. */
 static bool may_be_misrouted(const session_work *w, session_action action, const call_result *done) {
@@ -90,9 +98,7 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.error = done->fields.error;
                 result.status = done->status;
         } else if (action == DO_REPORT && is_conflict(w, done)) {
-                const rq_bytes message = result_outline_of(done->document).request.message;
-                result.refusal = rq_bytes_equal(message, rq_bytes_text(SETTINGS_CLASH_TEXT)) ? SETTINGS_CLASH_TEXT
-                                                                                             : CLASH_TEXT;
+                result.refusal = conflict_text(done);
                 result.code = ERROR_SQLITE_BUSY;
                 result.error = ERROR_TRANSACTION_CONFLICT;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {
@@ -457,6 +463,19 @@ static bool run_setting(session_work *w, rq_bytes sql) {
         return true;
 }
 
+/* SQLite never sees this statement, and a mistyped mode would silently mean DEFERRED. */
+static bool refuses_begin(session_work *w, rq_bytes sql) {
+        const rq_bytes word = sql_begin_mistake(sql);
+        char text[160];
+        if (word.size == 0)
+                return false;
+        (void) snprintf(text, sizeof text,
+                        "near \"%.*s\": syntax error: BEGIN takes one of DEFERRED, IMMEDIATE, EXCLUSIVE and CONCURRENT",
+                        (int) word.size, (const char *) word.data);
+        session_refuse(w, text, ERROR_SQLITE_ERROR);
+        return true;
+}
+
 static void run(session_work *w, rq_bytes sql, bool may_cut) {
         session *s = w->session;
         const bool is_inside = session_in_transaction(s);
@@ -467,7 +486,7 @@ static void run(session_work *w, rq_bytes sql, bool may_cut) {
                 w->rest = rest;
         }
         w->move = sql_move_of(sql, &w->savepoint);
-        if (run_setting(w, sql))
+        if (run_setting(w, sql) || (w->move == SQL_BEGIN && refuses_begin(w, sql)))
                 return;
         w->sequel = w->sequel == SEQUEL_SETTING ? SEQUEL_NONE : w->sequel;
         const bool reads = sql_may_be_read(sql),

@@ -26,8 +26,11 @@ static sqlite3_int64 choose(void *arg, const char *table, sqlite3_int64 choice) 
         if (floor->skip > 0 && choice < INT64_MAX - floor->skip)
                 floor->id = choice + floor->skip;
         floor->skip = 0;
-        const bool raises = floor->id != 0 && floor->id > choice && distance(choice, floor->id) <= ID_GAP_MAX;
-        const int64_t id = raises ? floor->id : choice;
+        if (floor->id > choice && distance(choice, floor->id) > ID_GAP_MAX)
+                floor->id = 0;
+        const int64_t id = floor->id != 0 && floor->id > choice ? floor->id : choice;
+        if (f->generated[i].count == 0 || id < f->to_record[i])
+                f->to_record[i] = id;
         note(&f->generated[i], id);
         return id;
 }
@@ -37,6 +40,7 @@ void id_floors_begin(id_floors *f, sqlite3 *db, Rq__IdFloor *const *floors, size
         for (size_t i = 0; i < f->count; i++) {
                 f->floors[i] = (id_floor) { .table = floors[i]->table, .id = floors[i]->id, .skip = floors[i]->skip };
                 f->generated[i] = (id_range) {0};
+                f->to_record[i] = 0;
         }
         rq_sqlite_rowid_hook(db, count > 0 ? choose : NULL, f);
 }

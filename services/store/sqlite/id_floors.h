@@ -11,6 +11,8 @@ typedef struct id_floors {
         size_t count;
         id_floor floors[ID_FLOORS_MAX]; /* a skip becomes an id when it is first used */
         id_range generated[ID_FLOORS_MAX];
+        /* The floor that reproduces those ids, even if higher rows are deleted before the entry runs. */
+        int64_t to_record[ID_FLOORS_MAX];
 } id_floors;
 
 /* f must stay where it is until id_floors_end(). Its fields remain valid after that. */

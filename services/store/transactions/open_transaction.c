@@ -214,8 +214,8 @@ static rq_err note_step(open_transaction *t, const Rq__Request *query, uint64_t 
         for (size_t i = 0; i < t->ids.count; i++) {
                 floors[i] = (Rq__IdFloor) RQ__ID_FLOOR__INIT;
                 floors[i].table = t->ids.floors[i].table;
-                floors[i].id = t->ids.floors[i].id;
-                if (floors[i].id != 0 && t->ids.generated[i].count > 0)
+                floors[i].id = t->ids.to_record[i];
+                if (t->ids.generated[i].count > 0)
                         used[step.n_floors++] = &floors[i];
         }
         return r < 0 ? r : put_message(&t->entry, STEPS_FIELD, &step.base);
@@ -334,7 +334,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->time_us = t->cluster_time_us;
         r->no_writes = write_refusal_of(query);
         r->answers = 0;
-        r->writes = r->needs_log = false;
+        r->writes = r->needs_log = r->inserted = false;
         r->only_temporary = t->once;
         r->transaction = t->once && query->transaction;
         t->context.exhausted_index = UINT64_MAX; /* this was about the step before */
@@ -564,7 +564,9 @@ result_status open_transaction_status(const open_transaction *t) {
         result_status status = *json_status(t->context.json);
         status.transaction = t->begun ? TX_OPEN : TX_ABORTED;
         status.floor_count = t->ids.count;
-        memcpy(status.generated, t->ids.generated, t->ids.count * sizeof status.generated[0]);
+        for (size_t i = 0; i < t->ids.count; i++) /* an upsert or OR IGNORE may not have used its id */
+                status.generated[i] = (id_range) { t->ids.generated[i].first,
+                                                   t->run.inserted ? t->ids.generated[i].count : 0 };
         return status;
 }
 

@@ -98,6 +98,7 @@ def a_switch_applies_before_its_response(c: cases.Case) -> None:
     c.check(root.ask("PUT", "/databases/shop", {"concurrent": 1}).status == 400, "a number for a switch")
     c.check(root.ask("PUT", "/databases/shop", {"history": False}).status == 400, "a setting that is no option")
     c.check(refusal(root.ask("PUT", "/databases/shop/db/concurrent")) == (404, "NO_DATABASE"), "a missing database")
+    c.check(root.ask("PUT", "/db/concurrent", {"concurrent": False}).status == 400, "a body that would be ignored")
     c.check(root.ask("PUT", "/db/concurrent?database=shop").status == 400, "a misplaced name")
     made(node, "shop", concurrent=True)
     for on in (False, True) * 3:

@@ -152,9 +152,26 @@ def conflicts_and_migrations_take_the_lock(c):
         tx.rows(HOT + " RETURNING v")
         c.check(not write.done() and tx.commit() is True, "%s has not taken the lock" % statements)
         write.result()
+    name = json.loads(ask(node, "POST", BASE + "/db/tx?exclusive", ["SELECT 2"], 60.0).body)["transaction"]
+    write = blocked(node, plain, node, HOT)
+    c.check(not write.done() and ask(node, "DELETE", "%s/db/tx/%s" % (BASE, name)).status == 200 and not write.result(), "?exclusive")
+    c.check(ask(node, "POST", BASE + "/db/tx?exclusive&concurrent").status == 400, "two modes")
+    c.check("syntax error" in hrana.Stream(node).send(hrana.execute("BEGIN EXCLUSIV"))[0]["message"], "a mistyped mode")
     figures = node.client().request("GET", "/metrics").body.decode()
     for line in ("rq_concurrent_transactions_total 3", "rq_concurrent_conflicts_total 2", "rq_concurrent_fallbacks_total 1"):
         c.check(line + "\n" in figures, "/metrics lacks " + line)
+
+
+def what_needs_no_conflict_and_no_place(c):
+    node, = start(c, 1)
+    plain(node, "CREATE TABLE tags(name UNIQUE); INSERT INTO tags VALUES('a'), ('b')")
+    tx = Tx(node)
+    tx.rows("INSERT OR IGNORE INTO tags VALUES('a')")
+    c.check(plain(node, "INSERT INTO tags VALUES('c')") == 3, "an insert after one that did nothing")
+    tx.rows("INSERT INTO tags VALUES('d')")
+    plain(node, "DELETE FROM tags WHERE name > 'a'")
+    c.check(tx.commit() is True, "the newest rows were deleted meanwhile")
+    c.check(plain(node, "SELECT rowid FROM tags") == [[1], [4]], "its id")
 
 
 def many_tables(c):
@@ -177,7 +194,8 @@ def a_slow_client_loses_its_place(c):
     slow.rows(READ)
     slow.order()
     c.check(plain(node, ORDER) == [[1]], "the insert after the slow transaction")
-    c.check(slow.commit() == "SQLITE_BUSY", "its id is taken")
+    error = slow.send(hrana.execute("COMMIT"))[0]
+    c.check(error.get("code") == "SQLITE_BUSY" and "lost its place" in error["message"], "its id is taken: %s" % error)
     slow, holder = Tx(node), Tx(node, "BEGIN EXCLUSIVE")
     slow.order()
     c.check(holder.order() == 2, "the holder's id")
@@ -219,5 +237,5 @@ def a_kept_lock_is_recalled(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([commits_follow_the_order_of_ids, only_those_who_ask_get_gaps, conflicts_and_migrations_take_the_lock,
-                         many_tables, a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
+                         what_needs_no_conflict_and_no_place, many_tables, a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
                         cases.Case, cases.arguments(__doc__).parse_args()))

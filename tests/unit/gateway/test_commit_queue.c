@@ -48,7 +48,16 @@ static void test_inserts_are_found_in_the_text(void **state) {
 static void test_modes_and_shapes(void **state) {
         (void) state;
         assert_int_equal(sql_begin_mode_of(rq_bytes_text("begin /**/ Concurrent TRANSACTION")), SQL_BEGINS_CONCURRENT);
-        assert_int_equal(sql_begin_mode_of(rq_bytes_text("BEGIN TRANSACTION concurrent")), SQL_BEGINS_DEFERRED);
+        assert_int_equal(sql_begin_mode_of(rq_bytes_text("BEGIN TRANSACTION concurrent")), SQL_BEGINS_CONCURRENT);
+        static const char *const mistakes[][2] = {
+                { "BEGIN EXCLUSIV", "EXCLUSIV" },       { "begin concurent transaction", "concurent" },
+                { "BEGIN IMMEDIATE CONCURRENT", "CONCURRENT" },
+                { "BEGIN TRANSACTION immediat", "" },   { "BEGIN DEFERRED READ ONLY", "" },
+                { "BEGIN WORK ISOLATION LEVEL SERIALIZABLE", "" },
+        };
+        for (size_t i = 0; i < sizeof mistakes / sizeof mistakes[0]; i++)
+                assert_true(rq_bytes_equal(sql_begin_mistake(rq_bytes_text(mistakes[i][0])),
+                                           rq_bytes_text(mistakes[i][1])));
         assert_int_equal(sql_begin_mode_of(rq_bytes_text("BEGIN EXCLUSIVE")), SQL_BEGINS_EXCLUSIVE);
         const uint32_t shape = sql_shape_hash(rq_bytes_text("SELECT v FROM \"a\" WHERE id = 12 AND w = 'x'"));
         assert_int_equal(sql_shape_hash(rq_bytes_text("select v from \"a\"\nwhere id=3.5 and w='y''z'")), shape);
@@ -124,16 +133,42 @@ static void count_outcomes(unsigned clients, unsigned nth, unsigned total, unsig
         conflict_debts debts = {0};
         *ret_locked = *ret_conflicts = 0;
         for (unsigned begun = 0, unlocked = 0; begun < total; begun += clients) {
+                transaction_run run = { .shape = 7, .begun_us = begun };
                 unsigned wave = 0;
-                for (unsigned i = 0; i < clients; i++)
-                        ++*(conflict_debts_need_lock(&debts, 7) ? ret_locked : &wave);
-                assert_false(conflict_debts_need_lock(&debts, 8));
-                for (; wave > 0; wave--) {
+                for (run.statement = 100 + begun; run.statement < 100 + begun + clients; run.statement++)
+                        ++*(conflict_debts_need_lock(&debts, &run) ? ret_locked : &wave);
+                assert_false(conflict_debts_need_lock(&debts, &(transaction_run) { 8, 9, begun }));
+                for (; wave > 0; wave--, run.statement--) {
                         const bool conflicts = ++unlocked % nth == 0;
                         *ret_conflicts += conflicts;
-                        conflict_debts_note(&debts, 7, conflicts);
+                        conflict_debts_note(&debts, &run, conflicts, begun + clients);
                 }
         }
+}
+
+/* One transaction always conflicts, while many others of its shape commit. Returns the attempt that gets the lock. */
+static unsigned attempts_until_locked(unsigned took_us, bool repeats_values) {
+        conflict_debts debts = {0};
+        uint64_t now_us = 1;
+        for (unsigned attempt = 1; attempt < 10; attempt++) {
+                const transaction_run victim = { 7, repeats_values ? 50 : 50 + attempt, now_us };
+                if (conflict_debts_need_lock(&debts, &victim))
+                        return attempt;
+                conflict_debts_note(&debts, &victim, true, now_us += took_us);
+                for (uint32_t i = 0; i < 2 * CONFLICT_COST; i++) { /* during its pause */
+                        const transaction_run other = { 7, 1000 + i, now_us };
+                        if (!conflict_debts_need_lock(&debts, &other))
+                                conflict_debts_note(&debts, &other, false, now_us + 100);
+                }
+                now_us += 200;
+        }
+        return 0;
+}
+
+static void test_no_transaction_starves(void **state) {
+        (void) state;
+        assert_int_equal(attempts_until_locked(100, true), CONFLICT_STREAK + 1);
+        assert_int_equal(attempts_until_locked(10000, false), CONFLICT_STREAK + 1);
 }
 
 static void test_conflicts_stay_rare_and_rare_ones_cost_nothing(void **state) {
@@ -147,8 +182,6 @@ static void test_conflicts_stay_rare_and_rare_ones_cost_nothing(void **state) {
                 count_outcomes(clients, 100, 50000, &locked, &conflicts);
                 assert_int_equal(locked, 0);
         }
-        count_outcomes(1, 1, CONFLICT_STREAK + 1, &locked, &conflicts);
-        assert_int_equal(locked, 1);
 }
 
 static void test_the_lock_can_always_become_free(void **state) {
@@ -174,6 +207,7 @@ int main(void) {
                 cmocka_unit_test(test_an_insert_without_a_generated_id_keeps_no_place),
                 cmocka_unit_test(test_a_large_transaction_is_forgotten),
                 cmocka_unit_test(test_conflicts_stay_rare_and_rare_ones_cost_nothing),
+                cmocka_unit_test(test_no_transaction_starves),
                 cmocka_unit_test(test_the_lock_can_always_become_free),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -214,7 +214,7 @@ static void begin(world *w, client *c) {
 }
 
 static void end(world *w, client *c, member_outcome outcome) {
-        commit_queue_end(w->queue, c->member, outcome);
+        commit_queue_end(w->queue, c->member, outcome, 0);
         rq_buf_done(&c->entry);
         c->member = NULL;
 }
@@ -340,7 +340,10 @@ static bool anything(world *w, const client *c, told *t) {
         case 1: (void) snprintf(t->sql, SQL_BYTES, "SELECT v FROM account WHERE id = %d", account); break;
         case 2: (void) snprintf(t->sql, SQL_BYTES, "SELECT last_insert_rowid()"); break;
         case 3: (void) snprintf(t->sql, SQL_BYTES, "UPDATE %s SET v = -v WHERE rowid = %d", tables[table], id); break;
-        case 4: (void) snprintf(t->sql, SQL_BYTES, "DELETE FROM %s WHERE rowid = %d", tables[table], id); break;
+        case 4:
+                (void) snprintf(t->sql, SQL_BYTES, "DELETE FROM %s WHERE rowid BETWEEN %d AND %d", tables[table],
+                                id - 2 * below(w, 3), id);
+                break;
         case 5: (void) snprintf(t->sql, SQL_BYTES, "%s", has_savepoint(c) ? "ROLLBACK TO s" : "SAVEPOINT s"); break;
         case 6:
                 if (chance(w, 30))
@@ -439,7 +442,7 @@ static void test_commits_out_of_order_conflict(void **state) {
 }
 
 static void test_a_lone_client_gets_the_ids_of_sqlite(void **state) {
-        const tally t = play(*state, 4, anything, 1, (odds) { .plain = 20, .rollback = 8 }, 80);
+        const tally t = play(*state, 4, anything, 1, (odds) { .plain = 20, .rollback = 8 }, 200);
         assert_true(t.conflicts == 0 && t.gaps == 0);
 }
 
