@@ -35,13 +35,15 @@ static void drop(write_lock *lock) {
 }
 
 write_lock *write_locks_find_or_add(gateway *gw, uint64_t database) {
-        write_lock *lock = write_locks_find(gw, database);
+        if (database == DEFAULT_DATABASE)
+                return &gw->locks->of_default;
+        write_lock *lock = rq_table_get(&gw->locks->named, database);
         if (lock == NULL && (lock = calloc(1, sizeof *lock)) != NULL &&
             (add(lock, gw, database) < 0 || rq_table_put(&gw->locks->named, database, lock) < 0)) {
                 drop(lock);
                 return NULL;
         }
-        if (lock != NULL && database != DEFAULT_DATABASE) {
+        if (lock != NULL) {
                 lock->used_us = rq_clock_mono_us();
                 write_locks_start_ticking(gw);
         }
@@ -230,8 +232,10 @@ void write_locks_stop(gateway *gw) {
 
 void write_locks_done(gateway *gw) {
         write_locks *all = gw->locks;
-        for (write_lock *lock; (lock = next_lock(gw, NULL)) != NULL;)
+        for (write_lock *lock = next_lock(gw, NULL), *next; lock != NULL; lock = next) {
+                next = next_lock(gw, lock);
                 drop(lock);
+        }
         all->owes_ready = false;
         rq_table_done(&all->named);
         all->named = (rq_table) {0};

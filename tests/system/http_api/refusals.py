@@ -192,12 +192,13 @@ def commits_that_wait_for_the_write_lock(c):
     late.send(statement("BEGIN"))
     found = hurried(late, "INSERT INTO t VALUES(4)")
     c.check(found[1] == "NOT_COMMITTED", "a first statement: %s" % (found,))
-    for sql in ("COMMIT", "ROLLBACK"):
-        found = hurried(repeated, sql)
-        c.check(found == ("OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"), "%s cannot ask the log: %s" % (sql, found))
-    send(node, "DELETE", holder)
-    error = repeated.send(statement("ROLLBACK"))[0]
+    with frozen(node.find("rq-consensus")):
+        for sql in ("COMMIT", "ROLLBACK"):
+            found = hurried(repeated, sql)
+            c.check(found == ("OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"), "%s cannot ask the log: %s" % (sql, found))
+    error = repeated.send(statement("ROLLBACK"))[0]    # that question does not wait for the lock
     c.check(error.get("extended_code") == "ALREADY_APPLIED", "ROLLBACK of what was committed: %s" % error)
+    send(node, "DELETE", holder)
     c.check(query(node, "SELECT v FROM t") == [(3,)], "only that transaction was committed")
 
 
