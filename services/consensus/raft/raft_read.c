@@ -149,6 +149,8 @@ void raft_on_read(raft *r, const raft_message *m) {
                 raft_message *reply = raft_send(r, RAFT_MSG_READ_REPLY, m->from);
                 reply->read_reply.round = m->read.round;
                 reply->read_reply.index = r->commit;
+                /* No round tells it that this index is committed, so it would wait for the next heartbeat. */
+                p->commit_wanted = raft_max(p->commit_wanted, r->commit);
                 return;
         }
         /* A member has one question at a time, so a new one takes the old one's

@@ -272,7 +272,9 @@ static void test_a_follower_asks(void **state) {
                "2 reads at 2\n"
                "2>1 weak read\n"
                "1>2 read at 2\n"
-               "2 reads at 2\n");
+               "2 reads at 2\n"
+               "1>2 append t2 behind 2^2 +0 commit 2\n" /* a weak read has no heartbeat that would say so */
+               "2>1 append t2 match 2\n");
         network_free(w);
 }
 
