@@ -158,7 +158,8 @@ def with_cpu_share(load: Callable[[], Result]) -> Result:
     return {**result, "cpu": 100 - 100 * (idle - idle_before) / (total - total_before)}
 
 
-def compare(ours: Ours, theirs: Theirs, case: str, args: argparse.Namespace) -> None:
+def compare(ours: Ours, theirs: Theirs, case: str, args: argparse.Namespace) -> dict[str, float]:
+    """Prints a line, and returns its figures."""
     name, clients, route = case.split(":")
     pairs = [(ours.measure(WORKLOADS[name], int(clients), route), theirs.measure(WORKLOADS[name], int(clients)))
              for _ in range(args.rounds)]
@@ -166,14 +167,16 @@ def compare(ours: Ours, theirs: Theirs, case: str, args: argparse.Namespace) -> 
     ratios = [a["rate"] / b["rate"] for a, b in pairs]
     conflicts, commits = (sum(a[key] for a, _ in pairs) for key in ("conflicts", "measured"))
     requests = " ".join("%.2f" % (ms / args.slow_motion) for ms in rq["requests_ms"])
+    found = {"rq": rq["rate"] * args.slow_motion, "postgres": postgres["rate"] * args.slow_motion, "cpu": rq["cpu"],
+             "ratio": statistics.median(ratios), "conflict_percent": 100 * conflicts / max(1, conflicts + commits)}
     print("%-27s rq %5.0f/s   PostgreSQL %5.0f/s   ratio %.2f (%.2f to %.2f)   conflicts %4.1f%%   "
           "CPU %3.0f%%, %3.0f%%%s"
-          % (case, rq["rate"] * args.slow_motion, postgres["rate"] * args.slow_motion,
-             statistics.median(ratios), min(ratios), max(ratios), 100 * conflicts / max(1, conflicts + commits),
+          % (case, found["rq"], found["postgres"], found["ratio"], min(ratios), max(ratios), found["conflict_percent"],
              rq["cpu"], postgres["cpu"], "   rq's requests, ms: " + requests if args.verbose else ""), flush=True)
+    return found
 
 
-def arguments() -> argparse.Namespace:
+def arguments(words: list[str] | None = None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("rqd", type=os.path.abspath, help="rq-proxy must be in the same directory")
@@ -189,7 +192,7 @@ def arguments() -> argparse.Namespace:
     add("--port", type=int, help="the first of %d free ports; default: chosen at random" % PORTS)
     add("--dir", help="parent of the scratch directory; default: the system's")
     add("--verbose", action="store_true", help="adds the median time of each of rq's requests")
-    args = parser.parse_args()
+    args = parser.parse_args(words)
     for case in args.cases:
         if not re.fullmatch(r"(%s):[1-9]\d*:(%s)" % ("|".join(WORKLOADS), "|".join(ROUTES)), case):
             parser.error("no such case: " + case)

@@ -7,7 +7,7 @@ import statistics
 import profiles
 import report_plot
 import schemas
-from report_parts import CLIENTS, DIRECT, EMPTY, POSTGRES, PROFILED, PROXY, RATES, ROUTES, RQ, RQLITE, TAIL_EXTRA_S, TAILS
+from report_parts import CLIENTS, DIRECT, EMPTY, POSTGRES, PROFILED, PROXY, RATES, RQ, RQLITE, TAIL_EXTRA_S, TAILS
 
 PAGES = (
     "README.md",
@@ -136,10 +136,6 @@ def targets(results):
         return [title, "%.2f" % value, "≤ %.2g" % target, "met" if value <= target else "**missed**"]
 
     rows = [at_most("INSERT through the proxy, 16 connections: the nodes' CPU compared with a direct one", ratio(results["proxy_insert_c16"], PROXY, DIRECT, CPU), 1.3)]
-    rows += [at_least("%s, %s" % (TRANSACTIONS[case], title), "%s_n1_c%d" % (case, clients), DIRECT, POSTGRES, target)
-             for case in ("transfer", "transfer_keyed") for clients, title, target in ((1, "1 client", 0.7), (32, "32 clients", 1.0))]
-    conflicts = [one["conflict_percent"] for nodes in (1, 3) for way in ROUTES for one in results["transfer_n%d_c32" % nodes][", ".join(way)]]
-    rows.append(at_most("transfer, 32 clients: conflicts in %, worst round of any route, one or three nodes", max(conflicts), 5))
     rows += [at_least(WORKLOADS[case], case, RQ, theirs, target) for case, theirs, target in (
         ("insert_c1", POSTGRES, 0.65), ("insert_c64", POSTGRES, 3), ("point_weak_c1", POSTGRES, 0.8), ("point_weak_c64", POSTGRES, 2.5),
         ("insert_c1", RQLITE, 1.7), ("aggregate_c4", RQLITE, 1.2))]
@@ -155,8 +151,6 @@ def targets(results):
 
 def headline(results):
     rows = [[WORKLOADS[case], *(number(median(results[case][server])) for server in SERVERS)] for case in ("insert_c64", "insert_c1", "point_weak_c64")]
-    runs = results["tpcb_n1_c32"]
-    rows.append(["TPC-B-like transaction, 32 clients", number(median(runs[DIRECT])), "–", number(median(runs[POSTGRES]))])
     m = results["machine"]
     pauses = [number(median(results[case][RQ], "write after ms") / 1000) for case in ("kill_leader_3", "freeze_leader_3")]
     return (table(["per second", RQ, "rqlite " + m[RQLITE], "PostgreSQL " + m[POSTGRES]], rows) +
