@@ -442,8 +442,14 @@ static void test_a_copy_beside_its_node_is_refused(void **state) {
         put_hello(&out, &node);
         for (int i = 0; i < 2; i++) {
                 to_node[i] = accept(n2_fd, NULL, NULL);
+                assert_int_equal(recv(to_node[i], ping, 1, MSG_PEEK), 1);
                 assert_int_equal(send(to_node[i], out.data, out.size, MSG_NOSIGNAL), out.size);
         }
+        /* n2 counts as connected once the service has read those. It has by the loop iteration of the second reply. */
+        out.size = 0;
+        put_ping(&out, &n2);
+        for (int i = 0; i < 2; i++)
+                assert_int_equal(answer_to(from_node, rq_buf_bytes(&out)), PEER_PONG);
 
         peer_hello copy = hello_of(&n2, 4);
         (void) strcpy(copy.raft_addr, "127.0.0.1:2");
