@@ -190,6 +190,7 @@ static void advance(void *arg) {
 /* --- holders at this node --------------------------------------------------------------- */
 
 static void end(write_lock *lock) {
+        lock->store_may_lag |= lock_is_yielded(lock->state);
         fire(lock, LOCK_ON_RELEASE);
         rq_timer_cancel(&lock->grant_timer);
         resume_waiters(lock);

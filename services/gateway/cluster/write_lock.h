@@ -19,6 +19,7 @@ typedef struct write_lock {
         bool is_local;      /* it was taken without the coordinator */
         bool is_passing;    /* writes that arrived before the next holder may proceed */
         bool follows_commit; /* it is being passed on by a holder whose commit this node has applied */
+        bool store_may_lag; /* another node has had it, and this node's store may lack that holder's commit */
         bool owes_ready;    /* the coordinator waits for this node's writes */
         bool was_wanted;    /* the coordinator knows that a write waits here */
         uint64_t shared_until_us; /* until then, further transactions of this node may take it under the same grant */

@@ -52,6 +52,36 @@ static insert_plan plan_of(const exchange *ex) {
         return plan;
 }
 
+/* --- steps that need the current state -------------------------------------------------- */
+
+static void on_barrier(exchange *barrier, unsigned status, rq_bytes result) {
+        exchange *ex = exchange_find(&barrier->gw->exchanges, *(const uint64_t *) exchange_own(barrier));
+        write_lock *lock = lock_of(barrier);
+        (void) result;
+        exchange_free(barrier);
+        if (ex == NULL || !exchange_waits_for(ex, &for_barrier))
+                return;
+        if (status == 200 && lock != NULL)
+                lock->store_may_lag = false;
+        exchange_go_on(ex);
+}
+
+/* A read of its own waits for the earlier writes. The step itself must not pass through consensus, where it could
+ * outlast its timeout and be overtaken by the next one. */
+static void send_after_barrier(exchange *ex, read_level level) {
+        const uint64_t left_us = exchange_time_left_us(ex), limit_us = write_lock_brief_us(ex->gw);
+        exchange *barrier = exchange_open_internal(ex->gw, left_us < limit_us ? left_us : limit_us);
+        if (barrier == NULL) {
+                send_step(ex);
+                return;
+        }
+        *(uint64_t *) exchange_own(barrier) = ex->id;
+        barrier->params.database = ex->params.database;
+        ex->go_on = send_step;
+        exchange_hold(ex, &for_barrier, left_us);
+        backend_start_internal(barrier, WAY_READ, level, "SELECT 1", on_barrier);
+}
+
 /* --- transactions with the lock --------------------------------------------------------- */
 
 bool writers_take_lock(exchange *ex, void (*again)(exchange *ex)) {
@@ -79,41 +109,17 @@ static void begin_locked(exchange *ex) {
         send_step(ex);
 }
 
-static void on_barrier(exchange *barrier, unsigned status, rq_bytes result) {
-        exchange *ex = exchange_find(&barrier->gw->exchanges, *(const uint64_t *) exchange_own(barrier));
-        (void) status;
-        (void) result;
-        exchange_free(barrier);
-        if (ex != NULL && exchange_waits_for(ex, &for_barrier))
-                exchange_go_on(ex);
-}
-
-/* A read of its own waits for the earlier writes. The step itself must not pass through consensus, where it could
- * outlast its timeout and be overtaken by the next one. */
-static void run_after_writes(exchange *ex) {
-        const uint64_t left_us = exchange_time_left_us(ex), limit_us = write_lock_brief_us(ex->gw);
-        const bool is_contended = writes_are_in_progress(ex->gw, ex->params.database);
-        exchange *barrier = NULL;
-        if (!is_caught_up(ex, is_contended))
-                barrier = exchange_open_internal(ex->gw, left_us < limit_us ? left_us : limit_us);
-        if (barrier == NULL) {
-                send_step(ex);
-                return;
-        }
-        *(uint64_t *) exchange_own(barrier) = ex->id;
-        barrier->params.database = ex->params.database;
-        ex->go_on = send_step;
-        exchange_hold(ex, &for_barrier, left_us);
-        backend_start_internal(barrier, WAY_READ, is_contended ? READ_STRONG : READ_WEAK, "SELECT 1", on_barrier);
-}
-
 static void run_locked(exchange *ex) {
         if (ex->op->locks_briefly && !write_lock_allows_brief(lock_of(ex))) {
                 write_lock_release(lock_of(ex), &ex->op->interactive.id, false);
                 send_step(ex);
         } else if (writers_take_lock(ex, run_locked)) {
+                const bool is_contended = writes_are_in_progress(ex->gw, ex->params.database);
                 ex->op->interactive.lock = STEP_CATCHES_UP;
-                run_after_writes(ex);
+                if (is_caught_up(ex, is_contended))
+                        send_step(ex);
+                else
+                        send_after_barrier(ex, is_contended ? READ_STRONG : READ_WEAK);
         }
 }
 
@@ -138,7 +144,10 @@ static void run_member(exchange *ex, write_lock *lock, queue_member *m, const in
                 step->lock = needs_current && step->step == STEP_RUN ? STEP_CATCHES_UP : STEP_AS_IT_IS;
                 write_lock_note_place(lock, m);
         }
-        send_step(ex);
+        if (step->lock == STEP_CATCHES_UP && lock->store_may_lag)
+                send_after_barrier(ex, READ_WEAK);
+        else
+                send_step(ex);
 }
 
 static bool may_be_concurrent(const exchange *ex) {

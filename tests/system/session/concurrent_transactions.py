@@ -6,17 +6,19 @@ Unless a case is about time, the limits are an hour, so a wait that must not hap
 import concurrent.futures
 import json
 import os
+import signal
 import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import PATIENT, ask
+from cluster_nodes import PATIENT, ask, processes, signal_all
 from session import hrana
 
 BASE = "/databases/shop"
 ORDER, LINE = "INSERT INTO orders(v) VALUES(0) RETURNING id", "INSERT INTO lines(v) VALUES(?)"
 READ, HOT = "SELECT v FROM stock WHERE id = 1", "UPDATE stock SET v = v + 1 WHERE id = 1"
+SLOW = "UPDATE stock SET v = (WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n WHERE i < 300000) SELECT max(i) FROM n)"
 HOUR = ["-transaction-turn-timeout", "1h", *PATIENT]
 later = concurrent.futures.ThreadPoolExecutor(16).submit
 
@@ -110,7 +112,30 @@ def commits_follow_the_order_of_ids(c):
         late.rows(READ)
         late_order = blocked(node, late.order)
         c.check(holder.commit() is True, "the holder's commit")
-        c.check(late_order.result() == top + 2 and late.commit() is True, "the transaction after the lock")
+        found = [late_order.result(), late.commit()]
+        c.check(found == [top + 2, True], "the transaction after the lock, whose holder had %d: %s" % (top + 1, found))
+
+
+def the_leaders_store_lags_behind_the_holder(c):
+    """A follower releases the lock when its own store has applied the commit."""
+    node, follower, _ = start(c, 3)
+    store = processes(node, "rq-store")
+    for has_read, waits_for_release in ((True, True), (True, False), (False, True)):
+        holder, late = Tx(follower), Tx(node)
+        top = holder.order()
+        holder.rows(SLOW)
+        if has_read:
+            late.rows("SELECT count(*) FROM lines")
+        order = blocked(node, late.order) if waits_for_release else None
+        signal_all(store, signal.SIGSTOP)
+        try:
+            c.need(holder.commit() is True, "the holder's commit")
+            plain(follower, HOT)    # by its response, the leader has got the release
+            order = order or later(late.order)
+        finally:
+            signal_all(store, signal.SIGCONT)
+        found = [order.result(), late.commit()]
+        c.check(found == [top + 1, True], "after id %d (has read: %s, waits: %s): %s" % (top, has_read, waits_for_release, found))
 
 
 def only_those_who_ask_get_gaps(c):
@@ -236,6 +261,7 @@ def a_kept_lock_is_recalled(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([commits_follow_the_order_of_ids, only_those_who_ask_get_gaps, conflicts_and_migrations_take_the_lock,
-                         what_needs_no_conflict_and_no_place, many_tables, a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
+    sys.exit(cases.main([commits_follow_the_order_of_ids, the_leaders_store_lags_behind_the_holder, only_those_who_ask_get_gaps,
+                         conflicts_and_migrations_take_the_lock, what_needs_no_conflict_and_no_place, many_tables,
+                         a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
                         cases.Case, cases.arguments(__doc__).parse_args()))
