@@ -12,6 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import proxy_form
 from cluster_nodes import PATIENT, ask, processes, signal_all
 from session import hrana
 
@@ -100,8 +101,8 @@ def commits_follow_the_order_of_ids(c):
     for one in (node, *followers):
         c.check(plain(one, "SELECT rowid, v FROM lines") == [[1, 1], [2, 2], [3, 3]], "the lines")
         c.check(plain(one, "SELECT id FROM orders") == [[n] for n in range(1, 6)], "the orders")
-    # The lock drains the queue, also when another node takes it.
-    for holder_node in (followers[0], node):
+    # The lock drains the queue, also when another node takes it. The proxy sends all transactions to the leader.
+    for holder_node in proxy_form.either((followers[0], node), (node,)):
         early, holder = Tx(node), Tx(holder_node, "BEGIN EXCLUSIVE" if holder_node is node else "BEGIN CONCURRENT")
         top = early.order()
         holders_order = blocked(holder_node, holder.order)
@@ -116,6 +117,7 @@ def commits_follow_the_order_of_ids(c):
         c.check(found == [top + 2, True], "the transaction after the lock, whose holder had %d: %s" % (top + 1, found))
 
 
+@proxy_form.direct_only(proxy_form.CHOOSES_NODE)
 def the_leaders_store_lags_behind_the_holder(c):
     """A follower releases the lock when its own store has applied the commit."""
     node, follower, _ = start(c, 3)
