@@ -54,7 +54,7 @@ void statement_run(session *s, rq_bytes sql) {
                 session_error(s, "the statement isn't UTF-8 (%s ): convert it, as iconv -f LATIN1 -t UTF-8 does",
                               bytes);
         } else if (kind == STATEMENT_BEGIN && !transaction_is_open(s)) {
-                transaction_begin(s, statement_begin_mode(sql));
+                transaction_begin(s, sql);
         } else if (kind == STATEMENT_COMMIT && transaction_is_open(s)) {
                 transaction_commit(s);
         } else if (kind == STATEMENT_ROLLBACK && transaction_is_open(s)) {

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/sql_begin.h"
 #include "node_sql.h"
 
 enum { COMMIT_TRIES = 10 };
@@ -33,14 +34,20 @@ void transaction_done(session *s) {
  *
  * A node of rqlite would keep a lone BEGIN for all its clients, so a read asks first. Another read follows the BEGIN,
  * since a transaction that begins with a write holds other writes back, and nobody is to wait for people who think. */
-static bool open_at_node(session *s, begin_mode mode) {
+static bool open_at_node(session *s, rq_bytes sql) {
         static const struct { const char *path, *statements; } requests[] = {
-                [BEGIN_DEFERRED]   = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
-                [BEGIN_READ_ONLY]  = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
-                [BEGIN_IMMEDIATE]  = { "db/request", "\"BEGIN IMMEDIATE\",\"SELECT 1\"" },
-                [BEGIN_EXCLUSIVE]  = { "db/request", "\"BEGIN EXCLUSIVE\",\"SELECT 1\"" },
-                [BEGIN_CONCURRENT] = { "db/request", "\"BEGIN CONCURRENT\",\"SELECT 1\"" },
+                [SQL_BEGINS_DEFERRED]   = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
+                [SQL_BEGINS_READ_ONLY]  = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
+                [SQL_BEGINS_IMMEDIATE]  = { "db/request", "\"BEGIN IMMEDIATE\",\"SELECT 1\"" },
+                [SQL_BEGINS_EXCLUSIVE]  = { "db/request", "\"BEGIN EXCLUSIVE\",\"SELECT 1\"" },
+                [SQL_BEGINS_CONCURRENT] = { "db/request", "\"BEGIN CONCURRENT\",\"SELECT 1\"" },
         };
+        const sql_begin_mode mode = sql_begin_mode_of(sql);
+        char message[SQL_BEGIN_ERROR_BYTES];
+        if (sql_begin_has_error(sql, message)) {
+                session_error(s, "%s", message);
+                return false;
+        }
         if (!s->has_sessions && !node_sql_run_own(s, for_all, "\"SELECT 1\"", false))
                 return false;
         return !s->has_sessions || node_sql_run_own(s, requests[mode].path, requests[mode].statements, false);
@@ -53,14 +60,14 @@ const char *transaction_path(const session *s, bool may_write) {
         return s->force_writes ? "db/execute" : may_write ? "db/request" : for_all;
 }
 
-void transaction_begin(session *s, begin_mode mode) {
-        if (s->interactive && s->source == NULL && !s->force_writes && !s->is_branch && !open_at_node(s, mode)) {
+void transaction_begin(session *s, rq_bytes sql) {
+        if (s->interactive && s->source == NULL && !s->force_writes && !s->is_branch && !open_at_node(s, sql)) {
                 transaction_done(s);
                 lose(s);
                 return;
         }
         s->transaction.open = true;
-        s->transaction.is_read_only = mode == BEGIN_READ_ONLY;
+        s->transaction.is_read_only = sql_begin_mode_of(sql) == SQL_BEGINS_READ_ONLY;
         if (s->interactive && transaction_waits_here(s))
                 (void) fputs("Statements wait here until COMMIT, and then run as one transaction.\n", s->out);
 }

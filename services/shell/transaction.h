@@ -24,7 +24,7 @@ static inline bool transaction_waits_here(const session *s) {
 /* The path to which statements go now. */
 const char *transaction_path(const session *s, bool may_write);
 
-void transaction_begin(session *s, begin_mode mode);
+void transaction_begin(session *s, rq_bytes sql);
 void transaction_take(session *s, rq_bytes sql); /* of one that waits here */
 void transaction_note_statement(session *s);     /* to be called behind a statement that ran at the node */
 void transaction_commit(session *s);

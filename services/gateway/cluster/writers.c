@@ -290,7 +290,7 @@ static queue_member *admit_plain(exchange *ex, write_lock *lock) {
                 return NULL;
         op->queue_key = key;
         op->queue_database = lock->database;
-        commit_queue_reserve_plain(lock->queue, m, &plan, now_us);
+        commit_queue_place(lock->queue, m, &plan, now_us);
         return m;
 }
 

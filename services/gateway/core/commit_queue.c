@@ -162,7 +162,7 @@ static id_floor floor_of(const commit_queue *q, const queue_member *m, uint32_t 
         return (id_floor) { .table = table, .skip = skip };
 }
 
-void commit_queue_reserve_plain(commit_queue *q, queue_member *m, const insert_plan *plan, uint64_t now_us) {
+void commit_queue_place(commit_queue *q, queue_member *m, const insert_plan *plan, uint64_t now_us) {
         rq_assert(plan->count > 0);
         if (m->state != MEMBER_PLACED) {
                 move(m, MEMBER_PLACED, &q->queued);
@@ -178,7 +178,7 @@ void commit_queue_reserve_plain(commit_queue *q, queue_member *m, const insert_p
 bool commit_queue_reserve(commit_queue *q, queue_member *m, const insert_plan *plan, uint64_t now_us,
                           id_floor ret_floors[static ID_FLOORS_MAX]) {
         bool needs_current = false;
-        commit_queue_reserve_plain(q, m, plan, now_us);
+        commit_queue_place(q, m, plan, now_us);
         for (size_t i = 0; i < plan->count; i++) {
                 const uint32_t table = plan->inserts[i].table;
                 member_table spare = {0}, *t = find_or_add(m, table) ?: &spare;

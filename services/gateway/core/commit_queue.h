@@ -69,8 +69,8 @@ bool commit_queue_reserve(commit_queue *q, queue_member *m, const insert_plan *p
 /* After that step. generated: for each floor; NULL: the step has not run. */
 void commit_queue_note(commit_queue *q, queue_member *m, const id_floor *floors, const id_range *generated,
                        size_t count);
-/* Gives an OPEN member a place as a plain insert. */
-void commit_queue_reserve_plain(commit_queue *q, queue_member *m, const insert_plan *plan, uint64_t now_us);
+/* The same place without floors, which is all that a plain insert needs. */
+void commit_queue_place(commit_queue *q, queue_member *m, const insert_plan *plan, uint64_t now_us);
 
 static inline bool member_is_queued(const queue_member *m) {
         return m != NULL && (m->state == MEMBER_PLACED || m->state == MEMBER_COMMITTING);

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
+#include "base/sql_begin.h"
 #include "id_floor.h"
 
 /* Whether the statement may be a read: it begins with SELECT, VALUES, WITH, EXPLAIN or PRAGMA, or
@@ -52,15 +53,6 @@ typedef enum sql_move { SQL_STAYS, SQL_BEGIN, SQL_COMMIT, SQL_ROLLBACK, SQL_SAVE
 
 /* ret_name: the savepoint's, in its quotes if it has some; else empty. */
 sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name);
-
-/* For SQL_BEGIN. Read-only is libSQL's READONLY, or the standard's READ ONLY. */
-typedef enum sql_begin_mode {
-        SQL_BEGINS_DEFERRED, SQL_BEGINS_READ_ONLY, SQL_BEGINS_IMMEDIATE, SQL_BEGINS_EXCLUSIVE, SQL_BEGINS_CONCURRENT
-} sql_begin_mode;
-sql_begin_mode sql_begin_mode_of(rq_bytes sql);
-/* A mistyped mode, or a second one. Empty: there is none. Other words are ignored, as they always were. */
-rq_bytes sql_begin_mistake(rq_bytes sql);
-static inline bool sql_begins_to_write(sql_begin_mode mode) { return mode >= SQL_BEGINS_IMMEDIATE; }
 
 /* The first tables that statements insert into, and how many rows they list. {0} is empty. */
 typedef struct insert_plan {

@@ -463,15 +463,10 @@ static bool run_setting(session_work *w, rq_bytes sql) {
         return true;
 }
 
-/* SQLite never sees this statement, and a mistyped mode would silently mean DEFERRED. */
 static bool refuses_begin(session_work *w, rq_bytes sql) {
-        const rq_bytes word = sql_begin_mistake(sql);
-        char text[160];
-        if (word.size == 0)
+        char text[SQL_BEGIN_ERROR_BYTES];
+        if (!sql_begin_has_error(sql, text))
                 return false;
-        (void) snprintf(text, sizeof text,
-                        "near \"%.*s\": syntax error: BEGIN takes one of DEFERRED, IMMEDIATE, EXCLUSIVE and CONCURRENT",
-                        (int) word.size, (const char *) word.data);
         session_refuse(w, text, ERROR_SQLITE_ERROR);
         return true;
 }

@@ -84,22 +84,6 @@ bool statement_tunes(rq_bytes text) {
         return sql_word_is(name, "journal_mode") || sql_word_is(name, "locking_mode") || sql_word_is(name, "encoding");
 }
 
-begin_mode statement_begin_mode(rq_bytes text) {
-        begin_mode mode = BEGIN_DEFERRED;
-        size_t at = 0;
-        for (rq_bytes word; (word = next_word(text, &at)).size > 0;) {
-                if (sql_word_is(word, "readonly") || sql_word_is(word, "only"))
-                        return BEGIN_READ_ONLY;
-                if (sql_word_is(word, "immediate"))
-                        mode = BEGIN_IMMEDIATE;
-                else if (sql_word_is(word, "exclusive"))
-                        mode = BEGIN_EXCLUSIVE;
-                else if (sql_word_is(word, "concurrent"))
-                        mode = BEGIN_CONCURRENT;
-        }
-        return mode;
-}
-
 bool statement_adds_rows(rq_bytes text) {
         size_t at = 0;
         const rq_bytes word = next_word(text, &at);

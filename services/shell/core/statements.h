@@ -26,11 +26,6 @@ statement_kind statement_kind_of(rq_bytes text);
 /* Whether it is a pragma about how SQLite writes its files, which a node decides itself. */
 bool statement_tunes(rq_bytes text);
 
-/* Of a STATEMENT_BEGIN. Read-only is libSQL's READONLY, or the standard's READ ONLY. */
-typedef enum begin_mode { BEGIN_DEFERRED, BEGIN_IMMEDIATE, BEGIN_EXCLUSIVE, BEGIN_CONCURRENT,
-                          BEGIN_READ_ONLY } begin_mode;
-begin_mode statement_begin_mode(rq_bytes text);
-
 /* Whether it is an INSERT or REPLACE. */
 bool statement_adds_rows(rq_bytes text);
 

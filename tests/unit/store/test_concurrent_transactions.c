@@ -377,7 +377,7 @@ static void start_plain(world *w, client *c) {
         plan_insert(&c->steps[0], below(w, 2), 1 + below(w, ROWS_MAX), -1);
         insert_plan_add(&plan, rq_bytes_text(c->steps[0].sql));
         if (!chance(w, w->odds.unqueued))
-                commit_queue_reserve_plain(w->queue, c->member, &plan, 0);
+                commit_queue_place(w->queue, c->member, &plan, 0);
         propose(w, c);
 }
 
