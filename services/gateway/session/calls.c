@@ -2,12 +2,14 @@
 
 #include <stdio.h>
 
+#include "clash.h"
 #include "cluster/backend.h"
 #include "cluster/idempotency.h"
 #include "cluster/writers.h"
 #include "core/sql_hint.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "result_outline.h"
 #include "session/response_budget.h"
 
 /* The state of a call's exchange. */
@@ -133,12 +135,29 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
         finish(ex, &result);
 }
 
+/* Only the gateway knows this cause of a conflict. It goes into the store's message, which every protocol passes on. */
+static void add_overtaken_cause(rq_buf *document) {
+        const rq_bytes message = result_outline_of(rq_buf_bytes(document)).request.message;
+        const rq_bytes cause = rq_bytes_text(OVERTAKEN_CAUSE);
+        if (!rq_bytes_equal(message, rq_bytes_text(CLASH_TEXT)))
+                return;
+        const size_t end = (size_t) (message.data - document->data) + message.size;
+        if (rq_buf_reserve(document, cause.size) < 0)
+                return;
+        memmove(document->data + end + cause.size, document->data + end, document->size - end);
+        memcpy(document->data + end, cause.data, cause.size);
+        document->size += cause.size;
+}
+
 /* The transaction's entry has an outcome. Whatever that is, the transaction is over. */
 static void on_committed(exchange *ex, unsigned status, rq_bytes document) {
-        const operation *op = ex->op;
+        operation *op = ex->op;
         call_result result = result_of(ex, status, document);
         result.ended = true;
-        result.was_overtaken = result.fields.error == ERROR_TRANSACTION_CONFLICT && writers_was_overtaken(ex);
+        if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT && writers_was_overtaken(ex)) {
+                add_overtaken_cause(&op->result);
+                result.document = rq_buf_bytes(&op->result);
+        }
         result.unknown = status == 200 ? op->result_cut
                                        : op->failed_how == FAILED_UNKNOWN || op->failed_how == FAILED_COMMITTED;
         if (result.fields.error == ERROR_NOT_COMMITTED)

@@ -49,7 +49,6 @@ typedef struct call_result {
         result_status fields;  /* the error code, with any status, and the session state */
         bool ended;            /* the transaction is over, by this call or before */
         bool unknown;          /* CALL_COMMIT, CALL_RESOLVE: it may or may not be committed */
-        bool was_overtaken;    /* CALL_COMMIT with a conflict: it had lost its place in the commit queue */
         bool via_log;          /* it was proposed as a log entry */
         uint64_t index;        /* of that entry, or the last one that a read saw; 0: unknown */
         unsigned retry_after_s;

@@ -64,14 +64,6 @@ static bool is_conflict(const session_work *w, const call_result *done) {
         return (w->kind == CALL_COMMIT || w->kind == CALL_RESOLVE) && done->fields.error == ERROR_TRANSACTION_CONFLICT;
 }
 
-static const char *conflict_text(const call_result *done) {
-        if (rq_bytes_equal(result_outline_of(done->document).request.message, rq_bytes_text(SETTINGS_CLASH_TEXT)))
-                return SETTINGS_CLASH_TEXT;
-        return !done->was_overtaken ? CLASH_TEXT
-                                    : CLASH_TEXT ". It was too slow after its first insert, and lost its place in the "
-                                                 "commit queue: shorten it, or use BEGIN EXCLUSIVE";
-}
-
 /* A node puts a transaction that it does not know in doubt. Running it again fails in the same way, if the cause is a
  * load balancer. */
 static bool may_be_misrouted(const session_work *w, session_action action, const call_result *done) {
@@ -98,7 +90,9 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.error = done->fields.error;
                 result.status = done->status;
         } else if (action == DO_REPORT && is_conflict(w, done)) {
-                result.refusal = conflict_text(done);
+                const rq_bytes message = result_outline_of(done->document).request.message; /* one of clash.h */
+                (void) snprintf(text, sizeof text, "%.*s", (int) message.size, (const char *) message.data);
+                result.refusal = message.size > 0 ? text : CLASH_TEXT;
                 result.code = ERROR_SQLITE_BUSY;
                 result.error = ERROR_TRANSACTION_CONFLICT;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {

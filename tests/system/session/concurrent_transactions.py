@@ -223,9 +223,15 @@ def a_slow_client_loses_its_place(c):
     c.check(plain(node, ORDER) == [[1]], "the insert after the slow transaction")
     error = slow.send(hrana.execute("COMMIT"))[0]
     c.check(error.get("code") == "SQLITE_BUSY" and "lost its place" in error["message"], "its id is taken: %s" % error)
+    for query in ("", "?pretty&timings", "?session="):
+        path = "%s/db/tx/%s" % (BASE, json.loads(ask(node, "POST", BASE + "/db/tx" + query, [READ], 60.0).body)["transaction"])
+        ask(node, "POST", path, [ORDER], 60.0)
+        last = plain(node, ORDER)[0][0]
+        response = ask(node, "POST", path + "/commit" + query, timeout=60.0)
+        c.check(response.status == 409 and json.loads(response.body)["error"] == error["message"], "/db/tx%s: %s" % (query, response.body))
     slow, holder = Tx(node), Tx(node, "BEGIN EXCLUSIVE")
     slow.order()
-    c.check(holder.order() == 2, "the holder's id")
+    c.check(holder.order() == last + 1, "the holder's id")
     commit = later(slow.commit)
     c.check([holder.commit(), commit.result()].count(True) == 1, "both have committed the same id")
 
