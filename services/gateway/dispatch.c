@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "cluster/access_refresh.h"
 #include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/catalog_requests.h"
 #include "cluster/documents.h"
 #include "cluster/idempotency.h"
@@ -549,7 +550,7 @@ static void on_drained(void *arg, http_conn *conn) {
         if (ex->endpoint->functions->drained != NULL)
                 ex->endpoint->functions->drained(ex);
         else
-                backend_on_drained(ex);
+                backend_give_credit(ex);
 }
 
 static void on_progress(void *arg, http_conn *conn) {

@@ -8,6 +8,7 @@
 #include "catalog_names.h"
 #include "cluster/access_refresh.h"
 #include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/database_names.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "changes.pb-c.h"
 #include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
 #include "request/audit.h"

@@ -4,7 +4,7 @@
 
 #include "api/sql_body.h"
 #include "base/cleanup.h"
-#include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/database_names.h"
 #include "hrana/lost_transaction.h"
 #include "hrana/streams.h"

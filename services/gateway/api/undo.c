@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "changes.pb-c.h"
-#include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/change_tables.h"
 #include "cluster/loads.h"
 #include "cluster/writers.h"

@@ -31,10 +31,6 @@ void backend_start_call(exchange *ex, operation_done *done);
  * confirmed, and then it starts again (operation.restart). */
 bool backend_confirms_name(exchange *ex);
 
-/* Ends the document of an answer that was collected: what the client's parameters ask for, and the bracket. Errors:
- * RQ_ENOMEM. */
-rq_err backend_put_tail(const exchange *ex, uint64_t index, bool via_log, rq_buf *document);
-
 /* What the links bring. */
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece);
 void backend_on_failed(exchange *ex, const failure *f);
@@ -46,14 +42,7 @@ void backend_store_up(gateway *gw);
 void backend_restored(gateway *gw);          /* restore_wait.h: those that wait may go on */
 void backend_store_down(gateway *gw);
 
-/* The chunks that op->on_chunk has got are consumed. */
-void backend_give_credit(exchange *ex);
-/* Lets the store send so much more of a collected result (operation.withholds_credit). */
-void backend_send_credit(const exchange *ex, uint64_t bytes);
-
-/* What the client's connection brings. */
-void backend_on_drained(exchange *ex);
-void backend_on_progress(const exchange *ex);
+/* The client's connection has ended. */
 void backend_on_gone(exchange *ex);
 
 /* An administrator wants its end. false: it goes on, since it may be in the log already, or isn't here. */
@@ -61,14 +50,5 @@ bool backend_end(exchange *ex);
 
 /* Cuts a read's response if its user may no longer have it (request/permit.h). */
 void backend_recheck(exchange *ex, uint64_t now_us);
-
-/* Nobody waits for this result any more. */
-void backend_cancel(gateway *gw, uint64_t request_id);
-
-/* Whether the request carries a user's rights, or changes the access catalog. */
-bool backend_uses_access(const exchange *ex);
-
-/* The request's user (proto/user_hash.h), if it is of the -auth file; else 0. */
-uint64_t backend_file_user(const exchange *ex);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "cluster/backend.h"
+#include "cluster/backend_messages.h"
 #include "request/answers.h"
 
 /* The state of a step's exchange. */

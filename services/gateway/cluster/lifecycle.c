@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/keyed_hash.h"
 #include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/documents.h"
 #include "cluster/idempotency.h"
 #include "cluster/loads.h"

@@ -29,7 +29,7 @@ typedef enum operation_kind {
  * Owns the exchange from then on: it frees it, or sends it again. */
 typedef void operation_done(exchange *ex, unsigned status, rq_bytes result);
 
-/* The statements on their way to consensus and store. Only backend.c looks into this. */
+/* The statements on their way to consensus and store. Only backend*.c look into this. */
 typedef struct operation_trip {
         uint32_t links_lost;    /* for a read: how often a link broke under it */
         bool past_consensus;    /* a weak read that went to the store at once */
@@ -127,6 +127,13 @@ struct operation {
         rq_buf result;          /* collected for `done` */
         database_name database_name; /* valid from database_resolve() on. A call may outlive its client's request */
 };
+
+static inline bool operation_is_write(const exchange *ex) { return ex->op->way == WAY_PROPOSE; }
+
+/* Whether this is a request of the gateway's own, for which no client waits. */
+static inline bool operation_is_own(const exchange *ex) {
+        return ex->op->kind == EXCHANGE_OWN || ex->op->kind == EXCHANGE_BATCH;
+}
 
 /* For exchange_hooks. */
 void operation_reset(operation *op);

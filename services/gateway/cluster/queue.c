@@ -11,6 +11,7 @@
 #include "base/duration.h"
 #include "cluster/access_refresh.h"
 #include "cluster/backend.h"
+#include "cluster/backend_messages.h"
 #include "cluster/catalog_requests.h"
 #include "cluster/leader_wait.h"
 #include "json/json_seconds.h"

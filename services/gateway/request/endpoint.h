@@ -16,7 +16,7 @@ typedef struct endpoint_functions {
         /* For BODY_SQL and BODY_ANY; other bodies are gathered in ex->body. */
         void (*body)(exchange *ex, rq_bytes piece);
         void (*complete)(exchange *ex);             /* the body is complete, and what the row waits for has come */
-        void (*drained)(exchange *ex);              /* little of the answer is queued now. NULL: backend_on_drained() */
+        void (*drained)(exchange *ex);              /* little of the answer is queued. NULL: backend_give_credit() */
         void (*gone)(exchange *ex); /* the client is gone: frees the exchange. NULL: backend_on_gone() */
         void (*sent)(exchange *ex);                 /* an answer that is a file is about to end, and was sent whole */
         /* For a request that outlives changes of the access catalog: ends it if permit_check() fails. NULL:

@@ -4,6 +4,7 @@
 
 #include "clash.h"
 #include "cluster/backend.h"
+#include "cluster/backend_results.h"
 #include "cluster/idempotency.h"
 #include "cluster/writers.h"
 #include "core/sql_hint.h"

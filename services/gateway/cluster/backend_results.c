@@ -1,0 +1,184 @@
+#include "cluster/backend_results.h"
+
+#include <stdio.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "cluster/idempotency.h"
+#include "compat_0_3.h"
+#include "json/json_seconds.h"
+#include "record.h"
+#include "request/endpoint.h"
+#include "request/warnings.h"
+
+enum { COLLECTED_BYTES_MAX = 16 * 1024 * 1024, TAIL_BYTES_MAX = 192 + WARNINGS_JSON_BYTES };
+
+/* Writes what follows "results" and "error": proto/README.md. */
+static size_t write_tail(const exchange *ex, const result_header *result, char tail[static TAIL_BYTES_MAX]) {
+        const char *before = ex->params.pretty ? ",\n    " : ",";
+        const char *colon = ex->params.pretty ? ": " : ":";
+        size_t n = 0;
+        if (ex->params.timings) {
+                char seconds[JSON_SECONDS_BYTES];
+                (void) json_seconds(rq_clock_mono_ns() - ex->started_ns, seconds);
+                n += (size_t) snprintf(tail + n, TAIL_BYTES_MAX - n, "%s\"time\"%s%s", before, colon, seconds);
+        }
+        bool via_log = result->via_log || (ex->op->way == WAY_READ && ex->op->level == READ_STRONG);
+        if (ex->params.raft_index && via_log && result->index > 0)
+                n += (size_t) snprintf(tail + n, TAIL_BYTES_MAX - n, "%s\"raft_index\"%s%llu", before, colon,
+                                       (unsigned long long) result->index);
+        if (ex->params.token && result->index > 0)
+                n += (size_t) snprintf(tail + n, TAIL_BYTES_MAX - n, "%s\"token\"%s\"%016llx.%llu\"", before, colon,
+                                       (unsigned long long) ex->gw->node.epoch, (unsigned long long) result->index);
+        n += warnings_json(ex, tail + n);
+        if (ex->params.pretty)
+                tail[n++] = '\n';
+        tail[n++] = '}';
+        return n;
+}
+
+rq_err backend_put_tail(const exchange *ex, uint64_t index, bool via_log, rq_buf *document) {
+        char tail[TAIL_BYTES_MAX];
+        const result_header result = { .index = index, .via_log = via_log };
+        return rq_buf_append(document, tail, write_tail(ex, &result, tail));
+}
+
+bool backend_has_part(const exchange *ex) {
+        return ex->op->kind != EXCHANGE_ANSWERS && (ex->op->result.size > 0 || ex->op->result_cut);
+}
+
+void backend_send_credit(const exchange *ex, uint64_t bytes) {
+        ipc_link *store = ipc_connector_link(ex->gw->store);
+        if (store != NULL)
+                (void) message_send_credit(store, ex->id, bytes);
+}
+
+static void collect(exchange *ex, const result_header *result, rq_bytes piece) {
+        /* Nothing is taken behind a gap, so that the text stays the beginning of the result. */
+        const size_t limit = ex->op->kind == EXCHANGE_CALL ? RECORD_BODY_BYTES_MAX : COLLECTED_BYTES_MAX;
+        if (ex->op->result.size + piece.size > limit || ex->op->result_cut ||
+            rq_buf_append_bytes(&ex->op->result, piece) < 0)
+                ex->op->result_cut = true;
+        ex->op->done_index = result->index;
+        ex->op->done_status = result->status;
+        if (result->last && !result->has_status && !ex->op->result_cut) {
+                const int step = (int) ex->op->interactive.step - STEP_RUN;
+                ex->op->done_status = compat_0_3_status(result, rq_buf_bytes(&ex->op->result), step);
+        }
+        if (ex->op->trip.link_lost && !result->last) { /* no longer in doubt: the store has the rest, too */
+                ex->op->trip.link_lost = false;
+                exchange_set_deadline(ex, exchange_time_left_us(ex));
+        }
+        if (!result->last && ex->op->result_cut) /* the rest would be discarded */
+                backend_cancel(ex->gw, ex->id);
+        else if (!result->last && (ex->op->withholds_credit == NULL || !ex->op->withholds_credit(ex, piece.size)))
+                backend_send_credit(ex, piece.size);
+        if (result->last || ex->op->result_cut)
+                ex->op->done(ex, 200, rq_buf_bytes(&ex->op->result));
+}
+
+static void hand_over(exchange *ex, const result_header *result, rq_bytes piece) {
+        ex->state = EX_STREAMING;
+        ex->op->trip.credit_due += piece.size;
+        exchange_set_deadline(ex, exchange_timeout_us(ex));
+        ex->op->on_chunk(ex, piece, result->last);
+}
+
+void backend_end_with_part(exchange *ex) {
+        ex->op->result_cut = true;
+        ex->op->done(ex, 200, rq_buf_bytes(&ex->op->result));
+}
+
+static void begin_streaming(exchange *ex, const http_head *head) {
+        if (ex->state == EX_STREAMING)
+                return;
+        ex->state = EX_STREAMING;
+        http_answer_begin(ex->conn, head);
+}
+
+/* Passes a piece of the result on to the client. The store gets its bytes back as credit when the
+ * client has taken them. */
+static void pass_on(exchange *ex, size_t result_bytes, rq_bytes piece) {
+        ex->op->trip.credit_due += result_bytes;
+        /* From here on the time limit is for the next piece. */
+        exchange_set_deadline(ex, exchange_timeout_us(ex));
+        http_answer_piece(ex->conn, piece);
+}
+
+/* Passes on a piece of a file, whatever is in it. */
+static rq_err pass_on_file(exchange *ex, const result_header *result, rq_bytes piece) {
+        char token[OPERATION_TOKEN_BYTES];
+        const http_head head = { .status = 200, .content_type = ex->op->file_type, .served_by = true,
+                                 .index = result->index, .fields = operation_token(ex, result->index, token) };
+        RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
+        size_t size = piece.size;
+        bool packed_all = ex->op->gzip == NULL;
+        if (!packed_all) {
+                if (gzip_run(ex->op->gzip, &piece, result->last, &packed, SIZE_MAX, &packed_all) < 0)
+                        return RQ_ENOMEM;
+                piece = rq_buf_bytes(&packed);
+        }
+        begin_streaming(ex, &head);
+        if (!result->last) {
+                pass_on(ex, size, piece);
+                return RQ_OK;
+        }
+        http_conn *conn = ex->conn;
+        if (ex->endpoint->functions->sent != NULL && result->status.error == ERROR_NONE)
+                ex->endpoint->functions->sent(ex);
+        exchange_free(ex);
+        http_answer_end(conn, piece, (rq_bytes) {0});
+        return RQ_OK;
+}
+
+static void pass_on_json(exchange *ex, const result_header *result, rq_bytes piece) {
+        http_conn *conn = ex->conn;
+        char token[OPERATION_TOKEN_BYTES];
+        http_head head = { .status = 200, .content_type = API_JSON, .served_by = true,
+                           .fields = operation_token(ex, result->index, token) };
+        idempotency_check_replay(ex, result->status.first_request);
+        if (result->last) {
+                char tail[TAIL_BYTES_MAX];
+                size_t tail_size = write_tail(ex, result, tail);
+                bool streaming = ex->state == EX_STREAMING;
+                head.error = result->status.request_error;
+                exchange_free(ex);
+                if (streaming)
+                        http_answer_end(conn, piece, rq_bytes_of(tail, tail_size));
+                else
+                        http_answer(conn, &head, piece, rq_bytes_of(tail, tail_size));
+                return;
+        }
+        begin_streaming(ex, &head);
+        pass_on(ex, piece.size, piece);
+}
+
+rq_err backend_deliver(exchange *ex, const result_header *result, rq_bytes piece) {
+        if (ex->op->kind != EXCHANGE_ANSWERS)
+                (ex->op->on_chunk != NULL ? hand_over : collect)(ex, result, piece);
+        else if (ex->op->is_file)
+                return pass_on_file(ex, result, piece);
+        else
+                pass_on_json(ex, result, piece);
+        return RQ_OK;
+}
+
+void backend_give_credit(exchange *ex) {
+        ipc_link *store = ipc_connector_link(ex->gw->store);
+        if (ex->state != EX_STREAMING || ex->op->trip.credit_due < CREDIT_BYTES_MIN || store == NULL)
+                return;
+        if (message_send_credit(store, ex->id, ex->op->trip.credit_due) >= 0)
+                ex->op->trip.credit_due = 0;
+}
+
+/* Real credit follows only when the client has read nearly all that is queued, which the store may not wait for. */
+void backend_on_progress(const exchange *ex) {
+        if (ex->state == EX_STREAMING)
+                backend_send_credit(ex, 0);
+}
+
+void backend_cancel(gateway *gw, uint64_t request_id) {
+        ipc_link *store = ipc_connector_link(gw->store);
+        if (store != NULL)
+                (void) ipc_link_send(store, IPC_CANCEL, request_id, (rq_bytes) {0}, (rq_bytes) {0});
+}
