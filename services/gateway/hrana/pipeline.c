@@ -1,0 +1,180 @@
+#include "hrana/pipeline.h"
+
+#include "base/cleanup.h"
+#include "hrana/before_hrana.h"
+#include "hrana/json.h"
+#include "hrana/look_ahead.h"
+#include "hrana/pipeline_answers.h"
+
+enum { LOOK_AHEAD_MAX = 16 }; /* requests of a pipeline; behind that something follows in any case */
+
+/* --- before they run ---------------------------------------------------------------- */
+
+/* Reads the sole request of a body that is not a pipeline. */
+static rq_err read_sole_request(const pipeline *p, rq_arena *arena, hrana_request *ret_request,
+                                char problem[static HRANA_PROBLEM_BYTES]) {
+        if (p->form == FORM_CURSOR)
+                return hrana_body_batch(&p->body, arena, ret_request, problem);
+        if (p->form == FORM_SINGLE)
+                return hrana_json_of_kind(arena, p->body.root, p->request.kind, ret_request, problem);
+        return before_hrana_read(arena, p->body.root, ret_request, problem);
+}
+
+bool pipeline_visit(const pipeline *p, bool (*visit)(const hrana_request *request, void *arg), void *arg) {
+        hrana_body rest = p->body;
+        rq_arena *arena = rq_arena_new();
+        hrana_request request;
+        char problem[HRANA_PROBLEM_BYTES];
+        bool good = arena != NULL, any = p->form == FORM_PIPELINE;
+        if (good && !any)
+                good = read_sole_request(p, arena, &request, problem) >= 0 && problem[0] == '\0' &&
+                       visit(&request, arg);
+        while (good && any)
+                good = hrana_body_next(&rest, arena, &any, &request, problem) >= 0 &&
+                       (!any || (problem[0] == '\0' && visit(&request, arg)));
+        (void) rq_arena_free(arena);
+        return good;
+}
+
+static bool leaves_open(const hrana_request *request, void *arg) {
+        (void) arg;
+        return request->kind != HRANA_CLOSE;
+}
+
+bool pipeline_closes(pipeline *p) {
+        if (p->form == FORM_PIPELINE && !RQ_TAKE(p->knows_close, true))
+                p->has_close = !pipeline_visit(p, leaves_open, NULL);
+        return p->form == FORM_PIPELINE ? p->has_close : p->form != FORM_CURSOR;
+}
+
+static bool ends_stream(hrana_run *run) { return pipeline_closes(pipeline_of(run->work.client)); }
+
+static bool only_reads(const hrana_request *request, void *stream) { return hrana_request_only_reads(stream, request); }
+
+bool pipeline_only_reads(pipeline *p) { return pipeline_visit(p, only_reads, &p->stream); }
+
+/* --- requests, one after the other -------------------------------------------------- */
+
+static void go_on(exchange *ex);
+
+static bool goes_on(const hrana_run *run) {
+        const pipeline *p = pipeline_of(run->work.client);
+        hrana_body rest = p->body;
+        rq_arena *arena = rq_arena_new();
+        hrana_request request;
+        char problem[HRANA_PROBLEM_BYTES];
+        bool any = arena != NULL, follows = !any;
+        for (unsigned i = 0; any && !follows; i++) {
+                const rq_err r = hrana_body_next(&rest, arena, &any, &request, problem);
+                const bool known = r >= 0 && any && problem[0] == '\0';
+                if (known && request.kind == HRANA_CLOSE)
+                        break;
+                follows = r < 0 || !any || i == LOOK_AHEAD_MAX || (known && hrana_request_heeds(&p->stream, &request));
+        }
+        (void) rq_arena_free(arena);
+        return follows;
+}
+
+static void on_done(hrana_run *run) {
+        exchange *ex = run->work.client;
+        pipeline *p = pipeline_of(ex);
+        if (p->err >= 0)
+                p->err = hrana_put_result(&p->results, p->body.encoding, p->request.kind, run->failed,
+                                          rq_buf_bytes(&run->answer));
+        hrana_run_drop_answer(run);
+        p->closed |= p->request.kind == HRANA_CLOSE && !run->failed;
+        p->again = true;
+        if (!p->inside)
+                go_on(ex);
+}
+
+static void go_on(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        char problem[HRANA_PROBLEM_BYTES];
+        bool any;
+        do {
+                if (p->run.stop.status != 0) {
+                        pipeline_answer(ex);
+                        return;
+                }
+                if (hrana_body_next(&p->body, p->arena, &any, &p->request, problem) < 0) {
+                        hrana_refuse_busy(ex);
+                        return;
+                }
+                if (!any) {
+                        pipeline_answer(ex);
+                        return;
+                }
+                if (p->closed && problem[0] == '\0')
+                        (void) strcpy(problem, "the stream is closed");
+                p->run.gathered = p->results.size;
+                p->again = false;
+                p->inside = true;
+                if (problem[0] != '\0')
+                        hrana_run_refuse(&p->run, problem, PROTOCOL_ERROR, ERROR_INVALID_REQUEST);
+                else
+                        hrana_run_start(&p->run, &p->request);
+                p->inside = false;
+        } while (p->again);
+}
+
+static bool never(const hrana_run *run) {
+        (void) run;
+        return false;
+}
+
+static void on_sole_done(hrana_run *run) { pipeline_answer(run->work.client); }
+
+static void run_sole_request(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        char problem[HRANA_PROBLEM_BYTES];
+        if (read_sole_request(p, p->arena, &p->request, problem) < 0) {
+                hrana_refuse_busy(ex);
+        } else if (problem[0] != '\0') {
+                hrana_refuse_invalid(ex, problem);
+        } else {
+                p->run.as_entries = p->form != FORM_SINGLE;
+                p->run.goes_on = p->form == FORM_CURSOR || p->run.lock.named != NULL ? NULL : never;
+                p->run.done = on_sole_done;
+                hrana_run_start(&p->run, &p->request);
+        }
+}
+
+void pipeline_run(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        if (p->form != FORM_PIPELINE)
+                run_sole_request(ex);
+        else if (!p->body.is_pipeline)
+                hrana_refuse_invalid(ex, "the body is to be {\"baton\":...,\"requests\":[...]}");
+        else if (hrana_put_begin(&p->results, p->body.encoding) < 0)
+                hrana_refuse_busy(ex);
+        else
+                go_on(ex);
+}
+
+pipeline *pipeline_new(exchange *ex) {
+        pipeline *p = calloc(1, sizeof *p);
+        if (p == NULL || (p->arena = rq_arena_new()) == NULL) {
+                free(p);
+                return NULL;
+        }
+        p->stream.session.gw = ex->gw;
+        hrana_run_init(&p->run, &p->stream, ex, on_done);
+        p->run.goes_on = goes_on;
+        p->run.ends_stream = ends_stream;
+        return p;
+}
+
+void pipeline_free(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        if (p == NULL)
+                return;
+        hrana_claim_release(&p->claim);
+        hrana_stream_end(&p->stream); /* nobody has its baton */
+        hrana_run_done(&p->run);
+        hrana_memory_done(&p->memory);
+        rq_buf_done(&p->results);
+        rq_buf_done(&p->base_url);
+        (void) rq_arena_free(p->arena);
+        free(p);
+}

@@ -1,0 +1,64 @@
+/* The Hrana requests of one HTTP body, and the stream that runs them. All forms of a body have a pipeline. */
+#ifndef RQ_GATEWAY_HRANA_PIPELINE_H
+#define RQ_GATEWAY_HRANA_PIPELINE_H
+
+#include "hrana/http_body.h"
+#include "hrana/memory.h"
+#include "hrana/relayed.h"
+#include "hrana/run.h"
+#include "hrana/streams.h"
+
+#define PROTOCOL_ERROR "HRANA_PROTO_ERROR"
+
+typedef enum body_form { FORM_PIPELINE, FORM_CURSOR, FORM_SINGLE, FORM_STATEMENTS } body_form;
+
+typedef struct pipeline {
+        hrana_run run;
+        hrana_stream stream;
+        hrana_claim claim;
+        hrana_memory memory;     /* with an Idempotency-Key */
+        bool lost_texts;         /* sent again, and the stream's stored SQL is gone */
+        bool is_open;            /* the baton's stream was found */
+        bool expired;            /* sent again, with a baton whose transaction wasn't committed */
+        bool is_of_socket;       /* rq-proxy relays it from a WebSocket */
+        bool is_empty;           /* it has no requests: rq-proxy checks credentials with it */
+        socket_relay relay;
+        socket_report report;
+        body_form form;
+        rq_arena *arena;         /* of requests */
+        hrana_body body;
+        hrana_request request;
+        rq_buf results;
+        rq_buf base_url;         /* of a named database */
+        rq_err err;              /* of putting results together */
+        bool closed, inside;
+        bool knows_close, has_close; /* among its requests */
+        bool again;              /* a request is done, and the next has not started */
+} pipeline;
+
+typedef struct hrana_exchange {
+        pipeline *pipeline;
+        hrana_encoding encoding;
+        bool before_hrana;       /* POST / */
+} hrana_exchange;
+
+_Static_assert(sizeof(hrana_exchange) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
+
+static inline pipeline *pipeline_of(exchange *ex) { return ((hrana_exchange *) exchange_own(ex))->pipeline; }
+
+/* NULL: no memory. */
+pipeline *pipeline_new(exchange *ex);
+/* For ex->on_free. */
+void pipeline_free(exchange *ex);
+
+/* Passes each request of the body to visit, before any has run. Returns false if visit does, or if a request cannot be
+ * read. */
+bool pipeline_visit(const pipeline *p, bool (*visit)(const hrana_request *request, void *arg), void *arg);
+bool pipeline_only_reads(pipeline *p);
+/* Whether the stream ends with this body. Also true if a request of a pipeline cannot be read. */
+bool pipeline_closes(pipeline *p);
+
+/* Runs the requests one after the other on the stream, which pipeline_start() has taken, and responds. */
+void pipeline_run(exchange *ex);
+
+#endif
