@@ -13,6 +13,8 @@
 #include "request/endpoint.h"
 #include "session/calls.h"
 
+#define ENDED_TEXT "an administrator has ended this request, nothing was changed"
+
 enum { SHOWN_BYTES = 1000, REQUESTS_MAX = 1000, NAME_BYTES = 24 };
 
 static const char *state_of(const exchange *ex) {
@@ -88,7 +90,7 @@ static void complete(exchange *own) {
         exchange *ex = exchange_find(&own->gw->exchanges, asked_for(own));
         if (ex == NULL || ex == own || ex->conn == NULL || ex->endpoint == NULL)
                 api_refuse(own, 404, ERROR_NOT_FOUND, "no such request: it has ended, or GET /requests never named it");
-        else if (ex->state == EX_HELD ? call_end(ex) : backend_end(ex))
+        else if (backend_end(ex, ENDED_TEXT) || call_end(ex, ENDED_TEXT))
                 api_answer_empty(own, 200);
         else
                 api_refuse(own, 409, ERROR_CONFLICT,

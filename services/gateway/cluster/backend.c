@@ -500,13 +500,17 @@ void backend_on_gone(exchange *ex) {
         exchange_free(ex);
 }
 
-bool backend_end(exchange *ex) {
+bool backend_end(exchange *ex, const char *text) {
         const bool sent = ex->state == EX_SENT || ex->state == EX_STREAMING;
-        if (!(ex->state == EX_WAITING || (sent && !operation_is_write(ex))))
-                return false;
-        if (sent)
+        const bool is_held_back = ex->op->kind == EXCHANGE_CALL ? ex->state == EX_HELD
+                                                                : write_lock_delays(ex) && ex->go_on == try_send;
+        if (is_held_back)
+                exchange_end_wait(ex);
+        else if (sent && !operation_is_write(ex))
                 backend_cancel(ex->gw, ex->id);
-        finish_with(ex, sent && changes_branch(ex) ? FAILED_UNKNOWN : FAILED_REFUSED, FAILED_ENDED, "");
+        else if (ex->state != EX_WAITING)
+                return false;
+        finish_with(ex, sent && changes_branch(ex) ? FAILED_UNKNOWN : FAILED_REFUSED, FAILED_ENDED, text);
         return true;
 }
 

@@ -45,8 +45,8 @@ void backend_store_down(gateway *gw);
 /* The client's connection has ended. */
 void backend_on_gone(exchange *ex);
 
-/* An administrator wants its end. false: it goes on, since it may be in the log already, or isn't here. */
-bool backend_end(exchange *ex);
+/* Fails the request with this message. false: it goes on, since it may be in the log already, or isn't here. */
+bool backend_end(exchange *ex, const char *text);
 
 /* Cuts a read's response if its user may no longer have it (request/permit.h). */
 void backend_recheck(exchange *ex, uint64_t now_us);

@@ -57,6 +57,11 @@ static void hold(write_lock *lock, exchange *ex, const exchange_wait *wait, writ
         rq_list_append(&lock->waiting, &ex->waiting);
 }
 
+bool write_lock_delays(const exchange *ex) {
+        return exchange_waits_for(ex, &for_lock) || exchange_waits_for(ex, &for_release) ||
+               exchange_waits_for(ex, &for_queue);
+}
+
 /* The waiter after ex, or the first one after NULL. NULL at the end. */
 static exchange *next_waiter(const write_lock *lock, const exchange *ex) {
         rq_list *node = ex != NULL ? ex->waiting.next : lock->waiting.next;

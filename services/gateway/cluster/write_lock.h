@@ -57,6 +57,8 @@ bool write_lock_take(write_lock *lock, exchange *ex, writer_resume *again);
 bool write_lock_holds_back(write_lock *lock, exchange *ex, writer_resume *again);
 /* For the entry of a queued member. True: it waits for earlier members, for at most limit_us. */
 bool write_lock_queues(write_lock *lock, queue_member *m, exchange *ex, uint64_t limit_us, writer_resume *again);
+/* Whether ex is in one of these waits. */
+bool write_lock_delays(const exchange *ex);
 /* The request of this transaction that waits for the lock or its release, or NULL. */
 exchange *write_lock_waiter_of(const write_lock *lock, const rq_uuid *transaction);
 

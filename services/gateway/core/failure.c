@@ -51,8 +51,7 @@ static wording refused(const failure *f) {
         case FAILED_DATABASE_FULL:
                 return (wording) { 507, ERROR_DATABASE_FULL, 0, "nothing was done", WITH_DETAIL };
         case FAILED_ENDED:
-                return (wording) { 500, ERROR_CANCELED, 0,
-                                   "an administrator has ended this request, nothing was changed", ALONE };
+                return (wording) { 500, ERROR_CANCELED, 0, "", WITH_DETAIL };
         case FAILED_TIMEOUT:
                 return (wording) { 503, ERROR_TIMEOUT, 1, "timed out before anything was done, try again",
                                    WITH_DETAIL };

@@ -22,7 +22,7 @@ typedef enum failure_reason {
         FAILED_STORE_FAILED = 10, FAILED_NO_TRANSACTION = 11, FAILED_NOT_FOUND = 12, FAILED_GONE = 13,
         FAILED_NEEDS_LOCK = 14, FAILED_NO_DATABASE = 20, FAILED_DATABASE_FULL = 21,
         FAILED_STALE_RIGHTS = 22, FAILED_DENIED = 23, FAILED_LAGGING = 24,
-        FAILED_ENDED = 1000, /* by an administrator, here: no other service says it */
+        FAILED_ENDED = 1000, /* on request, here: no other service says it */
         FAILED_CRASHED,      /* likewise: a read has lost its service twice */
 } failure_reason;
 

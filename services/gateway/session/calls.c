@@ -389,7 +389,7 @@ void call_cancel(const exchange *client, bool steps) {
         }
 }
 
-bool call_end(const exchange *client) {
+bool call_end(const exchange *client, const char *text) {
         gateway *gw = client->gw;
         exchange *ex = call_of(client);
         if (ex == NULL)
@@ -397,7 +397,7 @@ bool call_end(const exchange *client) {
         const call_kind kind = kind_of(ex);
         const rq_uuid transaction = ex->op->interactive.id;
         const uint64_t database = ex->params.database;
-        if (kind == CALL_ROLLBACK || !backend_end(ex))
+        if (kind == CALL_ROLLBACK || !backend_end(ex, text))
                 return false;
         if (call_is_step(kind))
                 call_discard(gw, database, &transaction); /* the step may not have begun, or may be over */

@@ -84,6 +84,9 @@ static void free_unused(named_session *n) {
 void named_end(gateway *gw, named_session *n) {
         if (n->ended)
                 return;
+        const session_work *work = n->holder != NULL && !gw->stopping ? n->holder->work : NULL;
+        if (work != NULL && work->waiting && call_is_step(work->kind)) /* first: its request may release the lock */
+                (void) call_end(work->client, "the session has ended, and its transaction was rolled back");
         (void) rq_table_remove(&gw->named->by_name, place_of(&n->name));
         rq_list_remove(&n->node);
         n->ended = true;

@@ -55,7 +55,8 @@ bool named_has_private_state(const named_session *n);
 void named_hold(named_session *n);
 void named_release(named_session *n);
 
-/* Ends it; its transaction, if it has one, is rolled back. A request in progress on it continues. */
+/* Ends it; its transaction, if it has one, is rolled back. A step of that transaction fails; any other
+ * request in progress continues. */
 void named_end(gateway *gw, named_session *n);
 
 /* Decides whether a request waits while a stream owns the session's transaction. */

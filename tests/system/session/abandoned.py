@@ -225,8 +225,36 @@ def a_deleted_session_url(c: cases.Case) -> None:
     c.check(not was_kept(node, insert) and not was_kept(node, later), "nothing of it is kept")
 
 
+def a_deleted_session_url_ends_a_waiting_step(c: cases.Case) -> None:
+    node = started(c)
+    for first, path in itertools.product(("BEGIN", "BEGIN CONCURRENT; SELECT * FROM t"), ("v3/pipeline", "db/request")):
+        base, insert = SessionUrl(node).base, new_insert()
+        document(ask(node, "POST", base + "db/request", [first]))
+        body = [insert, "COMMIT"] if path == "db/request" else {"requests": [step(insert), step("COMMIT")]}
+        with locked(node), contextlib.closing(send_waiting(node, (base + path, body), insert)) as waiting:
+            c.check(ask(node, "DELETE", base).status == 200, "the session ends")
+            response = waiting.getresponse().read()
+            c.check(b"the session has ended" in response, "%s, %s: %r" % (first, path, response))
+        check_lock_is_free(c, node, "the end of a session")
+        c.check(not was_kept(node, insert), "%s, %s: nothing of it is kept" % (first, path))
+
+
+def an_administrator_ends_a_waiting_request(c: cases.Case) -> None:
+    node = started(c)
+    plain = {"/db/execute": lambda sql: ("/db/execute", [sql]), "Hrana in autocommit mode": Hrana(node).request}
+    for name, request_of in (first_steps(node) | plain).items():
+        insert = new_insert()
+        with locked(node), contextlib.closing(send_waiting(node, request_of(insert), insert)) as waiting:
+            c.need(ask(node, "DELETE", "/requests/" + wait_active(node, insert)["id"]).status == 200, name + ": it can be ended")
+            response = waiting.getresponse().read()
+            c.check(b"an administrator has ended this request" in response, "%s: %r" % (name, response))
+        check_lock_is_free(c, node, "the end of " + name)
+        c.check(not was_kept(node, insert), name + ": nothing of it is kept")
+
+
 TESTS = [a_rollback_overtakes_a_waiting_step, a_resent_step_replaces_the_first, the_client_disconnects,
-         a_half_closed_client_gets_its_response, a_whole_transaction_needs_no_listener, websockets, a_deleted_session_url]
+         a_half_closed_client_gets_its_response, a_whole_transaction_needs_no_listener, websockets, a_deleted_session_url,
+         a_deleted_session_url_ends_a_waiting_step, an_administrator_ends_a_waiting_request]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
