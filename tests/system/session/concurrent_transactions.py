@@ -15,6 +15,7 @@ import cases
 import proxy_form
 from cluster_nodes import PATIENT, ask, processes, signal_all
 from session import hrana
+from session.waits import wait_active
 
 BASE = "/databases/shop"
 ORDER, LINE = "INSERT INTO orders(v) VALUES(0) RETURNING id", "INSERT INTO lines(v) VALUES(?)"
@@ -236,6 +237,35 @@ def a_slow_client_loses_its_place(c):
     c.check([holder.commit(), commit.result()].count(True) == 1, "both have committed the same id")
 
 
+def an_administrator_ends_a_queued_insert(c):
+    node, = start(c, 1)
+    first = Tx(node)
+    first.order()
+    insert = queued(node, ask, node, "POST", BASE + "/db/execute", [ORDER], 60.0)
+    c.need(ask(node, "DELETE", "/requests/" + wait_active(node, ORDER)["id"]).status == 200, "it can be ended")
+    c.check(insert.result().status == 500 and b"nothing was changed" in insert.result().body, "its response")
+    c.check(first.commit() is True and plain(node, ORDER), "the queue moves on")
+    c.check(plain(node, "SELECT count(*) FROM orders") == [[2]], "the ended insert is not kept")
+
+
+@proxy_form.direct_only(proxy_form.CHOOSES_NODE)
+def a_session_ends_at_a_follower(c):
+    """Its request for the lock is withdrawn, and a text that has run in part is not reported as refused."""
+    leader, follower, _ = start(c, 3)
+    for statements, expected in ((["SELECT 7", "BEGIN IMMEDIATE", ORDER], "CANCELED"),
+                                 (["SELECT 7; BEGIN IMMEDIATE; " + ORDER], "OUTCOME_UNKNOWN")):
+        base, holder = json.loads(ask(follower, "POST", BASE + "/session").body)["path"], Tx(leader, "BEGIN EXCLUSIVE")
+        holder.rows(HOT)
+        request = blocked(follower, ask, follower, "POST", base + "db/request", statements, 60.0)
+        c.check(ask(follower, "DELETE", base).status == 200, "the session ends")
+        response = request.result()
+        code = dict(response.headers).get("X-Rq-Error") or json.loads(response.body)["results"][2].get("code")
+        c.check(code == expected, "%s: %s" % (statements, code))
+        c.check(b"the session has ended" in response.body, "the response: %s" % response.body)
+        c.check(holder.commit() is True and plain(leader, LINE.replace("?", "0")), "the next write")
+    c.check(plain(leader, "SELECT count(*) FROM orders") == [[0]], "nothing of the transactions is kept")
+
+
 def a_rollback_ends_a_waiting_step(c):
     node, = start(c, 1)
     answer = json.loads(ask(node, "POST", BASE + "/db/tx", [READ], 60.0).body)
@@ -271,5 +301,6 @@ def a_kept_lock_is_recalled(c):
 if __name__ == "__main__":
     sys.exit(cases.main([commits_follow_the_order_of_ids, the_leaders_store_lags_behind_the_holder, only_those_who_ask_get_gaps,
                          conflicts_and_migrations_take_the_lock, what_needs_no_conflict_and_no_place, many_tables,
-                         a_slow_client_loses_its_place, a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
+                         a_slow_client_loses_its_place, an_administrator_ends_a_queued_insert, a_session_ends_at_a_follower,
+                         a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
                         cases.Case, cases.arguments(__doc__).parse_args()))
