@@ -5,6 +5,9 @@ if(RQ_SANITIZE) # every stored byte passes through it
   set_source_files_properties(base/checksum.c PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 
+add_library(rq_share STATIC share/fair_queue.c share/quota.c share/resources.c)
+target_link_libraries(rq_share PUBLIC rq_base)
+
 add_library(rq_folder STATIC folder/aside.c)
 target_link_libraries(rq_folder PUBLIC rq_base)
 
@@ -62,7 +65,7 @@ target_link_libraries(rq_users PUBLIC rq_base PRIVATE rq_json ${CMAKE_DL_LIBS})
 add_library(rq_server STATIC server/encoding.c server/fields.c server/http_answer.c server/http_conn.c server/http_encoding.c
   server/http_listen.c server/http_metrics.c server/http_requests.c server/http_server.c server/origin.c server/request_line.c
   server/budget.c server/http_budget.c server/namespace.c server/transport.c server/websocket.c server/websocket_conn.c server/wheel.c)
-target_link_libraries(rq_server PUBLIC rq_base rq_error_code rq_gzip rq_log rq_loop rq_tls rq_llhttp PRIVATE rq_service PkgConfig::OPENSSL)
+target_link_libraries(rq_server PUBLIC rq_base rq_error_code rq_gzip rq_log rq_loop rq_share rq_tls rq_llhttp PRIVATE rq_service PkgConfig::OPENSSL)
 
 add_library(rq_json_reader STATIC json/json_quoted.c json/json_reader.c json/json_tree.c)
 target_link_libraries(rq_json_reader PUBLIC rq_base rq_proto m)

@@ -24,6 +24,7 @@ function(rq_unit_tests folder golden)
 endfunction()
 
 rq_unit_tests(common/base common rq_base)
+rq_unit_tests(common/share common rq_share)
 rq_unit_tests(common/ipc common rq_ipc rq_log)
 target_link_libraries(common_ipc_test_zeromq PRIVATE PkgConfig::ZMQ)
 target_link_libraries(common_ipc_test_dealer PRIVATE rq_dealer)
