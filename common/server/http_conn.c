@@ -9,6 +9,7 @@
 #include "server/http_encoding.h"
 #include "server/http_requests.h"
 #include "server/http_state.h"
+#include "share/quota.h"
 
 const http_request *http_conn_request(const http_conn *conn) { return &conn->request; }
 void http_conn_watch(http_conn *conn, rq_bytes what) { (void) rq_buf_append_bytes(&conn->watched, what); }
@@ -463,6 +464,9 @@ rq_err conn_new(http_server *server, int take_fd, bool is_unix) {
                 free(conn);
                 return r;
         }
+        http_peer peer;
+        http_conn_peer(conn, &peer);
+        conn->transport.owner = quota_owner_of(rq_bytes_of(peer.key, sizeof peer.key));
         requests_init(conn);
         rq_list_init(&conn->dirty_node);
         rq_list_init(&conn->idle_node);

@@ -20,30 +20,25 @@ enum {
         OUT_IDLE_BYTES_MAX = 16 * 1024, /* kept by a connection with nothing to send */
         READS_A_TURN       = 64,        /* records of one connection, however short they are */
         KEY_UPDATES_MAX    = 32,        /* without a byte of data between them: OpenSSL would take them without end */
-        HANDSHAKE_STEPS    = 4,         /* in a turn of the loop: a flood of them delays handshakes, and hardly
-                                         * anything else */
         TLS_HANDSHAKE_BYTE = 22,        /* of the first record (RFC 8446, 5.1); no method of HTTP begins so */
 };
 
 /* --- TLS -------------------------------------------------------------------- */
 
-static void on_turn_end(void *arg) { ((transport_tls *) arg)->steps = HANDSHAKE_STEPS; }
-
 rq_err transport_tls_init(transport_tls *shared, rq_loop *loop, rq_tls *tls) {
-        *shared = (transport_tls) { .tls = tls, .steps = HANDSHAKE_STEPS };
-        return rq_task_init(&shared->turn_end, loop, on_turn_end, shared);
+        *shared = (transport_tls) { .tls = tls };
+        return handshakes_new(loop, &shared->handshakes);
 }
 
-void transport_tls_done(transport_tls *shared) { rq_task_done(&shared->turn_end); }
+void transport_tls_done(transport_tls *shared) { shared->handshakes = handshakes_free(shared->handshakes); }
 
-static void tell_failure(transport *t) {
+static void tell_failure(transport *t, const char *problem) {
         uint8_t key[9];
-        char peer[64], problem[256];
-        (void) rq_tls_failure(t->ssl, problem, sizeof problem);
+        char peer[64];
         t->broken = true;
         if (t->on_tls_failed != NULL)
                 t->on_tls_failed(t->arg, problem);
-        if (t->state != TRANSPORT_HANDSHAKE || t->shared == NULL || t->shared->on_failed == NULL)
+        if (t->state != TRANSPORT_FAILED || t->shared->on_failed == NULL)
                 return;
         transport_peer(t, key, peer);
         t->shared->on_failed(t->shared->arg, peer, problem);
@@ -60,6 +55,7 @@ static void forget_errors(void) {
 
 /* Explains a call of OpenSSL that gave n <= 0. */
 static rq_err explain(transport *t, int n) {
+        char problem[256];
         switch (SSL_get_error(t->ssl, n)) {
         case SSL_ERROR_WANT_READ:
                 return RQ_EAGAIN;
@@ -69,7 +65,7 @@ static rq_err explain(transport *t, int n) {
         case SSL_ERROR_ZERO_RETURN:
                 return RQ_OK;
         default:
-                tell_failure(t);
+                tell_failure(t, rq_tls_failure(t->ssl, problem, sizeof problem));
                 return RQ_EPIPE;
         }
 }
@@ -91,8 +87,6 @@ static rq_err begin_tls(transport *t) {
         (void) SSL_set_mode(t->ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                             SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
         SSL_set_read_ahead(t->ssl, 1); /* a record, often a request, with one system call */
-        SSL_set_msg_callback(t->ssl, on_tls_message);
-        SSL_set_msg_callback_arg(t->ssl, t);
         if (SSL_set_fd(t->ssl, t->fd) != 1)
                 return RQ_EPIPE;
         t->state = TRANSPORT_HANDSHAKE;
@@ -112,22 +106,39 @@ static rq_err detect(transport *t) {
         return RQ_OK;
 }
 
+static void on_step_done(void *arg, const handshake_result *result) {
+        transport *t = arg;
+        t->step = NULL;
+        if (t->reading)
+                (void) event_add(t->readable, NULL);
+        switch (result->outcome) {
+        case HANDSHAKE_WANTS_READ:
+                return;
+        case HANDSHAKE_WANTS_WRITE:
+                want_write(t, true);
+                return;
+        case HANDSHAKE_DONE:
+                t->state = TRANSPORT_OPEN;
+                SSL_set_msg_callback(t->ssl, on_tls_message);
+                SSL_set_msg_callback_arg(t->ssl, t);
+                want_write(t, t->out.size > 0);
+                break;
+        case HANDSHAKE_FAILED:
+                t->state = TRANSPORT_FAILED;
+                errno = t->handshake_errno = result->error;
+                tell_failure(t, result->problem);
+                break;
+        }
+        t->on_readable(t->arg);
+}
+
+/* The socket stays readable until the step has run, so it is not watched meanwhile. */
 static rq_err shake_hands(transport *t) {
-        if (t->shared != NULL) {
-                if (t->shared->steps == 0)
-                        return RQ_EAGAIN; /* the socket is still readable in the next turn */
-                t->shared->steps--;
-                rq_task_post(&t->shared->turn_end);
-        }
-        forget_errors();
-        int n = SSL_do_handshake(t->ssl);
-        if (n != 1) {
-                rq_err r = explain(t, n);
-                return r == RQ_OK ? RQ_EPIPE : r;
-        }
-        t->state = TRANSPORT_OPEN;
-        want_write(t, t->out.size > 0);
-        return RQ_OK;
+        if (t->step == NULL &&
+            handshake_step_start(t->shared->handshakes, t->ssl, t->owner, on_step_done, t, &t->step) < 0)
+                return RQ_EPIPE;
+        (void) event_del(t->readable);
+        return RQ_EAGAIN;
 }
 
 static rq_err read_tls(transport *t, uint8_t *data, size_t size, size_t *ret_size) {
@@ -210,8 +221,12 @@ rq_err transport_init(transport *t, rq_loop *loop, int take_fd, transport_tls *s
         return RQ_OK;
 }
 
-rq_err transport_connect_tls(transport *t, SSL *take_ssl, void (*on_failed)(void *arg, const char *problem)) {
-        t->ssl = take_ssl;
+rq_err transport_connect_tls(transport *t, transport_tls *shared, const char *host,
+                             void (*on_failed)(void *arg, const char *problem)) {
+        const rq_err r = rq_tls_connect(shared->tls, host, &t->ssl);
+        if (r < 0)
+                return r;
+        t->shared = shared;
         t->on_tls_failed = on_failed;
         t->broken = begin_tls(t) < 0;
         want_write(t, true); /* the client speaks first, once it is connected */
@@ -233,7 +248,10 @@ void transport_done(transport *t) {
                 event_free(t->reset);
                 (void) close(duplicate);
         }
-        if (t->ssl != NULL) {
+        if (t->step != NULL) {
+                handshake_step_abandon(t->shared->handshakes, t->step);
+                t->fd = -1;
+        } else if (t->ssl != NULL) {
                 if (t->state == TRANSPORT_OPEN && !t->broken)
                         (void) SSL_shutdown(t->ssl); /* our word that nothing was cut off */
                 forget_errors();
@@ -246,13 +264,15 @@ void transport_done(transport *t) {
 }
 
 rq_err transport_read(transport *t, void *data, size_t size, size_t *ret_size) {
-        rq_err r = RQ_OK;
-        if (t->state == TRANSPORT_DETECT)
-                r = detect(t);
-        if (r >= 0 && t->state == TRANSPORT_HANDSHAKE)
-                r = shake_hands(t);
+        const rq_err r = t->state == TRANSPORT_DETECT ? detect(t) : RQ_OK;
         if (r < 0)
                 return r;
+        if (t->state == TRANSPORT_HANDSHAKE)
+                return shake_hands(t);
+        if (t->state == TRANSPORT_FAILED) {
+                errno = t->handshake_errno;
+                return RQ_EPIPE;
+        }
         if (t->ssl != NULL)
                 return read_tls(t, data, size, ret_size);
         for (;;) {
@@ -273,7 +293,7 @@ void transport_want_read(transport *t, bool wanted) {
                 return;
         t->reading = wanted;
         (void) (wanted ? event_add(t->readable, NULL) : event_del(t->readable));
-        if (wanted && t->ssl != NULL && SSL_has_pending(t->ssl))
+        if (wanted && t->ssl != NULL && t->step == NULL && SSL_has_pending(t->ssl))
                 event_active(t->readable, EV_READ, 0);
 }
 

@@ -9,27 +9,30 @@
 
 #include "base/bytes.h"
 #include "loop/loop.h"
+#include "server/handshakes.h"
 #include "tls/tls.h"
 
 enum { TRANSPORT_TLS_BYTES = 48 * 1024 }; /* about what OpenSSL holds for a busy connection */
 
-/* Shared by all TLS connections of a port. */
+/* Shared by all TLS connections of a port, or to a set of servers. */
 typedef struct transport_tls {
         rq_tls *tls;              /* borrowed */
-        unsigned steps;           /* how many steps of handshakes may still be made in this turn of the loop */
-        rq_task turn_end;
-        /* A handshake failed. problem: words about the other side. */
+        handshakes *handshakes;
+        /* The handshake of an accepted connection failed. problem: words about the other side. May be NULL. */
         void (*on_failed)(void *arg, const char *peer, const char *problem);
         void *arg;
 } transport_tls;
 
+/* Errors: those of handshakes_new(). */
 rq_err transport_tls_init(transport_tls *shared, rq_loop *loop, rq_tls *tls);
+/* Its transports must be done. Accepts a zeroed one. */
 void transport_tls_done(transport_tls *shared);
 
 typedef enum transport_state {
         TRANSPORT_OPEN,           /* plain, or the handshake is over */
         TRANSPORT_DETECT,         /* the port has TLS, and the first byte hasn't come yet */
         TRANSPORT_HANDSHAKE,
+        TRANSPORT_FAILED,         /* in the handshake */
 } transport_state;
 
 typedef struct transport {
@@ -37,6 +40,9 @@ typedef struct transport {
         transport_state state;
         transport_tls *shared;    /* NULL: the connection is plain in any case */
         struct ssl_st *ssl;       /* NULL: plain */
+        handshake_step *step;     /* not NULL: another thread has ssl */
+        uint64_t owner;           /* in whose turn the handshake runs; the caller may set it after transport_init() */
+        int handshake_errno;
         struct event *readable, *writable;
         struct event *reset;      /* NULL: resets are not watched. Owns a duplicate of fd */
         rq_buf out;
@@ -57,10 +63,11 @@ typedef struct transport {
  * Errors: RQ_ENOMEM. */
 rq_err transport_init(transport *t, rq_loop *loop, int take_fd, transport_tls *shared, void (*on_readable)(void *arg),
                       void (*on_writable)(void *arg), void *arg);
-/* For a plain transport whose socket connects to a server: begins TLS as the client. Takes ssl, also on failure. The
- * handshake continues in transport_read(); flush nothing before transport_is_open(). on_failed gets the reason just
- * before a call returns RQ_EPIPE. Errors: RQ_ENOMEM. */
-rq_err transport_connect_tls(transport *t, struct ssl_st *take_ssl, void (*on_failed)(void *arg, const char *problem));
+/* For a plain transport whose socket connects to host: begins TLS as the client. The handshake continues in
+ * transport_read(); flush nothing before transport_is_open(). on_failed gets the reason, with errno set, before a call
+ * returns RQ_EPIPE. Errors: those of rq_tls_connect(). */
+rq_err transport_connect_tls(transport *t, transport_tls *shared, const char *host,
+                             void (*on_failed)(void *arg, const char *problem));
 void transport_done(transport *t);
 /* The peer is to see that something is missing: transport_done() resets the connection. */
 void transport_cut(transport *t);

@@ -75,6 +75,12 @@ fair_entry *fair_queue_pop(fair_queue *q, fair_filter *filter, void *arg) {
         return e;
 }
 
+fair_entry *fair_queue_oldest(const fair_queue *q, uint64_t owner) {
+        const bool is_builtin = !rq_list_empty(&q->builtin.entries) && q->builtin.owner == owner;
+        const fair_lane *lane = is_builtin ? &q->builtin : rq_table_get(&q->lanes, owner);
+        return lane != NULL ? entry_at(lane->entries.next) : NULL;
+}
+
 fair_entry *fair_queue_next(const fair_queue *q, const fair_entry *after) {
         if (after != NULL && after->node.next != &after->lane->entries)
                 return entry_at(after->node.next);

@@ -50,6 +50,10 @@ fair_entry *fair_queue_peek(const fair_queue *q, fair_filter *filter, void *arg)
 /* The same, but removes the entry, and gives its owner the last turn. Owners that were skipped keep their turns. */
 fair_entry *fair_queue_pop(fair_queue *q, fair_filter *filter, void *arg);
 
+/* An owner's oldest entry; NULL: it has none. A queue whose entries are pushed again at each use thus finds the least
+ * recently used one. */
+fair_entry *fair_queue_oldest(const fair_queue *q, uint64_t owner);
+
 /* Walks over all entries, owner by owner. after: NULL for the first. To remove an entry, get its successor first. */
 fair_entry *fair_queue_next(const fair_queue *q, const fair_entry *after);
 

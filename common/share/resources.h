@@ -27,6 +27,8 @@ typedef struct resource {
           RESOURCE_BUSY_TEXT, "send fewer at once")                                                                    \
         /* rq-store */                                                                                                 \
         /* rq-proxy */                                                                                                 \
+        X(PROXY_NODE_CONNECTIONS, "proxy_node_connections", "rq-proxy's connections to a node", false, 0, NULL, 6,     \
+          "no connection to the node was free", "send fewer requests at once")                                         \
         /* end */
 
 typedef enum resource_id {

@@ -173,7 +173,7 @@ rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_servic
         if (r >= 0)
                 r = rq_timer_init(&s->stop_timer, loop, on_stop_timer, s);
         if (r >= 0)
-                r = nodes_new(loop, config, s->node_tls, &p->nodes);
+                r = nodes_new(loop, config, s->node_tls, connections_allowed(), &p->nodes);
         if (r >= 0)
                 r = members_new(p->nodes, &p->members);
         if (r >= 0)

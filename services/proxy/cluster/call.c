@@ -75,8 +75,11 @@ static void lose(call *c, bool was_sent, const char *problem) {
         conclude(c, rq_bytes_text(problem));
 }
 
+static bool is_sent(const call *c) { return c->upstream != NULL && upstream_was_sent(c->upstream); }
+
 static void abandon(call *c, const char *problem) {
-        const bool was_sent = upstream_was_sent(c->upstream);
+        const bool was_sent = is_sent(c);
+        upstream_ticket_cancel(&c->ticket);
         c->upstream = upstream_close(c->upstream);
         lose(c, was_sent, problem);
 }
@@ -195,7 +198,7 @@ static rq_err send_to(call *c, node *n) {
                 .body_bytes = request->flow == CALL_UPLOAD ? request->upload_bytes : request->body.size,
         };
         rq_err r = request_head_write(&head, text, &c->result.has_own_epoch);
-        const upstream_request sent = { .head = rq_buf_bytes(text), .body = request->body,
+        const upstream_request sent = { .ticket = &c->ticket, .head = rq_buf_bytes(text), .body = request->body,
                                         .is_incomplete = request->flow == CALL_UPLOAD,
                                         .is_head = strcmp(request->method, "HEAD") == 0 };
         if (r >= 0)
@@ -206,6 +209,32 @@ static rq_err send_to(call *c, node *n) {
         n->requests++;
         c->p->counters.retries += c->attempts++ > 0;
         return RQ_OK;
+}
+
+static void on_turn(upstream_ticket *ticket, const upstream_failure *failure) {
+        call *c = RQ_LIST_ENTRY(ticket, call, ticket);
+        node *n = node_of(c);
+        /* A probe may have found meanwhile that the address is no longer the cluster's. */
+        if (failure != NULL || !node_state_is_usable(node_health(n)->state)) {
+                lose(c, false, failure != NULL ? failure->problem : n->problem);
+                return;
+        }
+        const rq_err r = send_to(c, n);
+        if (r < 0)
+                lose(c, false, rq_err_text(r));
+}
+
+/* A request for state on a node may be the commit that all other requests of its database wait for, so it is not
+ * counted with them. */
+static rq_err ask_for_connection(call *c, node *n) {
+        const bool continues = c->request.node != NODE_ANY && !c->request.is_queued;
+        c->ticket = (upstream_ticket) { .owner = continues ? ~c->database : c->database, .on_turn = on_turn,
+                                        .needs_new = c->request.flow == CALL_UPLOAD };
+        call_enter(c, CALL_NEEDS_CONNECTION);
+        const rq_err r = upstream_ticket_ask(&c->ticket, &n->pool) ? send_to(c, n) : RQ_OK;
+        if (r < 0)
+                call_enter(c, CALL_NEEDS_NODE);
+        return r;
 }
 
 /* Starts an attempt if a node is available. Returns ROSTER_LOST, ROSTER_WAIT, or the slot. Runs no handler. */
@@ -228,7 +257,7 @@ static int try_send(call *c, uint64_t now_us) {
                 c->node = all->roster.nodes[slot].id;
                 if (c->request.is_queued)
                         c->p->calls->queue_node = c->node;
-                const rq_err r = send_to(c, all->at[slot]);
+                const rq_err r = ask_for_connection(c, all->at[slot]);
                 if (r >= 0)
                         return slot;
                 note_problem(c, rq_bytes_text(rq_err_text(r)));
@@ -263,7 +292,7 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
         const bool is_gone = n->state == NODE_SILENT || n->state == NODE_DOWN || n->state == NODE_REJECTED;
         const bool is_irreplaceable = call_is_partial(c) ? c->request.flow != CALL_CHANGES
                                                          : c->request.is_patient && c->request.mode == RETRY_ONCE &&
-                                                                   upstream_was_sent(c->upstream);
+                                                                   is_sent(c);
         if (is_gone && now_us - n->since_us > c->p->config->timeout_us)
                 return true;
         if (is_irreplaceable)
@@ -278,7 +307,7 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
 }
 
 static void review(call *c, uint64_t now_us) {
-        if (c->upstream != NULL && should_leave_node(c, now_us)) {
+        if ((c->upstream != NULL || c->state == CALL_NEEDS_CONNECTION) && should_leave_node(c, now_us)) {
                 abandon(c, node_of(c)->problem);
                 return;
         }
@@ -286,8 +315,14 @@ static void review(call *c, uint64_t now_us) {
         case CALL_NEEDS_NODE:
                 advance(c, now_us);
                 return;
+        case CALL_NEEDS_CONNECTION:
+                if (!node_state_is_usable(node_health(node_of(c))->state))
+                        abandon(c, node_of(c)->problem);
+                else if (now_us > c->deadline_us + GRACE_US)
+                        abandon(c, "no connection to the node in time");
+                return;
         case CALL_AWAITS_HEAD:
-                if (now_us > c->deadline_us + GRACE_US && !(c->request.is_patient && upstream_was_sent(c->upstream)))
+                if (now_us > c->deadline_us + GRACE_US && !(c->request.is_patient && is_sent(c)))
                         abandon(c, "no response in time");
                 return;
         case CALL_BUFFERING:
@@ -371,7 +406,7 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
         const size_t head_bytes = request->target.size + request->fields.size,
                      own_bytes = sizeof(call) + head_bytes + (handlers == NULL ? request->body.size : 0),
                      body_bytes = request->flow == CALL_UPLOAD ? SIZE_MAX : request->body.size,
-                     charge = own_bytes + upstream_memory(p->nodes->tls != NULL, head_bytes, body_bytes);
+                     charge = own_bytes + upstream_memory(p->config->nodes[0].is_tls, head_bytes, body_bytes);
         if (p->buffers.memory.used_bytes + charge > budget_ceiling(own_bytes))
                 return RQ_EFULL;
         call *c = malloc(own_bytes);

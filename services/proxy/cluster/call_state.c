@@ -9,13 +9,14 @@ enum { PROBLEM_BYTES = 768 };
 
 #define TO(state) (1u << CALL_##state)
 static const unsigned transitions[] = {
-        [CALL_NEEDS_NODE]   = TO(AWAITS_HEAD),
-        [CALL_AWAITS_HEAD]  = TO(NEEDS_NODE) | TO(BUFFERING),
-        [CALL_BUFFERING]    = TO(NEEDS_NODE) | TO(NEEDS_MEMORY) | TO(STREAMING),
-        [CALL_NEEDS_MEMORY] = TO(NEEDS_NODE) | TO(BUFFERING),
-        [CALL_STREAMING]    = TO(FLUSHING) | TO(TRUNCATED),
-        [CALL_FLUSHING]     = 0,
-        [CALL_TRUNCATED]    = 0,
+        [CALL_NEEDS_NODE]       = TO(NEEDS_CONNECTION),
+        [CALL_NEEDS_CONNECTION] = TO(NEEDS_NODE) | TO(AWAITS_HEAD),
+        [CALL_AWAITS_HEAD]      = TO(NEEDS_NODE) | TO(BUFFERING),
+        [CALL_BUFFERING]        = TO(NEEDS_NODE) | TO(NEEDS_MEMORY) | TO(STREAMING),
+        [CALL_NEEDS_MEMORY]     = TO(NEEDS_NODE) | TO(BUFFERING),
+        [CALL_STREAMING]        = TO(FLUSHING) | TO(TRUNCATED),
+        [CALL_FLUSHING]         = 0,
+        [CALL_TRUNCATED]        = 0,
 };
 #undef TO
 
@@ -33,6 +34,7 @@ void call_drop_response(call *c) {
 void call_destroy(call *c) {
         rq_list_remove(&c->entry);
         c->p->cleanups -= c->handlers == NULL;
+        upstream_ticket_cancel(&c->ticket);
         (void) upstream_close(c->upstream);
         free(c->last_problem);
         rq_buf_done(&c->fields);

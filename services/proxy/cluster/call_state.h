@@ -8,6 +8,7 @@
 /* call_state.c has the table of transitions. A call can end in any state. */
 typedef enum call_state {
         CALL_NEEDS_NODE,   /* before the first attempt, or between two */
+        CALL_NEEDS_CONNECTION, /* its ticket waits in the pool of the chosen node */
         CALL_AWAITS_HEAD,
         CALL_BUFFERING,    /* the client has seen nothing, so another attempt is possible */
         CALL_NEEDS_MEMORY, /* likewise, but the connection is not read until the budget admits the response */
@@ -60,6 +61,7 @@ struct call {
         char *last_problem;
 
         /* The attempt in progress, or the last one. */
+        upstream_ticket ticket;
         upstream *upstream;
         int slot;
         node_id node;

@@ -66,7 +66,7 @@ static void report(node *n, node_state state, bool leads, const char *format, ..
                 all->hurry_until_us = now_us + HURRY_US;
                 probe_others(n);
         }
-        if (state != NODE_HEALTHY && state != NODE_DRAINING && state != NODE_UNREADY)
+        if (!node_state_is_usable(state))
                 upstream_pool_close_idle(&n->pool, UINT64_MAX);
         if (all->on_probed != NULL)
                 all->on_probed(all->arg);
@@ -371,10 +371,7 @@ static void on_probe_done(void *arg, const upstream_failure *failure) {
 
 /* --- names -------------------------------------------------------------------- */
 
-static bool is_reachable(const node *n) {
-        const node_state state = node_health(n)->state;
-        return state == NODE_HEALTHY || state == NODE_DRAINING || state == NODE_UNREADY;
-}
+static bool is_reachable(const node *n) { return node_state_is_usable(node_health(n)->state); }
 
 /* The address responds, but no node has been healthy for a while. Its name may lead to one that is. */
 static bool is_stuck(const node *n) { return is_reachable(n) && rq_clock_mono_us() - n->useful_us > STUCK_US; }
@@ -449,7 +446,7 @@ static void destroy(node *n) {
         roster_remove(&n->all->roster, n->slot);
         fetch_done(&n->probe);
         (void) resolver_cancel(n->resolver);
-        upstream_pool_close_idle(&n->pool, UINT64_MAX);
+        upstream_pool_done(&n->pool);
         rq_timer_done(&n->timer);
         free(n);
 }
@@ -457,7 +454,7 @@ static void destroy(node *n) {
 static void on_timer(void *arg) {
         node *n = arg;
         const uint64_t timeout_us = n->all->config->probe_timeout_us;
-        if (n->is_retired && n->pool.busy_count == 0) {
+        if (n->is_retired && n->pool.busy_count == 0 && n->pool.tickets.count == 0) {
                 destroy(n);
         } else if (n->is_retired) {
                 rq_timer_set(&n->timer, PROBE_INTERVAL_US);
@@ -502,13 +499,14 @@ static rq_err add(nodes *all, const node_url *url, const char *name, bool is_lis
         n->is_listed = is_listed;
         (void) snprintf(n->name, sizeof n->name, "%s", name);
         n->probe = (fetch) { .on_done = on_probe_done, .arg = n };
-        n->pool = (upstream_pool) { .loop = all->loop, .tls = url->is_tls ? all->tls : NULL, .host = n->url.host,
+        n->pool = (upstream_pool) { .loop = all->loop, .tls = url->is_tls ? &all->tls : NULL, .host = n->url.host,
                                     .scratch = all->scratch, .on_closed = on_closed, .arg = n };
-        upstream_pool_init(&n->pool);
+        rq_err r = upstream_pool_init(&n->pool, all->connections_max);
         n->is_literal = resolve_literal(url, &n->addresses);
         if (n->is_literal)
                 use_address(n, 0);
-        const rq_err r = rq_timer_init(&n->timer, all->loop, on_timer, n);
+        if (r >= 0)
+                r = rq_timer_init(&n->timer, all->loop, on_timer, n);
         if (r < 0)
                 destroy(n);
         else
@@ -526,29 +524,32 @@ void node_retire(node *n) {
         rq_timer_set(&n->timer, PROBE_INTERVAL_US);
 }
 
-rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, nodes **ret_nodes) {
+rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, size_t connections_max, nodes **ret_nodes) {
         nodes *all = calloc(1, sizeof *all);
         if (all == NULL)
                 return RQ_ENOMEM;
         all->loop = loop;
         all->config = config;
-        all->tls = tls;
+        all->connections_max = connections_max;
         all->lineage.own.cluster = config->cluster_id;
-        for (size_t i = 0; i < config->node_count; i++) {
-                const rq_err r = add(all, &config->nodes[i], "", true);
-                if (r < 0) {
-                        (void) nodes_free(all);
-                        return r;
-                }
+        rq_err r = tls != NULL ? transport_tls_init(&all->tls, loop, tls) : RQ_OK;
+        for (size_t i = 0; i < config->node_count && r >= 0; i++)
+                r = add(all, &config->nodes[i], "", true);
+        if (r < 0) {
+                (void) nodes_free(all);
+                return r;
         }
         *ret_nodes = all;
         return RQ_OK;
 }
 
 nodes *nodes_free(nodes *all) {
-        for (unsigned slot = 0; all != NULL && slot < all->roster.slot_count; slot++)
+        if (all == NULL)
+                return NULL;
+        for (unsigned slot = 0; slot < all->roster.slot_count; slot++)
                 if (all->at[slot] != NULL)
                         destroy(all->at[slot]);
+        transport_tls_done(&all->tls);
         free(all);
         return NULL;
 }

@@ -49,7 +49,8 @@ typedef struct node {
 struct nodes {
         rq_loop *loop;
         const proxy_config *config;
-        rq_tls *tls;
+        transport_tls tls;            /* zeroed for plain HTTP */
+        size_t connections_max;       /* to one node, for one database */
         roster roster;
         lineage lineage;
         node *at[ROSTER_SLOTS];
@@ -65,8 +66,8 @@ struct nodes {
         uint8_t scratch[UPSTREAM_READ_BYTES];
 };
 
-/* Adds the listed nodes. tls: for HTTPS nodes; borrowed. Errors: RQ_ENOMEM. */
-rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, nodes **ret_nodes);
+/* Adds the listed nodes. tls: for HTTPS nodes; borrowed. Errors: those of transport_tls_init(). */
+rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, size_t connections_max, nodes **ret_nodes);
 /* No request may be in progress. Accepts NULL, returns NULL. */
 nodes *nodes_free(nodes *all);
 

@@ -10,7 +10,7 @@ const char *node_state_name(node_state state) {
 }
 
 static bool has_failed(node_state state) { return state != NODE_HEALTHY && state != NODE_DRAINING; }
-static bool is_usable(node_state state) { return !has_failed(state) || state == NODE_UNREADY; }
+bool node_state_is_usable(node_state state) { return !has_failed(state) || state == NODE_UNREADY; }
 
 int roster_add(roster *r) {
         for (unsigned slot = 0; slot < ROSTER_SLOTS; slot++) {
@@ -66,7 +66,7 @@ slot_set roster_usable(const roster *r) {
         slot_set set = 0;
         const bool any_healthy = roster_healthy_count(r) > 0;
         for (unsigned slot = 0; slot < r->slot_count; slot++)
-                if (any_healthy ? r->nodes[slot].state == NODE_HEALTHY : is_usable(r->nodes[slot].state))
+                if (any_healthy ? r->nodes[slot].state == NODE_HEALTHY : node_state_is_usable(r->nodes[slot].state))
                         set |= UINT64_C(1) << slot;
         return set;
 }
@@ -101,5 +101,5 @@ int roster_choose(roster *r, node_id preferred, bool pinned, slot_set excluded) 
                 return pinned ? ROSTER_LOST : choose_any(r, excluded);
         if ((excluded >> slot & 1) != 0)
                 return pinned ? ROSTER_WAIT : choose_any(r, excluded);
-        return is_usable(r->nodes[slot].state) ? slot : ROSTER_WAIT;
+        return node_state_is_usable(r->nodes[slot].state) ? slot : ROSTER_WAIT;
 }

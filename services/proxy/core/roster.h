@@ -42,6 +42,8 @@ typedef struct roster {
 } roster;
 
 const char *node_state_name(node_state state);
+/* Whether the last probe has shown that the node responds, and belongs to the cluster. */
+bool node_state_is_usable(node_state state);
 
 /* Returns the slot of a new node, or -1 if there is none. */
 int roster_add(roster *r);

@@ -10,6 +10,7 @@ static json_t *number(uint64_t n) { return json_integer((json_int_t) n); }
 
 /* A node's texts may be invalid UTF-8, which leaves the member out. */
 static json_t *node_object(const node *n) {
+        const upstream_pool *pool = &n->pool;
         json_t *o = json_object();
         (void) json_object_set_new(o, "url", json_string(n->url.text));
         if (n->name[0] != '\0')
@@ -19,7 +20,10 @@ static json_t *node_object(const node *n) {
         (void) json_object_set_new(o, "listed", json_boolean(n->is_listed));
         (void) json_object_set_new(o, "deadlines", json_boolean(n->has_deadlines));
         (void) json_object_set_new(o, "requests", number(n->requests));
-        (void) json_object_set_new(o, "connections", number(n->pool.idle_count + n->pool.busy_count));
+        (void) json_object_set_new(o, "connections",
+                                   number(pool->idle_count + pool->opening_count + pool->busy_count));
+        (void) json_object_set_new(o, "connections_opened", number(pool->opened_count));
+        (void) json_object_set_new(o, "waiting", number(pool->tickets.count));
         if (n->problem[0] != '\0')
                 (void) json_object_set_new(o, "problem", json_string(n->problem));
         return o;

@@ -4,9 +4,9 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "server/transport.h"
 
 enum {
         HEAD_BYTES_MAX  = 64 * 1024,
@@ -16,21 +16,28 @@ enum {
         KEEPALIVE_COUNT = 3,
         OWN_BYTES       = 16 * 1024, /* with the response's head */
         IDLE_MAX        = 512,       /* for each node */
+        OPENING_MAX     = 16,        /* likewise, for tickets */
+        FEW_BUSY        = 16,        /* an owner that uses more connections… */
+        SPARE_COUNT     = 4,         /* …leaves so many idle, so that neighbors and probes need no handshake */
+        NEW_US          = 1000 * 1000, /* for so long, a connection that was never used counts as new */
 };
+enum { HANDSHAKE_OF_PROXY, HANDSHAKE_OF_TICKETS }; /* owners */
 
 struct upstream {
         upstream_pool *pool;
         transport transport;
         llhttp_t parser;
         unsigned generation;
-        rq_list idle;
-        uint64_t idle_since_us;
-        const upstream_handlers *handlers; /* NULL: idle, or closed from a handler */
+        rq_list entry;                     /* in the pool's idle or opening list */
+        uint64_t listed_us;
+        quota_hold share;
+        const upstream_handlers *handlers; /* NULL: listed, or closed from a handler */
         void *arg;
         rq_buf lines;
         rq_bytes body;                     /* what is not in the transport yet */
         char *tls_problem;
         int write_errno;                   /* not 0: nothing more can be written */
+        bool is_opening, was_used;
         bool is_reused, was_sent, is_incomplete, is_head;
         bool has_head, has_end;
         bool is_dispatching;               /* a handler may be running */
@@ -43,15 +50,33 @@ static void destroy(upstream *u) {
         free(u);
 }
 
+static void enlist(upstream *u, bool is_opening) {
+        u->is_opening = is_opening;
+        u->listed_us = rq_clock_mono_us();
+        rq_list_append(is_opening ? &u->pool->opening : &u->pool->idle, &u->entry);
+        *(is_opening ? &u->pool->opening_count : &u->pool->idle_count) += 1;
+}
+
 static void unlist(upstream *u) {
-        rq_list_remove(&u->idle);
-        u->pool->idle_count--;
+        rq_list_remove(&u->entry);
+        *(RQ_TAKE(u->is_opening, false) ? &u->pool->opening_count : &u->pool->idle_count) -= 1;
+}
+
+static void serve_soon(upstream_pool *pool) {
+        if (pool->tickets.count > 0)
+                rq_task_post(&pool->serve);
+}
+
+static void end_use(upstream *u) {
+        u->pool->busy_count--;
+        quota_release(&u->share);
+        serve_soon(u->pool);
 }
 
 upstream *upstream_close(upstream *u) {
         if (u == NULL)
                 return NULL;
-        u->pool->busy_count--;
+        end_use(u);
         u->handlers = NULL;
         transport_cut(&u->transport); /* the kernel must not deliver the rest of the request later */
         if (!u->is_dispatching)
@@ -103,14 +128,21 @@ static const llhttp_settings_t settings = {
         .on_message_complete = on_message_complete,
 };
 
+static const char *loss_text(int error) { return error != 0 ? strerror(error) : "the connection was closed"; }
+
+static upstream_failure describe(const upstream *u, const char *problem, char text[static UPSTREAM_PROBLEM_BYTES]) {
+        const bool is_tls = u->tls_problem != NULL;
+        (void) snprintf(text, UPSTREAM_PROBLEM_BYTES, "%s%s", is_tls ? "TLS failed: " : "",
+                        is_tls ? u->tls_problem : problem);
+        return (upstream_failure) { .was_sent = u->was_sent, .was_reused = u->is_reused && !u->has_head,
+                                    .is_tls = is_tls, .problem = text };
+}
+
 static void fail(upstream *u, const char *problem) {
         char text[UPSTREAM_PROBLEM_BYTES];
-        const upstream_failure failure = { .was_sent = u->was_sent, .was_reused = u->is_reused && !u->has_head,
-                                           .is_tls = u->tls_problem != NULL, .problem = text };
+        const upstream_failure failure = describe(u, problem, text);
         const upstream_handlers *handlers = u->handlers;
         void *arg = u->arg;
-        (void) snprintf(text, sizeof text, "%s%s", failure.is_tls ? "TLS failed: " : "",
-                        failure.is_tls ? u->tls_problem : problem);
         (void) upstream_close(u);
         handlers->on_failed(arg, &failure);
 }
@@ -119,13 +151,11 @@ static void fail(upstream *u, const char *problem) {
 static void end(upstream *u, bool is_clean) {
         const upstream_handlers *handlers = RQ_TAKE(u->handlers, NULL);
         void *arg = u->arg;
-        u->pool->busy_count--;
+        end_use(u);
         if (is_clean && llhttp_should_keep_alive(&u->parser) && !u->is_incomplete && u->body.size == 0 &&
             u->write_errno == 0 && transport_queued(&u->transport) == 0 && u->pool->idle_count < IDLE_MAX &&
             u->generation == u->pool->generation) {
-                u->idle_since_us = rq_clock_mono_us();
-                rq_list_append(&u->pool->idle, &u->idle);
-                u->pool->idle_count++;
+                enlist(u, false);
                 upstream_throttle(u, false);
         } else {
                 destroy(u);
@@ -142,9 +172,94 @@ static void receive(upstream *u, const char *data, size_t size) {
         else if (u->has_end)
                 end(u, size > 0 && llhttp_get_error_pos(&u->parser) == data + size);
         else if (size == 0)
-                fail(u, u->write_errno != 0 ? strerror(u->write_errno) : "the connection was closed");
+                fail(u, loss_text(u->write_errno));
         else if (error != HPE_OK)
                 fail(u, "the response is not HTTP; check the scheme and the port");
+}
+
+/* --- tickets ------------------------------------------------------------------ */
+
+static upstream_ticket *ticket_of(fair_entry *entry) { return RQ_LIST_ENTRY(entry, upstream_ticket, entry); }
+
+/* The one that the node is least likely to be closing. */
+static upstream *newest_idle(const upstream_pool *pool) { return RQ_LIST_ENTRY(pool->idle.prev, upstream, entry); }
+
+static bool is_within_share(void *pool, fair_entry *entry) {
+        return quota_allows(&((upstream_pool *) pool)->shares, ticket_of(entry)->owner, 1);
+}
+
+static bool can_be_served(void *arg, fair_entry *entry) {
+        upstream_pool *pool = arg;
+        const upstream_ticket *ticket = ticket_of(entry);
+        if (pool->idle_count == 0 ||
+            (pool->idle_count <= SPARE_COUNT && quota_held(&pool->shares, ticket->owner) >= FEW_BUSY))
+                return false;
+        if (ticket->needs_new &&
+            (newest_idle(pool)->was_used || rq_clock_mono_us() - newest_idle(pool)->listed_us > NEW_US))
+                return false;
+        return is_within_share(pool, entry);
+}
+
+/* One ticket per failure: the others may still get a connection that is in use, or leave when a probe fails. */
+static void fail_next_ticket(upstream_pool *pool, const upstream_failure *failure) {
+        fair_entry *next = fair_queue_pop(&pool->tickets, is_within_share, pool);
+        serve_soon(pool);
+        if (next != NULL)
+                ticket_of(next)->on_turn(ticket_of(next), failure);
+}
+
+static rq_err open_connection(upstream_pool *pool, uint64_t owner, upstream **ret_upstream);
+
+static void on_serve(void *arg) {
+        upstream_pool *pool = arg;
+        fair_entry *next;
+        while (pool->idle_count > 0 && (next = fair_queue_pop(&pool->tickets, can_be_served, pool)) != NULL)
+                ticket_of(next)->on_turn(ticket_of(next), NULL);
+        while (pool->opening_count < OPENING_MAX && pool->opening_count < pool->tickets.count &&
+               fair_queue_peek(&pool->tickets, is_within_share, pool) != NULL) {
+                upstream *u;
+                const rq_err r = open_connection(pool, HANDSHAKE_OF_TICKETS, &u);
+                if (r < 0) {
+                        fail_next_ticket(pool, &(upstream_failure) { .problem = rq_err_text(r) });
+                        return;
+                }
+                enlist(u, true);
+                if (u->write_errno == 0)
+                        transport_want_write(&u->transport);
+        }
+}
+
+/* problem: NULL if the connection is established. */
+static void end_opening(upstream *u, const char *problem) {
+        char text[UPSTREAM_PROBLEM_BYTES];
+        upstream_pool *pool = u->pool;
+        unlist(u);
+        if (problem == NULL) {
+                enlist(u, false);
+                on_serve(pool); /* at once, while it is the newest */
+                return;
+        }
+        const upstream_failure failure = describe(u, problem, text);
+        destroy(u);
+        fail_next_ticket(pool, &failure);
+}
+
+bool upstream_ticket_ask(upstream_ticket *ticket, upstream_pool *pool) {
+        if (pool->tickets.count == 0 && can_be_served(pool, &ticket->entry))
+                return true;
+        ticket->pool = pool;
+        fair_queue_push(&pool->tickets, &ticket->entry, ticket->owner);
+        serve_soon(pool);
+        return false;
+}
+
+void upstream_ticket_cancel(upstream_ticket *ticket) {
+        if (fair_entry_is_queued(&ticket->entry))
+                fair_queue_remove(&ticket->pool->tickets, &ticket->entry);
+}
+
+bool upstream_ticket_is_over_share(const upstream_ticket *ticket) {
+        return !quota_allows(&ticket->pool->shares, ticket->owner, 1);
 }
 
 /* --- the request -------------------------------------------------------------- */
@@ -181,6 +296,14 @@ static void flush(upstream *u) {
                 transport_want_write(&u->transport);
 }
 
+static const char *connect_problem(const upstream *u) {
+        int error = 0;
+        socklen_t size = sizeof error;
+        if (getsockopt(u->transport.fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0)
+                error = errno;
+        return error != 0 ? strerror(error) : NULL;
+}
+
 static void on_writable(void *arg) {
         upstream *u = arg;
         size_t sent;
@@ -188,6 +311,8 @@ static void on_writable(void *arg) {
                 (void) transport_flush(&u->transport, &sent); /* stops these events */
                 if (u->handlers != NULL && u->is_incomplete && u->write_errno == 0)
                         u->handlers->on_drained(u->arg);
+                else if (u->is_opening && u->transport.ssl == NULL)
+                        end_opening(u, connect_problem(u));
         } else {
                 flush(u);
         }
@@ -196,20 +321,24 @@ static void on_writable(void *arg) {
 static void on_readable(void *arg) {
         upstream *u = arg;
         upstream_pool *pool = u->pool;
-        const bool was_open = transport_is_open(&u->transport);
         size_t size = 0;
         errno = 0;
         const rq_err r = transport_read(&u->transport, pool->scratch, UPSTREAM_READ_BYTES, &size);
         const int error = u->write_errno != 0 ? u->write_errno : errno;
         if (r == RQ_EAGAIN && u->write_errno == 0) {
-                if (!was_open && transport_is_open(&u->transport))
-                        flush(u);
+                if (u->is_opening && u->transport.ssl != NULL && transport_is_open(&u->transport))
+                        end_opening(u, NULL);
+                else if (u->handlers != NULL && !u->was_sent)
+                        flush(u); /* the handshake may have ended */
+        } else if (u->is_opening) {
+                end_opening(u, loss_text(error));
         } else if (u->handlers == NULL) {
                 unlist(u);
                 destroy(u);
+                serve_soon(pool);
                 pool->on_closed(pool->arg);
         } else if (r < 0) {
-                fail(u, error != 0 ? strerror(error) : "the connection was closed");
+                fail(u, loss_text(error));
         } else {
                 receive(u, (const char *) pool->scratch, size);
         }
@@ -234,13 +363,7 @@ static void set_options(int fd) {
                 (void) setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof options[i].value);
 }
 
-static rq_err start_tls(upstream *u) {
-        struct ssl_st *ssl;
-        const rq_err r = rq_tls_connect(u->pool->tls, u->pool->host, &ssl);
-        return r < 0 ? r : transport_connect_tls(&u->transport, ssl, on_tls_failed);
-}
-
-static rq_err open_connection(upstream_pool *pool, upstream **ret_upstream) {
+static rq_err open_connection(upstream_pool *pool, uint64_t owner, upstream **ret_upstream) {
         const socket_address *a = &pool->address;
         RQ_CLEANUP(rq_freep) upstream *u = calloc(1, sizeof *u);
         if (u == NULL)
@@ -257,12 +380,15 @@ static rq_err open_connection(upstream_pool *pool, upstream **ret_upstream) {
         rq_err r = transport_init(&u->transport, pool->loop, fd, NULL, on_readable, on_writable, u);
         if (r < 0)
                 return r;
+        u->transport.owner = owner;
         if (has_failed) {
                 stop_writing(u, error);
-        } else if (pool->tls != NULL && (r = start_tls(u)) < 0) {
+        } else if (pool->tls != NULL &&
+                   (r = transport_connect_tls(&u->transport, pool->tls, pool->host, on_tls_failed)) < 0) {
                 transport_done(&u->transport);
                 return r;
         }
+        pool->opened_count++;
         *ret_upstream = RQ_TAKE(u, NULL);
         return RQ_OK;
 }
@@ -270,13 +396,13 @@ static rq_err open_connection(upstream_pool *pool, upstream **ret_upstream) {
 rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const upstream_handlers *handlers, void *arg,
                      upstream **ret_upstream) {
         upstream *u = NULL;
-        /* A streamed body cannot be sent again, so it avoids a connection that the node may be closing. */
-        if (pool->idle_count > 0 && !request->is_incomplete) {
-                u = RQ_LIST_ENTRY(pool->idle.prev, upstream, idle);
+        rq_assert(request->ticket == NULL || pool->idle_count > 0);
+        if (pool->idle_count > 0) {
+                u = newest_idle(pool);
                 unlist(u);
                 u->is_reused = true;
         } else {
-                const rq_err r = open_connection(pool, &u);
+                const rq_err r = open_connection(pool, HANDSHAKE_OF_PROXY, &u);
                 if (r < 0)
                         return r;
         }
@@ -292,7 +418,10 @@ rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const
         u->is_incomplete = request->is_incomplete;
         u->is_head = request->is_head;
         u->was_sent = u->has_head = u->has_end = false;
+        u->was_used = true;
         pool->busy_count++;
+        if (request->ticket != NULL)
+                quota_charge(&pool->shares, &u->share, request->ticket->owner, 1);
         flush(u);
         *ret_upstream = u;
         return RQ_OK;
@@ -321,7 +450,20 @@ void upstream_throttle(upstream *u, bool throttled) { transport_want_read(&u->tr
 
 /* --- the pool ----------------------------------------------------------------- */
 
-void upstream_pool_init(upstream_pool *pool) { rq_list_init(&pool->idle); }
+rq_err upstream_pool_init(upstream_pool *pool, size_t limit) {
+        rq_list_init(&pool->idle);
+        rq_list_init(&pool->opening);
+        quota_init(&pool->shares, RESOURCE_PROXY_NODE_CONNECTIONS, limit);
+        fair_queue_init(&pool->tickets);
+        return rq_task_init(&pool->serve, pool->loop, on_serve, pool);
+}
+
+void upstream_pool_done(upstream_pool *pool) {
+        upstream_pool_close_idle(pool, UINT64_MAX);
+        rq_task_done(&pool->serve);
+        fair_queue_done(&pool->tickets);
+        quota_done(&pool->shares);
+}
 
 void upstream_pool_set_address(upstream_pool *pool, const socket_address *address) {
         pool->address = *address;
@@ -329,13 +471,19 @@ void upstream_pool_set_address(upstream_pool *pool, const socket_address *addres
         upstream_pool_close_idle(pool, UINT64_MAX);
 }
 
-void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us) {
-        for (rq_list *at = pool->idle.next, *next; at != &pool->idle; at = next) {
-                upstream *u = RQ_LIST_ENTRY(at, upstream, idle);
-                if (u->idle_since_us >= before_us)
+static void close_older(rq_list *list, uint64_t before_us) {
+        for (rq_list *at = list->next, *next; at != list; at = next) {
+                upstream *u = RQ_LIST_ENTRY(at, upstream, entry);
+                if (u->listed_us >= before_us)
                         return;
                 next = at->next;
                 unlist(u);
                 destroy(u);
         }
+}
+
+void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us) {
+        close_older(&pool->idle, before_us);
+        close_older(&pool->opening, before_us);
+        serve_soon(pool);
 }

@@ -275,7 +275,7 @@ def stalled(proxy, data):
     """A client that has sent this, and reads nothing."""
     client = socket.socket()
     client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-    client.connect((proxy.host, proxy.port))
+    client.connect((proxy.host, proxy.http_port))
     client.sendall(data)
     return client
 
