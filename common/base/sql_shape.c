@@ -114,19 +114,27 @@ static size_t take(shape *s, rq_bytes sql, size_t at) {
         return at + 1;
 }
 
-void sql_shape(rq_bytes sql, char ret_shape[static SQL_SHAPE_BYTES_MAX]) {
-        shape s = { .out = ret_shape };
-        for (size_t at = 0; !s.full;) {
+bool sql_shape_next(rq_bytes sql, sql_shape_cursor *cursor, char ret_shape[static SQL_SHAPE_BYTES_MAX]) {
+        shape s = { .out = ret_shape, .values = cursor->values };
+        for (size_t at = cursor->at; !s.full;) {
                 size_t next = sql_scan_skip_blanks(sql, at);
                 if (next >= sql.size || sql.data[next] == '\0')
                         break;
+                const bool is_first = s.used == 0; /* if that token doesn't fit, it is left out */
                 if (rq_bytes_equal(rq_bytes_of(sql.data + at, next - at), rq_bytes_text(console_tag)))
                         put(&s, sql.data + at, next - at);
                 else if (next > at && s.used > 0)
                         put(&s, (const uint8_t *) " ", 1);
                 at = take(&s, sql, next);
+                if (!s.full || is_first)
+                        *cursor = (sql_shape_cursor) { at, s.values };
         }
         ret_shape[s.used] = '\0';
+        return s.used > 0;
+}
+
+void sql_shape(rq_bytes sql, char ret_shape[static SQL_SHAPE_BYTES_MAX]) {
+        (void) sql_shape_next(sql, &(sql_shape_cursor) {0}, ret_shape);
 }
 
 /* --- lists ------------------------------------------------------------------------ */

@@ -4,6 +4,8 @@
 #ifndef RQ_BASE_SQL_SHAPE_H
 #define RQ_BASE_SQL_SHAPE_H
 
+#include <stdbool.h>
+
 #include "base/bytes.h"
 
 enum { SQL_SHAPE_BYTES_MAX = 1001 }; /* with the NUL */
@@ -13,6 +15,11 @@ enum { SQL_SHAPE_BYTES_MAX = 1001 }; /* with the NUL */
  * if no column has that name. A text that doesn't fit ends in "...". One comment is kept:
  * "rq console", with which the web console tags its own queries. */
 void sql_shape(rq_bytes sql, char ret_shape[static SQL_SHAPE_BYTES_MAX]);
+
+/* The same for a text of any length, in parts. {0} is the beginning. */
+typedef struct sql_shape_cursor { size_t at; bool values; } sql_shape_cursor;
+/* Writes the next part, which ends in "..." if another follows. False: no part is left. */
+bool sql_shape_next(rq_bytes sql, sql_shape_cursor *cursor, char ret_shape[static SQL_SHAPE_BYTES_MAX]);
 
 /* Shortens lists in a shape, so that statements with long and short ones have the same: "(?, ?, ?)" becomes
  * "(?, ...)", and "(?, ...), (?, ...)" as well. Returns its size. */

@@ -78,6 +78,7 @@ void rq_log_open(const char *program, rq_log_format format, int level) {
 }
 
 void rq_log_set_level(int level) { log_state.level = level; }
+bool rq_log_is_shown(int priority) { return priority <= log_state.level; }
 
 void rq_log_set_node(const char *node_id) {
         (void) snprintf(log_state.node_field, sizeof log_state.node_field, "%s=%s", RQ_FIELD_NODE, node_id);

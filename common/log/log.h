@@ -23,6 +23,7 @@
 #ifndef RQ_LOG_LOG_H
 #define RQ_LOG_LOG_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <syslog.h>
@@ -36,6 +37,8 @@ void rq_log_open(const char *program, rq_log_format format, int level);
 
 /* May be called from any thread. */
 void rq_log_set_level(int level);
+/* Whether the level lets records of this priority pass: for a caller of rq_log_always() with its own rate limit. */
+bool rq_log_is_shown(int priority);
 
 /* Sets this node's id, for the field RQ_NODE of every record in the journal and in JSON. A plain
  * line leaves it out, since it is always the same. Copied. */

@@ -15,10 +15,12 @@
 #define RQ_FIELD_CHILD     "RQ_CHILD"
 #define RQ_FIELD_CLIENT    "RQ_CLIENT"
 #define RQ_FIELD_USER      "RQ_USER"
+#define RQ_FIELD_TOKEN_ID  "RQ_TOKEN_ID"
 #define RQ_FIELD_STATEMENT "RQ_STATEMENT" /* SQL without literals: base/sql_shape.h */
 #define RQ_FIELD_DURATION  "RQ_DURATION_MS"
 #define RQ_FIELD_WAITED    "RQ_WAITED_MS"
 #define RQ_FIELD_ROWS      "RQ_ROWS"
+#define RQ_FIELD_DATABASE  "RQ_DATABASE" /* its name */
 #define RQ_FIELD_DATABASE_ID "RQ_DATABASE_ID" /* 0: the default database */
 #define RQ_FIELD_FILE      "RQ_FILE"
 #define RQ_FIELD_OFFSET    "RQ_OFFSET"

@@ -53,9 +53,13 @@ static void answer_method(http_conn *conn, const endpoint *e) {
 }
 
 /* As in rqlite, a user who lacks the permission gets 401, too. The text and the code tell the difference. */
-static void answer_denied(gateway *gw, http_conn *conn, const endpoint *e, const char *problem) {
+static void answer_denied(gateway *gw, const audit_request *request, const char *problem) {
+        http_conn *conn = request->conn;
+        const endpoint *e = request->endpoint;
         char text[ACCESS_LACKS_BYTES];
-        const bool lacks = access_lacks(gw->access, conn, &e->route, text);
+        audit_target target;
+        audit_describe(request, &target);
+        const bool lacks = access_lacks(gw->access, conn, &e->route, target.request, target.database.text, text);
         const http_head head = { .status = 401, .error = lacks ? ERROR_FORBIDDEN : ERROR_UNAUTHORIZED,
                                  .content_type = e->json ? API_JSON : NULL, .authenticate = true };
         http_refuse_with(conn, head, lacks ? text : problem != NULL ? problem : "");
@@ -340,18 +344,19 @@ static access_answer check_access(gateway *gw, http_conn *conn, const route *ask
 }
 
 /* False: the request was refused. */
-static bool check_rule(gateway *gw, http_conn *conn, const endpoint *e, const identity *who, route_rule rule) {
+static bool check_rule(gateway *gw, const audit_request *request, const identity *who, route_rule rule) {
         failure_answer refusal;
         if (permit_check_cluster(who, rule, &refusal)) {
                 gw->metrics.http.auth_ok++;
                 return true;
         }
-        audit_denial_of(gw, who, conn, rq_bytes_text(refusal.text));
-        answer_forbidden(conn, e, &refusal);
+        audit_denied_request(gw, request, who, rq_bytes_text(refusal.text));
+        answer_forbidden(request->conn, request->endpoint, &refusal);
         return false;
 }
 
-static void answer_refused(gateway *gw, http_conn *conn, const endpoint *e, const access_answer *answer) {
+static void answer_refused(gateway *gw, const audit_request *request, const access_answer *answer) {
+        http_conn *conn = request->conn;
         if (answer->verdict == ACCESS_SLOWED)
                 http_refuse_with(conn,
                                  (http_head) { .status = 429, .error = ERROR_RATE_LIMITED,
@@ -363,7 +368,7 @@ static void answer_refused(gateway *gw, http_conn *conn, const endpoint *e, cons
         else if (answer->verdict == ACCESS_UNAVAILABLE)
                 refuse_for_now(conn, ERROR_UNAVAILABLE, answer->problem);
         else
-                answer_denied(gw, conn, e, answer->problem);
+                answer_denied(gw, request, answer->problem);
 }
 
 static rq_bytes user_of(gateway *gw, const http_conn *conn, const access_answer *answer) {
@@ -387,15 +392,17 @@ static void resume(exchange *ex, access_stage stage, rq_permissions may) {
                 request->check = answer.check;
                 return;
         }
+        const params p = ex->params;
+        const audit_request audited = { conn, e, &p, request->path };
         if (answer.verdict != ACCESS_GRANTED) {
                 exchange_free(ex);
-                answer_refused(gw, conn, e, &answer);
+                answer_refused(gw, &audited, &answer);
         } else {
                 permit_admit(ex, &answer, user_of(gw, conn, &answer), asked.rule);
                 if (ex->identity != NULL && !permit_check_cluster(ex->identity, asked.rule, &refusal)) {
                         end_forbidden(ex, &refusal);
                 } else {
-                        audit_begin(gw, conn, e, answer.identity, &ex->params, request->path);
+                        audit_begin(gw, &audited, answer.identity);
                         go_on(ex);
                 }
         }
@@ -416,13 +423,14 @@ void gateway_on_access(void *arg, uint64_t check, access_stage stage, rq_permiss
 static void admit(gateway *gw, http_conn *conn, const endpoint *e, const params *p, rq_bytes path, rq_bytes target) {
         const route asked = route_of(gw, e, p);
         const access_answer answer = check_access(gw, conn, &asked, STAGE_FIRST);
+        const audit_request audited = { conn, e, p, path };
         exchange *ex;
         if (answer.verdict == ACCESS_LATER) {
                 wait_for_access(gw, conn, e, p, path, target, answer.check);
         } else if (answer.verdict != ACCESS_GRANTED) {
-                answer_refused(gw, conn, e, &answer);
-        } else if (answer.identity == NULL || check_rule(gw, conn, e, answer.identity, asked.rule)) {
-                audit_begin(gw, conn, e, answer.identity, p, path);
+                answer_refused(gw, &audited, &answer);
+        } else if (answer.identity == NULL || check_rule(gw, &audited, answer.identity, asked.rule)) {
+                audit_begin(gw, &audited, answer.identity);
                 if (!answer_at_once(gw, conn, e, path) && new_exchange(gw, conn, e, p, target, &ex)) {
                         permit_admit(ex, &answer, user_of(gw, conn, &answer), asked.rule);
                         begin(ex, path);

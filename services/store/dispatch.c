@@ -171,15 +171,23 @@ static rq_err on_checkpoint(void *arg, ipc_link *link, const ipc_frame *frame) {
         return RQ_OK;
 }
 
+static char *statistics_json(store *s, const Rq__StatusGet *get) {
+        const catalog_entry *entry = registry_entry(s->registry, get->database);
+        statement_figures *figures = statement_figures_open(s->figures, get->database,
+                                                            entry != NULL ? entry->name : "");
+        char *json = figures != NULL ? statement_figures_json(figures) : NULL;
+        if (figures != NULL && get->forget)
+                statement_figures_reset(figures);
+        statement_figures_close(figures);
+        return json;
+}
+
 static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
         store *s = arg;
         Rq__StatusGet *m = rq__status_get__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        statement_figures figures = statement_figures_of(s->figures, m->database);
-        char *json = m->statements ? statement_figures_json(&figures) : status_json(s, m->figures, m->database);
-        if (m->statements && m->forget)
-                statement_figures_reset(&figures);
+        char *json = m->statements ? statistics_json(s, m) : status_json(s, m->figures, m->database);
         rq__status_get__free_unpacked(m, NULL);
         if (json == NULL)
                 return RQ_ENOMEM;

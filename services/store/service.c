@@ -43,6 +43,7 @@ static void on_tick(void *arg) {
                 return;
         watchdog_tick(s);
         router_tick(s->router);
+        statement_figures_forget_purged(s->figures, router_catalog(s->router));
         inventory_tick(&s->inventory, s->router, &s->totals);
         if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->inventory, s->db,
                                                s->config.history_bytes_max))

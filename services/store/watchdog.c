@@ -66,10 +66,12 @@ static void watch_writer(const store *s, database *d) {
         if (took_us < d->running.tell_us)
                 return;
         d->running.tell_us = 2 * took_us;
-        char duration[48], at[48], id[48];
+        const catalog_entry *entry = registry_entry(s->registry, d->options.number);
+        char duration[48], at[48], id[48], name[sizeof RQ_FIELD_DATABASE + sizeof entry->name];
         const char *fields[] = {
                 RQ_MSG_SLOW_STATEMENT, rq_log_field_u64(duration, sizeof duration, RQ_FIELD_DURATION, took_us / 1000),
                 rq_log_field_u64(id, sizeof id, RQ_FIELD_DATABASE_ID, d->options.number),
+                rq_log_field_text(name, sizeof name, RQ_FIELD_DATABASE, entry != NULL ? entry->name : ""),
                 rq_log_field_u64(at, sizeof at, RQ_FIELD_INDEX, index), NULL,
         };
         if (applier_may_take_long(d->applier))

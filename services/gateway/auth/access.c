@@ -298,7 +298,8 @@ access_client access_client_of(access_control *a, const http_conn *conn) {
         return client;
 }
 
-bool access_lacks(access_control *a, const http_conn *conn, const route *r, char ret_text[static ACCESS_LACKS_BYTES]) {
+bool access_lacks(access_control *a, const http_conn *conn, const route *r, const char *request, const char *database,
+                  char ret_text[static ACCESS_LACKS_BYTES]) {
         const rq_bytes header = http_conn_request(conn)->authorization;
         const rq_hash128 shown = rq_keyed_hash(&a->key, header);
         char names[RQ_PERMISSION_NAMES_BYTES], name[LOGIN_SHOWN_BYTES];
@@ -310,7 +311,7 @@ bool access_lacks(access_control *a, const http_conn *conn, const route *r, char
         (void) snprintf(ret_text, ACCESS_LACKS_BYTES, "user %s lacks the permission %s",
                         login_show_name(access_cache_name(&a->right, shown), name), names);
         http_conn_peer(conn, &peer);
-        logins_log_denial(a->logins, name, &peer, r->path, ret_text);
+        logins_log_denial(a->logins, name, &peer, request, database, ret_text);
         return true;
 }
 

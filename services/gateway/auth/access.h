@@ -29,9 +29,10 @@ access_answer access_check_token(access_control *a, const http_conn *conn, rq_by
                                  access_stage stage);
 
 /* Why the request at hand was denied, if its client is a user who lacks a permission; the log says so, too. Of a wrong
- * password, or none, nothing is told. False: that is it. */
+ * password, or none, nothing is told. False: that is it. request, database: for the log. */
 enum { ACCESS_LACKS_BYTES = 160 };
-bool access_lacks(access_control *a, const http_conn *conn, const route *r, char ret_text[static ACCESS_LACKS_BYTES]);
+bool access_lacks(access_control *a, const http_conn *conn, const route *r, const char *request, const char *database,
+                  char ret_text[static ACCESS_LACKS_BYTES]);
 
 /* What a client that showed such a token may do now, as far as it is remembered that it was good. shown: of
  * access_token_hash(). */

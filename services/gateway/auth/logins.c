@@ -10,6 +10,7 @@
 #include "core/attempts.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "log/log_record.h"
 
 /* How fast passwords may be tried: for one user from one address, and for all users from one
  * address. */
@@ -178,14 +179,17 @@ void login_fail(logins *all, const login *l, bool is_lasting) {
         login_refuse(all, l, is_lasting, "Wrong user name or password");
 }
 
-void logins_log_denial(logins *all, const char *name, const http_peer *peer, const char *path, const char *text) {
-        char user[LOGIN_SHOWN_BYTES + 16], client[HTTP_PEER_BYTES + 16], address[HTTP_PEER_BYTES];
-        const char *fields[] = {
-                RQ_MSG_ACCESS_DENIED, rq_log_field_text(user, sizeof user, RQ_FIELD_USER, name),
-                rq_log_field_text(client, sizeof client, RQ_FIELD_CLIENT, address_of(peer->text, address)), NULL,
-        };
-        if (denial_quota_take(all->denials, name, name))
-                rq_log_always(LOG_WARNING, fields, "Refused %s from %s: %s", path, peer->text, text);
+void logins_log_denial(logins *all, const char *name, const http_peer *peer, const char *request, const char *database,
+                       const char *text) {
+        char address[HTTP_PEER_BYTES];
+        rq_log_fields fields;
+        if (!denial_quota_take(all->denials, name, name))
+                return;
+        rq_log_fields_begin(&fields, RQ_MSG_ACCESS_DENIED);
+        rq_log_fields_text(&fields, RQ_FIELD_USER, rq_bytes_text(name));
+        rq_log_fields_text(&fields, RQ_FIELD_CLIENT, rq_bytes_text(address_of(peer->text, address)));
+        rq_log_fields_text(&fields, RQ_FIELD_DATABASE, rq_bytes_text(database));
+        rq_log_always(LOG_WARNING, fields.list, "Refused %s from %s: %s", request, peer->text, text);
 }
 
 /* --- hashes ----------------------------------------------------------------- */

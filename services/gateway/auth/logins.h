@@ -53,8 +53,9 @@ access_answer login_hash(logins *all, const login *l, rq_bytes password, const c
 /* The check of this header that is under way; 0: there is none. */
 uint64_t logins_find_check(const logins *all, rq_hash128 shown);
 
-/* Logs, at a limited rate, that a user of the file lacks a permission. */
-void logins_log_denial(logins *all, const char *name, const http_peer *peer, const char *path, const char *text);
+/* Logs, at a limited rate, that a user of the file lacks a permission. database: "" if there is none. */
+void logins_log_denial(logins *all, const char *name, const http_peer *peer, const char *request, const char *database,
+                       const char *text);
 
 enum { LOGIN_SHOWN_BYTES = 64 };
 /* A name from a stranger, as the log shows it: what would confuse a reader is replaced. Returns text. */

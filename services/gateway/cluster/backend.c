@@ -307,7 +307,7 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                 return;
         }
         if (ex->identity != NULL && result->status.error != ERROR_NONE)
-                audit_denied_statement(ex, piece);
+                audit_denied_statements(ex, piece);
         if (idempotency_is_refusal(result->status.request_error)) {
                 ex->op->failed_for = FAILED_TIMEOUT;
                 ex->op->failed_how = FAILED_REFUSED;

@@ -289,7 +289,7 @@ static void count_end(gateway *gw, const queued_write *w, batch_end_kind kind, w
         else
                 gw->metrics.http.queued_executions_ok++;
         if (w->identity != NULL && rq_bytes_equal(error.code, rq_bytes_text("\"SQLITE_AUTH\"")))
-                audit_denial_of(gw, w->identity, NULL, error.text);
+                audit_denied_queued_write(gw, w->identity, w->rights, error.text);
 }
 
 /* Ends the writes of a batch that has ended. Behind a result that can't be read none can be read:

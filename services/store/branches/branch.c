@@ -99,8 +99,9 @@ static rq_err watch_header(branch *b, bool is_first) {
 
 static void branch_freep(branch **b) { *b = branch_free(*b); }
 
-rq_err branch_new(files *f, temporaries *sessions, past_db *take_db, branch **ret_branch) {
-        const entry_options options = { .spill_dir_fd = -1, .temporaries = sessions };
+rq_err branch_new(files *f, temporaries *sessions, statement_figures *figures, past_db *take_db,
+                  branch **ret_branch) {
+        const entry_options options = { .spill_dir_fd = -1, .figures = figures, .temporaries = sessions };
         RQ_CLEANUP(branch_freep) branch *b = calloc(1, sizeof *b);
         if (b == NULL) {
                 (void) past_db_close(take_db);
@@ -240,7 +241,8 @@ static const char *run(branch *b, const Rq__Request *query) {
         b->index += !request_reads_only(query);
         b->run = (request_run) { .c = c, .entry = &entry, .json = c->json, .flush = flush, .alone = true,
                                  .spill_fd = -1, .index = b->index, .count = query->n_statements,
-                                 .transaction = query->transaction, .no_writes = write_refusal_of(query) };
+                                 .transaction = query->transaction, .no_writes = write_refusal_of(query),
+                                 .user = request_user(query) };
         statements_set_rights(c->statements, request_rights(query));
         c->index = b->index;
         c->clock_us = b->clock_us;

@@ -699,13 +699,14 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
         const rq_bytes key = key_of(c, entry), second_key = second_key_of(c, entry);
         session_notes notes = {0};
         bool again = false;
-        bool asked = origin_of(c, entry, &outcome.result) &&
-                     (wanted == NULL || wanted(wanted_arg, &outcome.result.gateway));
+        const bool is_own = origin_of(c, entry, &outcome.result),
+                   asked = is_own && (wanted == NULL || wanted(wanted_arg, &outcome.result.gateway));
         const bool answered = asked || key.size > 0;
         request_run r = {
                 .c = c, .entry = entry, .flush = asked ? spill : drop_large, .alone = alone, .spill_fd = -1,
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
                 .time_us = marker_cluster_time_us(header), .reused = &reused,
+                .counting = is_own && entry->n_steps > 0 ? COUNT_REPEAT : COUNT_ALL,
         };
         error_code refusal = has_stale_rights(entry) ? ERROR_STALE_RIGHTS : ERROR_NONE;
         const uint64_t time_us = marker_cluster_time_us(header);

@@ -71,12 +71,17 @@ static uint64_t waited_us(const entry_context *c, uint64_t took_us) {
 static void count_run(const request_run *r, const statement *st, int rc, const step_result *result) {
         const entry_context *c = r->c;
         const bool done = rc == SQLITE_DONE;
+        const bool is_entry = !c->home.is_view && !c->home.is_branch;
         const statement_run run = {
                 .took_ns = result->elapsed_ns,
-                .waited_us = waited_us(c, result->elapsed_ns / 1000),
+                .waited_us = is_entry ? waited_us(c, result->elapsed_ns / 1000) : 0,
                 .rows = done && st->changes_rows ? (uint64_t) sqlite3_changes64(c->db) : 0,
-                .index = r->index,
+                .index = is_entry ? r->index : 0,
+                .writes = is_entry || !st->readonly,
                 .failed = !done,
+                .is_repeat = r->counting == COUNT_REPEAT || (r->counting == COUNT_TRY && !done),
+                .rights = statements_rights(c->statements),
+                .user = r->user,
         };
         statement_ran(c->figures, st->figure, &run, st->stmt);
 }

@@ -34,7 +34,8 @@ void request_run_problem(request_run *r, error_code code, const char *problem) {
 void request_run_answer_problem(request_run *r, int code, error_code cause, bool rows_begun, const char *problem,
                                 bool of_query) {
         request_run_problem(r, cause != ERROR_NONE ? cause : sql_error_code(code), problem);
-        statement_figures_note_error(r->c->figures, true, code);
+        if (r->counting == COUNT_ALL)
+                statement_figures_note_error(r->c->figures, true, code);
         if (r->json == NULL)
                 return;
         json_note_code(r->json, sql_error_code(code));

@@ -22,6 +22,13 @@ typedef enum run_next {
         RUN_FAILED,      /* the machine has failed, as `error` says: the entry has no outcome */
 } run_next;
 
+/* How a run shows in the statistics, in which each statement that a client has sent is one call. */
+typedef enum run_counting {
+        COUNT_ALL,
+        COUNT_REPEAT, /* the steps of a transaction, which this node has run before */
+        COUNT_TRY,    /* a failed statement will run again */
+} run_counting;
+
 /* A group is one client's request: the whole entry, or one of its groups or steps. */
 typedef struct request_run {
         entry_context *c;
@@ -66,6 +73,8 @@ typedef struct request_run {
         uint64_t time_us;    /* cluster time (core/marker.h) of the record, or of a transaction's step; 0: unknown */
         uint64_t schema_index; /* of what the connection has read, if it is noted which statements are quick; else 0 */
         char kept_problem[RUN_PROBLEM_BYTES]; /* the text of a statement's error, where SQLite has another one since */
+        run_counting counting;
+        rq_bytes user;       /* of the file, for the log; empty: not known */
         bool failed;         /* a statement has failed; with `transaction` no other follows */
         bool schema_changed; /* no statement that was prepared in this entry may outlive it */
 } request_run;

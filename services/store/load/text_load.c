@@ -4,8 +4,8 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "base/sql_split.h"
 #include "core/sql_dump.h"
-#include "core/sql_split.h"
 #include "core/sql_start.h"
 #include "core/sql_text.h"
 #include "load/dump_shadows.h"

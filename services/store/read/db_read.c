@@ -459,7 +459,9 @@ static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor,
                               &(statement_run) { .took_ns = 1000 * (took_us - r->send_us),
                                                  .waited_us = r->send_us + r->waited_us,
                                                  .rows = r->rows - rows_before,
-                                                 .failed = code != SQLITE_DONE },
+                                                 .failed = code != SQLITE_DONE,
+                                                 .rights = request_rights(r->query),
+                                                 .user = request_user(r->query) },
                               st->stmt);
         if (code == SQLITE_DONE) {
                 *ret_slot = answer_rows;

@@ -62,10 +62,8 @@ static database_options options_of(slot *s) {
         o.files.checkpoint_pool = r->checkpoints;
         o.files.compressor_pool = r->compressor;
         o.applier.named = true;
-        if (o.applier.figures != NULL) {
-                s->figures = statement_figures_of(o.applier.figures, s->entry.number);
-                o.applier.figures = &s->figures;
-        }
+        if (o.applier.figures != NULL)
+                o.applier.figures = s->figures = statement_figures_open(o.applier.figures, o.number, s->entry.name);
         o.applier.after_crash = r->after_crash;
         return o;
 }
@@ -100,6 +98,7 @@ void slot_free(slot *s) {
         pool_task_stop(&s->task);
         (void) sqlite3_close(s->copy.snapshot);
         slot_close_files(s);
+        statement_figures_close(s->figures);
         rq_wake_done(&s->wake);
         delist(s);
         rq_list_remove(&s->touched);

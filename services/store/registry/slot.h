@@ -17,7 +17,7 @@ enum { REGISTRY_GATEWAYS_MAX = 64 };
 typedef struct slot {
         registry *registry;
         catalog_entry entry; /* as it was when the slot was made */
-        statement_figures figures;
+        statement_figures *figures; /* NULL: those of the default database, or nothing is counted */
         slot_phase phase;
         rq_list node;        /* in the registry's list for the phase */
         rq_list touched;     /* in its list of that name, or linked to itself */

@@ -1,5 +1,9 @@
-/* What statements have cost this process since it was started, by their shape (base/sql_shape.h), and the last slow
- * ones. Its memory is bounded: the shapes that took least time make room for new ones. Any thread may call. */
+/* What statements have cost this process since it was started, by database and shape (base/sql_shape.h), and the last
+ * slow ones. Any thread may call.
+ *
+ * Memory is bounded. A database that has too many shapes loses its cheapest ones. If the node has too many, the
+ * databases with the most shapes lose theirs. The counts of a lost shape move to its database's "(others)", so a
+ * database's sum is always complete. */
 #ifndef RQ_STORE_STATEMENT_FIGURES_H
 #define RQ_STORE_STATEMENT_FIGURES_H
 
@@ -9,22 +13,17 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "catalog.h"
 
 enum {
-        STATEMENT_FIGURES_MAX = 500, /* shapes */
-        SLOW_STATEMENTS_MAX   = 50,  /* slow statements that are kept */
+        STATEMENT_FIGURES_MAX      = 500,   /* shapes of a database */
+        STATEMENT_FIGURES_IDLE_MAX = 10000, /* of all databases, without those that a prepared statement holds */
+        SLOW_STATEMENTS_MAX        = 50,    /* that a database keeps */
+        SLOW_STATEMENTS_NODE_MAX   = 5000,
 };
 
-/* What one database counts in, and reads from. All databases share the table, its limits and the counts of errors. */
-typedef struct statement_figures {
-        struct statement_table *table;
-        uint64_t database;
-} statement_figures;
-
-/* Valid for as long as `all` is. */
-static inline statement_figures statement_figures_of(const statement_figures *all, uint64_t number) {
-        return (statement_figures) { .table = all->table, .database = number };
-}
+/* Those of one database. The counts of errors are the node's. */
+typedef struct statement_figures statement_figures;
 
 /* One shape. A prepared statement holds it, so that counting takes no lock and no search. */
 typedef struct statement_figure {
@@ -37,6 +36,12 @@ typedef struct statement_figure {
  * values of their parameters. *ret is that of the default database. */
 rq_err statement_figures_new(uint64_t slow_us, bool show_values, statement_figures **ret);
 statement_figures *statement_figures_free(statement_figures *all); /* nothing may be held any more */
+
+/* Those of any database, until statement_figures_close(). They are kept after that. NULL: out of memory. */
+statement_figures *statement_figures_open(statement_figures *all, uint64_t number, const char *name);
+void statement_figures_close(statement_figures *of_database); /* accepts NULL */
+/* Frees those of the databases that the catalog no longer has, as soon as they are closed. */
+void statement_figures_forget_purged(statement_figures *all, const database_catalog *catalog);
 
 uint64_t statement_figures_slow_us(const statement_figures *all); /* UINT64_MAX: none is slow */
 bool statement_figures_show_values(const statement_figures *all);
@@ -58,15 +63,23 @@ static inline void statement_figure_add(statement_figure *f, uint64_t ns, uint64
                 atomic_store_explicit(&f->max_ns, ns, memory_order_relaxed);
 }
 
+/* For a run that repeats one which was counted. */
+static inline void statement_figure_add_time(statement_figure *f, uint64_t ns) {
+        if (f != NULL)
+                atomic_fetch_add_explicit(&f->ns, ns, memory_order_relaxed);
+}
+
 /* A statement that took long. */
 typedef struct slow_run {
         uint64_t at_us;                 /* wall clock, at its end */
         uint64_t took_us, waited_us;    /* waited_us: before it began, and for its client */
-        uint64_t rows, index;           /* index: of its entry; 0: a read */
-        const char *text;
+        uint64_t rows, index;           /* index: of its entry; 0: it has none */
+        bool writes;
+        const char *text, *user;        /* user: "" if it is not known */
 } slow_run;
 
-void statement_figures_note_slow(statement_figures *all, const slow_run *run); /* text is copied */
+/* Keeps a copy, and logs it. Each database has its own rate limit for that. */
+void statement_figures_note_slow(statement_figures *all, const slow_run *run);
 
 /* Errors that clients were told, by their kind. */
 typedef enum error_kind {
@@ -80,8 +93,8 @@ const char *statement_figures_errors(const statement_figures *all, bool of_write
 /* Forgets everything that was counted for this database. */
 void statement_figures_reset(statement_figures *all);
 
-/* {"since":..., "statements":[...], "slow":[...]}, by total time and by age. Freed by the caller; NULL: out of
- * memory. */
+/* {"database":..., "since":..., "statements":[...], "slow":[...]}, by total time and by age. Freed by the caller;
+ * NULL: out of memory. */
 char *statement_figures_json(statement_figures *all);
 
 #endif

@@ -338,7 +338,8 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
         c->consumed = consumed;
         c->traits = *seen;
         c->traits.inserts = seen->inserts && may_insert(sql);
-        c->figure = statement_figure_take(s->cache.figures, rq_bytes_of(sql.data, consumed), is_writer(s));
+        c->figure = statement_figure_take(s->cache.figures, rq_bytes_of(sql.data, consumed),
+                                          is_writer(s) && sqlite3_stmt_readonly(stmt) == 0);
         if (remember)
                 statement_cache_keep(&s->cache, c);
         *ret = c;

@@ -35,7 +35,7 @@ static bool stops(void *arg) {
 static void free_one(open_transaction **t) { *t = open_transaction_free(*t); }
 
 rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count, open_transaction **ret) {
-        static const entry_options options = { .spill_dir_fd = -1 };
+        const entry_options options = { .spill_dir_fd = -1, .figures = applier_figures(a) };
         RQ_CLEANUP(free_one) open_transaction *t = calloc(1, sizeof *t);
         if (t == NULL)
                 return RQ_ENOMEM;
@@ -413,6 +413,8 @@ void open_transaction_execute(open_transaction *t, const Rq__Request *query, con
         t->rows = t->bytes_sent = 0;
         t->over = NULL;
         t->gave_up = false;
+        t->run.counting = io->counting;
+        t->run.user = request_user(query);
         view_forgive(t->view);
         run_step(t, query, t->seed);
         t->suspect |= view_failure(t->view) < 0;
@@ -462,7 +464,7 @@ transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request 
         if (query->render != NULL && query->render->describe)
                 return describe(t, query);
         open_transaction_advance_clock(t, query);
-        open_transaction_execute(t, query, &(step_io) { stop, send, arg, query->db_timeout_us });
+        open_transaction_execute(t, query, &(step_io) { stop, send, arg, query->db_timeout_us, COUNT_ALL });
         return open_transaction_conclude(t);
 }
 

@@ -57,6 +57,7 @@ typedef struct step_io {
         transaction_send send;
         void *arg;
         uint64_t timeout_us; /* 0: none */
+        run_counting counting;
 } step_io;
 
 /* The phases of a step, in their order. The first returns a problem, or NULL. Only the last one adds the step to the

@@ -63,7 +63,8 @@ static bool execute_within_bounds(open_transaction *t, const Rq__Request *query)
         statements_trusted_begin(t->context.statements, applier_schema_index(t->applier));
         sqlite_memory_limit(TRY_MEMORY_BYTES_MAX);
         vfs_hasty_begin(TRY_FILE_READS_MAX);
-        open_transaction_execute(t, query, &(step_io) { .stop = &never, .send = send_nothing, .timeout_us = TRY_US });
+        open_transaction_execute(t, query, &(step_io) { .stop = &never, .send = send_nothing, .timeout_us = TRY_US,
+                                                        .counting = COUNT_TRY });
         const bool done = !vfs_hasty_end() && !t->run.failed && t->run.error >= 0 && !t->gave_up && t->over == NULL &&
                           !json_failed(t->context.json) && request_run_is_open(&t->run);
         sqlite_memory_limit(0);

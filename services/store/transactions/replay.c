@@ -14,7 +14,8 @@ static bool discard(void *arg, uint64_t index, rq_bytes json) {
 
 /* True: all steps had the same results. limits: a request whose statements are ignored. */
 static bool replay(open_transaction *t, const Rq__SqlEntry *done, const Rq__Request *limits, const atomic_bool *stop) {
-        const step_io io = { .stop = stop, .send = discard, .timeout_us = limits->db_timeout_us };
+        const step_io io = { .stop = stop, .send = discard, .timeout_us = limits->db_timeout_us,
+                             .counting = COUNT_REPEAT };
         Rq__Request again = *limits;
         Rq__Interactive interactive = *limits->interactive;
         again.interactive = &interactive;

@@ -87,11 +87,29 @@ static void long_lists_are_folded(void **state) {
         expect_folded("", "");
 }
 
+static void the_parts_of_a_long_text_leave_nothing_out(void **state) {
+        enum { COLUMNS = 900 };
+        char sql[32768] = "UPDATE ", part[SQL_SHAPE_BYTES_MAX], all[sizeof sql] = "", name[32];
+        sql_shape_cursor cursor = {0};
+        (void) state;
+        memset(sql + strlen(sql), 'n', 2 * SQL_SHAPE_BYTES_MAX); /* a name that fits no part */
+        (void) strcat(sql, " SET");
+        for (int i = 0; i < COLUMNS; i++)
+                (void) sprintf(sql + strlen(sql), " c%d=\"secret\",", i);
+        while (sql_shape_next(rq_bytes_text(sql), &cursor, part))
+                (void) strcat(all, part);
+        assert_null(strstr(all, "secret"));
+        for (int i = 0; i < COLUMNS; i++) {
+                (void) sprintf(name, "c%d", i);
+                assert_non_null(strstr(all, name));
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(literals_are_hidden), cmocka_unit_test(names_stay),
                 cmocka_unit_test(blanks_and_comments_go), cmocka_unit_test(long_texts_are_cut),
-                cmocka_unit_test(long_lists_are_folded),
+                cmocka_unit_test(long_lists_are_folded), cmocka_unit_test(the_parts_of_a_long_text_leave_nothing_out),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-#include "core/sql_split.h"
+#include "base/sql_split.h"
 
 #include "base/sql_scan.h"
 

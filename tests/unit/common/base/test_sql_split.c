@@ -1,4 +1,4 @@
-/* core/sql_split: the same ends, however the text comes. */
+/* base/sql_split: the same ends, however the text comes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "core/sql_split.h"
+#include "base/sql_split.h"
 
 /* Statements end at the '|'s, which aren't part of the text. */
 static const char *const texts[] = {

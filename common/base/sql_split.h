@@ -1,7 +1,7 @@
 /* Finds where a statement ends in text that comes piece by piece. It knows of SQL what
  * sqlite3_complete() knows (quotes, comments, the body of a trigger), but looks at each byte once. */
-#ifndef RQ_STORE_SQL_SPLIT_H
-#define RQ_STORE_SQL_SPLIT_H
+#ifndef RQ_BASE_SQL_SPLIT_H
+#define RQ_BASE_SQL_SPLIT_H
 
 #include <stdbool.h>
 
