@@ -10,6 +10,7 @@ static uint64_t read_ns(clockid_t id) {
 
 uint64_t rq_clock_mono_ns(void) { return read_ns(CLOCK_BOOTTIME); }
 uint64_t rq_clock_mono_us(void) { return read_ns(CLOCK_BOOTTIME) / 1000; }
+uint64_t rq_clock_thread_cpu_us(void) { return read_ns(CLOCK_THREAD_CPUTIME_ID) / 1000; }
 uint64_t rq_clock_wall_us(void) { return read_ns(CLOCK_REALTIME) / 1000; }
 
 struct timespec rq_clock_wait_time(uint64_t until_us) {

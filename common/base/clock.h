@@ -14,6 +14,9 @@ uint64_t rq_clock_mono_ns(void);
  * takes. If until_us is past, it is now. */
 struct timespec rq_clock_wait_time(uint64_t until_us);
 
+/* The CPU time that the calling thread has used. A system call. */
+uint64_t rq_clock_thread_cpu_us(void);
+
 /* Wall clock (CLOCK_REALTIME): microseconds since 1970-01-01 UTC. */
 uint64_t rq_clock_wall_us(void);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "database/sql_watch.h"
 
 /* Charges the running statement. Returns the steps that the progress handler has yet to see. */
 extern unsigned long long rq_sqlite_add_steps(unsigned long long steps);
@@ -23,6 +24,8 @@ enum {
         CHARACTERS_PER_STEP     = 4,
         CLASS_BYTES_PER_STEP    = 16,
 };
+
+enum { WORK_PER_STEP = 4 };
 
 typedef struct regexp {
         pcre2_general_context *memory;
@@ -77,7 +80,9 @@ static void regexp_free(void *arg) {
         sqlite3_free(re);
 }
 
-static bool charge(uint64_t steps) { return rq_sqlite_add_steps(steps) <= STEPS_MAX; }
+static bool charge(uint64_t steps) {
+        return rq_sqlite_add_steps(steps) <= STEPS_MAX && !rq_sqlite_stops((unsigned) steps * WORK_PER_STEP);
+}
 
 static void fail_too_complex(sqlite3_context *context) {
         sqlite3_result_error(context, "REGEXP pattern too complex: avoid nested repetition, anchor the pattern, or "

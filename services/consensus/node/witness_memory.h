@@ -2,7 +2,7 @@
 #ifndef RQ_CONSENSUS_NODE_WITNESS_MEMORY_H
 #define RQ_CONSENSUS_NODE_WITNESS_MEMORY_H
 
-#include "io/memory_limit.h"
+#include "base/process_limits.h"
 
 /* {0} at the start. */
 typedef struct witness_memory {

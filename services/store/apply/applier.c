@@ -95,7 +95,7 @@ static bool has_virtual_tables(applier *a) {
 
 /* Interrupts a long entry that shares its transaction with earlier ones, so that those are committed first. Other
  * nodes may have acknowledged them already, and reads here would wait for the long entry (decision 0122). */
-static bool yields(void *arg) {
+static int yields(void *arg) {
         applier *a = arg;
         if (a->yield.from_us != 0 && !a->entry.yielded) {
                 const uint64_t now_us = rq_clock_mono_us();

@@ -12,6 +12,7 @@
 #include "record.h"
 #include "request.h"
 #include "sqlite/connection.h"
+#include "sqlite/cpu_slots.h"
 #include "sqlite/sqlite_memory.h"
 #include "sqlite/stmt_rows.h"
 #include "sqlite/temporary_image.h"
@@ -53,11 +54,14 @@ static rq_err failure(void *arg) {
 
 static void set_clock(void *arg, uint64_t clock_us) { past_db_set_clock(((branch *) arg)->db, clock_us); }
 
-static bool stops(void *arg) {
+static int stops(void *arg) {
         branch *b = arg;
-        if (b->stop != NULL && rq_clock_mono_us() >= b->deadline_us)
+        if (b->stop == NULL)
+                return false;
+        const bool must_stop = cpu_job_must_stop(b->stop, b->deadline_us);
+        if (must_stop && rq_clock_mono_us() >= b->deadline_us)
                 b->problem = "the request took longer than db_timeout";
-        return b->stop != NULL && (b->problem != NULL || atomic_load_explicit(b->stop, memory_order_relaxed));
+        return must_stop || b->problem != NULL;
 }
 
 /* --- life ------------------------------------------------------------------------------------ */
@@ -125,6 +129,7 @@ rq_err branch_new(files *f, temporaries *sessions, statement_figures *figures, p
                 return r;
         b->context.functions.stops = stops;
         b->context.functions.stops_arg = b;
+        b->context.functions.is_watched = true;
         *ret_branch = RQ_TAKE(b, NULL);
         return RQ_OK;
 }

@@ -19,6 +19,7 @@
 #include "disk/wal_room.h"
 #include "disk/wal_seal.h"
 #include "log/log.h"
+#include "sqlite/cpu_slots.h"
 
 /* Milliseconds from SQLite's day 0 (Julian day) to 1970. */
 #define UNIX_EPOCH_MS INT64_C(210866760000000)
@@ -161,9 +162,8 @@ static const pin *pin_of(const vfs_file *file) {
 static bool read_cached(const vfs_file *file, void *data, size_t size, sqlite3_int64 offset) {
         const files_io *io = file->vfs->io;
         const pin *p = pin_of(file);
-        if (hasty_reads == 0 || io->pread_cached == NULL)
+        if (io->pread_cached == NULL)
                 return false;
-        hasty_reads--;
         if (p != NULL)
                 return pin_read_cached(p, (uint64_t) offset, data, size);
         return io->pread_cached(io->context, file->fd, data, size, (off_t) offset) == (ssize_t) size;
@@ -178,13 +178,27 @@ static rq_err read_at(const vfs_file *file, void *data, size_t size, uint64_t of
         return pin_read(p, offset, data, *ret_size);
 }
 
+/* Another read may use the CPU while this one waits for the disk. */
+static rq_err read_lending_cpu(const vfs_file *file, void *data, size_t size, uint64_t offset, size_t *ret_size) {
+        if (!cpu_job_is_awaited())
+                return read_at(file, data, size, offset, ret_size);
+        if (read_cached(file, data, size, (sqlite3_int64) offset)) {
+                *ret_size = size;
+                return RQ_OK;
+        }
+        cpu_job_pause();
+        const rq_err r = read_at(file, data, size, offset, ret_size);
+        cpu_job_resume();
+        return r;
+}
+
 static int file_read(sqlite3_file *base, void *data, int size, sqlite3_int64 offset) {
         vfs_file *file = (vfs_file *) base;
         size_t done = 0;
         if (file->role == ROLE_WAL && file->writer)
                 wal_frame_note_read(&file->vfs->frame, (uint64_t) offset);
         if (hasty) {
-                if (delayed || !read_cached(file, data, (size_t) size, offset)) {
+                if (delayed || hasty_reads-- == 0 || !read_cached(file, data, (size_t) size, offset)) {
                         delayed = true;
                         return SQLITE_IOERR_READ;
                 }
@@ -197,7 +211,7 @@ static int file_read(sqlite3_file *base, void *data, int size, sqlite3_int64 off
                 r = wal_seal_sum(&file->seal, file->vfs->io, file->fd, (uint64_t) offset, data);
                 return r < 0 ? record(file, write_errno(r), SQLITE_IOERR_WRITE) : SQLITE_OK;
         }
-        r = read_at(file, data, (size_t) size, (uint64_t) offset, &done);
+        r = read_lending_cpu(file, data, (size_t) size, (uint64_t) offset, &done);
         if (r < 0)
                 return record(file, EIO, SQLITE_IOERR_READ);
         if (file->role == ROLE_DATABASE)

@@ -195,7 +195,9 @@ static run_next run_first(request_run *r, const Rq__Statement *text, parameter_c
                 *ret_any = true;
                 return run_alter(r, &alter, statements_blank(*rest));
         }
+        writer_functions_watch(&c->functions, true);
         const rq_err e = statements_prepare(c->statements, *rest, &st, rest);
+        writer_functions_watch(&c->functions, false);
         if (e < 0) {
                 r->error = e;
                 return RUN_FAILED;

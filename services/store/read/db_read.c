@@ -8,9 +8,9 @@
 #include "execute/crash.h"
 #include "execute/write_refusal.h"
 #include "base/cleanup.h"
-#include "base/cleanup.h"
 #include "base/clock.h"
 #include "core/json_rows.h"
+#include "database/sql_watch.h"
 #include "storage/past_db.h"
 #include "disk/vfs.h"
 #include "read/copy_answer.h"
@@ -20,6 +20,7 @@
 #include "record.h"
 #include "request.h"
 #include "session_notes.h"
+#include "sqlite/cpu_slots.h"
 #include "sqlite/sql_error.h"
 #include "sqlite/parameters.h"
 #include "sqlite/request_settings.h"
@@ -89,12 +90,15 @@ struct db_reader {
 static bool is_stopped(const db_reader *r) { return atomic_load_explicit(r->stop, memory_order_relaxed); }
 static bool is_late(const db_reader *r) { return r->deadline_us != UINT64_MAX && rq_clock_mono_us() >= r->deadline_us; }
 
+static int must_stop(void *arg) {
+        const db_reader *r = arg;
+        return r->trying ? rq_clock_mono_us() >= r->try_until_us : cpu_job_must_stop(r->stop, r->deadline_us);
+}
+
 static int on_progress(void *arg) {
         const db_reader *r = arg;
-        if (r->trying)
-                return rq_clock_mono_us() >= r->try_until_us;
         /* An aggregate that found no memory would say so only at its end. */
-        return r->stop != NULL && (is_stopped(r) || is_late(r) || sqlite_memory_read_met() != SQLITE_MEMORY_ENOUGH);
+        return r->stop != NULL && (must_stop(arg) || (!r->trying && sqlite_memory_read_met() != SQLITE_MEMORY_ENOUGH));
 }
 
 /* --- what the request's session remembers --------------------------------------- */
@@ -499,6 +503,12 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                 rq_err e = statements_prepare(r->statements, sql, &st, &rest);
                 if (e < 0)
                         return e;
+                if (st.problem != NULL && st.code == SQLITE_INTERRUPT) {
+                        note_code(r, st.code);
+                        json_note_cause(r->json, error_cause(r, st.code));
+                        prepare_error(r, error_text(r, st.code));
+                        return RQ_OK;
+                }
                 if (st.problem != NULL) {
                         note_code(r, st.extended_code);
                         json_note_cause(r->json, st.is_write ? ERROR_WRITE_IN_QUERY : ERROR_NONE);
@@ -730,7 +740,10 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
                         r->index = r->past != NULL ? r->past_index : applier_hi(r->applier);
                 if (!r->trying)
                         r->schema_index = applied_index;
+                if (!copy_answer_gives(query))
+                        rq_sqlite_watch(must_stop, r);
                 outcome = run_in_snapshot(r);
+                rq_sqlite_watch(NULL, NULL);
         }
         (void) sqlite3_reset(r->snapshot);
         r->is_skewed |= statements_take_skewed(r->statements);

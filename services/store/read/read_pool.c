@@ -9,9 +9,11 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/process_limits.h"
 #include "execute/crash.h"
 #include "ipc/ipc_window.h"
 #include "log/log.h"
+#include "sqlite/cpu_slots.h"
 #include "sqlite/sqlite_memory.h"
 
 enum {
@@ -43,6 +45,7 @@ struct read_pool {
         read_runner runner;
         rq_wake *wake;
         uint32_t threads_max, cpus;
+        cpu_slots slots;
 
         /* Under the mutex. */
         pthread_mutex_t mutex;
@@ -92,7 +95,10 @@ static void push(read_pool *p, read_event *e) {
 
 static bool wait_until(read_worker *w, uint64_t until_us) {
         const struct timespec until = rq_clock_wait_time(until_us);
-        return pthread_cond_timedwait(&w->changed, &w->pool->mutex, &until) == 0;
+        cpu_job_pause();
+        const bool is_woken = pthread_cond_timedwait(&w->changed, &w->pool->mutex, &until) == 0;
+        cpu_job_resume();
+        return is_woken;
 }
 
 /* Waits until there is credit for so many bytes. False: there will be none. Under the mutex. */
@@ -229,6 +235,7 @@ static bool send_in_place(read_worker *w, uint64_t index, rq_bytes piece) {
 
 bool read_worker_send(void *worker, uint64_t index, rq_bytes bytes) {
         read_worker *w = worker;
+        cpu_job_yield(UINT64_MAX);
         if (w->window.data != NULL && bytes.data == w->window.data + w->window_at)
                 return send_in_window(w, index, bytes);
         return send_in_place(w, index, bytes) || send_pieces(w, index, &bytes, true);
@@ -285,7 +292,9 @@ static read_event *run_job(read_worker *w) {
         read_job *job = w->job;
         if (atomic_load(&job->stop)) /* it was stopped while it was queued */
                 return read_event_new(job, READ_STOPPED, 0, (rq_bytes) {0});
+        cpu_job_begin(&w->pool->slots, job->database->options.number, &job->stop);
         read_event *e = w->pool->runner(w, job);
+        cpu_job_end();
         if (w->borrowed != NULL)
                 return_borrowed(w);
         return e != NULL ? e : end_event(job);
@@ -428,6 +437,7 @@ static rq_err add_worker(read_pool *p) {
 static void interrupt(read_worker *w) {
         if (w->job != NULL) {
                 atomic_store(&w->job->stop, true);
+                cpu_slots_wake(&w->pool->slots, &w->job->stop);
                 if (w->borrowed != NULL)
                         db_reader_interrupt(w->borrowed);
         }
@@ -459,6 +469,7 @@ rq_err read_pool_new(read_runner runner, uint32_t threads_max, rq_wake *wake, re
                 .cpus = cpus > 1 ? (uint32_t) cpus : 1,
                 .stats.threads_max = threads_max,
         };
+        cpu_slots_init(&p->slots, processor_limit(), CPU_SLOTS_OVERDUE_US);
         (void) pthread_mutex_init(&p->mutex, NULL);
         (void) pthread_cond_init(&p->settled, NULL);
         (void) pthread_mutex_lock(&p->mutex);
@@ -487,6 +498,7 @@ read_pool *read_pool_free(read_pool *p) {
                 next = e->next;
                 read_event_free(e);
         }
+        cpu_slots_done(&p->slots);
         (void) pthread_cond_destroy(&p->settled);
         (void) pthread_mutex_destroy(&p->mutex);
         free(p);

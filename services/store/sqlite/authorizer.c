@@ -141,7 +141,10 @@ static int on_function(authorizer *a, const char *name) {
         }
         a->seen.calls = true;
         a->seen.uses_changes |= strcasecmp(name, "changes") == 0;
-        if (allowed_function(name) || extensions_has(a->extensions, name, a->level) ||
+        /* A quick step can interrupt the others, but neither an extension nor the compiler of patterns. */
+        const bool is_extension = extensions_has(a->extensions, name, a->level);
+        a->seen.lengthy |= is_extension || strncasecmp(name, "regexp", 6) == 0;
+        if (allowed_function(name) || is_extension ||
             (a->level >= SQL_RULES_0_2 && is_of_alter(name)) || bundled_functions_have(name, a->extensions))
                 return SQLITE_OK;
         const bool is_vector = allowed_is_vector_function(name);
@@ -180,6 +183,7 @@ static int on_read(authorizer *a, const char *table) {
                                            table)
                                   : SQLITE_OK;
         }
+        a->seen.lengthy |= extensions_module(a->extensions, table) != EXTENSION_MODULE_NONE;
         if (a->restricted && is_answers(table))
                 return refuse(a, "not authorized: %s holds the results of all users' writes, and no privilege allows "
                               "reading it", table);

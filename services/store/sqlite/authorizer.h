@@ -20,7 +20,7 @@ typedef struct statement_traits {
         bool ddl, inserts, changes, uses_changes, writes_statistics, analyzes;
         bool writes_temporary, makes_temporary;
         bool skews; /* it may leave SQLite with other estimates than a restart would bring */
-        bool lengthy; /* it calls a function that isn't brief */
+        bool lengthy; /* it may not run on the loop */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
         bool asks_pragma, finds_tables;
         bool sets_header;   /* user_version or application_id */

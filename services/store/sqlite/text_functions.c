@@ -3,8 +3,9 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "database/sql_watch.h"
 
-enum { BYTES_PER_STEP = 64 };
+enum { BYTES_PER_STEP = 64, WORK_PER_MATCH = 16 };
 
 static void charge(sqlite3_context *context, uint64_t bytes) {
         text_functions *t = sqlite3_user_data(context);
@@ -94,8 +95,11 @@ static void on_replace(sqlite3_context *context, int count, sqlite3_value **valu
                  limit = (uint64_t) sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1);
         const char *end = in + size, *found;
         for (const char *p = in; (found = memmem(p, (size_t) (end - p), pattern, pattern_size)) != NULL;
-             p = found + pattern_size)
+             p = found + pattern_size) {
+                if (rq_sqlite_stops(WORK_PER_MATCH))
+                        return;
                 total = total + by_size - pattern_size;
+        }
         charge(context, size + total);
         if (total > limit) {
                 sqlite3_result_error_toobig(context);
@@ -113,6 +117,10 @@ static void on_replace(sqlite3_context *context, int count, sqlite3_value **valu
                 to += kept;
                 if (found == NULL)
                         break;
+                if (rq_sqlite_stops(WORK_PER_MATCH)) {
+                        sqlite3_free(out);
+                        return;
+                }
                 memcpy(to, by, by_size);
                 to += by_size;
         }

@@ -1,15 +1,16 @@
 #include "sqlite/vector_search.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "database/sql_watch.h"
 #include "record.h"
 #include "sqlite/statements.h"
 #include "sqlite/vector_functions.h"
 #include "sqlite/vector_index.h"
 
 enum { COLUMN_INDEX, COLUMN_VECTOR, COLUMN_K, COLUMN_ID, ARGUMENTS = 3 };
+enum { WORK_PER_SINK = 64 };
 
 typedef struct found {
         double distance;
@@ -40,8 +41,7 @@ typedef struct scan {
 
 /* --- the nearest ------------------------------------------------------------------------- */
 
-static int compare(const void *a, const void *b) {
-        const found *x = a, *y = b;
+static int compare(const found *x, const found *y) {
         if (x->distance != y->distance)
                 return x->distance < y->distance ? -1 : 1;
         return (x->id > y->id) - (x->id < y->id);
@@ -60,6 +60,16 @@ static void sink(cursor *c) {
                         return;
                 swap(&c->rows[next], &c->rows[i]);
         }
+}
+
+/* Turns the heap into a list, nearest first. Unlike qsort(), this can be interrupted. */
+static void sort(cursor *c) {
+        const size_t count = c->count;
+        while (c->count > 1 && !rq_sqlite_stops(WORK_PER_SINK)) {
+                swap(&c->rows[0], &c->rows[--c->count]);
+                sink(c);
+        }
+        c->count = count;
 }
 
 static void clear(cursor *c) {
@@ -283,8 +293,8 @@ static int filter(sqlite3_vtab_cursor *base, int number, const char *text, int c
                 return wanted == 0 ? SQLITE_OK : fail(c, "vector_top_k() can't find less than no rows");
         c->wanted = (size_t) wanted;
         const int code = search_index(c, (const table *) base->pVtab, values[0], values[1]);
-        if (code == SQLITE_OK && c->count > 0)
-                qsort(c->rows, c->count, sizeof *c->rows, compare);
+        if (code == SQLITE_OK)
+                sort(c);
         return code;
 }
 

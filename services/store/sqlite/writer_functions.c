@@ -1,9 +1,11 @@
 #include "sqlite/writer_functions.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/checksum.h"
+#include "database/sql_watch.h"
 #include "sqlite/value_steps.h"
 #include "sqlite/vector_functions.h"
 
@@ -299,6 +301,14 @@ rq_err writer_functions_end_temporary(writer_functions *w, bool with_table) {
         return makes_table ? make_nothing(w) : open_temporary(w);
 }
 
+void writer_functions_watch(const writer_functions *w, bool on) {
+        if (!w->is_watched)
+                return;
+        rq_sqlite_watch(on ? w->stops : NULL, w->stops_arg);
+        if (on) /* asks at once: a request may have a million statements, each too short to ask */
+                (void) rq_sqlite_stops(UINT_MAX);
+}
+
 void writer_functions_begin_statement(writer_functions *w, sqlite3_stmt *stmt, bool uses_changes) {
         /* SQLite never has the number that a session brings along, though its own may be equal by chance. */
         if (uses_changes && w->no_change == NULL) {
@@ -323,9 +333,11 @@ void writer_functions_begin_statement(writer_functions *w, sqlite3_stmt *stmt, b
         value_steps_count_patterns(w->counts_patterns);
         w->counting = true;
         pulse_begin(w->pulse);
+        writer_functions_watch(w, true);
 }
 
 void writer_functions_end_statement(writer_functions *w) {
+        writer_functions_watch(w, false);
         pulse_end(w->pulse);
         if (w->steps > w->peak_steps)
                 w->peak_steps = w->steps;

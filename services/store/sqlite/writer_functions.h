@@ -36,8 +36,9 @@ typedef struct writer_functions {
         uint32_t unknown;              /* which of them the session has lost */
         bool has_changed;              /* a statement of this entry has set changes */
         bool budget_exhausted;
-        bool (*stops)(void *arg); /* asked every thousand steps; true ends the statement. NULL: it is never asked */
+        int (*stops)(void *arg);       /* asked often; nonzero ends the statement. May be NULL */
         void *stops_arg;
+        bool is_watched;               /* stops is asked within instructions, too. Never for log entries */
         pulse *pulse;                  /* is told of the statements' progress; NULL: nobody is */
         bool counting;                 /* the running statement is the entry's, not one of ours */
         bool rowid_max_refused; /* the largest rowid is refused in a table without AUTOINCREMENT; true at first */
@@ -75,6 +76,9 @@ void writer_functions_note(const writer_functions *w, session_notes *notes);
 /* Begins another request of the same entry. This one has its own seed and budget, and sees what the requests before
  * it changed and inserted last. */
 void writer_functions_go_on(writer_functions *w, uint64_t seed, uint64_t step_budget);
+/* While this is on, w->stops also interrupts functions and the parser (database/sql_watch.h). It is on while a
+ * statement runs. Our own savepoints must not be watched. */
+void writer_functions_watch(const writer_functions *w, bool on);
 /* To be called before each run of a statement. Resets SQLite's counters of stmt, too. uses_changes: the statement
  * calls changes() somewhere. */
 void writer_functions_begin_statement(writer_functions *w, sqlite3_stmt *stmt, bool uses_changes);

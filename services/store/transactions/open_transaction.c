@@ -12,6 +12,7 @@
 #include "execute/temporaries.h"
 #include "record.h"
 #include "request.h"
+#include "sqlite/cpu_slots.h"
 #include "sqlite/extensions.h"
 #include "sqlite/stmt_describe.h"
 #include "sqlite/temporary_image.h"
@@ -26,10 +27,9 @@ enum { ONCE_ANSWER_BYTES_MAX = 64 * 1024 * 1024 };
 static rq_err failure(void *arg) { return view_failure(arg); }
 static void set_clock(void *arg, uint64_t clock_us) { view_set_clock(arg, clock_us); }
 
-static bool stops(void *arg) {
-        open_transaction *t = arg;
-        const bool late = t->stop != NULL && rq_clock_mono_us() >= t->deadline_us;
-        return late || (t->stop != NULL && atomic_load_explicit(t->stop, memory_order_relaxed));
+static int stops(void *arg) {
+        const open_transaction *t = arg;
+        return t->stop != NULL && cpu_job_must_stop(t->stop, t->deadline_us);
 }
 
 static void free_one(open_transaction **t) { *t = open_transaction_free(*t); }
@@ -59,6 +59,7 @@ rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count,
         entry_set_foreign_keys(&t->context, applier_foreign_keys(a));
         t->context.functions.stops = stops;
         t->context.functions.stops_arg = t;
+        t->context.functions.is_watched = true;
         view_end(t->view);
         *ret = RQ_TAKE(t, NULL);
         return RQ_OK;

@@ -16,6 +16,7 @@
 #include "disk/pin.h"
 #include "sqlite/bundled_functions.h"
 #include "sqlite/connection.h"
+#include "sqlite/cpu_slots.h"
 #include "sqlite/extensions.h"
 #include "sqlite/wipe.h"
 #include "storage/past_db.h"
@@ -294,7 +295,10 @@ rq_err db_copy_vacuum(sqlite3 *writer, const extensions *e, const db_copy_hook *
 
 /* --- out of it ------------------------------------------------------------------ */
 
-static int on_progress(void *arg) { return is_stopped(arg); }
+static int on_progress(void *arg) {
+        cpu_job_yield(UINT64_MAX);
+        return is_stopped(arg);
+}
 
 /* Vacuums a copy into another file. VACUUM makes a transaction of its own, and nobody could say
  * which index that saw. So the copy is made first. */

@@ -171,6 +171,21 @@ static void test_clock_and_random_numbers_are_restored(void **state) {
         free(before);
 }
 
+static void test_long_functions_are_left_to_a_thread(void **state) {
+        static const char trims[] = "SELECT length(trim(printf('%.*c', ?1, 'a'), printf('%.*c', ?1, 'b') || 'a'))",
+                          matches[] = "SELECT ?1 REGEXP '1'";
+        world *w = *state;
+        begin(w);
+        (void) run(w, RAISE, 1);
+        (void) run(w, matches, 1);
+        assert_false(try(w, matches, 1));
+        (void) run(w, trims, 1);
+        assert_true(try(w, trims, 1));
+        assert_false(try(w, trims, 9000));
+        assert_says(run(w, READ, 1), "[[2]]");
+        commit(w);
+}
+
 /* The step was refused or cancelled before a thread ran it. */
 static void test_a_commit_may_follow_an_abandoned_try(void **state) {
         world *w = *state;
@@ -325,6 +340,7 @@ int main(void) {
                 IN_WORLD(test_a_failed_replay_ends_the_transaction),
                 IN_WORLD(test_a_replay_does_not_lend_its_rights),
                 IN_WORLD(test_time_memory_pages_and_results_are_bounded),
+                IN_WORLD(test_long_functions_are_left_to_a_thread),
                 IN_WORLD(test_only_what_can_be_restored_is_tried),
                 IN_WORLD(test_results_are_those_of_plain_sqlite),
         };

@@ -242,6 +242,20 @@ static void test_lengthy_functions_are_not_tried(void **state) {
         (void) db_reader_free(r);
 }
 
+/* The authorizer hears nothing of a generated column's function. */
+static void test_a_long_function_does_not_hold_the_thread(void **state) {
+        static const char sql[] = "SELECT slow FROM g WHERE id = ?";
+        apply(*state, "CREATE TABLE g(id INTEGER PRIMARY KEY, a, b); INSERT INTO g VALUES(1, 'a', 'b'),"
+                      "(2, printf('%.*c', 9000, 'a'), printf('%.*c', 9000, 'b') || 'a');"
+                      "ALTER TABLE g ADD slow AS (trim(a, b))");
+        db_reader *r = reader_of(*state);
+        assert_true(becomes_trusted(r, sql, 1));
+        assert_false(try(r, sql, 2));
+        run(r, sql, 1);
+        assert_non_null(strstr(json_of(r), "[[\"a\"]]"));
+        (void) db_reader_free(r);
+}
+
 static void test_large_answers_and_values_are_not_tried(void **state) {
         bench *b = *state;
         db_reader *r = reader_of(b);
@@ -548,6 +562,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_a_long_statement_does_not_hold_the_thread, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_try_waits_for_no_disk, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_lengthy_functions_are_not_tried, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_long_function_does_not_hold_the_thread, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_large_answers_and_values_are_not_tried, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_one_read_has_its_limit, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_blob_counts_as_base64, setup, teardown),

@@ -1,6 +1,6 @@
-/* Finds out how much memory this process may use. */
-#ifndef RQ_CONSENSUS_IO_MEMORY_LIMIT_H
-#define RQ_CONSENSUS_IO_MEMORY_LIMIT_H
+/* Finds out how much memory and how many processors this process may use. */
+#ifndef RQ_BASE_PROCESS_LIMITS_H
+#define RQ_BASE_PROCESS_LIMITS_H
 
 #include <stdint.h>
 
@@ -14,8 +14,12 @@ memory_mapped memory_mapped_now(void); /* zeros if /proc is missing */
  * RLIMIT_DATA allow beyond the idle process. */
 uint64_t memory_limit_bytes(const memory_mapped *idle);
 
+/* The processors of the affinity mask, or the CPU quota of the process's cgroups, rounded up, if that is less. */
+uint32_t processor_limit(void);
+
 /* The smallest limit of the cgroups in list_path (the format of /proc/self/cgroup) and their ancestors, for version 1
  * or 2 mounted at mount_path. UINT64_MAX: there is none. */
 uint64_t memory_limit_of_cgroups(const char *list_path, const char *mount_path);
+uint64_t processor_limit_of_cgroups(const char *list_path, const char *mount_path);
 
 #endif
