@@ -1908,7 +1908,7 @@ paths:
   /db/stats:
     get:
       operationId: statementCosts
-      summary: Tell what statements have cost this node, and the last slow ones
+      summary: Show a database's statement statistics, slow statements and users at this node
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2338,7 +2338,7 @@ paths:
   /requests:
     get:
       operationId: requests
-      summary: List what the node works on
+      summary: List the node's requests and WebSockets, with their databases and users
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2356,7 +2356,7 @@ paths:
       - {$ref: '#/components/parameters/path_id'}
     delete:
       operationId: endRequest
-      summary: End a query
+      summary: Cancel a request, or close a WebSocket
       security: [{basic: [all]}, {token: [all]}]
       responses:
         '200':

@@ -134,20 +134,29 @@ rq_err access_collect_rights(const Rq__AccessCatalog *c, char *const *roles, siz
         return RQ_OK;
 }
 
-__attribute__((noinline)) static bool has_lost_a_right(const Rq__AccessCatalog *c, rq_bytes encoded) {
-        const rights r = rights_decode(encoded);
-        const rq_bytes name = access_subject_name(r.user);
-        if (r.user.size < name.size + 2 + ID_DIGITS)
-                return true;
-        const uint8_t kind = r.user.data[name.size + 1], *id = r.user.data + name.size + 2;
+/* The revoked_index of the subject's user or key. UINT64_MAX: it is gone. */
+static uint64_t revoked_index_of(const Rq__AccessCatalog *c, rq_bytes subject) {
+        const rq_bytes name = access_subject_name(subject);
+        if (subject.size < name.size + 2 + ID_DIGITS)
+                return UINT64_MAX;
+        const uint8_t kind = subject.data[name.size + 1], *id = subject.data + name.size + 2;
         if (kind == 'k') {
                 const Rq__AccessKey *key = access_find_key(c, name);
-                return key == NULL || !is_id(id, key->id) || key->revoked_index > r.catalog_index;
+                return key != NULL && is_id(id, key->id) ? key->revoked_index : UINT64_MAX;
         }
         const Rq__AccessUser *user = kind == 'u' ? access_find_user(c, name) : NULL;
-        if (user == NULL || !is_id(id, user->id) || user->revoked_index > r.catalog_index)
+        return user != NULL && is_id(id, user->id) ? user->revoked_index : UINT64_MAX;
+}
+
+bool access_has_subject(const Rq__AccessCatalog *c, rq_bytes subject) {
+        return revoked_index_of(c, subject) != UINT64_MAX;
+}
+
+__attribute__((noinline)) static bool has_lost_a_right(const Rq__AccessCatalog *c, rq_bytes encoded) {
+        const rights r = rights_decode(encoded);
+        if (revoked_index_of(c, r.user) > r.catalog_index)
                 return true;
-        if (r.token.size == 0)
+        if (r.token.size == 0 || r.user.data[access_subject_name(r.user).size + 1] == 'k')
                 return false;
         const Rq__AccessToken *token = access_find_token(c, r.token);
         return token == NULL || token->index > r.catalog_index;

@@ -47,6 +47,9 @@ rq_bytes access_key_subject(const Rq__AccessKey *key, uint64_t holder, char ret_
 /* The name of the user or key in a subject. */
 rq_bytes access_subject_name(rq_bytes subject);
 
+/* Whether the catalog has that very user or key. */
+bool access_has_subject(const Rq__AccessCatalog *c, rq_bytes subject);
+
 /* What these roles grant in one database. Sets source->catalog_index, database, tables and table_count. The tables are
  * kept in `tables`, whose content is replaced. With a subject and a token id of at most ACCESS_NAME_BYTES_MAX,
  * rights_encode() accepts the result for the roles of every user and key. Errors: RQ_ENOMEM. */

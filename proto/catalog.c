@@ -129,14 +129,22 @@ uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock)
         return e->expires_us != 0 ? steady_clock_due_us(clock, kept_since_us(e), e->expires_us) : 0;
 }
 
+bool catalog_has_dropped(const database_catalog *c, uint64_t number) {
+        const catalog_entry *e = catalog_find(c, number);
+        return e != NULL ? e->state == DATABASE_DROPPED : number != DEFAULT_DATABASE && number <= c->index;
+}
+
 void catalog_summarize(database_catalog *c) {
         c->due_us = access_catalog_due_us(c->access, &c->clock);
         c->switches_hash = c->default_switches;
+        c->present_hash = 0;
         for (size_t i = 0; i < c->count; i++) {
                 const catalog_entry *e = &c->entries[i];
                 const uint64_t at_us = catalog_entry_due_us(e, &c->clock);
                 if (e->state == DATABASE_LIVE && e->switches != 0)
                         c->switches_hash = rq_hash_mix(rq_hash_mix(c->switches_hash, e->number), e->switches);
+                if (e->state != DATABASE_DROPPED)
+                        c->present_hash = rq_hash_mix(c->present_hash, e->number);
                 if (at_us != 0 && (c->due_us == 0 || at_us < c->due_us))
                         c->due_us = at_us;
         }

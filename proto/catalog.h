@@ -53,6 +53,7 @@ typedef struct database_catalog {
         uint64_t clock_reset_term; /* as in Catalog */
         uint32_t default_switches;
         uint64_t switches_hash;    /* changes with the switches of live databases; 0: all are off */
+        uint64_t present_hash;     /* changes with the set of databases that are not dropped */
 } database_catalog;
 
 void catalog_done(database_catalog *c);
@@ -64,6 +65,8 @@ bool database_name_is_valid(const char *name);
 /* NULL: there is none. */
 catalog_entry *catalog_find(const database_catalog *c, uint64_t number);
 catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
+/* Whether it is dropped or purged. False for a number that the catalog has not reached. */
+bool catalog_has_dropped(const database_catalog *c, uint64_t number);
 
 /* The settings that the catalog stores: for an entry, and for a database of this catalog or the default one. */
 database_settings catalog_entry_settings(const catalog_entry *e);
@@ -77,7 +80,7 @@ bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind);
 
 /* The entry clock at which a dropped or staged database is deleted, unless the clock jumps again. 0: never. */
 uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock);
-/* Computes due_us and switches_hash. */
+/* Computes due_us and the hashes. */
 void catalog_summarize(database_catalog *c);
 
 /* Follows the record's clock, and removes all that has expired: databases, their grants, and tokens. To be called for

@@ -333,8 +333,22 @@ static void parse_pending(http_conn *conn) {
                 transport_want_read(&conn->transport, true);
 }
 
+static void return_note(http_conn *conn) {
+        if (conn->sent_note != NULL)
+                conn->server->handlers.on_sent(conn->server->handlers.arg, RQ_TAKE(conn->sent_note, NULL));
+}
+
+void http_conn_await_sent(http_conn *conn, void *note) {
+        return_note(conn);
+        conn->sent_note = note;
+        if (transport_queued(&conn->transport) == 0)
+                return_note(conn);
+}
+
 void conn_sent(http_conn *conn, size_t bytes) {
         conn->server->metrics->result_bytes_sent += bytes;
+        if (conn->sent_note != NULL && transport_queued(&conn->transport) == 0)
+                return_note(conn);
         if (transport_queued(&conn->transport) > 0) {
                 conn->has_progressed |= bytes > 0;
                 if (bytes > 0 || !conn->deadline.set)
@@ -490,6 +504,7 @@ void conn_free(http_conn *conn) {
         rq_list_remove(&conn->node);
         if (conn->is_dirty)
                 rq_list_remove(&conn->dirty_node);
+        return_note(conn);
         transport_done(&conn->transport);
         requests_done(conn);
         (void) encoding_done(conn);

@@ -143,5 +143,8 @@ void http_answer_cut(http_conn *conn);
 
 /* Bytes that the client hasn't taken yet. */
 size_t http_conn_queued(const http_conn *conn);
+/* on_sent gets the note once, possibly at once: when nothing is queued, the connection is freed, or another note
+ * replaces it. Until then, conn is valid for http_answer_cut(). */
+void http_conn_await_sent(http_conn *conn, void *note);
 
 #endif

@@ -29,6 +29,7 @@ typedef struct http_handlers {
         /* The answer to a request for which http_conn_watch() was called begins; status 0: the client has gone
          * before. NULL: nobody asks. */
         void (*on_answer)(void *arg, http_conn *conn, unsigned status);
+        void (*on_sent)(void *arg, void *note); /* for http_conn_await_sent(); must not call the server */
         void *arg;
 } http_handlers;
 

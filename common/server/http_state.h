@@ -97,6 +97,7 @@ struct http_conn {
         uint64_t body_bytes, progress_bytes;
         void *data;
         rq_buf warnings;         /* header fields for the response: http_conn_add_warning() */
+        void *sent_note;         /* see http_conn_await_sent(); NULL: none */
         rq_buf watched;          /* see http_conn_watch(); empty: nobody watches */
 
         rq_buf pending;          /* bytes that were read and not parsed yet: pipelined requests */

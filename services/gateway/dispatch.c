@@ -190,6 +190,8 @@ static void begin_endpoint(exchange *ex) {
                 end_forbidden(ex, &refusal);
                 return;
         }
+        ex->has_begun = true;
+        ex->tally.requests = ex->rule.kind == RULE_DATABASE;
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);
         const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
@@ -589,4 +591,5 @@ const http_handlers gateway_http_handlers = {
         .on_progress = on_progress,
         .on_gone = on_gone,
         .on_answer = audit_on_answer,
+        .on_sent = api_on_sent,
 };

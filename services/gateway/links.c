@@ -24,7 +24,7 @@ static rq_err on_access_state(void *arg, ipc_link *link, const ipc_frame *frame)
         (void) link;
         if (state == NULL)
                 return RQ_EPROTO;
-        const rq_err r = database_names_announce(gw->names, state, frame->payload);
+        const rq_err r = database_names_announce(gw, state, frame->payload);
         if (r >= 0)
                 access_refresh_on_state(gw, state);
         rq__access_state__free_unpacked(state, NULL);

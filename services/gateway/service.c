@@ -26,6 +26,7 @@
 #include "hrana/streams.h"
 #include "links.h"
 #include "log/log_fields.h"
+#include "session/idle_transactions.h"
 #include "session/named.h"
 #include "session/response_budget.h"
 
@@ -151,6 +152,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         rq_list_init(&gw->waiting);
         rq_list_init(&gw->arriving);
         rq_list_init(&gw->node_waits);
+        rq_list_init(&gw->holdings);
+        usage_init(&gw->usage);
         gw->leaderless_since_us = gw->started_mono_us;
         endpoints_name_metrics(&gw->metrics);
         rq_list_init(&s->locks.all);
@@ -164,6 +167,10 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
                 r = drain_init(gw);
         if (r >= 0 && (gw->hrana = hrana_streams_new()) == NULL)
                 r = RQ_ENOMEM;
+        if (r >= 0 && (gw->idle_transactions = idle_transactions_new(call_discard)) == NULL)
+                r = RQ_ENOMEM;
+        if (r >= 0)
+                r = rq_timer_init(&gw->recheck_timer, loop, recheck_all, gw);
         if (r >= 0 && (gw->denials = denial_quota_new(loop)) == NULL)
                 r = RQ_ENOMEM;
         if (r >= 0 && (gw->names = database_names_new()) == NULL)
@@ -218,6 +225,9 @@ gateway *gateway_free(gateway *gw) {
         (void) ipc_connector_free(gw->store);
         (void) ipc_connector_free(gw->backup);
         exchange_pool_done(&gw->exchanges);
+        gw->idle_transactions = idle_transactions_free(gw->idle_transactions);
+        rq_timer_done(&gw->recheck_timer);
+        usage_done(&gw->usage);
         response_budget_done(gw);
         (void) access_free(gw->access);
         (void) denial_quota_free(gw->denials);

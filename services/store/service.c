@@ -37,12 +37,21 @@ enum {
         STOP_EXTEND_US      = 30 * 1000 * 1000,
 };
 
+/* The earlier of this machine's date and the log's, so that one wrong clock ends nothing. 0: unknown. */
+static uint64_t cautious_date_us(const store *s) {
+        const int64_t start_us = router_clock(s->router).start_us;
+        const uint64_t of_log_us = start_us != 0 ? rq_clock_mono_us() + (uint64_t) start_us : 0,
+                       wall_us = rq_clock_wall_us();
+        return of_log_us < wall_us ? of_log_us : wall_us;
+}
+
 static void on_tick(void *arg) {
         store *s = arg;
         if (s->db->writer == NULL) /* it couldn't be reopened, and the service ends */
                 return;
         watchdog_tick(s);
         router_tick(s->router);
+        temporaries_tend(s->temporaries, router_catalog(s->router), cautious_date_us(s));
         statement_figures_forget_purged(s->figures, router_catalog(s->router));
         inventory_tick(&s->inventory, s->router, &s->totals);
         if (!s->stopping && named_history_tick(&s->named_history, s->router, &s->inventory, s->db,

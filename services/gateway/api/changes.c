@@ -17,6 +17,7 @@
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
+#include "request/tally.h"
 #include "routing_hint.h"
 #include "server/fields.h"
 
@@ -33,6 +34,7 @@ enum {
 #define NDJSON "application/x-ndjson; charset=utf-8"
 #define EVENTS "text/event-stream; charset=utf-8"
 #define CHANGES_UNBUFFERED "X-Accel-Buffering: no\r\n" /* nginx would keep the changes until it has many */
+#define DROPPED_TEXT "the database was dropped"
 #define CHANGES_COME_BACK "retry: 1000\n\n"
 
 typedef struct changes_request {
@@ -89,6 +91,7 @@ static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest)
         const int size = snprintf(line, sizeof line, "%s{\"error\":\"%s\",\"code\":\"%s\"%s}\n%s",
                                   is_event ? "event: error\ndata: " : "", text, why.code, where, is_event ? "\n" : "");
         const rq_bytes bytes = rq_bytes_of(line, (size_t) size);
+        tally_failure(ex);
         if (r->begun) {
                 end(ex, bytes);
                 return;
@@ -255,7 +258,7 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         if (m == NULL)
                 return RQ_EPROTO;
         if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE)
-                refuse(ex, no_database, "the database was dropped", 0);
+                refuse(ex, no_database, DROPPED_TEXT, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__RETRY)
                 wait_for_database(ex);
         else if (m->outcome == RQ__CHANGES__OUTCOME__OFF && ex->params.has_branch)
@@ -378,6 +381,20 @@ static void recheck(exchange *ex, uint64_t now_us) {
                 return; /* ask() follows soon */
         if (!may_read(ex, now_us, &denial) || (!r->goes_on && ex->rights->now.catalog_index != r->rights_index))
                 again(ex);
+}
+
+static bool end_early(exchange *ex, const failure_answer *why) {
+        failure_answer copy = *why;
+        if (ex->state == EX_RECEIVING)
+                return false;
+        backend_cancel(ex->gw, ex->id);
+        if (cut_line(ex))
+                return true;
+        if (why->error == ERROR_NO_DATABASE)
+                refuse(ex, no_database, DROPPED_TEXT, 0);
+        else
+                refuse_user(ex, &copy);
+        return true;
 }
 
 static void drained(exchange *ex) {
@@ -503,7 +520,7 @@ static void gone(exchange *ex) {
 }
 
 const endpoint_functions changes_endpoint = { .complete = complete, .drained = drained, .gone = gone,
-                                              .recheck = recheck };
+                                              .end = end_early, .recheck = recheck };
 const endpoint_functions changes_switch_endpoint = { .complete = complete, .gone = gone };
 const endpoint_functions branch_changes_endpoint = { .complete = read_branch, .drained = drained, .gone = gone,
-                                                     .recheck = recheck };
+                                                     .end = end_early, .recheck = recheck };

@@ -16,6 +16,7 @@
 #include "json/json_writer.h"
 #include "messages/statement.h"
 #include "request/endpoint.h"
+#include "request/tally.h"
 #include "store.pb-c.h"
 
 extern const endpoint_functions execute_endpoint, query_endpoint, sql_endpoint;
@@ -45,6 +46,7 @@ static void refuse_pragma(exchange *ex) {
         static const char pretty[] =
                 "{\n    \"results\": [],\n    \"error\": \"disallowed pragma\",\n    \"code\": \"SQLITE_AUTH\"\n}";
         const http_head head = { .status = 200, .error = ERROR_SQLITE_AUTH, .content_type = API_JSON };
+        tally_failure(ex);
         api_respond(ex, &head, rq_bytes_text(ex->params.pretty ? pretty : plain), (rq_bytes) {0});
 }
 
@@ -64,6 +66,8 @@ static bool take_statements(exchange *ex) {
                 return false;
         }
         ex->op->statement_count = result.statement_count;
+        if (!is_of(ex, &sql_endpoint))
+                tally_statements(ex, result.statement_count);
         idempotency_note_statements(ex);
         request->all_may_be_read = result.all_may_be_read;
         if (result.refused_pragma && !is_of(ex, &sql_endpoint)) {

@@ -36,7 +36,7 @@ static void end_waits(gateway *gw) {
         uint32_t cursor = 0;
         for (exchange *ex; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
                 if (ex->op->waits_for_news && ex->state != EX_STREAMING)
-                        (void) backend_end(ex, "");
+                        (void) backend_end(ex, &(failure_answer) { .status = 500, .error = ERROR_CANCELED });
 }
 
 /* Their clients take no notice of /readyz, and are told to go elsewhere. */

@@ -208,20 +208,41 @@ void hrana_socket_on_users(gateway *gw) {
 }
 
 static void recheck(exchange *ex, uint64_t now_us) {
-        hrana_socket *s = socket_of(ex);
-        failure_answer refusal;
-        if (s == NULL || !s->greeted)
-                return;
-        if (permit_check(ex, now_us, &refusal)) {
-                const bool has_changed = ex->may_write != ex->rights->may_write;
+        const hrana_socket *s = socket_of(ex);
+        (void) now_us;
+        if (s != NULL && s->greeted && ex->may_write != ex->rights->may_write) {
                 ex->may_write = ex->rights->may_write;
-                if (has_changed)
-                        socket_streams_permit(s);
-        } else if (refusal.status == 503) {
-                hrana_socket_end(s, WEBSOCKET_TRY_LATER, "this node cannot confirm the user, connect again");
-        } else {
-                hrana_socket_end(s, WEBSOCKET_NORMAL, refusal.status == 401 ? refusal.text : USERS_CHANGED);
+                socket_streams_permit(s);
         }
+}
+
+/* A write of it may still be applied, so no reason says that nothing was done. */
+static bool end(exchange *ex, const failure_answer *why) {
+        hrana_socket *s = socket_of(ex);
+        const bool is_about_user = why->error != ERROR_NO_DATABASE && why->error != ERROR_CANCELED;
+        if (s == NULL || (is_about_user && !s->greeted))
+                return false;
+        if (http_conn_queued(ex->conn) > HRANA_SOCKET_QUEUED_BYTES_MAX) { /* it reads nothing */
+                http_conn *conn = ex->conn;
+                exchange_free(ex);
+                http_answer_cut(conn);
+        } else if (why->status == 503) {
+                hrana_socket_end(s, WEBSOCKET_TRY_LATER, "this node cannot confirm the user, connect again");
+        } else if (is_about_user) {
+                hrana_socket_end(s, WEBSOCKET_NORMAL, why->status == 401 ? why->text : USERS_CHANGED);
+        } else {
+                hrana_socket_end(s, WEBSOCKET_NORMAL, why->error == ERROR_CANCELED
+                                                              ? "an administrator has closed this connection"
+                                                              : "the database was dropped");
+        }
+        return true;
+}
+
+bool hrana_socket_count_streams(const exchange *ex, uint32_t *ret_count) {
+        if (ex->endpoint->functions != &hrana_socket_endpoint || !ex->has_begun || socket_of(ex) == NULL)
+                return false;
+        *ret_count = socket_of(ex)->stream_count;
+        return true;
 }
 
 void hrana_socket_on_access(gateway *gw, uint64_t check, access_stage stage, rq_permissions may) {
@@ -365,5 +386,5 @@ static void complete(exchange *ex) {
 static void gone(exchange *ex) { exchange_free(ex); }
 
 const endpoint_functions hrana_socket_endpoint = {
-        .body = take_bytes, .complete = complete, .drained = on_drained, .gone = gone, .recheck = recheck
+        .body = take_bytes, .complete = complete, .drained = on_drained, .gone = gone, .end = end, .recheck = recheck
 };

@@ -11,6 +11,9 @@
 /* Does the client offer to speak Hrana over a WebSocket? */
 bool hrana_socket_is_offered(const http_request *request);
 
+/* False: this client's request is no WebSocket. */
+bool hrana_socket_count_streams(const exchange *ex, uint32_t *ret_count);
+
 /* A check that a client's hello may wait for has ended: gateway_on_access(). */
 void hrana_socket_on_access(gateway *gw, uint64_t check, access_stage stage, rq_permissions may);
 

@@ -36,6 +36,6 @@ static void begin_boot(exchange *ex) {
 }
 
 const endpoint_functions load_endpoint = { .begin = begin, .body = load_take_body, .complete = load_complete,
-                                           .gone = load_gone },
+                                           .gone = load_gone, .end = load_end },
                          boot_endpoint = { .begin = begin_boot, .body = load_take_body, .complete = load_complete,
-                                           .gone = load_gone };
+                                           .gone = load_gone, .end = load_end };

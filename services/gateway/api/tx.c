@@ -16,6 +16,7 @@
 #include "cluster/database_names.h"
 #include "database_mark.h"
 #include "request/endpoint.h"
+#include "request/tally.h"
 #include "request/warnings.h"
 #include "routing_hint.h"
 #include "session/work.h"
@@ -193,6 +194,7 @@ static void complete(exchange *ex) {
         const bool begins = request->command == ON_BEGIN;
         if (has_statements(request) && !(begins && request->body.bytes == 0) && !sql_body_end(ex, &body))
                 return;
+        tally_statements(ex, body.statement_count);
         const bool writes = sql_begins_to_write(mode_of(&ex->params)) ||
                             (body.statement_count > 0 && !body.all_may_be_read);
         const bool is_foreign = session_id_is_foreign(ex->gw, &request->id);

@@ -181,7 +181,7 @@ static void answer_sums(exchange *ex, const Rq__Changes *m, rq_bytes sums) {
 }
 
 static void load_more(exchange *ex) { load_go_on(ex, LOAD_MORE); }
-static void load_end(exchange *ex) { load_go_on(ex, LOAD_COMPLETE); }
+static void load_rest(exchange *ex) { load_go_on(ex, LOAD_COMPLETE); }
 
 static void load_flush(exchange *ex) {
         ((undo_request *) exchange_own(ex))->unflushed_bytes = 0;
@@ -204,7 +204,7 @@ static void take_lock(exchange *ex) {
 static void take_part(exchange *ex, Rq__Changes__Outcome outcome) {
         undo_request *r = exchange_own(ex);
         if (r->form == RQ__CHANGES_READ__FORM__PLAN_FINISH) {
-                ex->go_on = outcome == RQ__CHANGES__OUTCOME__PLAN_FINISHED ? load_end : load_flush;
+                ex->go_on = outcome == RQ__CHANGES__OUTCOME__PLAN_FINISHED ? load_rest : load_flush;
         } else {
                 r->form = RQ__CHANGES_READ__FORM__PLAN_MORE;
                 ex->go_on = outcome != RQ__CHANGES__OUTCOME__PLAN_CAUGHT_UP ? load_more
@@ -381,6 +381,17 @@ static void gone(exchange *ex) {
                 exchange_free(ex);
 }
 
-const endpoint_functions undo_look_endpoint = { .complete = look, .gone = gone },
-                         undo_endpoint = { .complete = take_back, .gone = gone };
-const endpoint_functions branch_apply_endpoint = { .complete = apply_branch, .gone = gone };
+static bool end(exchange *ex, const failure_answer *why) {
+        const undo_request *r = exchange_own(ex);
+        if (r->load.load != NULL)
+                return load_end(ex, why);
+        if (!exchange_waits_for(ex, &for_changes))
+                return false;
+        backend_cancel(ex->gw, ex->id);
+        api_refuse_failed(ex, why);
+        return true;
+}
+
+const endpoint_functions undo_look_endpoint = { .complete = look, .gone = gone, .end = end },
+                         undo_endpoint = { .complete = take_back, .gone = gone, .end = end };
+const endpoint_functions branch_apply_endpoint = { .complete = apply_branch, .gone = gone, .end = end };

@@ -30,7 +30,7 @@ struct access_refresher {
         bool is_ticking;
         rq_timer tick;
         access_checked *on_checked;
-        void (*recheck)(gateway *gw);
+        void (*recheck)(void *gw);
 };
 
 static const failure_answer unreadable = { .status = 503, .error = ERROR_UNAVAILABLE, .retry_after_s = 1,
@@ -234,7 +234,7 @@ static rq_err reader_init(reader *r, gateway *gw, bool is_linearizable) {
         return rq_timer_init(&r->start, gw->loop, on_start, r);
 }
 
-rq_err access_refresh_init(gateway *gw, access_checked *on_checked, void (*recheck)(gateway *gw)) {
+rq_err access_refresh_init(gateway *gw, access_checked *on_checked, void (*recheck)(void *gw)) {
         struct access_refresher *all = gw->access_refresher = calloc(1, sizeof *all);
         if (all == NULL)
                 return RQ_ENOMEM;

@@ -7,7 +7,7 @@
 #include "request/exchange.h"
 
 /* on_checked: as for access_hooks. recheck: the copy has changed, or time has passed. Errors: RQ_ENOMEM. */
-rq_err access_refresh_init(gateway *gw, access_checked *on_checked, void (*recheck)(gateway *gw));
+rq_err access_refresh_init(gateway *gw, access_checked *on_checked, void (*recheck)(void *gw));
 void access_refresh_done(gateway *gw); /* after all exchanges have ended */
 
 /* refusal: NULL if the copy is at least as new as the catalog was when the wait began. */

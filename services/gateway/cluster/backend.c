@@ -13,6 +13,7 @@
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
+#include "request/tally.h"
 
 enum { STALE_RIGHTS_MAX = 16 }; /* refusals of one request, after which it is not sent again */
 
@@ -37,10 +38,11 @@ static void finish_failed(exchange *ex, const failure_answer *answer) {
         writers_end_write(ex);
         ex->op->done_status = (result_status) {0};
         if (ex->op->waits_for_news && ex->state != EX_STREAMING &&
-            (ex->op->failed_for == FAILED_TIMEOUT || ex->op->failed_for == FAILED_ENDED)) {
+            (ex->op->failed_for == FAILED_TIMEOUT || answer->error == ERROR_CANCELED)) {
                 api_answer_empty(ex, 204);
                 return;
         }
+        tally_failure(ex);
         if (answer->server_error)
                 exchange_log_error(ex, answer->text);
         if (answer->status == 504 && operation_is_write(ex))
@@ -170,6 +172,8 @@ static void try_send(exchange *ex) {
                 if (ex->state == EX_RECEIVING && !operation_is_own(ex) && now * 1000 > ex->started_ns)
                         rq_histogram_add(&ex->gw->metrics.parse, now * 1000 - ex->started_ns);
                 ex->state = EX_SENT;
+                if (ex->op->trip.first_sent_us == 0)
+                        ex->op->trip.first_sent_us = now;
                 ex->op->trip.proposed_here = operation_is_write(ex) && ex->gw->node.role == ROLE_LEADER;
                 ex->op->trip.store_lost = false;
                 if (was_waiting || !ex->deadline.set)
@@ -306,8 +310,11 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                 on_stale_rights(ex);
                 return;
         }
-        if (ex->identity != NULL && result->status.error != ERROR_NONE)
-                audit_denied_statements(ex, piece);
+        if (result->status.error != ERROR_NONE) {
+                tally_failure(ex);
+                if (ex->identity != NULL)
+                        audit_denied_statements(ex, piece);
+        }
         if (idempotency_is_refusal(result->status.request_error)) {
                 ex->op->failed_for = FAILED_TIMEOUT;
                 ex->op->failed_how = FAILED_REFUSED;
@@ -500,7 +507,7 @@ void backend_on_gone(exchange *ex) {
         exchange_free(ex);
 }
 
-bool backend_end(exchange *ex, const char *text) {
+bool backend_end(exchange *ex, const failure_answer *why) {
         const bool sent = ex->state == EX_SENT || ex->state == EX_STREAMING;
         const bool is_held_back = ex->op->kind == EXCHANGE_CALL ? ex->state == EX_HELD
                                                                 : write_lock_delays(ex) && ex->go_on == try_send;
@@ -510,25 +517,35 @@ bool backend_end(exchange *ex, const char *text) {
                 backend_cancel(ex->gw, ex->id);
         else if (ex->state != EX_WAITING)
                 return false;
-        finish_with(ex, sent && changes_branch(ex) ? FAILED_UNKNOWN : FAILED_REFUSED, FAILED_ENDED, text);
+        if (why->status == 403)
+                audit_denial(ex, rq_bytes_text(why->text));
+        if (sent && changes_branch(ex)) {
+                finish_with(ex, FAILED_UNKNOWN, FAILED_ENDED, why->text);
+                return true;
+        }
+        ex->op->failed_for = why->error == ERROR_NO_DATABASE ? FAILED_NO_DATABASE : FAILED_ENDED;
+        ex->op->failed_how = FAILED_REFUSED;
+        finish_failed(ex, why);
         return true;
 }
 
-/* The gateway doesn't know which tables a response has, so any loss in its database cuts it. A user's read that has not
- * begun to respond is left to the store, which compares its rights at the read's position. */
-void backend_recheck(exchange *ex, uint64_t now) {
-        const bool is_under_way = ex->state == EX_STREAMING || (ex->state == EX_SENT && ex->identity == NULL);
-        failure_answer refusal;
-        if (!is_under_way || operation_is_write(ex) || is_private_write(ex))
+void backend_doubt_database(exchange *ex) {
+        if (ex->state != EX_SENT || operation_is_write(ex) || ex->op->of_catalog)
                 return;
-        if (permit_check(ex, now, &refusal)) {
-                if (ex->rights == NULL || ex->rights->narrowed_index <= ex->op->trip.rights_index)
-                        return;
-                refusal = permit_deny(ex->identity, "a privilege in the database %s that this response needed",
-                                      ex->rights->name.text);
-        }
         backend_cancel(ex->gw, ex->id);
-        finish_refused(ex, &refusal);
+        begin_anew(ex);
+        on_no_database(ex);
+}
+
+/* The gateway doesn't know which tables a response has, so any loss in its database cuts it. A read that has not begun
+ * to respond is left to the store, which compares its rights at the read's position. */
+void backend_recheck(exchange *ex) {
+        if (ex->state != EX_STREAMING || is_private_write(ex) || ex->rights == NULL ||
+            ex->rights->narrowed_index <= ex->op->trip.rights_index)
+                return;
+        const failure_answer refusal = permit_deny(
+                ex->identity, "a privilege in the database %s that this response needed", ex->rights->name.text);
+        (void) backend_end(ex, &refusal);
 }
 
 static void on_deadline(exchange *ex) {
@@ -562,7 +579,18 @@ static void on_deadline(exchange *ex) {
         }
 }
 
+/* A database's time is that of its clients' work, including queued writes and loads. A mirror mostly waits. */
+static bool takes_database_time(const exchange *ex) {
+        const operation *op = ex->op;
+        if (op->trip.first_sent_us == 0 || op->of_catalog || op->waits_for_news)
+                return false;
+        return op->kind == EXCHANGE_ANSWERS ? ex->tally.requests > 0 : op->kind != EXCHANGE_OWN || op->send != NULL;
+}
+
 static void on_exchange_end(exchange *ex) {
+        if (takes_database_time(ex))
+                ex->tally.ns = (now_us() - ex->op->trip.first_sent_us) * 1000;
+        tally_settle(ex);
         writers_end_write(ex);
         operation_reset(ex->op);
         write_locks_look_soon(ex->gw);

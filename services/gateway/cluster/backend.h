@@ -45,10 +45,13 @@ void backend_store_down(gateway *gw);
 /* The client's connection has ended. */
 void backend_on_gone(exchange *ex);
 
-/* Fails the request with this message. false: it goes on, since it may be in the log already, or isn't here. */
-bool backend_end(exchange *ex, const char *text);
+/* Fails the request with this response. false: it goes on, since it may be in the log already, or isn't here. */
+bool backend_end(exchange *ex, const failure_answer *why);
 
-/* Cuts a read's response if its user may no longer have it (request/permit.h). */
-void backend_recheck(exchange *ex, uint64_t now_us);
+/* The database of its hint was dropped. A read that was sent is cancelled, and its name is confirmed. */
+void backend_doubt_database(exchange *ex);
+
+/* After permit_check() has passed: cuts a read's response if its user has lost a privilege in the database. */
+void backend_recheck(exchange *ex);
 
 #endif

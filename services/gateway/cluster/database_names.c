@@ -22,6 +22,9 @@ struct database_names {
         rq_buf announced;
         uint64_t concurrent[DATABASES_MAX + 1]; /* by rising number */
         size_t concurrent_count;
+        uint64_t present[DATABASES_MAX];        /* those that are not dropped, likewise, */
+        size_t present_count;
+        uint64_t present_index;                 /* as of this entry; 0: not known */
         bool has_caught_up; /* the store has, at some time */
 };
 
@@ -71,8 +74,35 @@ bool database_is_concurrent(const gateway *gw, uint64_t database) {
         return bsearch(&database, names->concurrent, names->concurrent_count, sizeof database, compare_numbers) != NULL;
 }
 
-rq_err database_names_announce(database_names *names, const Rq__AccessState *state, rq_bytes announced) {
+bool database_is_dropped(const gateway *gw, uint64_t database) {
+        const database_names *names = gw->names;
+        return database != DEFAULT_DATABASE && database <= names->present_index &&
+               bsearch(&database, names->present, names->present_count, sizeof database, compare_numbers) == NULL;
+}
+
+/* A store that replays its log may be between a drop and its undrop. */
+static void take_present(gateway *gw, const Rq__AccessState *state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf dropped = {0};
+        database_names *names = gw->names;
+        const bool is_usable = !state->catching_up && !state->damaged && state->n_present <= DATABASES_MAX;
+        uint64_t number;
+        names->present_index = is_usable ? state->catalog_index : 0;
+        for (names->present_count = 0; is_usable && names->present_count < state->n_present; names->present_count++)
+                names->present[names->present_count] = state->present[names->present_count];
+        for (size_t cursor = 0; rq_table_next(&gw->usage.named, &cursor, &number) != NULL;)
+                if (database_is_dropped(gw, number))
+                        (void) rq_buf_append(&dropped, &number, sizeof number); /* else at the next announcement */
+        for (size_t at = 0; at < dropped.size; at += sizeof number) {
+                memcpy(&number, dropped.data + at, sizeof number);
+                usage_remove_database(&gw->usage, number);
+                database_forget(gw, number);
+        }
+}
+
+rq_err database_names_announce(gateway *gw, const Rq__AccessState *state, rq_bytes announced) {
+        database_names *names = gw->names;
         take_concurrent(names, state);
+        take_present(gw, state);
         names->announced.size = 0;
         return rq_buf_append_bytes(&names->announced, announced);
 }
@@ -117,6 +147,7 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
                 ex->op->lost_name_index = entry->lost_name_index;
                 ex->op->took_name_index = entry->took_name_index;
                 remember(ex->gw->names, name, entry->number);
+                usage_add_database(&ex->gw->usage, entry->number, name);
         } else if (refusal == NULL) {
                 free(rq_table_remove(&ex->gw->names->by_hash, hash_of(ex->gw->names, name)));
                 missing = catalog_refuse_missing(name->text);

@@ -15,12 +15,15 @@ database_names *database_names_new(void);                   /* NULL: out of memo
 database_names *database_names_free(database_names *names); /* accepts NULL, returns it */
 
 /* Takes an ACCESS_STATE, whose payload has the names in this node's catalog (catalog_names.h). Errors: RQ_ENOMEM. */
-rq_err database_names_announce(database_names *names, const Rq__AccessState *state, rq_bytes announced);
+rq_err database_names_announce(gateway *gw, const Rq__AccessState *state, rq_bytes announced);
 rq_bytes database_names_announced(const database_names *names);
 
 /* Whether the database of this number has the setting `concurrent`, as this node's store has last announced. The node
  * that took a change knows it before it responds; others, once they have its entry. */
 bool database_is_concurrent(const gateway *gw, uint64_t database);
+
+/* Whether this node's store has announced that the database of this number is dropped or purged. */
+bool database_is_dropped(const gateway *gw, uint64_t database);
 
 /* refusal: NULL if params.database is set. The call may come before the starting function returns. */
 typedef void database_resolved(exchange *ex, const failure_answer *refusal);

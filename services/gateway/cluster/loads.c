@@ -19,6 +19,7 @@
 #include "cluster/idempotency.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "request/tally.h"
 #include "request/warnings.h"
 #include "state/gateway.h"
 
@@ -128,9 +129,11 @@ static void give_up(load *l) {
 
 static void answer_text(load *l, unsigned status, error_code error, const char *text) {
         const bool may_retry = status == 503;
-        if (l->client != NULL)
-                http_refuse_with(leave_client(l),
-                                 (http_head) { .status = status, .error = error, .retry_after_s = may_retry }, text);
+        if (l->client == NULL)
+                return;
+        tally_failure(l->client);
+        http_refuse_with(leave_client(l), (http_head) { .status = status, .error = error, .retry_after_s = may_retry },
+                         text);
 }
 
 static void fail(load *l, unsigned status, error_code error, const char *text) {
@@ -154,9 +157,11 @@ static void answer_results(load *l, rq_bytes results) {
         }
         n += warnings_json(l->client, tail + n);
         tail[n++] = '}';
+        if (results.size >= strlen(failed) && memcmp(results.data, failed, strlen(failed)) == 0) {
+                tally_failure(l->client);
+                audit_failure(l->client->conn);
+        }
         http_conn *conn = leave_client(l);
-        if (results.size >= strlen(failed) && memcmp(results.data, failed, strlen(failed)) == 0)
-                audit_failure(conn);
         const http_head head = { .status = 200, .content_type = API_JSON, .served_by = true };
         http_answer(conn, &head, results, rq_bytes_of(tail, n));
 }
@@ -656,6 +661,18 @@ void load_gone(exchange *ex) {
         (void) leave_client(l);
         if (l->sent == NULL)
                 give_up(l);
+}
+
+bool load_end(exchange *ex, const failure_answer *why) {
+        char words[FAILURE_TEXT_BYTES + 64];
+        load *l = load_of(ex);
+        if (l == NULL || l->last_sent || l->known.size > 0)
+                return false;
+        if (why->status == 403)
+                audit_denial(ex, rq_bytes_text(why->text));
+        (void) snprintf(words, sizeof words, "the load was broken off, %s: %s", nothing_done(l), why->text);
+        fail(l, why->status, why->error, words);
+        return true;
 }
 
 /* --- from a feed -------------------------------------------------------------------------- */

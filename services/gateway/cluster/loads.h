@@ -19,6 +19,8 @@ void load_take_body(exchange *ex, rq_bytes piece);
 void load_complete(exchange *ex);
 /* The client is gone, also of what follows. */
 void load_gone(exchange *ex);
+/* Gives it up with this response. False: its last chunk was sent, or it has not begun. */
+bool load_end(exchange *ex, const failure_answer *why);
 
 /* Asked for more data, by calls of load_fed() and then load_go_on() or load_fail(), but not from within. */
 typedef void (*load_feed)(exchange *ex);

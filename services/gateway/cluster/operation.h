@@ -31,6 +31,7 @@ typedef void operation_done(exchange *ex, unsigned status, rq_bytes result);
 
 /* The statements on their way to consensus and store. Only backend*.c look into this. */
 typedef struct operation_trip {
+        uint64_t first_sent_us; /* monotonic; 0: it wasn't sent */
         uint32_t links_lost;    /* for a read: how often a link broke under it */
         bool past_consensus;    /* a weak read that went to the store at once */
         uint64_t sent_as;       /* its frame's number on the link to consensus (ipc_link_sent_count()) */
@@ -86,6 +87,8 @@ struct operation {
         void (*restart)(exchange *ex);
         uint64_t size_limit;    /* of its database, if the catalog was read for this request; 0: none */
         uint64_t lost_name_index, took_name_index; /* likewise, as in CatalogEntry */
+
+        exchange *call;         /* the slot of its latest call (session/calls.h), which may have been reused since */
 
         /* Flow control of a result that is collected for `done`. */
         struct response_share *share; /* of a client whose calls count toward the response budget; else NULL */

@@ -22,6 +22,7 @@
 #include "cluster/idempotency.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "request/tally.h"
 #include "request/warnings.h"
 #include "size_limit.h"
 #include "state/gateway.h"
@@ -275,7 +276,22 @@ static void log_lost_results(gateway *gw, uint64_t from_sequence, size_t count, 
         gateway_log_error(gw, text);
 }
 
-static void count_end(gateway *gw, const queued_write *w, batch_end_kind kind, write_error error) {
+/* Unless its client waits, its request has been counted already. */
+static void count_failure(const queue_state *q, const queued_write *w) {
+        database_usage *d = usage_of(&q->gw->usage, q->database);
+        exchange *waiter = waiter_of(q->gw, w);
+        const identity *who = w->identity;
+        if (waiter != NULL)
+                tally_failure(waiter);
+        else if (d != NULL)
+                usage_add(d, who != NULL ? rq_bytes_of(who->name, who->name_size) : (rq_bytes) {0},
+                          &(usage_counts) { .errors = 1 });
+}
+
+static void count_end(const queue_state *q, const queued_write *w, batch_end_kind kind, write_error error) {
+        gateway *gw = q->gw;
+        if (kind != BATCH_DONE || error.text.size > 0)
+                count_failure(q, w);
         if (kind == BATCH_DONE || kind == BATCH_LOST) {
                 gw->metrics.queue.objects_tx++;
                 gw->metrics.http.queued_executions_num_stmts_tx += w->statement_count;
@@ -311,7 +327,7 @@ static void end_writes(queue_state *q, const batch_end *how) {
                                 end.kind = BATCH_LOST;
                         if (end.kind == BATCH_LOST && lost_count++ == 0)
                                 lost_from = w->sequence;
-                        count_end(gw, w, end.kind, error);
+                        count_end(q, w, end.kind, error);
                         if (write_queue_take_reused(&reused, number++))
                                 idempotency_warn_reused(gw, waiter != NULL ? waiter->conn : NULL);
                 }
@@ -380,7 +396,7 @@ static void try_again_in_doubt(queue_state *q) {
 static void cancel(queue_state *q, queued_write *w, const batch_end *end) {
         exchange *waiter = waiter_of(q->gw, w);
         if (w->statement_count > 0)
-                count_end(q->gw, w, BATCH_REFUSED, (write_error) {0});
+                count_end(q, w, BATCH_REFUSED, (write_error) {0});
         if (waiter != NULL)
                 tell_waiter(waiter, w, end, (write_error) {0});
         release_user(w);

@@ -42,6 +42,7 @@ typedef struct metrics {
 #undef X
         uint64_t failures[FAILURE_PLACES]; /* requests of clients that weren't carried out */
         http_metrics server;
+        uint64_t statements[METRICS_ENDPOINTS_MAX]; /* that clients have sent, as server.endpoints */
         rq_histogram parse; /* from a request's complete headers until its statements are sent to another service */
 } metrics;
 

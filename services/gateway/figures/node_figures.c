@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "alarms/alarm_watch.h"
+#include "base/clock.h"
 #include "cluster/documents.h"
 #include "cluster/queue.h"
 #include "json/json_figures.h"
@@ -50,10 +51,6 @@ static const row rows[] = {
           OWN_AT(gateway.concurrent_conflicts) },
         { "rq_concurrent_fallbacks_total", COUNTER, "Concurrent transactions that took the write lock after conflicts",
           OWN_AT(gateway.concurrent_fallbacks) },
-        { "rq_http_statements_total", COUNTER, "SQL statements that came",
-          OWN_AT(http.execute_stmts_rx), .label = "endpoint", .labelled = "/db/execute" },
-        { "rq_http_statements_total", OWN_AT(http.query_stmts_rx), .label = "endpoint", .labelled = "/db/query" },
-        { "rq_http_statements_total", OWN_AT(http.request_stmts_rx), .label = "endpoint", .labelled = "/db/request" },
         { "rq_http_connections", GAUGE, "Connections of clients", OWN_AT(server.connections_open) },
         { "rq_http_received_bytes_total", COUNTER, "Bytes of requests' bodies",
           OWN_AT(server.body_bytes_received) },
@@ -362,6 +359,59 @@ static void put_answers(const metrics *m, figure_writer *w) {
                         w->histogram(w, labelled("endpoint", e->path), &sum.took);
 }
 
+/* The first three paths are reported from the start. */
+static void put_statements(const metrics *m, figure_writer *w) {
+        w->name(w, "rq_http_statements_total", FIGURE_COUNTER, "SQL statements that came");
+        for (size_t i = 1; m->server.endpoints[i].path != NULL; i++)
+                if (m->statements[i] > 0 || i <= 3)
+                        w->value(w, labelled("endpoint", m->server.endpoints[i].path), (double) m->statements[i]);
+}
+
+/* --- by database -------------------------------------------------------------- */
+
+/* A tenant with the permission status must not learn the names of other databases. */
+static bool may_see(const exchange *ex, const database_usage *d) {
+        if (ex->identity != NULL) {
+                const database_rights *r = identity_rights(ex->identity, d->number, d->name.text);
+                return r != NULL && (r->now.database & PRIVILEGE_SELECT) != 0;
+        }
+        const access_copy *copy = &ex->gw->access_copy;
+        return ex->conn == NULL || ex->user.size > 0 ||
+               (!copy->is_enabled && !copy->is_damaged &&
+                rq_permissions_cover(access_everybody(ex->gw->access), RQ_MAY_QUERY));
+}
+
+static double count_at(const usage_counts *counts, size_t at, double scale) {
+        return (double) *(const uint64_t *) (const void *) ((const char *) counts + at) * scale;
+}
+
+static void put_databases(const exchange *ex, figure_writer *w) {
+        static const struct { const char *name, *help; size_t at; double scale; } figures[] = {
+                { "rq_database_requests_total", "Requests to the database", offsetof(usage_counts, requests), 1 },
+                { "rq_database_statements_total", "SQL statements in them", offsetof(usage_counts, statements), 1 },
+                { "rq_database_errors_total", "Those of them in which something failed",
+                  offsetof(usage_counts, errors), 1 },
+                { "rq_database_busy_seconds_total", "The time that they spent in rq-consensus and rq-store",
+                  offsetof(usage_counts, ns), 1e-9 },
+        };
+        usage_table *usage = &ex->gw->usage;
+        const database_usage *listed[USAGE_LISTED_MAX];
+        const size_t count = usage_rank(usage, rq_clock_mono_us(), listed);
+        size_t visible = 0;
+        for (size_t i = 0; i < count; i++)
+                if (may_see(ex, listed[i]))
+                        listed[visible++] = listed[i];
+        for (size_t k = 0; k < sizeof figures / sizeof figures[0] && visible > 0; k++) {
+                w->name(w, figures[k].name, FIGURE_COUNTER, figures[k].help);
+                for (size_t i = 0; i < visible; i++)
+                        w->value(w, labelled("database", listed[i]->name.text),
+                                 count_at(&listed[i]->counts, figures[k].at, figures[k].scale));
+                if (visible == USAGE_LISTED_MAX)
+                        w->value(w, labelled("database", "(others)"),
+                                 count_at(&usage->unlisted, figures[k].at, figures[k].scale));
+        }
+}
+
 void node_figures_write(const exchange *ex, figure_writer *w) {
         json_t *own = json_pack("{s:o}", "process", json_process());
         json_t *of_cdc = ex->gw->config->sends_changes ? run_file_json(ex->gw->run_dir_fd, "cdc.json") : NULL;
@@ -381,4 +431,6 @@ void node_figures_write(const exchange *ex, figure_writer *w) {
         json_decref(own);
         json_decref(of_cdc);
         put_answers(&ex->gw->metrics, w);
+        put_statements(&ex->gw->metrics, w);
+        put_databases(ex, w);
 }

@@ -7,6 +7,7 @@
 #include "hrana/lost_transaction.h"
 #include "hrana/results.h"
 #include "messages/statement.h"
+#include "request/tally.h"
 
 typedef enum outcome { SKIPPED, DONE, FAILED } outcome;
 
@@ -34,6 +35,8 @@ static void begin_element(hrana_run *run, bool in_errors) {
 static void step_came_to(hrana_run *run, outcome o) {
         if (is_batch(run))
                 run->outcomes[run->step] = (uint8_t) o;
+        if (o == FAILED)
+                tally_failure(run->work.client);
         run->failed |= o == FAILED && !is_batch(run);
         run->step++;
 }
@@ -374,6 +377,8 @@ static void start_step(hrana_run *run) {
         }
         if (!session_in_transaction(run->work.session) && move == SQL_BEGIN && is_batch(run))
                 run->until = find_commit(run);
+        if (run->request->kind != HRANA_DESCRIBE)
+                tally_statements(run->work.client, run->until > 0 ? run->until - run->step + 1 : 1);
         if (run->until > 0) {
                 start_batch_transaction(run, sql);
         } else if (run->undone && move == SQL_ROLLBACK) {

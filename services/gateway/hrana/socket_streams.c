@@ -7,6 +7,7 @@
 #include "hrana/run.h"
 #include "hrana/sequel.h"
 #include "request/answers.h"
+#include "request/tally.h"
 
 typedef struct waiting_request {
         struct waiting_request *next;
@@ -98,6 +99,7 @@ static void on_done(hrana_run *run) {
                 set_entries(stream, stream->has_entries ? RQ_TAKE(run->answer, (rq_buf) {0}) : (rq_buf) {0});
         }
         response_release(gw, &run->work.share);
+        tally_settle(run->work.client);
         if (run->work.no_memory)
                 hrana_socket_refuse(stream->socket, request, "out of memory: what the request did is not known");
         else if (run->failed)
@@ -199,6 +201,7 @@ static void go_on(socket_stream *stream) {
                         break;
                 }
                 exchange *client = stream->run.work.client;
+                client->tally.requests = 1;
                 client->started_ns = rq_clock_mono_ns();
                 client->deadline_us = client->started_ns / 1000 + TIMEOUT_DEFAULT_S * UINT64_C(1000000);
                 stream->run.as_entries = stream->first->request.kind == HRANA_OPEN_CURSOR;

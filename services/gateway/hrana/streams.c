@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/hex.h"
+#include "request/holding.h"
 #include "server/fields.h"
 #include "state/gateway.h"
 
@@ -16,6 +17,7 @@ typedef struct kept_stream {
         uint64_t since_us;
         uint64_t owner;          /* identity.owner; 0: no user of the catalog */
         hrana_stream stream;
+        holding holding;
 } kept_stream;
 
 enum {
@@ -40,8 +42,17 @@ static void remove_kept(hrana_streams *streams, kept_stream *k, hrana_stream *re
         rq_list_remove(&k->kept);
         streams->text_bytes -= k->stream.texts.bytes;
         *ret_stream = k->stream;
+        holding_release(&k->holding);
         free(k);
 }
+
+static void on_client_lost(gateway *gw, holding *h) {
+        hrana_stream stream;
+        remove_kept(gw->hrana, RQ_LIST_ENTRY(h, kept_stream, holding), &stream);
+        hrana_stream_end(&stream);
+}
+
+static const holding_kind of_stream = { .end = on_client_lost, .outlives_jwt = true };
 
 static void end_oldest(hrana_streams *streams) {
         hrana_stream stream;
@@ -291,6 +302,7 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
                 hrana_stream_end(take_stream);
                 return RQ_ENOMEM;
         }
+        holding_take(&k->holding, &of_stream, client);
         rq_list_append(&streams->kept, &k->kept);
         streams->text_bytes += k->stream.texts.bytes;
         *take_stream = (hrana_stream) { .session = { .gw = gw } };

@@ -2,17 +2,58 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "request/holding.h"
+#include "request/tally.h"
 
-static http_conn *end_exchange(exchange *ex) {
+enum { HELD_BYTES_MIN = 256 * 1024 };
+
+/* A large response whose client has yet to read it. */
+typedef struct unsent_response {
+        holding holding;
+        http_conn *conn;
+} unsent_response;
+
+static void cut_unsent(gateway *gw, holding *h) {
+        (void) gw;
+        http_answer_cut(RQ_LIST_ENTRY(h, unsent_response, holding)->conn);
+}
+
+void api_on_sent(void *arg, void *note) {
+        unsent_response *response = note;
+        (void) arg;
+        holding_release(&response->holding);
+        free(response);
+}
+
+/* NULL: out of memory. */
+static unsent_response *hold_response(const exchange *ex) {
+        static const holding_kind kind = { .end = cut_unsent };
+        unsent_response *response = calloc(1, sizeof *response);
+        if (response != NULL) {
+                response->conn = ex->conn;
+                holding_take(&response->holding, &kind, ex);
+        }
+        return response;
+}
+
+static http_conn *end_exchange(exchange *ex, unsigned status) {
         http_conn *conn = ex->conn;
+        if (status >= 400)
+                tally_failure(ex);
         exchange_free(ex);
         return conn;
 }
 
 void api_respond(exchange *ex, const http_head *head, rq_bytes first, rq_bytes second) {
-        http_answer(end_exchange(ex), head, first, second);
+        const bool is_large = first.size + second.size >= HELD_BYTES_MIN;
+        unsent_response *held = is_large && holding_can_end(ex) ? hold_response(ex) : NULL;
+        http_conn *conn = end_exchange(ex, head->status);
+        http_answer(conn, head, first, second);
+        if (held != NULL)
+                http_conn_await_sent(conn, held);
 }
 
 void api_answer_empty(exchange *ex, unsigned status) {
@@ -38,13 +79,14 @@ void api_answer_tree(exchange *ex, const json_t *document, size_t flags) {
 }
 
 void api_refuse(exchange *ex, unsigned status, error_code error, const char *text) {
-        http_refuse(end_exchange(ex), status, error, text);
+        http_refuse(end_exchange(ex, status), status, error, text);
 }
 
 void api_refuse_invalid(exchange *ex, const char *text) { api_refuse(ex, 400, ERROR_INVALID_REQUEST, text); }
 
 void api_refuse_for_now(exchange *ex, error_code error, const char *text) {
-        http_refuse_with(end_exchange(ex), (http_head) { .status = 503, .error = error, .retry_after_s = 1 }, text);
+        const http_head head = { .status = 503, .error = error, .retry_after_s = 1 };
+        http_refuse_with(end_exchange(ex, 503), head, text);
 }
 
 void api_refuse_busy(exchange *ex) { api_refuse_for_now(ex, ERROR_OVERLOADED, FAILURE_BUSY_TEXT); }

@@ -27,4 +27,6 @@ void api_refuse_busy(exchange *ex);                                        /* th
 void api_refuse_no_leader(exchange *ex, unsigned status);                  /* says why, if there will be none */
 void api_refuse_failed(exchange *ex, const failure_answer *answer);
 
+void api_on_sent(void *arg, void *note); /* of http_handlers */
+
 #endif

@@ -19,7 +19,9 @@ typedef struct endpoint_functions {
         void (*drained)(exchange *ex);              /* little of the answer is queued. NULL: backend_give_credit() */
         void (*gone)(exchange *ex); /* the client is gone: frees the exchange. NULL: backend_on_gone() */
         void (*sent)(exchange *ex);                 /* an answer that is a file is about to end, and was sent whole */
-        /* For a request that outlives changes of the access catalog: ends it if permit_check() fails. NULL:
+        /* As request_end() of api/recheck.h. NULL: the request has only statements, or is short. */
+        bool (*end)(exchange *ex, const failure_answer *why);
+        /* For a request that may last without limit: permit_check() has passed, but its rights may have changed. NULL:
          * backend_recheck() */
         void (*recheck)(exchange *ex, uint64_t now_us);
 } endpoint_functions;

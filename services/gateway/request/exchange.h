@@ -60,6 +60,8 @@ struct exchange {
         bool may_write;            /* its client has the permission execute, or a privilege to write some table */
         bool may_read_answers;     /* its client may read idempotency records, which a backup contains, too */
         bool awaits_database;      /* its endpoint has not begun: the name of its database is being resolved */
+        bool has_begun;            /* its endpoint has */
+        usage_counts tally;        /* request/tally.h */
         rq_buf user;               /* its client's verified name; empty: anonymous */
         rq_buf body;               /* unless the endpoint parses it as it arrives */
         uint64_t charged_bytes;    /* its part of gateway.body_bytes */

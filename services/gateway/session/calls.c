@@ -11,6 +11,7 @@
 #include "request/audit.h"
 #include "request/permit.h"
 #include "result_outline.h"
+#include "session/idle_transactions.h"
 #include "session/response_budget.h"
 
 /* The state of a call's exchange. */
@@ -19,6 +20,7 @@ typedef struct caller {
         call_done *done;
         void *arg;
         call_kind kind;
+        bool was_idle;         /* its transaction was among the idle ones */
 } caller;
 
 _Static_assert(sizeof(caller) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
@@ -50,6 +52,9 @@ static void finish(exchange *ex, const call_result *result) {
                 writers_end(ex->gw, ex->params.database, transaction, WRITER_ENDED);
         else
                 writers_note_step(ex, result->status == 200 ? &result->fields : NULL);
+        if (!result->ended && own.kind != CALL_ROLLBACK &&
+            (own.was_idle || (own.kind == CALL_BEGIN && result->status == 200)))
+                idle_transactions_add(ex, transaction);
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
         if (client != NULL && exchange_waits_for(client, &for_call)) {
                 exchange_end_wait(client);
@@ -355,7 +360,12 @@ void call_start(exchange *client, const call *c, call_done *done, void *arg) {
                                            .fields = { .error = ERROR_OVERLOADED }, .retry_after_s = 1 });
                 return;
         }
-        *(caller *) exchange_own(ex) = (caller) { .client_id = client->id, .done = done, .arg = arg, .kind = c->kind };
+        *(caller *) exchange_own(ex) = (caller) {
+                .client_id = client->id, .done = done, .arg = arg, .kind = c->kind,
+                .was_idle = c->kind > CALL_BEGIN && idle_transactions_remove(ex->gw, ex->params.database,
+                                                                             &c->transaction),
+        };
+        client->op->call = ex;
         exchange_hold(client, &for_call, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
         if (client->op->share != NULL)
                 send_within_budget(ex, client->op->share, c->statements);
@@ -366,12 +376,10 @@ void call_start(exchange *client, const call *c, call_done *done, void *arg) {
 /* --- ending --------------------------------------------------------------------------- */
 
 exchange *call_of(const exchange *client) {
-        exchange *ex;
-        for (uint32_t cursor = 0; (ex = exchange_next(&client->gw->exchanges, &cursor)) != NULL;)
-                if (ex->op->kind == EXCHANGE_CALL && ex->op->done == on_done &&
-                    ((const caller *) exchange_own(ex))->client_id == client->id)
-                        return ex;
-        return NULL;
+        exchange *ex = client->op->call;
+        const bool is_its_call = ex != NULL && ex->op->kind == EXCHANGE_CALL && ex->op->done == on_done &&
+                                 ((const caller *) exchange_own(ex))->client_id == client->id;
+        return is_its_call ? ex : NULL;
 }
 
 void call_cancel(const exchange *client, bool steps) {
@@ -389,7 +397,7 @@ void call_cancel(const exchange *client, bool steps) {
         }
 }
 
-bool call_end(const exchange *client, const char *text) {
+bool call_end(const exchange *client, const failure_answer *why) {
         gateway *gw = client->gw;
         exchange *ex = call_of(client);
         if (ex == NULL)
@@ -397,7 +405,7 @@ bool call_end(const exchange *client, const char *text) {
         const call_kind kind = kind_of(ex);
         const rq_uuid transaction = ex->op->interactive.id;
         const uint64_t database = ex->params.database;
-        if (kind == CALL_ROLLBACK || !backend_end(ex, text))
+        if (kind == CALL_ROLLBACK || !backend_end(ex, why))
                 return false;
         if (call_is_step(kind))
                 call_discard(gw, database, &transaction); /* the step may not have begun, or may be over */
@@ -406,6 +414,7 @@ bool call_end(const exchange *client, const char *text) {
 
 void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         exchange *ex = exchange_open_internal(gw, LINK_WAIT_MS * 1000);
+        (void) idle_transactions_remove(gw, database, transaction);
         if (ex == NULL) { /* the store's idle timeout ends it */
                 writers_end(gw, database, transaction, WRITER_ROLLED_BACK);
                 return;

@@ -67,8 +67,8 @@ void call_start(exchange *client, const call *c, call_done *done, void *arg);
  * transaction is rolled back. Whatever may be in the log continues. */
 void call_cancel(const exchange *client, bool steps);
 
-/* Fails the call with this message, and rolls back its transaction. false: it may be in the log already. */
-bool call_end(const exchange *client, const char *text);
+/* Fails the call with this response, and rolls back its transaction. false: it may be in the log already. */
+bool call_end(const exchange *client, const failure_answer *why);
 
 /* The exchange that works for the client. NULL: there is none, or it has reached its commit. */
 exchange *call_of(const exchange *client);

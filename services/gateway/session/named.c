@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/table.h"
+#include "request/holding.h"
 #include "routing_hint.h"
 #include "state/gateway.h"
 
@@ -15,6 +16,7 @@ struct named_session {
         rq_hash128 owner;
         uint64_t database;
         uint64_t used_us;
+        holding holding;
         session session;
         named_lock *holder;      /* NULL: the lock is free */
         rq_list waiting;         /* locks, in their order */
@@ -82,11 +84,14 @@ static void free_unused(named_session *n) {
 }
 
 void named_end(gateway *gw, named_session *n) {
+        static const failure_answer ended = { .status = 500, .error = ERROR_CANCELED,
+                                              .text = "the session has ended, and its transaction was rolled back" };
         if (n->ended)
                 return;
         const session_work *work = n->holder != NULL && !gw->stopping ? n->holder->work : NULL;
         if (work != NULL && work->waiting && call_is_step(work->kind)) /* first: its request may release the lock */
-                (void) call_end(work->client, "the session has ended, and its transaction was rolled back");
+                (void) call_end(work->client, &ended);
+        holding_release(&n->holding);
         (void) rq_table_remove(&gw->named->by_name, place_of(&n->name));
         rq_list_remove(&n->node);
         n->ended = true;
@@ -145,6 +150,16 @@ static void note_use(named_session *n) {
 
 static void on_abandoned(void *arg);
 
+/* Requests that wait for a stream's transaction continue, and are refused. */
+static void on_client_lost(gateway *gw, holding *h) {
+        named_session *n = RQ_LIST_ENTRY(h, named_session, holding);
+        if (n->stream == OWNER_IDLE)
+                on_abandoned(n);
+        named_end(gw, n);
+}
+
+static const holding_kind of_session = { .end = on_client_lost, .outlives_jwt = true };
+
 static rq_hash128 user_of(const exchange *ex) {
         if (ex->identity != NULL)
                 return (rq_hash128) { .low = ex->identity->owner };
@@ -173,6 +188,7 @@ bool named_new(const exchange *ex, char ret_name[static NAMED_BYTES + 1]) {
                 return false;
         }
         note_use(n);
+        holding_take(&n->holding, &of_session, ex);
         rq_hex_write(n->name.bytes, RQ_UUID_BYTES, ret_name);
         return true;
 }
@@ -284,6 +300,8 @@ static void advance(named_session *n) {
 
 void named_acquire(named_session *n, named_lock *lock, session_work *work, named_need need, named_granted *granted) {
         const bool waits = !may_run(n, need);
+        if (!n->ended)
+                holding_take(&n->holding, &of_session, work->client);
         if (waits && n->waiting_count >= NAMED_WAITING_MAX && need != NAMED_CONTINUES) {
                 granted(work, &(named_refusal) { 503, ERROR_OVERLOADED,
                                                  "100 requests wait for this session: nothing was done, try again" });

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "clash.h"
 #include "messages/statement.h"
+#include "request/tally.h"
 #include "routing_hint.h"
 #include "result_outline.h"
 #include "session/cut.h"
@@ -103,10 +104,13 @@ static void respond(session_work *w, session_action action, const call_result *d
         } else if (action == DO_REPORT) {
                 result.document = result_without_session(done->document, &done->fields);
         }
+        if (result.refusal != NULL || (action == DO_REPORT && done->fields.error != ERROR_NONE))
+                tally_failure(w->client);
         w->protocol->on_result(w, &result);
 }
 
 void session_refuse(session_work *w, const char *text, error_code code) {
+        tally_failure(w->client);
         w->protocol->on_result(w, &(session_result) { .refusal = text, .code = code, .error = code });
 }
 

@@ -13,6 +13,7 @@
 #include "base/steady_clock.h"
 #include "core/consistency.h"
 #include "core/metrics.h"
+#include "core/usage.h"
 #include "server/wheel.h"
 #include "server/http_server.h"
 #include "ipc/ipc_endpoint.h"
@@ -142,6 +143,7 @@ typedef struct gateway {
         service_seen seen_consensus, seen_store;
         node_view node;
         metrics metrics;
+        usage_table usage;
         uint64_t started_wall_us, started_mono_us;
         uint64_t last_backup_wall_us; /* when the last backup was sent whole; 0: none was */
 
@@ -156,6 +158,8 @@ typedef struct gateway {
         bool stopping;
         rq_list waiting;              /* exchanges that wait for a link */
         rq_list arriving;             /* requests with data whose body is coming, the oldest first */
+        rq_list holdings;             /* request/holding.h */
+        rq_timer recheck_timer;       /* api/recheck.h */
         rq_list node_waits;           /* exchanges that wait for the node's state to change */
         uint64_t leaderless_since_us; /* monotonic; 0: a leader is known */
         struct write_queues *queues;  /* cluster/queue.h */
@@ -164,6 +168,7 @@ typedef struct gateway {
         restore_wait restore;
         drain drain;
         hrana_streams *hrana;         /* libSQL's streams between two requests */
+        struct idle_transactions *idle_transactions; /* session/idle_transactions.h */
         named_sessions *named;        /* sessions with a URL */
         struct response_budget *responses; /* session/response_budget.h */
         uint64_t breaks;              /* how often the link to consensus broke so far */

@@ -4,7 +4,7 @@
 
 /* Each request is a row. */
 static void show(control *c, const json_value *requests) {
-        static const char *const members[] = { "id", "seconds", "state", "path", "client", "sql" };
+        static const char *const members[] = { "id", "seconds", "state", "path", "client", "database", "user", "sql" };
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
         for (const json_value *q = requests != NULL ? requests->first : NULL; q != NULL; q = q->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf row = {0};
@@ -14,7 +14,8 @@ static void show(control *c, const json_value *requests) {
                 (void) rq_buf_printf(&rows, "%s%.*s]", rows.size > 0 ? "," : "", (int) row.size,
                                      (const char *) row.data);
         }
-        table_show(c, "[\"request\",\"seconds\",\"state\",\"path\",\"client\",\"first statement\"]",
+        table_show(c, "[\"request\",\"seconds\",\"state\",\"path\",\"client\",\"database\",\"user\","
+                      "\"first statement\"]",
                    rq_buf_bytes(&rows));
 }
 

@@ -247,6 +247,7 @@ bool applier_may_take_long(const applier *a) {
         return atomic_load_explicit(&a->entry.may_take_long, memory_order_relaxed);
 }
 const struct pulse *applier_pulse(const applier *a) { return &a->entry.pulse; }
+uint64_t applier_database(const applier *a) { return a->options.number; }
 struct statement_figures *applier_figures(const applier *a) { return a->options.figures; }
 struct temporaries *applier_temporaries(const applier *a) { return a->options.temporaries; }
 const struct rowid_conflicts *applier_rowid_conflicts(const applier *a) { return &a->entry.rowid_conflicts; }

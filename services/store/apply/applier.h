@@ -135,6 +135,7 @@ const store_state *applier_state(const applier *a);
 uint64_t applier_running_index(const applier *a); /* the write that runs now; 0: none. Any thread */
 bool applier_may_take_long(const applier *a);     /* see entry_context.h. Any thread */
 const struct pulse *applier_pulse(const applier *a); /* likewise */
+uint64_t applier_database(const applier *a); /* its number */
 struct statement_figures *applier_figures(const applier *a); /* the option, which reads use, too */
 struct temporaries *applier_temporaries(const applier *a);   /* likewise */
 const struct rowid_conflicts *applier_rowid_conflicts(const applier *a); /* any thread */

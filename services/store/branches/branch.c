@@ -103,9 +103,9 @@ static rq_err watch_header(branch *b, bool is_first) {
 
 static void branch_freep(branch **b) { *b = branch_free(*b); }
 
-rq_err branch_new(files *f, temporaries *sessions, statement_figures *figures, past_db *take_db,
-                  branch **ret_branch) {
-        const entry_options options = { .spill_dir_fd = -1, .figures = figures, .temporaries = sessions };
+rq_err branch_new(files *f, const applier *a, past_db *take_db, branch **ret_branch) {
+        const entry_options options = { .spill_dir_fd = -1, .figures = applier_figures(a),
+                                        .temporaries = applier_temporaries(a), .database = applier_database(a) };
         RQ_CLEANUP(branch_freep) branch *b = calloc(1, sizeof *b);
         if (b == NULL) {
                 (void) past_db_close(take_db);

@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "apply/applier.h"
 #include "changes/change_log.h"
 #include "execute/temporaries.h"
 #include "result.h"
@@ -15,12 +16,9 @@
 #define BRANCH_OWN_BYTES_MAX (UINT64_C(4) * 1024 * 1024 * 1024)
 
 typedef struct branch branch;
-struct statement_figures;
 
-/* Takes the past state, which may write, also if it fails. sessions: keeps their temporary tables. It and
- * figures are borrowed, and may be NULL. Errors: RQ_ENOMEM, RQ_EIO, RQ_ENOSPC. */
-rq_err branch_new(files *f, temporaries *sessions, struct statement_figures *figures, past_db *take_db,
-                  branch **ret_branch);
+/* Takes the past state, which may write, also if it fails. Errors: RQ_ENOMEM, RQ_EIO, RQ_ENOSPC. */
+rq_err branch_new(files *f, const applier *a, past_db *take_db, branch **ret_branch);
 branch *branch_free(branch *b);
 
 /* For the writes that follow. */

@@ -168,18 +168,18 @@ change_log *branches_hold_changes(branches *all, rq_bytes id, rq_bytes asker, ui
         return log;
 }
 
-static const char *overdue(const slot *s) {
+static const char *overdue(const slot *s, const database_catalog *catalog, uint64_t database) {
         if (s->branch == NULL || s->taken)
                 return NULL;
         if (rq_clock_mono_us() - s->used_us > IDLE_US)
                 return "it had no request for an hour";
-        return branch_why_overdue(s->branch);
+        return owner_why_gone(&s->owner, catalog, database) ?: branch_why_overdue(s->branch);
 }
 
-void branches_tend(branches *all) {
+void branches_tend(branches *all, const database_catalog *catalog, uint64_t database) {
         for (slot *s = all->slots; s < all->slots + SLOTS && branches_count(all) > 0; s++) {
                 (void) pthread_mutex_lock(&all->mutex);
-                const char *why = overdue(s);
+                const char *why = overdue(s, catalog, database);
                 branch *ended = why != NULL ? end(all, s, why) : NULL;
                 (void) pthread_mutex_unlock(&all->mutex);
                 (void) branch_free(ended);

@@ -4,6 +4,7 @@
 #define RQ_STORE_BRANCHES_H
 
 #include "branches/branch.h"
+#include "catalog.h"
 
 typedef struct branches branches;
 
@@ -27,8 +28,9 @@ void branches_give_back(branches *all, branch *b, const char *why_ended);
  * *ret_base: the last entry of the database that the branch contains. */
 change_log *branches_hold_changes(branches *all, rq_bytes id, rq_bytes asker, uint64_t *ret_base);
 
-/* Ends branches that are idle for too long, or whose state the history has lost. To be called about each second. */
-void branches_tend(branches *all);
+/* Ends branches that are idle for too long, whose state the history has lost, or whose database or user the catalog
+ * has lost. To be called about each second. */
+void branches_tend(branches *all, const database_catalog *catalog, uint64_t database);
 
 uint32_t branches_count(branches *all);
 

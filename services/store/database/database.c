@@ -202,11 +202,11 @@ rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, 
                                    newest_clock_us, disk_uuid);
 }
 
-void database_tend(database *d) {
+void database_tend(database *d, const database_catalog *catalog) {
         if (d->transactions != NULL)
-                transactions_tend(d->transactions);
+                transactions_tend(d->transactions, catalog, d->options.number);
         if (d->branches != NULL)
-                branches_tend(d->branches);
+                branches_tend(d->branches, catalog, d->options.number);
 }
 
 void database_stop(database *d) {

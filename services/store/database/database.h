@@ -91,8 +91,9 @@ int database_keyed_tables(database *d);
 bool database_has_unenforced_keys(database *d);
 #define UNENFORCED_KEYS_MARK_NAME "unenforced-keys"
 
-/* Ends transactions and branches that have expired. To be called about each second. */
-void database_tend(database *d);
+/* Ends transactions and branches that have expired, or whose database or user is dropped. To be called about each
+ * second. */
+void database_tend(database *d, const database_catalog *catalog);
 
 /* Ends transactions, branches and the writer; see apply_thread_free(). Both calls accept a closed database. */
 void database_stop(database *d);

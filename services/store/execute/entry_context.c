@@ -100,6 +100,7 @@ rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *ho
         if (r < 0)
                 return r;
         c->figures = options->figures;
+        c->database = options->database;
         statements_count_in(c->statements, c->figures);
         c->level = 0;
         c->json = json_writer_new();

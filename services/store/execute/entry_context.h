@@ -43,6 +43,7 @@ typedef struct entry_options {
         statement_figures *figures; /* where statements are counted; NULL: nowhere */
         const rq_uuid *disk_uuid;   /* writes that another node took get no result; NULL or zero: all get one */
         struct temporaries *temporaries; /* the sessions' temporary tables; NULL: there are none */
+        uint64_t database;          /* the number of the one that new temporary tables belong to */
 } entry_options;
 
 typedef struct entry_context {
@@ -81,6 +82,7 @@ typedef struct entry_context {
         const obstacle *obstacle;   /* says which entries aren't run */
         const rq_uuid *disk_uuid;   /* entry_options */
         struct temporaries *temporaries; /* likewise */
+        uint64_t database;          /* likewise */
         capture *capture;           /* records changes of rows; NULL: nobody does */
         rowid_conflicts rowid_conflicts;
         _Atomic uint64_t running_index;

@@ -292,7 +292,8 @@ static rq_err keep_temporary(request_run *r) {
         uint64_t id = t->id, version = t->version;
         /* An entry of the log always brings an id. On a branch it is assigned when the first table exists. */
         if (!none && id == 0 && r->c->home.is_branch &&
-            (id = temporaries_add(r->c->temporaries, statements_rights(r->c->statements), &version)) == 0)
+            (id = temporaries_add(r->c->temporaries, r->c->database, statements_rights(r->c->statements),
+                                  &version)) == 0)
                 return RQ_ENOMEM;
         r->notes->temporary = none ? 0 : id;
         if (none || r->c->temporaries == NULL || !temporaries_has(r->c->temporaries, id))

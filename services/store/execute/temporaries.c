@@ -1,6 +1,7 @@
 #include "execute/temporaries.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -10,8 +11,9 @@
 
 typedef struct kept {
         rq_list node;
-        uint64_t id, version, used_us;
+        uint64_t id, version, used_us, database;
         owner owner;
+        char token[ACCESS_NAME_BYTES_MAX + 1]; /* the id of the one that has used them last; empty: none did */
         rq_buf image;
 } kept;
 
@@ -77,11 +79,19 @@ static uint64_t new_number(void) {
         return number;
 }
 
-uint64_t temporaries_add(temporaries *t, rq_bytes asker, uint64_t *ret_version) {
+static void note_user(kept *k, rq_bytes asker) {
+        const rq_bytes token = rights_decode(asker).token;
+        owner_set(&k->owner, asker);
+        (void) snprintf(k->token, sizeof k->token, "%.*s", (int) token.size,
+                        token.size > 0 ? (const char *) token.data : "");
+}
+
+uint64_t temporaries_add(temporaries *t, uint64_t database, rq_bytes asker, uint64_t *ret_version) {
         kept *k = calloc(1, sizeof *k);
         if (k == NULL)
                 return 0;
-        owner_set(&k->owner, asker);
+        k->database = database;
+        note_user(k, asker);
         const uint64_t id = k->id = new_number();
         *ret_version = k->version = new_number();
         k->used_us = rq_clock_mono_us();
@@ -98,8 +108,10 @@ bool temporaries_are_foreign(temporaries *t, uint64_t id, rq_bytes asker) {
         if (asker.size == 0)
                 return false;
         (void) pthread_mutex_lock(&t->mutex);
-        const kept *k = find(t, id);
+        kept *k = find(t, id);
         const bool is_foreign = k != NULL && !owner_admits(&k->owner, asker);
+        if (k != NULL && !is_foreign)
+                note_user(k, asker);
         (void) pthread_mutex_unlock(&t->mutex);
         return is_foreign;
 }
@@ -146,11 +158,24 @@ rq_err temporaries_set(temporaries *t, uint64_t id, uint64_t from, uint64_t vers
         return r;
 }
 
-void temporaries_tend(temporaries *t) {
-        const uint64_t now_us = rq_clock_mono_us();
+static bool has_lost_token(const kept *k, const database_catalog *catalog, uint64_t date_us) {
+        if (k->token[0] == '\0' || catalog->access == NULL ||
+            access_catalog_index(catalog->access) < k->owner.catalog_index)
+                return false;
+        const Rq__AccessToken *token = access_find_token(access_catalog_content(catalog->access),
+                                                         rq_bytes_text(k->token));
+        return token == NULL || (token->expires_us != 0 && token->expires_us <= date_us);
+}
+
+void temporaries_tend(temporaries *t, const database_catalog *catalog, uint64_t date_us) {
         (void) pthread_mutex_lock(&t->mutex);
-        for (kept *k; (k = oldest(t)) != NULL && now_us > k->used_us &&
-                      now_us - k->used_us > TEMPORARIES_IDLE_S * UINT64_C(1000000);)
-                drop(t, k);
+        const uint64_t now_us = rq_clock_mono_us();
+        for (rq_list *at = t->all.next, *next; at != &t->all; at = next) {
+                kept *k = RQ_LIST_ENTRY(at, kept, node);
+                next = at->next;
+                if (now_us > k->used_us + TEMPORARIES_IDLE_S * UINT64_C(1000000) ||
+                    owner_why_gone(&k->owner, catalog, k->database) != NULL || has_lost_token(k, catalog, date_us))
+                        drop(t, k);
+        }
         (void) pthread_mutex_unlock(&t->mutex);
 }

@@ -77,7 +77,7 @@ static rq_err make_branch(const database *d, past_job *job) {
                 return r;
         past_ask_time(past_commit(past_db_past(db))->clock_us, time);
         const bool is_complete = past_ask_is_complete(d->files, d->applier, job->query->as_of, db);
-        r = branch_new(d->files, applier_temporaries(d->applier), applier_figures(d->applier), db, &b);
+        r = branch_new(d->files, d->applier, db, &b);
         if (r < 0)
                 return say(job, RQ_EIO, "cannot create a branch: ", rq_err_text(r));
         past_rest(past_db_past(db));

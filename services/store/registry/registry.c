@@ -193,7 +193,7 @@ void registry_tick(registry *r, const record_header *last) {
         EACH_SLOT(&r->open, s) {
                 if (s->phase != SLOT_RUNNING)
                         continue;
-                database_tend(&s->db);
+                database_tend(&s->db, r->catalog);
                 reader_cache_tick(s->readers);
                 if (RQ_TAKE(s->was_used, false))
                         s->used_us = now_us;

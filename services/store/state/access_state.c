@@ -14,12 +14,21 @@ static size_t list_concurrent(const database_catalog *c, uint64_t numbers[static
         return count;
 }
 
+static size_t list_present(const database_catalog *c, uint64_t numbers[static DATABASES_MAX]) {
+        size_t count = 0;
+        for (size_t i = 0; i < c->count && count < DATABASES_MAX; i++)
+                if (c->entries[i].state != DATABASE_DROPPED)
+                        numbers[count++] = c->entries[i].number;
+        return count;
+}
+
 void store_tell_access(store *s, ipc_link *new_link) {
         const database_catalog *c = router_catalog(s->router);
         const Rq__AccessState *told = &s->told_access;
         Rq__AccessState state = RQ__ACCESS_STATE__INIT;
-        uint64_t concurrent[DATABASES_MAX + 1];
-        uint8_t body[6 * (1 + WIRE_VARINT_BYTES_MAX) + sizeof s->misfit + (DATABASES_MAX + 1) * WIRE_VARINT_BYTES_MAX];
+        uint64_t concurrent[DATABASES_MAX + 1], present[DATABASES_MAX];
+        uint8_t body[8 * (1 + WIRE_VARINT_BYTES_MAX) + sizeof s->misfit +
+                     (2 * DATABASES_MAX + 1) * WIRE_VARINT_BYTES_MAX];
         state.index = access_catalog_index(c->access);
         state.enabled = c->access != NULL && access_catalog_content(c->access)->enabled;
         state.damaged = s->misfit[0] != '\0';
@@ -28,11 +37,15 @@ void store_tell_access(store *s, ipc_link *new_link) {
         const bool is_news = state.index != told->index || state.enabled != told->enabled ||
                              state.damaged != told->damaged || state.catching_up != told->catching_up ||
                              catalog_names_version(c) != s->told_names.version ||
-                             c->switches_hash != s->told_switches_hash;
+                             c->switches_hash != s->told_switches_hash || c->present_hash != s->told_present_hash;
         if (!is_news && new_link == NULL)
                 return;
         s->told_access = state;
         s->told_switches_hash = c->switches_hash;
+        s->told_present_hash = c->present_hash;
+        state.catalog_index = c->index;
+        state.present = present;
+        state.n_present = list_present(c, present);
         state.concurrent = concurrent;
         state.n_concurrent = list_concurrent(c, concurrent);
         const rq_bytes names = catalog_names_update(&s->told_names, c);

@@ -40,7 +40,7 @@ typedef struct store {
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
         catalog_names told_names;     /* its payload */
-        uint64_t told_switches_hash;  /* of the catalog that it described */
+        uint64_t told_switches_hash, told_present_hash; /* of the catalog that it described */
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;
         horizon *horizon;

@@ -35,7 +35,8 @@ static int stops(void *arg) {
 static void free_one(open_transaction **t) { *t = open_transaction_free(*t); }
 
 rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count, open_transaction **ret) {
-        const entry_options options = { .spill_dir_fd = -1, .figures = applier_figures(a) };
+        const entry_options options = { .spill_dir_fd = -1, .figures = applier_figures(a),
+                                        .database = applier_database(a) };
         RQ_CLEANUP(free_one) open_transaction *t = calloc(1, sizeof *t);
         if (t == NULL)
                 return RQ_ENOMEM;
@@ -248,8 +249,8 @@ static bool flush(void *arg, json_writer *w) {
 /* From the first temporary table on, the session's notes have a number for them. */
 static void number_temporary(open_transaction *t) {
         if (t->notes.temporary == 0 && t->tables.all != NULL)
-                t->notes.temporary = temporaries_add(t->tables.all, statements_rights(t->context.statements),
-                                                     &t->tables.version);
+                t->notes.temporary = temporaries_add(t->tables.all, t->context.database,
+                                                     statements_rights(t->context.statements), &t->tables.version);
 }
 
 static rq_err keep_temporary(open_transaction *t) {

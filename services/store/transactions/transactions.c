@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "core/owner.h"
-#include "execute/temporaries.h"
 #include "request.h"
 #include "session_notes.h"
 #include "sqlite/sqlite_memory.h"
@@ -626,8 +625,6 @@ void transactions_give_back(transactions *t, step_result *result) {
 /* --- time -------------------------------------------------------------------------------------- */
 
 static const char *overdue(const transactions *t, const entry *e, uint64_t now_us, uint64_t written) {
-        if (e->busy)
-                return NULL;
         if (now_us - e->used_us > t->limits.idle_us)
                 return "it was idle for longer than -transaction-idle-timeout";
         if (now_us - e->begun_us > t->limits.open_us)
@@ -637,10 +634,8 @@ static const char *overdue(const transactions *t, const entry *e, uint64_t now_u
         return NULL;
 }
 
-void transactions_tend(transactions *t) {
+void transactions_tend(transactions *t, const database_catalog *catalog, uint64_t database) {
         const uint64_t written = written_bytes(t);
-        if (applier_temporaries(t->applier) != NULL)
-                temporaries_tend(applier_temporaries(t->applier));
         expire_spares(t);
         for (;;) {
                 const char *why = NULL;
@@ -649,7 +644,8 @@ void transactions_tend(transactions *t) {
                  * have been idle since ever. */
                 const uint64_t now_us = rq_clock_mono_us();
                 entry *e = t->first;
-                while (e != NULL && (why = overdue(t, e, now_us, written)) == NULL)
+                while (e != NULL && (e->busy || (why = owner_why_gone(&e->owner, catalog, database)
+                                                        ?: overdue(t, e, now_us, written)) == NULL))
                         e = e->next;
                 if (e != NULL) {
                         e->busy = true;

@@ -3,6 +3,7 @@
 #ifndef RQ_STORE_TRANSACTIONS_H
 #define RQ_STORE_TRANSACTIONS_H
 
+#include "catalog.h"
 #include "transactions/abandoned.h"
 #include "transactions/open_transaction.h"
 
@@ -62,9 +63,10 @@ void transactions_note_arrival(transactions *t, const Rq__Request *query);
 /* Records why the open transactions will end with this object. why: a static text for their clients. */
 void transactions_note_loss(transactions *t, const char *why);
 
-/* Ends transactions that have been idle or open for too long, and closes expired spare connections. To be called about
- * each second, by one thread. It takes no time: another thread does what is large. */
-void transactions_tend(transactions *t);
+/* Ends transactions that have been idle or open for too long, or whose database or user the catalog has lost, and
+ * closes expired spare connections. To be called about each second, by one thread. It takes no time: another thread
+ * does what is large. */
+void transactions_tend(transactions *t, const database_catalog *catalog, uint64_t database);
 
 typedef struct transactions_stats {
         uint32_t open, spares;

@@ -6,14 +6,17 @@ import os
 import re
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from access import streams
-from access.harness import FILE_USERS, Caller, basic, grant, started
+from access.harness import FILE_USERS, Caller, basic, grant, started, tool
 from cluster_nodes import wait_for
+from session.hrana import execute
 
 OWNER = "schema,past,branch,backup,load"
+ENDLESS = "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT count(*) FROM c"
 SLOW = "(WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 40000) SELECT count(*) FROM c)"    # many times 1 ms
 
 
@@ -143,7 +146,103 @@ def records_say_what_was_acted_on(c: cases.Case) -> None:
     records(admin, "Refused GET /databases/shop/db/backup from", "user filed lacks", "RQ_DATABASE=shop")
 
 
-TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on]
+def listed(admin: Caller, **fields: object) -> dict:
+    """Waits for an entry of /requests with these fields."""
+    return wait_for(f"a request with {fields}", 30, lambda: [r for r in admin.json("GET", "/requests")["requests"] if fields.items() <= r.items()])[0]
+
+
+def requests_name_their_tenant(c: cases.Case) -> None:
+    admin = started(c)
+    shop = tenant(admin, "shop")
+    who = {"database": "shop", "user": "shop", "token_id": shop.token_id}
+    with ThreadPoolExecutor() as pool:
+        for name in ("request", "committed", "session_url", "pipeline", "socket", "branch"):
+            sql = f"{ENDLESS} AS {name}"
+            running = pool.submit(PROTOCOLS[name], shop, sql)
+            entry = listed(admin, sql=sql, state="running", statements=1, **who)
+            c.check(("socket" in entry, "branch" in entry) == (name == "socket", name == "branch"), f"{name}: {entry}")
+            if name == "request":
+                rows = json.loads(tool(c, admin.node, "rqctl", "queries", "--json").stdout)
+                c.check([(r["database"], r["user"]) for r in rows] == [("shop", "shop")], f"rqctl queries: {rows}")
+            c.check(admin.request("DELETE", "/requests/" + entry["id"]).status == 200, f"{name} can be ended")
+            c.check("administrator" in str(running.exception() or running.result()), f"{name}: its client is told")
+    records(admin, "admin requested DELETE /requests/", "(/db/tx of shop in the database shop): status 200")
+
+    admin.within("shop").json("PUT", "/db/changes")
+    wait_for("the end of the earlier socket", 30, lambda: not admin.json("GET", "/requests")["requests"])
+    socket, feed = streams.opened(shop), streams.Download(shop, "/db/changes")
+    streams.run(socket, "BEGIN IMMEDIATE")
+    streams.run(socket, "INSERT INTO t VALUES('uncommitted')")
+    socket.tell({"type": "request", "request_id": 0, "request": {"stream_id": 1, **execute(ENDLESS)}})
+    entry = listed(admin, path="/v3/socket", state="connected", streams=1, **who)
+    listed(admin, socket=entry["id"], sql=ENDLESS)
+    c.check(admin.request("DELETE", "/requests/" + entry["id"]).status == 200, "a WebSocket can be closed")
+    c.check(streams.close_of(socket) == (1000, "an administrator has closed this connection"), "its client is told")
+    c.check(admin.request("DELETE", "/requests/" + listed(admin, path="/db/changes", **who)["id"]).status == 200, "a change stream can be ended")
+    c.check([line.get("code") for line in feed.rest()] == ["CANCELED"], "its client is told")
+    shop.sql("INSERT INTO t VALUES(1)")
+    c.check(shop.rows("SELECT x FROM t") == [(1,)], "the socket's transaction is rolled back")
+    c.check(shop.within("shop").request("GET", "/requests").status == 404 and admin.using(shop.authorization).request("GET", "/requests").status == 403, "a tenant lists requests")
+
+
+def many_requests_hide_no_other(c: cases.Case) -> None:
+    admin = started(c, flags=["-transaction-idle-timeout", "1h", "-transaction-turn-timeout", "1h"])
+    loud, calm = tenant(admin, "loud"), tenant(admin, "calm")
+    loud.json("POST", "/db/tx?write", ["SELECT 1"])
+    sockets = [streams.hello(loud)[0] for _ in range(11)]
+    for socket in sockets:
+        socket.ask(*({"type": "open_stream", "stream_id": i} for i in range(100)))
+        for i in range(100):
+            socket.tell({"type": "request", "request_id": 0, "request": {**execute("INSERT INTO t VALUES(1)"), "stream_id": i}})
+    wait_for("more requests than are listed", 60, lambda: admin.json("GET", "/requests").get("omitted"))
+    socket = streams.opened(calm)
+    c.check(listed(admin, database="calm")["state"] == "connected", "the neighbor's socket")
+
+
+def metrics_of(who: Caller) -> dict[str, float]:
+    text = who.request("GET", "/metrics").body.decode()
+    return {name: float(value) for name, value in re.findall(r"^(rq_(?:database_\w+_total|http_statements_total)\S*) (\S+)$", text, re.M)}
+
+
+def metrics_count_each_database(c: cases.Case) -> None:
+    admin = started(c, users=[FILE_USERS[0], {"username": "*", "perms": ["ready"]}, {"username": "monitor", "password": "p", "perms": ["status"]}])
+    shop, blog = tenant(admin, "shop"), tenant(admin, "blog", permissions=["status"])
+    monitor = admin.using(basic("monitor", "p"))
+
+    def growth(before: dict[str, float], now: dict[str, float], name: str) -> float:
+        return sum(value - before.get(series, 0) for series, value in now.items() if name in series)
+
+    for name, send in PROTOCOLS.items():
+        for sql, errors in (("INSERT INTO t VALUES(1)", 0), ("INSERT INTO missing VALUES(1)", 1)):
+            before = metrics_of(monitor)
+            send(shop, sql)
+            now = metrics_of(monitor)
+            found = [growth(before, now, series) for series in ("rq_http_statements", 'statements_total{database="shop"}', 'errors_total{database="shop"}', '"blog"')]
+            c.check(found == [1, 1, errors, 0], f"{name}, {sql}: {found}")
+            c.check(growth(before, now, 'requests_total{database="shop"}') >= 1 and growth(before, now, 'seconds_total{database="shop"}') > 0, f"{name}: {now}")
+    for path in ("/db/execute", "/db/query", "/db/request", "/db/tx", "/v2/pipeline", "/v3/socket"):
+        c.check(f'rq_http_statements_total{{endpoint="{path}"}}' in now, f"no series for {path}")
+
+    blog.within("shop").request("POST", "/db/query", ["SELECT 1"])
+    streams.hello(blog.within("shop"))
+    users = {u["user"]: u for u in admin.within("shop").json("GET", "/db/stats")["users"]}
+    c.check(set(users) == {"shop", "admin", None} and (users["shop"]["statements"], users["shop"]["errors"]) == (2 * len(PROTOCOLS), len(PROTOCOLS)), f"users: {users}")
+    seen = admin.using(blog.authorization).request("GET", "/metrics").body
+    c.check(b'database="blog"' in seen and b"shop" not in seen and b'"default"' not in seen, "a tenant with the permission status sees other databases")
+    admin.json("DELETE", "/databases/shop")
+    wait_for("the end of a dropped database's series", 30, lambda: "shop" not in str(metrics_of(monitor)))
+
+
+def metrics_name_no_database_to_the_public(c: cases.Case) -> None:
+    admin = started(c, enable=False)
+    admin.json("PUT", "/databases/shop")
+    admin.within("shop").rows("SELECT 1")
+    response = admin.using(None).request("GET", "/metrics")
+    c.check(response.status == 200 and b"shop" not in response.body, '"*" has status')
+
+
+TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
+         requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_name_no_database_to_the_public]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

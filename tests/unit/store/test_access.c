@@ -434,7 +434,7 @@ static void test_branch(void **state) {
         queue_kind(f->b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(body, rq__sql_entry__pack(&enable, body)));
         assert_allowed(write_as(f->b, NULL, "INSERT INTO mine VALUES(1, 1)"));
         assert_int_equal(past_ask_open(f->b->files, f->b->applier, NULL, 1u << 20, &db, &index, problem), RQ_OK);
-        assert_int_equal(branch_new(f->b->files, NULL, NULL, db, &b), RQ_OK);
+        assert_int_equal(branch_new(f->b->files, f->b->applier, db, &b), RQ_OK);
         for (int allowed = 0; allowed < 2; allowed++) {
                 request_of(&q, rights_of(allowed ? "delete select" : "branch select"), "DELETE FROM secret")
                         ->branch_operation = &operation;

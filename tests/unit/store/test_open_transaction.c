@@ -652,7 +652,7 @@ static void test_a_large_one_that_is_overdue_ends_beside(void **state) {
                 disk.cut_by = pthread_self();
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__RUN, changes[large]), STEP_DONE);
                 (void) usleep(1000);
-                transactions_tend(all);
+                transactions_tend(all, &(database_catalog) {0}, DEFAULT_DATABASE);
                 assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__RUN, changes[0]), STEP_MISSING);
                 assert_string_equal(c.answer, "it was idle for longer than -transaction-idle-timeout");
                 all = transactions_free(all);

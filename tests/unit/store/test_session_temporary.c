@@ -427,7 +427,7 @@ static void test_versions(void **state) {
         temporaries *t = temporaries_new();
         uint64_t version = 0, now = 0;
         rq_buf image = {0};
-        const uint64_t id = temporaries_add(t, (rq_bytes) {0}, &version);
+        const uint64_t id = temporaries_add(t, DEFAULT_DATABASE, (rq_bytes) {0}, &version);
         assert_int_equal(temporaries_set(t, id, version, 7, rq_bytes_text("one")), RQ_OK);
         assert_int_equal(temporaries_set(t, id, version, 7, rq_bytes_text("two")), RQ_OK); /* the entry came again */
         assert_int_equal(temporaries_get(t, id, &image, &now), RQ_OK);
@@ -435,7 +435,7 @@ static void test_versions(void **state) {
         assert_int_equal(temporaries_set(t, id, version, 8, rq_bytes_text("late")), RQ_OK);
         assert_false(temporaries_has(t, id)); /* nobody knows what its client expects */
         for (int i = 0; i <= TEMPORARIES_MAX; i++)
-                assert_true(temporaries_add(t, (rq_bytes) {0}, &version) != 0);
+                assert_true(temporaries_add(t, DEFAULT_DATABASE, (rq_bytes) {0}, &version) != 0);
         rq_buf_done(&image);
         (void) temporaries_free(t);
 }

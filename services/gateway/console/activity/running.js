@@ -7,6 +7,7 @@ import { openSql } from "../sql/page.js";
 import { showPlan } from "../sql/plan.js";
 
 const SHORTEST_S = 0.2; // what is shorter would only flicker
+const TRANSFERS = ["/db/load", "/boot", "/db/backup", "/dump", "/backup", "/db/undo", "/db/branches/"]; // these have no statement
 const NOTHING = `Nothing has been running for more than ${SHORTEST_S} s.`;
 
 export class Running {
@@ -15,7 +16,7 @@ export class Running {
     this.isListed = isListed;
     this.rows = h("tbody");
     this.message = h("p.message", { role: "status", hidden: true });
-    this.table = h("table.statements.stacked", {}, h("thead", {}, h("tr", {}, ["Duration", "Statement", "Client", "State"].map((t) => h("th", {}, t)), h("td"))), this.rows);
+    this.table = h("table.statements.stacked", {}, h("thead", {}, h("tr", {}, ["Duration", "Statement", "Database", "User", "Client", "State"].map((t) => h("th", {}, t)), h("td"))), this.rows);
     this.none = h("p.quiet", {}, NOTHING);
     this.element = h("div", {}, this.message, this.none, h("div.wide", {}, this.table));
     /** @type {Map<string, HTMLElement>} */
@@ -34,11 +35,11 @@ export class Running {
     }), ids = new Set();
     this.none.textContent = NOTHING;
     for (const r of requests) {
-      if (r.sql === undefined || r.seconds < SHORTEST_S || !this.isListed(r.sql)) continue;
+      if (r.seconds < SHORTEST_S || !(r.sql === undefined ? TRANSFERS.includes(r.path) : this.isListed(r.sql))) continue;
       ids.add(r.id);
       const row = this.shown.get(r.id) ?? this.row(r);
       row.children[0].textContent = seconds(r.seconds);
-      row.children[3].textContent = r.state === "answering" ? "responding" : r.state;
+      row.children[5].textContent = r.state === "answering" ? "responding" : r.state;
     }
     for (const [id, row] of this.shown) {
       if (ids.has(id)) continue;
@@ -52,8 +53,9 @@ export class Running {
   /** @param {any} r */
   row(r) {
     const more = r.statements > 1 ? h("small", {}, ` and ${r.statements - 1} more`) : null;
-    const row = h("tr", {}, h("td.numeric"), h("td.text", {}, h("button.link", { title: "Open in SQL editor", onclick: () => openSql(r.sql) }, h("code", {}, r.sql)), more),
-      h("td", {}, r.client), h("td"), h("td.actions", {}, may("query") ? h("button", { onclick: () => showPlan(r.sql) }, "Plan") : null, h("button", { onclick: () => this.end(r.id) }, r.writes ? "Try to stop" : "Stop")));
+    const what = r.sql === undefined ? r.path : h("button.link", { title: "Open in SQL editor", onclick: () => openSql(r.sql) }, h("code", {}, r.sql));
+    const row = h("tr", {}, h("td.numeric"), h("td.text", {}, what, more),
+      h("td", {}, r.database ?? ""), h("td", {}, r.user ?? ""), h("td", {}, r.client), h("td"), h("td.actions", {}, may("query") && r.sql !== undefined ? h("button", { onclick: () => showPlan(r.sql) }, "Plan") : null, h("button", { onclick: () => this.end(r.id) }, r.writes ? "Try to stop" : "Stop")));
     this.shown.set(r.id, row);
     this.rows.append(row);
     return row;

@@ -29,11 +29,13 @@ export class Statistics {
     this.isListed = isListed;
     this.costly = h("tbody");
     this.slow = h("tbody");
+    this.users = h("tbody");
+    this.byUser = h("div", {}, h("h2", {}, "Users"), table(["Total", "User", "Requests", "Statements", "Errors"], this.users));
     this.none = h("p.quiet", {}, "No slow statements.");
     this.since = h("p.quiet");
     this.failure = h("p.message.error", { role: "alert", hidden: true });
-    this.element = h("div.statistics", {}, h("h2", {}, "Slow statements"), this.none, table(["Ended", "Statement", "Duration", "Wait", "Rows"], this.slow),
-      h("h2", {}, "Top statements by total time"), this.since, table(["Total", "Statement", "Calls", "Mean", "Max", "Rows", "Errors"], this.costly),
+    this.element = h("div.statistics", {}, h("h2", {}, "Slow statements"), this.none, table(["Ended", "Statement", "User", "Duration", "Wait", "Rows"], this.slow),
+      h("h2", {}, "Top statements by total time"), this.since, table(["Total", "Statement", "Calls", "Mean", "Max", "Rows", "Errors"], this.costly), this.byUser,
       may("all") ? h("p", {}, h("button", { onclick: () => this.reset() }, "Reset statistics …")) : null, this.failure);
   }
 
@@ -43,11 +45,15 @@ export class Statistics {
     this.since.textContent = `Since ${new Date(since).toLocaleString()}, on this node. Literal values are omitted.`;
     this.none.hidden = slow.length > 0;
     /** @type {HTMLElement} */ (this.slow.parentElement).hidden = slow.length === 0;
-    renew(this.slow, slow.slice(0, SHOWN).map((/** @type {any} */ s) => h("tr", { "data-key": s.sql }, numeric(moment(s.ended)), statement(s.sql),
+    renew(this.slow, slow.slice(0, SHOWN).map((/** @type {any} */ s) => h("tr", { "data-key": s.sql }, numeric(moment(s.ended)), statement(s.sql), h("td", {}, s.user ?? ""),
       numeric(seconds(s.seconds), "Duration"), numeric(seconds(s.waited_seconds), "Wait"), numeric(count(s.rows), "Rows"), plan(s.sql))));
     renew(this.costly, statements.slice(0, SHOWN).map((/** @type {any} */ s) => h("tr", { "data-key": s.sql }, numeric(seconds(s.seconds)), statement(s.sql), numeric(count(s.calls), "Calls"),
       numeric(seconds(s.seconds / Math.max(1, s.calls)), "Mean"), numeric(seconds(s.max_seconds), "Max"), numeric(count(s.rows), "Rows"),
       numeric(s.errors > 0 ? count(s.errors) : "", "Errors"), plan(s.sql))));
+    const users = all.users ?? [];
+    this.byUser.hidden = !users.some((/** @type {any} */ u) => u.user !== null);
+    renew(this.users, users.map((/** @type {any} */ u) => h("tr", { "data-key": u.user ?? "" }, numeric(seconds(u.seconds)), h("td.text", {}, u.user ?? "(others)"),
+      numeric(count(u.requests), "Requests"), numeric(count(u.statements), "Statements"), numeric(u.errors > 0 ? count(u.errors) : "", "Errors"), h("td"))));
   }
 
   async reset() {
