@@ -5,8 +5,8 @@ if(RQ_SANITIZE) # every stored byte passes through it
   set_source_files_properties(base/checksum.c PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 
-add_library(rq_share STATIC share/fair_queue.c share/quota.c share/resources.c)
-target_link_libraries(rq_share PUBLIC rq_base)
+add_library(rq_share STATIC share/fair_queue.c share/global_quota.c share/quota.c share/resources.c)
+target_link_libraries(rq_share PUBLIC rq_base PRIVATE Threads::Threads)
 
 add_library(rq_folder STATIC folder/aside.c)
 target_link_libraries(rq_folder PUBLIC rq_base)

@@ -20,6 +20,7 @@ void http_conn_add_warning(http_conn *conn, rq_bytes field) { (void) rq_buf_appe
 rq_bytes http_conn_warnings(const http_conn *conn) { return rq_buf_bytes(&conn->warnings); }
 void http_conn_count_as(http_conn *conn, unsigned place) { conn->request.counted_as = place; }
 void http_conn_set_data(http_conn *conn, void *data) { conn->data = data; }
+void http_conn_set_response_owner(http_conn *conn, uint64_t owner) { conn->response_owner = owner; }
 void *http_conn_data(const http_conn *conn) { return conn->data; }
 size_t http_conn_queued(const http_conn *conn) { return transport_queued(&conn->transport); }
 void http_conn_keep_on_eof(http_conn *conn) {

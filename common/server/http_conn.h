@@ -84,6 +84,7 @@ void http_conn_count_as(http_conn *conn, unsigned place);
 /* A pointer for the code that answers. It is NULL at first and after an answer. */
 void http_conn_set_data(http_conn *conn, void *data);
 void *http_conn_data(const http_conn *conn);
+void http_conn_set_response_owner(http_conn *conn, uint64_t owner); /* for http_server_visit_buffers() */
 
 enum {
         HTTP_KEY_BYTES_MAX        = 128, /* the limit of an Idempotency-Key */

@@ -191,14 +191,12 @@ rq_err http_server_listen(http_server *server, const http_place *place) {
 
 const char *http_server_address(const http_server *server) { return server->address; }
 
-size_t http_server_buffered_bytes(const http_server *server, size_t least_bytes) {
-        size_t bytes = 0;
+void http_server_visit_buffers(const http_server *server, size_t least_bytes, http_buffer_visitor *visit, void *arg) {
         for (rq_list *node = server->conns.next; node != &server->conns; node = node->next) {
                 const http_conn *conn = RQ_LIST_ENTRY(node, http_conn, node);
                 if (conn->transport.out.size > least_bytes && (conn->answer != ANSWER_STREAMING || conn->probe != NULL))
-                        bytes += conn->transport.out.size;
+                        visit(arg, conn->response_owner, conn->transport.out.size);
         }
-        return bytes;
 }
 
 bool http_server_is_local(const http_server *server) {

@@ -63,9 +63,10 @@ rq_err http_server_listen(http_server *server, const http_place *place);
 /* "host:port" or "unix:/path" of the first socket. */
 const char *http_server_address(const http_server *server);
 
-/* The size of the output buffers above least_bytes that hold whole responses or WebSocket messages. Streamed responses
- * have flow control, and are not counted. Visits every connection. */
-size_t http_server_buffered_bytes(const http_server *server, size_t least_bytes);
+/* Reports the output buffers above least_bytes that hold whole responses or WebSocket messages. Streamed responses
+ * have flow control, and are left out. It looks at every connection. owner: from http_conn_set_response_owner(). */
+typedef void http_buffer_visitor(void *arg, uint64_t owner, size_t bytes);
+void http_server_visit_buffers(const http_server *server, size_t least_bytes, http_buffer_visitor *visit, void *arg);
 
 /* Whether all sockets are Unix sockets or bound to loopback addresses. */
 bool http_server_is_local(const http_server *server);

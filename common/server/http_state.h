@@ -96,6 +96,7 @@ struct http_conn {
         http_request request;
         uint64_t body_bytes, progress_bytes;
         void *data;
+        uint64_t response_owner;
         rq_buf warnings;         /* header fields for the response: http_conn_add_warning() */
         void *sent_note;         /* see http_conn_await_sent(); NULL: none */
         rq_buf watched;          /* see http_conn_watch(); empty: nobody watches */

@@ -77,4 +77,7 @@ enum { QUOTA_REFUSAL_BYTES = 384 };
  * database, which gets the released text alone while it has no neighbors. Returns text. */
 const char *quota_refusal(const quota *q, uint64_t owner, rq_bytes database, char text[static QUOTA_REFUSAL_BYTES]);
 
+/* The name in the refusal of a service that knows only numbers. The gateway replaces it (core/failure.c). */
+#define QUOTA_UNNAMED "in use"
+
 #endif

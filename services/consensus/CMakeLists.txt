@@ -12,7 +12,7 @@ rq_consensus_library(rq_raft raft)
 target_include_directories(rq_raft PRIVATE ${CMAKE_SOURCE_DIR}/common)
 
 rq_consensus_library(rq_consensus_core core)
-target_link_libraries(rq_consensus_core PUBLIC rq_raft rq_base rq_proto)
+target_link_libraries(rq_consensus_core PUBLIC rq_raft rq_base rq_proto rq_share)
 
 rq_consensus_library(rq_consensus_io io)
 target_link_libraries(rq_consensus_io PUBLIC rq_base rq_folder rq_loop rq_proto Threads::Threads)

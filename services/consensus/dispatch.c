@@ -87,7 +87,7 @@ static rq_err refuse(consensus *c, ipc_link *link, uint64_t request_id, rq_err e
                 break;
         case RQ_EFULL:
                 a.reason = REASON_OVERLOADED;
-                a.text = "too many requests are waiting for the log";
+                a.text = driver_why_full(c->driver);
                 break;
         case RQ_ENOMEM:
                 a.reason = REASON_OVERLOADED;

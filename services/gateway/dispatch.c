@@ -22,6 +22,7 @@
 #include "cluster/leader_wait.h"
 #include "database_mark.h"
 #include "json/json_writer.h"
+#include "request/shares.h"
 #include "server/origin.h"
 #include "request/answers.h"
 #include "request/audit.h"
@@ -101,34 +102,69 @@ static uint64_t patience_us(const params *p) {
                                                    : TIMEOUT_DEFAULT_S * UINT64_C(1000000);
 }
 
-/* Refuses a request because too many are under way. close: what is left of its body is not waited
- * for. */
-static void refuse_as_overloaded(gateway *gw, http_conn *conn, bool close) {
-        const http_head head = { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1, .close = close };
+static void refuse_inflight(gateway *gw, http_conn *conn) {
         gw->metrics.gateway.requests_refused_inflight++;
-        http_refuse_with(conn, head, FAILURE_BUSY_TEXT);
+        refuse_for_now(conn, ERROR_OVERLOADED, FAILURE_BUSY_TEXT);
 }
 
-static void refuse_inflight(gateway *gw, http_conn *conn) { refuse_as_overloaded(gw, conn, false); }
-
-/* Makes room for another request. Bodies that drip must not keep others out: the one that has been
- * coming for longest is given up. */
-static bool make_room(gateway *gw, uint64_t now_ns) {
-        if (rq_list_empty(&gw->arriving))
-                return false;
-        exchange *ex = RQ_LIST_ENTRY(gw->arriving.next, exchange, arriving);
-        if (now_ns - ex->started_ns < ARRIVING_MS * UINT64_C(1000000))
-                return false;
+/* closes: what is left of its body is not waited for. */
+static void end_without_slot(exchange *ex, bool closes) {
+        const http_head head = { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1, .close = closes };
+        char text[QUOTA_REFUSAL_BYTES];
         http_conn *conn = ex->conn;
-        gw->metrics.server.slow_clients++;
+        (void) share_refusal(ex, RESOURCE_REQUESTS, text);
+        ex->gw->metrics.gateway.requests_refused_inflight++;
         exchange_free(ex);
-        refuse_as_overloaded(gw, conn, true);
-        return true;
+        http_refuse_with(conn, head, text);
+}
+
+/* Bodies that drip must not keep other requests of their database out: the one that began first is given up. */
+static bool make_room(const exchange *newer) {
+        gateway *gw = newer->gw;
+        for (rq_list *at = gw->arriving.next; at != &gw->arriving; at = at->next) {
+                exchange *ex = RQ_LIST_ENTRY(at, exchange, arriving);
+                if (newer->started_ns < ex->started_ns + ARRIVING_MS * UINT64_C(1000000))
+                        return false;
+                if (ex->params.database == newer->params.database) {
+                        gw->metrics.server.slow_clients++;
+                        end_without_slot(ex, true);
+                        return true;
+                }
+        }
+        return false;
 }
 
 enum { LITTLE_BODY_BYTES = 64 * 1024 }; /* however many requests have one, they take no memory worth counting */
 
-/* Makes the exchange of a request. False: too many requests are there, and this one was answered. */
+/* Requests about the state of the node are served even under too much load. */
+static bool needs_slot(const exchange *ex) {
+        return ex->endpoint->body_bytes_max > LITTLE_BODY_BYTES && ex->endpoint->body_bytes_max != BODY_ANY;
+}
+
+static bool take_slot(exchange *ex) {
+        return !needs_slot(ex) || share_take(ex, RESOURCE_REQUESTS, &ex->holds.slot, 1) ||
+               (make_room(ex) && share_take(ex, RESOURCE_REQUESTS, &ex->holds.slot, 1));
+}
+
+/* Holds the connection of a request that waits before its database is known. Its slot counts for its user, or else
+ * for its address. False: it was refused. */
+static bool hold_connection(exchange *ex) {
+        gateway *gw = ex->gw;
+        http_conn *conn = ex->conn;
+        http_peer peer;
+        http_conn_peer(conn, &peer);
+        const rq_bytes who = ex->identity != NULL ? rq_bytes_of(&ex->identity->owner, sizeof ex->identity->owner)
+                                                  : rq_bytes_of(peer.key, sizeof peer.key);
+        if (needs_slot(ex) && !quota_take(&gw->quotas[RESOURCE_REQUESTS], &ex->holds.slot, quota_owner_of(who), 1)) {
+                exchange_free(ex);
+                refuse_inflight(gw, conn);
+                return false;
+        }
+        http_conn_hold(conn);
+        return true;
+}
+
+/* Makes the exchange of a request. False: the request was refused. */
 static bool new_exchange(gateway *gw, http_conn *conn, const endpoint *e, const params *p, rq_bytes target,
                          exchange **ret_exchange) {
         const http_request *request = http_conn_request(conn);
@@ -140,11 +176,7 @@ static bool new_exchange(gateway *gw, http_conn *conn, const endpoint *e, const 
                 refuse_for_now(conn, ERROR_STOPPING, DRAIN_TEXT);
                 return false;
         }
-        /* Requests about the state of the node are answered even under too much load. */
-        bool limited = e->body_bytes_max > LITTLE_BODY_BYTES && e->body_bytes_max != BODY_ANY;
-        bool full = limited && gw->exchanges.used_count - gw->idle_exchanges >= gw->config->max_inflight &&
-                    !make_room(gw, request->started_ns);
-        exchange *ex = full ? NULL : exchange_open(gw, conn, request->started_ns, patience_us(p));
+        exchange *ex = exchange_open(gw, conn, request->started_ns, patience_us(p));
         if (ex == NULL) {
                 refuse_inflight(gw, conn);
                 return false;
@@ -190,8 +222,13 @@ static void begin_endpoint(exchange *ex) {
                 end_forbidden(ex, &refusal);
                 return;
         }
-        ex->has_begun = true;
         ex->tally.requests = ex->rule.kind == RULE_DATABASE;
+        if (!take_slot(ex)) {
+                end_without_slot(ex, false);
+                return;
+        }
+        http_conn_set_response_owner(ex->conn, ex->params.database);
+        ex->has_begun = true;
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);
         const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
@@ -245,10 +282,8 @@ static void begin(exchange *ex, rq_bytes path) {
                 return;
         }
         database_request_resolve(ex, on_database_known);
-        if (http_conn_data(conn) == ex && catalog_is_waited_for(ex)) {
+        if (http_conn_data(conn) == ex && catalog_is_waited_for(ex) && hold_connection(ex))
                 ex->awaits_database = true;
-                http_conn_hold(conn);
-        }
 }
 
 /* Gathers a small body, which the endpoint reads when it is complete. */
@@ -298,8 +333,8 @@ static void wait_for_access(gateway *gw, http_conn *conn, const endpoint *e, con
         if (!new_exchange(gw, conn, e, p, target, &ex))
                 return;
         *(access_request *) exchange_own(ex) = (access_request) { check, path };
-        http_conn_hold(conn);
-        exchange_hold(ex, &for_access, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
+        if (hold_connection(ex))
+                exchange_hold(ex, &for_access, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
 }
 
 static void go_on(exchange *ex) {

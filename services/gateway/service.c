@@ -26,6 +26,7 @@
 #include "hrana/streams.h"
 #include "links.h"
 #include "log/log_fields.h"
+#include "request/shares.h"
 #include "session/idle_transactions.h"
 #include "session/named.h"
 #include "session/response_budget.h"
@@ -157,6 +158,7 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         gw->leaderless_since_us = gw->started_mono_us;
         endpoints_name_metrics(&gw->metrics);
         rq_list_init(&s->locks.all);
+        shares_init(gw);
 
         rq_err r = queue_init(gw);
         if (r >= 0)
@@ -229,6 +231,7 @@ gateway *gateway_free(gateway *gw) {
         rq_timer_done(&gw->recheck_timer);
         usage_done(&gw->usage);
         response_budget_done(gw);
+        shares_done(gw);
         (void) access_free(gw->access);
         (void) denial_quota_free(gw->denials);
         (void) password_thread_free(gw->hashing);

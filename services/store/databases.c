@@ -10,6 +10,7 @@
 #include "replication/outcomes.h"
 #include "replication/size_limits.h"
 #include "replication/stream.h"
+#include "share/global_quota.h"
 #include "snapshots/snapshots.h"
 #include "state/access_state.h"
 #include "transfer/cuts.h"
@@ -24,7 +25,7 @@ static void on_output(void *arg, database *d, apply_output *out) {
                 store_tell_access(s, NULL); /* a switch applies at the gateway before its client gets the result */
         }
         stream_report_soon(s, true);
-        results_deliver(s->results, out);
+        results_deliver(s->results, d != NULL ? d->options.number : DEFAULT_DATABASE, out);
         if (out->shortage.group != 0)
                 s->shortage = out->shortage;
 }
@@ -40,7 +41,6 @@ static void on_progress(void *arg) {
         store *s = arg;
         if (s->db->writer == NULL) /* it couldn't be reopened, and the service ends */
                 return;
-        store_share_transactions(s);
         router_progress(s->router);
         reads_routed(s->reads);
         snapshots_applied(s->snapshots);
@@ -85,7 +85,6 @@ static database_options options_of_database(store *s) {
                 .folder_fd = folder_fd,
                 .folder_path = rq_service_folder_path(s->service),
                 .run_dir_fd = rq_service_run_dir_fd(s->service),
-                .branch_count = &s->branch_count,
                 .totals = &s->totals,
                 .files = s->config.files,
                 .applier = { .spill_dir_fd = folder_fd,
@@ -109,10 +108,11 @@ rq_err store_databases_new(store *s) {
         const rq_config *config = rq_service_config(s->service);
         struct rlimit limit = { .rlim_cur = RLIM_INFINITY };
         (void) getrlimit(RLIMIT_NOFILE, &limit);
-        const open_budget budget = open_budget_of(limit.rlim_cur, s->config.transactions.count_max);
+        const open_budget budget = open_budget_of(limit.rlim_cur, s->config.transactions_max);
         if (budget.databases < OPEN_DATABASES_MAX)
                 rq_log_info("With a limit of %" PRIu64 " open files, at most %" PRIu32 " named databases are open at a "
                             "time", (uint64_t) limit.rlim_cur, budget.databases);
+        global_quota_set_limit(RESOURCE_TRANSACTIONS, s->config.transactions_max);
         s->transaction_budget.databases_max = budget.with_transactions;
         const registry_options options = {
                 .loop = rq_service_loop(s->service), .database = options_of_database(s), .open_max = budget.databases,

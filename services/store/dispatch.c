@@ -156,7 +156,7 @@ static rq_err on_cancel(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (req != NULL && req->kind == REQUEST_READ)
                 reads_cancel(s->reads, req);
         else if (req != NULL)
-                results_cancel(s->results, req);
+                results_cancel(req);
         else
                 change_links_cancel(s->change_links, link, frame->request_id);
         return RQ_OK;
@@ -236,7 +236,7 @@ static void gateway_down(store *s, ipc_link *link) {
                 if (req->kind == REQUEST_READ)
                         reads_cancel(s->reads, req);
                 else
-                        results_cancel(s->results, req);
+                        results_cancel(req);
         }
         rq_uuid incarnation = gw->incarnation;
         gateways_remove(gw);

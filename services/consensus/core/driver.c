@@ -40,7 +40,7 @@ static rq_err build_raft(driver *d, const driver_options *options) {
                 .base_term = options->base_term,
                 /* The core may have a little more than proposals may, for what it appends by
                  * itself. */
-                .uncommitted_bytes_max = DRIVER_PENDING_BYTES_MAX + DRIVER_APPEND_BYTES_MAX,
+                .uncommitted_bytes_max = DRIVER_PENDING_BYTES_MAX + DRIVER_RESERVE_BYTES + DRIVER_APPEND_BYTES_MAX,
                 .tail_entries_max = DRIVER_TAIL_ENTRIES_MAX,
                 .now_us = options->now_us,
                 .random_seed = rq_rng_next(&d->rng),
@@ -145,7 +145,8 @@ rq_err driver_restored(driver *d) { return raft_restored(d->raft); }
 
 /* --- notes ------------------------------------------------------------------ */
 
-static rq_err check_admission(const driver *d) {
+static rq_err check_admission(driver *d) {
+        d->refusal[0] = '\0';
         if (d->stopping)
                 return RQ_ECANCELED;
         /* A write that this node's disk doesn't take will never be answered by its store. */
@@ -177,9 +178,16 @@ static rq_err take_share(driver *d, proposal *own, rq_bytes body) {
         if (own->kind == RECORD_DATABASE && database_record_decode(body, &inner) < 0)
                 return RQ_EINVAL;
         own->database = inner.database;
-        return proposals_take_share(d->proposals, own, (uint32_t) (RECORD_HEADER_BYTES + body.size),
-                                    DRIVER_SHARE_COUNT_MAX, DRIVER_SHARE_BYTES_MAX);
+        const quota *full = proposals_take_share(d->proposals, own, (uint32_t) (RECORD_HEADER_BYTES + body.size));
+        if (full == NULL)
+                return RQ_OK;
+        if (own->kind != RECORD_CATALOG)
+                (void) quota_refusal(full, own->database,
+                                     rq_bytes_text(own->database == DEFAULT_DATABASE ? "" : QUOTA_UNNAMED), d->refusal);
+        return RQ_EFULL;
 }
+
+const char *driver_why_full(const driver *d) { return d->refusal[0] != '\0' ? d->refusal : RESOURCE_LOG_TEXT; }
 
 rq_err driver_propose(driver *d, const driver_proposal *proposed, rq_bytes body) {
         rq_err r = check_admission(d);
@@ -189,7 +197,7 @@ rq_err driver_propose(driver *d, const driver_proposal *proposed, rq_bytes body)
                 return RQ_ETOOBIG;
         uint64_t kept = proposals_bytes(d->proposals);
         if (proposals_count(d->proposals) >= DRIVER_PENDING_COUNT_MAX || !driver_has_room(d, body.size) ||
-            (kept > 0 && kept + body.size > DRIVER_PENDING_BYTES_MAX))
+            (kept > 0 && kept + body.size > driver_bytes_max(d, body.size)))
                 return RQ_EFULL;
         const proposal what = {
                 .from = proposed->from, .deadline_us = proposed->deadline_us, .kind = proposed->kind,
@@ -214,7 +222,7 @@ rq_err driver_read(driver *d, request_origin from, driver_read_level level, uint
         if (r < 0)
                 return r;
         if (d->reads.count >= DRIVER_PENDING_COUNT_MAX ||
-            (d->reads.bytes > 0 && d->reads.bytes + query.size > DRIVER_PENDING_BYTES_MAX))
+            (d->reads.bytes > 0 && d->reads.bytes + query.size > driver_bytes_max(d, query.size)))
                 return RQ_EFULL;
         r = reads_add(&d->reads, from, (read_level) level, deadline_us, min_index, query);
         if (r >= 0 && level == DRIVER_READ_LOCAL)

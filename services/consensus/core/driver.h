@@ -20,8 +20,10 @@
 enum {
         DRIVER_PENDING_COUNT_MAX = 20000,            /* proposals that aren't applied yet; the same number of reads */
         DRIVER_PENDING_BYTES_MAX = 64 * 1024 * 1024, /* bytes of them; a single one may be larger */
-        DRIVER_SHARE_COUNT_MAX   = DRIVER_PENDING_COUNT_MAX / 4, /* of one database, if there are several */
-        DRIVER_SHARE_BYTES_MAX   = DRIVER_PENDING_BYTES_MAX / 4,
+        /* With named databases, small requests may exceed that by a reserve. One database cannot fill it from three
+         * nodes, since each node limits it to RESOURCE_PENDING_BYTES. */
+        DRIVER_RESERVE_BYTES     = 48 * 1024 * 1024,
+        DRIVER_SMALL_BYTES       = 4 * 1024 * 1024,
         DRIVER_TAIL_ENTRIES_MAX  = 32768,
         DRIVER_APPEND_ENTRIES_MAX = 4096,            /* in one append between members */
         DRIVER_APPEND_BYTES_MAX  = 1024 * 1024,      /* bytes of one append, or one entry */
@@ -100,6 +102,8 @@ bool driver_takes(uint8_t kind);
  * Errors: RQ_ENOTLEADER (there has been no leader for longer), RQ_EFULL, RQ_ETOOBIG, RQ_ENOMEM,
  * RQ_ECANCELED (stopping): nothing has happened. Later failures come as answers. */
 rq_err driver_propose(driver *d, const driver_proposal *proposal, rq_bytes body);
+/* The text for the last RQ_EFULL of driver_propose() or driver_read(), until the next call. */
+const char *driver_why_full(const driver *d);
 
 typedef enum driver_read_level {
         DRIVER_READ_WEAK,

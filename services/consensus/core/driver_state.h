@@ -79,6 +79,7 @@ struct driver {
         raft_persisted persisted;
         raft_index compacted;
         uint64_t staged_bytes;
+        char refusal[QUOTA_REFUSAL_BYTES];    /* driver_why_full(); empty: no share was the cause */
         staged staged[DRIVER_STAGED_MAX];
         raft_entry events[DRIVER_STAGED_MAX]; /* for the step at hand */
 };
@@ -118,6 +119,12 @@ bool driver_clock_needs_entry(const driver *d);
 bool driver_can_append(const driver *d);
 /* Whether one more body of so many bytes fits the limit on uncommitted entries. */
 bool driver_has_room(const driver *d, size_t body_bytes);
+
+/* How far a request of this size may fill a queue. */
+static inline uint64_t driver_bytes_max(const driver *d, size_t bytes) {
+        return DRIVER_PENDING_BYTES_MAX +
+               (d->stream.has_databases && bytes <= DRIVER_SMALL_BYTES ? (uint64_t) DRIVER_RESERVE_BYTES : 0);
+}
 
 /* Puts a body behind the staged ones. what->own is NULL for a member's. Errors: RQ_ENOMEM,
  * RQ_EFULL. */

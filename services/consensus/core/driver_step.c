@@ -184,7 +184,7 @@ bool driver_has_room(const driver *d, size_t body_bytes) {
         raft_index counted = commit > d->recovered_last ? commit : d->recovered_last;
         uint64_t count = (trail->last > counted ? trail->last - counted : 0) + entries_staged(d->entries);
         return count < DRIVER_PENDING_COUNT_MAX &&
-               (bytes == 0 || bytes + RECORD_HEADER_BYTES + body_bytes <= DRIVER_PENDING_BYTES_MAX);
+               (bytes == 0 || bytes + RECORD_HEADER_BYTES + body_bytes <= driver_bytes_max(d, body_bytes));
 }
 
 uint64_t driver_new_seed(driver *d) {

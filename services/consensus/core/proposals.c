@@ -6,13 +6,11 @@
 #include "base/checksum.h"
 #include "base/table.h"
 
-typedef struct share { uint32_t count; uint64_t bytes; } share;
-
 struct proposals {
         rq_list lists[PROPOSAL_STATE_COUNT]; /* placed, committed: in index order */
         rq_list free;
         rq_table by_seed;
-        rq_table shares;                     /* by database; only of those that have a proposal */
+        quota writes, write_bytes;
         uint32_t count, never_used;
         uint64_t bytes;
         uint64_t deadline_us;                /* not above the deadline of any proposal that may expire */
@@ -34,21 +32,27 @@ proposals *proposals_new(void) {
         for (int i = 0; i < PROPOSAL_STATE_COUNT; i++)
                 rq_list_init(&p->lists[i]);
         rq_list_init(&p->free);
+        quota_init(&p->writes, RESOURCE_PENDING_WRITES, 0);
+        quota_init(&p->write_bytes, RESOURCE_PENDING_BYTES, 0);
         p->deadline_us = UINT64_MAX;
         p->fence_min = UINT64_MAX;
         return p;
 }
 
+static void release_share(proposal *which) {
+        quota_release(&which->slot);
+        quota_release(&which->memory);
+}
+
 proposals *proposals_free(proposals *p) {
         if (p == NULL)
                 return NULL;
-        for (uint32_t i = 0; i < p->never_used; i++)
+        for (uint32_t i = 0; i < p->never_used; i++) {
                 free(p->pool[i].body);
-        size_t cursor = 0;
-        uint64_t database;
-        for (share *s; (s = rq_table_next(&p->shares, &cursor, &database)) != NULL;)
-                free(s);
-        rq_table_done(&p->shares);
+                release_share(&p->pool[i]);
+        }
+        quota_done(&p->writes);
+        quota_done(&p->write_bytes);
         rq_table_done(&p->by_seed);
         free(p);
         return NULL;
@@ -100,31 +104,17 @@ rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal
         return RQ_OK;
 }
 
-rq_err proposals_take_share(proposals *p, proposal *which, uint32_t bytes, uint32_t count_max, uint64_t bytes_max) {
-        share *s = rq_table_get(&p->shares, which->database);
-        if (s != NULL && (s->count >= count_max || (s->bytes >= bytes_max / 4 && s->bytes + bytes > bytes_max)))
-                return RQ_EFULL;
-        if (s == NULL && ((s = calloc(1, sizeof *s)) == NULL || rq_table_put(&p->shares, which->database, s) < 0)) {
-                free(s);
-                return RQ_ENOMEM;
-        }
-        s->count++;
-        s->bytes += bytes;
-        which->share_bytes = bytes;
-        return RQ_OK;
-}
-
-static void return_share(proposals *p, proposal *which) {
-        share *s = rq_table_get(&p->shares, which->database);
-        s->bytes -= which->share_bytes;
-        which->share_bytes = 0;
-        if (--s->count == 0)
-                free(rq_table_remove(&p->shares, which->database));
+const quota *proposals_take_share(proposals *p, proposal *which, uint32_t bytes) {
+        if (!quota_take(&p->writes, &which->slot, which->database, 1))
+                return &p->writes;
+        if (quota_held(&p->write_bytes, which->database) >= p->write_bytes.limit / 4)
+                return quota_take(&p->write_bytes, &which->memory, which->database, bytes) ? NULL : &p->write_bytes;
+        quota_charge(&p->write_bytes, &which->memory, which->database, bytes);
+        return NULL;
 }
 
 void proposals_cancel(proposals *p, proposal *which) {
-        if (which->share_bytes != 0)
-                return_share(p, which);
+        release_share(which);
         if (which->state != PROPOSAL_ENDED) {
                 (void) rq_table_remove(&p->by_seed, which->seed);
                 p->count--;

@@ -32,6 +32,7 @@
 #include "core/answers.h"
 #include "core/applied_ranges.h"
 #include "raft/raft_types.h"
+#include "share/quota.h"
 
 enum { PROPOSALS_MAX = 1 << 15 };
 #define PROPOSAL_OF_CATALOG UINT64_MAX
@@ -56,7 +57,7 @@ typedef struct proposal {
         uint64_t wait_until_us; /* waiting: the end of that; 0: not known yet */
         uint64_t step_budget;
         uint64_t database;      /* its number; PROPOSAL_OF_CATALOG for a change of the catalog */
-        uint32_t share_bytes;   /* what it counts in its database's share; 0: it doesn't count */
+        quota_hold slot, memory; /* proposals_take_share() */
         uint8_t kind;
         bool barrier;           /* it serves reads of this node: it gets no answers, but an end */
         bool silent;            /* staged: its client doesn't wait any more */
@@ -83,10 +84,10 @@ uint64_t proposals_bytes(const proposals *p); /* bytes of the bodies that are ke
  * Errors: RQ_EFULL, RQ_ENOMEM, RQ_EEXIST (the seed is taken). */
 rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal **ret_proposal);
 
-/* Counts a proposal of so many bytes, above 0, in the share of its database until it ends. A share that holds less
- * than a quarter of bytes_max takes one of any size, so that small proposals cannot starve a large one.
- * Errors: RQ_EFULL, RQ_ENOMEM. */
-rq_err proposals_take_share(proposals *p, proposal *which, uint32_t bytes, uint32_t count_max, uint64_t bytes_max);
+/* Counts a proposal in the shares of its database until it ends. A database that holds less than a quarter of the limit
+ * in bytes may add one of any size, so that small proposals cannot starve a large one.
+ * Returns NULL, or the quota that refuses it; the caller then cancels it. */
+const quota *proposals_take_share(proposals *p, proposal *which, uint32_t bytes);
 
 /* Takes a proposal back. Nothing has happened, and the caller says so itself. */
 void proposals_cancel(proposals *p, proposal *which);

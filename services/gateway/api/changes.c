@@ -17,6 +17,7 @@
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
+#include "request/shares.h"
 #include "request/tally.h"
 #include "routing_hint.h"
 #include "server/fields.h"
@@ -26,7 +27,6 @@ enum {
         ANSWER_WAIT_US    = 20 * 1000 * 1000,
         STORE_AGAIN_US    = 100 * 1000,       /* while it restarts */
         CLIENT_BYTES_MAX  = 256 * 1024,       /* that the client hasn't taken yet */
-        READERS_MAX       = 1000,             /* the store takes few more questions at a time */
         LINE_BYTES        = 160,
         ERROR_LINE_BYTES  = FAILURE_TEXT_BYTES + LINE_BYTES,
 };
@@ -54,9 +54,14 @@ static void wait_for_database(exchange *ex);
 
 /* --- the end ------------------------------------------------------------------------- */
 
-static void on_free(exchange *ex) {
-        ex->gw->idle_exchanges--;
-        ex->gw->changes_readers--;
+static void refuse_crowded(exchange *ex, bool wants_events) {
+        http_conn *conn = ex->conn;
+        if (!wants_events) {
+                share_refuse(ex, RESOURCE_CHANGE_READERS);
+                return;
+        }
+        exchange_free(ex);
+        changes_send_back(conn, ERROR_OVERLOADED);
 }
 
 /* Whether the node is about to be stopped, and the client is to go elsewhere. An answer that has an end is
@@ -464,21 +469,11 @@ static void read_changes(exchange *ex) {
                                     "new stream", ex->op->took_name_index + 1);
                 return;
         }
-        if (ex->gw->changes_readers >= READERS_MAX && r->events) {
-                http_conn *conn = ex->conn;
-                exchange_free(ex);
-                changes_send_back(conn, ERROR_OVERLOADED);
-                return;
-        }
-        if (ex->gw->changes_readers >= READERS_MAX) {
-                api_refuse_for_now(ex, ERROR_OVERLOADED,
-                                   "1000 clients read changes from this node already, ask another one");
+        if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1)) {
+                refuse_crowded(ex, r->events);
                 return;
         }
         r->newest = place.size == 0;
-        ex->gw->changes_readers++;
-        ex->gw->idle_exchanges++; /* it waits for most of its life, and keeps nobody out */
-        ex->on_free = on_free;
         /* Otherwise `once` would end early on a node that lags. */
         if (ex->params.min_index > 0 && !ex->params.has_branch)
                 backend_start_internal(ex, WAY_QUERY, READ_NONE, "SELECT 1", on_min_index);

@@ -54,7 +54,7 @@ bool database_request_check(http_conn *conn, const endpoint *e, const params *p)
 }
 
 const char *database_request_name(const exchange *ex) {
-        return ex->params.database == DEFAULT_DATABASE ? DEFAULT_DATABASE_NAME : ex->op->database_name.text;
+        return ex->params.database == DEFAULT_DATABASE ? DEFAULT_DATABASE_NAME : ex->database_name.text;
 }
 
 void database_request_resolve(exchange *ex, database_resolved *done) {

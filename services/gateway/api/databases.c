@@ -195,7 +195,7 @@ static void list(exchange *ex) {
 }
 
 static void on_found(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        const char *name = ex->op->database_name.text;
+        const char *name = ex->database_name.text;
         const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, name) : NULL;
         const failure_answer missing = catalog_refuse_missing(name);
         if (refusal != NULL || (entry == NULL && !database_name_is_default(rq_bytes_text(name)))) {
@@ -210,7 +210,7 @@ static void on_found(exchange *ex, const failure_answer *refusal, const database
 }
 
 static void on_looked_up(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        const char *name = ex->op->database_name.text;
+        const char *name = ex->database_name.text;
         if (refusal == NULL && level_of(ex) == READ_NONE && catalog_find_live(catalog, name) == NULL &&
             !database_name_is_default(rq_bytes_text(name)) && database_may_be_unknown(ex->gw))
                 catalog_read(ex, name, READ_LINEARIZABLE, on_found);
@@ -219,8 +219,8 @@ static void on_looked_up(exchange *ex, const failure_answer *refusal, const data
 }
 
 static void show(exchange *ex) {
-        if (database_name_read(exchange_path_after(ex, DATABASES_PATH), &ex->op->database_name))
-                read_catalog(ex, ex->op->database_name.text, on_looked_up);
+        if (database_name_read(exchange_path_after(ex, DATABASES_PATH), &ex->database_name))
+                read_catalog(ex, ex->database_name.text, on_looked_up);
         else
                 refuse_path(ex);
 }

@@ -8,6 +8,7 @@
 #include "hrana/pipeline_start.h"
 #include "hrana/sequel.h"
 #include "request/endpoint.h"
+#include "request/shares.h"
 
 static void on_granted(session_work *work, const named_refusal *refusal) {
         exchange *ex = work->client;
@@ -103,7 +104,10 @@ static void begin_protobuf(exchange *ex) {
 }
 
 static void take_body(exchange *ex, rq_bytes piece) {
-        if (!exchange_charge(ex, ex->body.size + piece.size) || rq_buf_append_bytes(&ex->body, piece) < 0)
+        char text[QUOTA_REFUSAL_BYTES];
+        if (!share_take_body(ex, ex->body.size + piece.size))
+                hrana_refuse(ex, 503, share_refusal(ex, RESOURCE_BODY_BYTES, text), "SQLITE_BUSY", ERROR_OVERLOADED);
+        else if (rq_buf_append_bytes(&ex->body, piece) < 0)
                 hrana_refuse_busy(ex);
 }
 

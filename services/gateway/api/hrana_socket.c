@@ -11,6 +11,7 @@
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
+#include "request/shares.h"
 #include "server/namespace.h"
 #include "server/websocket_conn.h"
 
@@ -150,6 +151,17 @@ static void take_message(hrana_socket *s, rq_bytes text) {
                 socket_streams_take(s, &message, &arena);
 }
 
+/* Counts what the socket holds of its client's input. False: the socket was closed. */
+static bool charge_input(hrana_socket *s) {
+        char refusal[QUOTA_REFUSAL_BYTES], why[QUOTA_REFUSAL_BYTES];
+        if (hrana_socket_take_input(s))
+                return true;
+        (void) snprintf(why, sizeof why, "too many requests are under way, try again%s",
+                        share_refusal(s->ex, RESOURCE_BODY_BYTES, refusal) + strlen(RESOURCE_BUSY_TEXT));
+        hrana_socket_end(s, WEBSOCKET_TRY_LATER, why);
+        return false;
+}
+
 static void take_messages(exchange *ex) {
         const uint64_t id = ex->id;
         gateway *gw = ex->gw;
@@ -169,10 +181,10 @@ static void take_messages(exchange *ex) {
                 else if (kind == WEBSOCKET_TEXT || kind == WEBSOCKET_BINARY)
                         hrana_socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                                          s->encoding == HRANA_JSON ? "messages are text" : "messages are binary");
-                if (exchange_find(&gw->exchanges, id) == NULL)
+                if (exchange_find(&gw->exchanges, id) == NULL || !charge_input(s))
                         return;
         }
-        if (r < 0 && r != RQ_ENOMEM)
+        if (charge_input(s) && r < 0 && r != RQ_ENOMEM)
                 hrana_socket_end(s, r == RQ_ETOOBIG ? WEBSOCKET_TOO_BIG : WEBSOCKET_AGAINST_PROTOCOL,
                                  r != RQ_ETOOBIG ? "a frame is malformed"
                                  : s->greeted    ? "a message is larger than -max-body-size"
@@ -292,21 +304,13 @@ static void on_free(exchange *ex) {
         socket_streams_end(s);
         if (s->named != NULL)
                 named_release(s->named);
-        ex->gw->idle_exchanges--;
         forget_token(s);
         hrana_texts_done(&s->texts);
         websocket_done(&s->frames);
         free(s);
 }
 
-/* A message that isn't complete is memory as a request's body is. */
-static bool has_room(hrana_socket *s) {
-        return exchange_charge(s->ex, s->frames.in.size - s->frames.at + s->frames.fragments.size);
-}
-
 static void take_bytes(exchange *ex, rq_bytes piece) {
-        const uint64_t id = ex->id;
-        gateway *gw = ex->gw;
         hrana_socket *s = socket_of(ex);
         if (s == NULL)
                 return; /* a body of the request itself */
@@ -314,8 +318,6 @@ static void take_bytes(exchange *ex, rq_bytes piece) {
                 hrana_socket_end(s, WEBSOCKET_TOO_BIG, "no memory for this message");
         else
                 take_messages(ex);
-        if (exchange_find(&gw->exchanges, id) != NULL && !has_room(s))
-                hrana_socket_end(s, WEBSOCKET_TRY_LATER, "too many requests are under way, try again");
 }
 
 /* The client has read: the requests that waited for that go on. */
@@ -346,7 +348,6 @@ static void upgrade(exchange *ex) {
         (void) snprintf(s->name, sizeof s->name, "%.*s", (int) ex->params.named.size,
                         ex->params.named.size > 0 ? (const char *) ex->params.named.data : "");
         s->encoding = hrana_socket_encoding(protocol);
-        ex->gw->idle_exchanges++;
         rq_list_init(&s->streams);
         websocket_upgrade(ex->conn, protocol);
 }

@@ -5,6 +5,7 @@
  */
 #include "json/json_writer.h"
 #include "request/endpoint.h"
+#include "request/shares.h"
 #include "session/named.h"
 
 static void begin_one(exchange *ex) {
@@ -16,8 +17,7 @@ static void begin_one(exchange *ex) {
                 return;
         }
         if (!named_new(ex, name)) {
-                api_refuse_for_now(ex, ERROR_OVERLOADED,
-                                   "this node has 1000 sessions: end some of them, or ask another node");
+                share_refuse(ex, RESOURCE_SESSION_URLS);
                 return;
         }
         json_writer w = json_writer_of(&document, ex->params.pretty);

@@ -6,6 +6,7 @@
 #include "core/sql_hint.h"
 #include "messages/statement.h"
 #include "request/answers.h"
+#include "request/shares.h"
 #include "request/warnings.h"
 #include "state/gateway.h"
 
@@ -72,7 +73,7 @@ void sql_body_begin(exchange *ex, bool or_text) {
 /* Counts the memory of a body: what has come of it, or what was made of it, if that is more. */
 static bool charge(exchange *ex) {
         const sql_body *request = exchange_own(ex);
-        return exchange_charge(ex, ex->op->statements.size > request->bytes ? ex->op->statements.size : request->bytes);
+        return share_take_body(ex, ex->op->statements.size > request->bytes ? ex->op->statements.size : request->bytes);
 }
 
 void sql_body_take(exchange *ex, rq_bytes piece) {
@@ -86,7 +87,7 @@ void sql_body_take(exchange *ex, rq_bytes piece) {
                 return;
         }
         if (!charge(ex)) {
-                api_refuse_busy(ex);
+                share_refuse(ex, RESOURCE_BODY_BYTES);
                 return;
         }
         rq_err r = request->is_text ? rq_buf_append_bytes(&ex->body, piece) : json_body_feed(request->parser, piece);
@@ -94,8 +95,8 @@ void sql_body_take(exchange *ex, rq_bytes piece) {
                 refuse_too_large(ex, STATEMENTS_TOO_LARGE);
         else if (r < 0)
                 api_refuse_busy(ex);
-        else
-                (void) charge(ex);
+        else if (!charge(ex))
+                share_refuse(ex, RESOURCE_BODY_BYTES);
 }
 
 static rq_err take_sql(exchange *ex, rq_bytes sql, json_body_result *ret_result) {

@@ -21,6 +21,7 @@
 #include "server/fields.h"
 #include "json/run_file.h"
 #include "request/endpoint.h"
+#include "session/response_budget.h"
 
 #define NO_ANSWER "no answer from the service"
 
@@ -99,6 +100,19 @@ static void add_http(json_t *root, const gateway *gw) {
         set_number(http, "requests_in_flight", gw->metrics.gateway.requests_in_flight);
         set_number(http, "requests_in_flight_max", gw->config->max_inflight);
         set_number(http, "body_bytes_max", gw->config->max_body_bytes);
+}
+
+/* The gateway's rows of share/resources.h. The store's document has its own. */
+static void add_resources(json_t *root, const gateway *gw) {
+        json_t *all = add_object(root, "resources");
+        response_budget_measure(gw);
+        for (resource_id id = 0; id <= RESOURCE_LAST_OF_GATEWAY; id++) {
+                const quota *q = &gw->quotas[id];
+                json_t *one = add_object(all, resource_table[id].name);
+                set_number(one, "limit", q->limit);
+                set_number(one, "reserve", q->reserve);
+                set_number(one, "used", q->used);
+        }
 }
 
 static void add_node(json_t *root, const gateway *gw) {
@@ -276,6 +290,7 @@ static void respond(exchange *ex) {
         add_http(root, ex->gw);
         add_node(root, ex->gw);
         add_os(root);
+        add_resources(root, ex->gw);
         add_services(root, ex->gw);
         add_store(root, ex);
         add_backups(root, ex);

@@ -228,7 +228,7 @@ access_answer login_hash(logins *all, const login *l, rq_bytes password, const c
         if (place == NULL || (stored != NULL && copy == NULL) ||
             (all->thread == NULL && password_thread_new(all->loop, on_password, all, &all->thread) < 0) ||
             password_thread_check(all->thread, all->last_check + 1, stored != NULL ? stored : decoy, password,
-                                  l->claim.known) < 0) {
+                                  &l->claim) < 0) {
                 free(copy);
                 give_attempt_back(all, l);
                 return (access_answer) { .verdict = ACCESS_BUSY };

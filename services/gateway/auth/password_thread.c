@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "base/list.h"
+#include "share/fair_queue.h"
 #include "users/password.h"
 
 typedef struct job {
-        rq_list node;
+        fair_entry turn;
+        rq_list node;                     /* of done */
         uint64_t id;
         bool fits;                        /* or: it was hashed */
         password_hashed *on_hashed;       /* NULL: it is checked */
@@ -20,7 +22,8 @@ struct password_thread {
         pthread_t thread;
         pthread_mutex_t lock;     /* of what follows, up to stop */
         pthread_cond_t wanted;
-        rq_list first, todo, done; /* first: of todo, in front */
+        fair_queue first, todo;   /* by address; first comes before todo */
+        rq_list done;
         bool stop;
         bool running;             /* the loop's from here on */
         size_t count;
@@ -42,11 +45,16 @@ static job *first_of(rq_list *list) {
         return RQ_LIST_ENTRY(node, job, node);
 }
 
+static job *next_job(password_thread *t) {
+        fair_entry *e = fair_queue_pop(t->first.count > 0 ? &t->first : &t->todo, NULL, NULL);
+        return e != NULL ? RQ_LIST_ENTRY(e, job, turn) : NULL;
+}
+
 static void *work(void *arg) {
         password_thread *t = arg;
         (void) pthread_mutex_lock(&t->lock);
         while (!t->stop) {
-                job *j = first_of(rq_list_empty(&t->first) ? &t->todo : &t->first);
+                job *j = next_job(t);
                 if (j == NULL) {
                         (void) pthread_cond_wait(&t->wanted, &t->lock);
                         continue;
@@ -85,8 +93,8 @@ rq_err password_thread_new(rq_loop *loop, void (*on_checked)(void *arg, uint64_t
         password_thread *t = calloc(1, sizeof *t);
         if (t == NULL)
                 return RQ_ENOMEM;
-        rq_list_init(&t->first);
-        rq_list_init(&t->todo);
+        fair_queue_init(&t->first);
+        fair_queue_init(&t->todo);
         rq_list_init(&t->done);
         t->on_checked = on_checked;
         t->arg = arg;
@@ -120,9 +128,10 @@ password_thread *password_thread_free(password_thread *t) {
                 (void) pthread_mutex_unlock(&t->lock);
                 (void) pthread_join(t->thread, NULL);
         }
-        for (job *j;
-             (j = first_of(&t->first)) != NULL || (j = first_of(&t->todo)) != NULL || (j = first_of(&t->done)) != NULL;)
+        for (job *j; (j = next_job(t)) != NULL || (j = first_of(&t->done)) != NULL;)
                 job_free(j);
+        fair_queue_done(&t->first);
+        fair_queue_done(&t->todo);
         rq_wake_done(&t->wake);
         (void) pthread_cond_destroy(&t->wanted);
         (void) pthread_mutex_destroy(&t->lock);
@@ -130,8 +139,8 @@ password_thread *password_thread_free(password_thread *t) {
         return NULL;
 }
 
-static rq_err submit(password_thread *t, uint64_t id, const char *hash, rq_bytes password, bool first,
-                     password_hashed *on_hashed) {
+static rq_err submit(password_thread *t, uint64_t id, const char *hash, rq_bytes password,
+                     const password_claim *claim, password_hashed *on_hashed) {
         size_t hash_bytes = on_hashed != NULL ? RQ_PASSWORD_HASH_BYTES : strlen(hash) + 1;
         if (t->count >= PASSWORD_JOBS_MAX)
                 return RQ_EFULL;
@@ -144,16 +153,17 @@ static rq_err submit(password_thread *t, uint64_t id, const char *hash, rq_bytes
                 memcpy(j->text + hash_bytes, password.data, password.size);
         t->count++;
         (void) pthread_mutex_lock(&t->lock);
-        rq_list_append(first ? &t->first : &t->todo, &j->node);
+        fair_queue_push(claim->known ? &t->first : &t->todo, &j->turn, claim->address);
         (void) pthread_cond_signal(&t->wanted);
         (void) pthread_mutex_unlock(&t->lock);
         return RQ_OK;
 }
 
-rq_err password_thread_check(password_thread *t, uint64_t id, const char *hash, rq_bytes password, bool first) {
-        return submit(t, id, hash, password, first, NULL);
+rq_err password_thread_check(password_thread *t, uint64_t id, const char *hash, rq_bytes password,
+                             const password_claim *claim) {
+        return submit(t, id, hash, password, claim, NULL);
 }
 
 rq_err password_thread_hash(password_thread *t, uint64_t id, rq_bytes password, password_hashed *on_hashed) {
-        return submit(t, id, "", password, false, on_hashed);
+        return submit(t, id, "", password, &(password_claim) {0}, on_hashed);
 }

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "core/password_places.h"
 #include "loop/loop.h"
 
 enum { PASSWORD_JOBS_MAX = 64 };
@@ -21,9 +22,10 @@ rq_err password_thread_new(rq_loop *loop, void (*on_checked)(void *arg, uint64_t
 /* Gives up the jobs that wait, and waits for the one at hand. Accepts NULL, returns it. */
 password_thread *password_thread_free(password_thread *thread);
 
-/* first: the job comes before those without this flag. Both texts are copied, and wiped when it is
- * done. Errors: RQ_EFULL, RQ_ENOMEM. */
-rq_err password_thread_check(password_thread *thread, uint64_t job, const char *hash, rq_bytes password, bool first);
+/* Addresses are served in turn, known ones before all others. Both texts are copied, and wiped when the job is done.
+ * Errors: RQ_EFULL, RQ_ENOMEM. */
+rq_err password_thread_check(password_thread *thread, uint64_t job, const char *hash, rq_bytes password,
+                             const password_claim *claim);
 
 /* hash: borrowed; NULL: rq_password_hash() has failed. */
 typedef void password_hashed(void *arg, uint64_t job, const char *hash);

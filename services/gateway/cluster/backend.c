@@ -13,6 +13,7 @@
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
+#include "request/shares.h"
 #include "request/tally.h"
 
 enum { STALE_RIGHTS_MAX = 16 }; /* refusals of one request, after which it is not sent again */
@@ -132,6 +133,17 @@ static bool is_permitted(exchange *ex, uint64_t now) {
         return true;
 }
 
+/* One limit covers the queues of consensus and the store. A transaction can always be ended. False: it was refused. */
+static bool take_read(exchange *ex) {
+        const message_step step = ex->op->interactive.step;
+        char text[QUOTA_REFUSAL_BYTES];
+        if (operation_is_write(ex) || operation_is_own(ex) || step == STEP_COMMIT || step == STEP_ROLLBACK ||
+            share_take(ex, RESOURCE_READS, &ex->holds.read, 1))
+                return true;
+        finish_with(ex, FAILED_REFUSED, FAILED_OVERLOADED, share_refusal(ex, RESOURCE_READS, text));
+        return false;
+}
+
 static void try_send(exchange *ex) {
         ex->op->error = ERROR_NONE;
         if (operation_is_write(ex) && (backend_confirms_name(ex) || writers_hold_back(ex, try_send)))
@@ -152,7 +164,7 @@ static void try_send(exchange *ex) {
                 return;
         }
 
-        if (!is_permitted(ex, now))
+        if (!is_permitted(ex, now) || !take_read(ex))
                 return;
         rq_err r = backend_send_message(ex, link, left_us);
         if (r == RQ_EPIPE) {
@@ -371,6 +383,7 @@ void backend_on_failed(exchange *ex, const failure *f) {
         }
         failure whole = *f;
         whole.write = operation_is_write(ex);
+        whole.database = ex->database_name.text[0] != '\0' ? ex->database_name.text : NULL;
         whole.typed = ex->op->typed || ex->params.typed;
         if (f->reason == FAILED_NO_LEADER || f->reason == FAILED_NOT_LEADER) {
                 ex->gw->metrics.http.leader_not_found++;

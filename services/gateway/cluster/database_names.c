@@ -136,7 +136,7 @@ void database_forget(gateway *gw, uint64_t number) {
 }
 
 static void on_confirmed(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        const database_name *name = &ex->op->database_name;
+        const database_name *name = &ex->database_name;
         const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, name->text) : NULL;
         failure_answer missing;
         ex->params.database_is_hint = false;
@@ -163,7 +163,7 @@ static bool needs_no_leader(const exchange *ex) {
 
 void database_confirm(exchange *ex, database_resolved *done) {
         ex->op->on_resolved = done;
-        catalog_read(ex, ex->op->database_name.text, READ_LINEARIZABLE, on_confirmed);
+        catalog_read(ex, ex->database_name.text, READ_LINEARIZABLE, on_confirmed);
 }
 
 bool database_may_be_unknown(const gateway *gw) { return leader_is_known(gw) || !gw->access_copy.was_confirmed; }
@@ -179,7 +179,7 @@ static void on_read_locally(exchange *ex, const failure_answer *refusal, const d
 /* Takes the name from the request, and its number from the cache if it may. False: it has no number yet. */
 static bool take_hint(exchange *ex, bool may_use_cache) {
         const database_names *names = ex->gw->names;
-        database_name *name = &ex->op->database_name;
+        database_name *name = &ex->database_name;
         const bool is_valid = database_name_read(ex->params.database_name, name);
         rq_assert(is_valid);
         const cached *c = may_use_cache ? rq_table_get(&names->by_hash, hash_of(names, name)) : NULL;
@@ -191,7 +191,7 @@ static bool take_hint(exchange *ex, bool may_use_cache) {
 /* The leader may have failed a moment ago. */
 static void on_leader_asked(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
         if (refusal != NULL && refusal->error == ERROR_NO_LEADER)
-                catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
+                catalog_read(ex, ex->database_name.text, READ_NONE, on_read_locally);
         else
                 on_confirmed(ex, refusal, catalog);
 }
@@ -207,9 +207,9 @@ static void look_up(exchange *ex, bool locally, uint64_t expected, database_reso
         if (ex->params.min_index < expected)
                 ex->params.min_index = expected;
         if (!locally && leader_is_known(ex->gw))
-                catalog_read(ex, ex->op->database_name.text, READ_LINEARIZABLE, on_leader_asked);
+                catalog_read(ex, ex->database_name.text, READ_LINEARIZABLE, on_leader_asked);
         else
-                catalog_read(ex, ex->op->database_name.text, READ_NONE, on_read_locally);
+                catalog_read(ex, ex->database_name.text, READ_NONE, on_read_locally);
 }
 
 void database_resolve(exchange *ex, database_lookup lookup, database_resolved *done) {
@@ -220,7 +220,7 @@ void database_resolve(exchange *ex, database_lookup lookup, database_resolved *d
 }
 
 static void on_hint_checked(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, ex->op->database_name.text) : NULL;
+        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, ex->database_name.text) : NULL;
         if (refusal != NULL || (entry != NULL && entry->number == ex->params.database))
                 on_confirmed(ex, refusal, catalog);
         else
@@ -234,7 +234,7 @@ void database_check_hint(exchange *ex, database_resolved *done) {
         }
         const read_level level = read_level_resolve(read_level_of(ex->params.level), false, ex->gw->node.role);
         ex->op->on_resolved = done;
-        catalog_read(ex, ex->op->database_name.text,
+        catalog_read(ex, ex->database_name.text,
                      needs_no_leader(ex) ? READ_NONE : level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE,
                      on_hint_checked);
 }

@@ -19,12 +19,12 @@
 #include "cluster/idempotency.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "request/shares.h"
 #include "request/tally.h"
 #include "request/warnings.h"
 #include "state/gateway.h"
 
 enum {
-        LOADS_MAX        = 8,
         BOOT_BYTES_MIN   = 32,
         TEXT_BYTES       = 256 * 1024,      /* of CSV or JSON, looked at in a turn of the loop */
         PIECE_PATIENCE_US = 60 * 1000 * 1000,
@@ -35,6 +35,7 @@ enum { ASK_FIRST_MS = 20, ASK_MAX_MS = 1000 }; /* between two questions whether 
 
 struct load {
         gateway *gw;
+        quota_hold slot;
         exchange *client;     /* NULL: gone, or answered */
         exchange *sent;       /* of the piece on its way; NULL: none */
         load_source *source;
@@ -86,7 +87,7 @@ static const char *nothing_done(const load *l) { return l->feed != NULL ? l->not
 /* --- the end --------------------------------------------------------------------- */
 
 static void load_free(load *l) {
-        l->gw->load_count--;
+        quota_release(&l->slot);
         l->source = load_source_free(l->source);
         l->table = load_table_free(l->table);
         rq_timer_done(&l->next_turn);
@@ -602,12 +603,13 @@ static bool read_params(exchange *ex, load *l) {
 /* NULL: the client was answered. */
 static load *new_load(exchange *ex, bool is_boot, load_feed feed) {
         gateway *gw = ex->gw;
-        load *l = gw->load_count < LOADS_MAX ? calloc(1, sizeof *l) : NULL;
-        if (l == NULL) {
-                api_refuse(ex, 503, ERROR_OVERLOADED, "too many loads are under way, nothing was done, try again");
+        char text[QUOTA_REFUSAL_BYTES];
+        load *l = calloc(1, sizeof *l);
+        if (l == NULL || !share_take(ex, RESOURCE_LOADS, &l->slot, 1)) {
+                free(l);
+                api_refuse(ex, 503, ERROR_OVERLOADED, share_refusal(ex, RESOURCE_LOADS, text));
                 return NULL;
         }
-        gw->load_count++;
         l->gw = gw;
         l->is_boot = is_boot;
         l->feed = feed;

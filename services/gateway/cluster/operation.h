@@ -128,7 +128,6 @@ struct operation {
         rq_buf statements;      /* messages/statement.h */
         rq_buf more;            /* further encoded fields: of a write's entry, or the description of a file */
         rq_buf result;          /* collected for `done` */
-        database_name database_name; /* valid from database_resolve() on. A call may outlive its client's request */
 };
 
 static inline bool operation_is_write(const exchange *ex) { return ex->op->way == WAY_PROPOSE; }

@@ -22,6 +22,7 @@
 #include "cluster/idempotency.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "request/shares.h"
 #include "request/tally.h"
 #include "request/warnings.h"
 #include "size_limit.h"
@@ -53,7 +54,7 @@ static rq_err state_init(queue_state *q, gateway *gw, uint64_t database) {
         const gateway_config *config = gw->config;
         const write_queue_limits limits = {
                 .count_max = config->queue_capacity,
-                .bytes_max = QUEUE_BYTES_MAX,
+                .bytes_max = (size_t) gw->quotas[RESOURCE_QUEUED_BYTES].limit,
                 .batch_bytes_max = QUEUE_BATCH_BYTES_MAX,
                 .batch_count = config->queue_batch_size,
                 .batch_wait_us = config->queue_timeout_us,
@@ -90,6 +91,7 @@ static void state_done(queue_state *q) {
         release_users(&q->writes.waiting);
         release_users(&q->writes.in_flight);
         write_queue_done(&q->writes);
+        quota_release(&q->memory);
         rq_timer_done(&q->timer);
         rq_list_remove(&q->node);
         if (q->database == DEFAULT_DATABASE)
@@ -102,7 +104,9 @@ static void sweep(void *arg) {
         gateway *gw = arg;
         for (queue_state *q = next_queue(gw, NULL), *next; q != NULL; q = next) {
                 next = next_queue(gw, q);
-                if (q->database != DEFAULT_DATABASE && write_queue_empty(&q->writes) && rq_list_empty(&q->parked))
+                if (!rq_list_empty(&q->parked))
+                        run(q); /* other databases may have freed memory */
+                else if (q->database != DEFAULT_DATABASE && write_queue_empty(&q->writes))
                         state_done(q);
         }
         if (gw->queues->named.count > 0)
@@ -180,10 +184,19 @@ static void answer_queued(exchange *ex, uint64_t sequence, write_error error) {
         api_answer_json(ex, w.err, &document);
 }
 
+/* An empty queue accepts a request of any size. */
+static bool share_has_room(const exchange *ex) {
+        const quota *share = &ex->gw->quotas[RESOURCE_QUEUED_BYTES];
+        const size_t bytes = ex->op->statements.size;
+        return quota_allows(share, ex->params.database, bytes < share->limit ? bytes : share->limit);
+}
+
 static void answer_no_room(exchange *ex) {
         ex->gw->metrics.queue.refused++;
-        api_refuse_for_now(ex, ERROR_OVERLOADED,
-                           "the queue of writes is full (-write-queue-capacity), nothing was done, try again");
+        if (share_has_room(ex))
+                api_refuse_for_now(ex, ERROR_OVERLOADED, resource_table[RESOURCE_QUEUED_BYTES].refusal);
+        else
+                share_refuse(ex, RESOURCE_QUEUED_BYTES);
 }
 
 static void answer_no_leader(exchange *ex) {
@@ -604,12 +617,17 @@ static void park(queue_state *q, exchange *ex, uint64_t until_us) {
 }
 
 static bool has_room_for(const queue_state *q, const exchange *ex) {
-        return ex->op->statement_count == 0 || write_queue_has_room(&q->writes, ex->op->statements.size);
+        return ex->op->statement_count == 0 ||
+               (write_queue_has_room(&q->writes, ex->op->statements.size) && share_has_room(ex));
+}
+
+static void update_share(queue_state *q) {
+        quota_charge(&q->gw->quotas[RESOURCE_QUEUED_BYTES], &q->memory, q->database, q->writes.bytes);
 }
 
 static void admit_parked(queue_state *q) {
         gateway *gw = q->gw;
-        while (!rq_list_empty(&q->parked)) {
+        for (update_share(q); !rq_list_empty(&q->parked); update_share(q)) {
                 exchange *ex = RQ_LIST_ENTRY(q->parked.next, exchange, waiting);
                 if (!has_room_for(q, ex) || (!ex->params.noleader && !leader_is_known(gw)))
                         return;
@@ -670,7 +688,7 @@ void queue_accept(exchange *ex) {
         queue_state *q = find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
         gw->metrics.http.queued_executions_wait += ex->params.wait;
-        if (q == NULL || (q->database != DEFAULT_DATABASE && queue_total(gw).bytes > QUEUES_BYTES_MAX)) {
+        if (q == NULL) {
                 answer_no_room(ex);
                 return;
         }

@@ -15,6 +15,7 @@ typedef struct queue_state {
         uint64_t database;
         rq_list node;                 /* of write_queues.all */
         write_queue writes;
+        quota_hold memory;            /* writes.bytes, as of the last change */
         rq_timer timer;
         bool timer_set;
         bool is_dropped;              /* its writes are kept until the database is restored or purged */

@@ -1,6 +1,9 @@
 #include "core/failure.h"
 
 #include <stdio.h>
+#include <string.h>
+
+#include "share/quota.h"
 
 #define STALE "{\"results\":[],\"error\":\"stale read\",\"code\":"
 
@@ -84,6 +87,16 @@ static wording wording_of(const failure *f) {
         return f->outcome == FAILED_COMMITTED ? committed : unknown;
 }
 
+static void name_database(char text[static FAILURE_TEXT_BYTES], const char *name) {
+        static const char unnamed[] = "(database " QUOTA_UNNAMED " ";
+        char rest[FAILURE_TEXT_BYTES];
+        char *at = strstr(text, unnamed);
+        if (at == NULL)
+                return;
+        (void) snprintf(rest, sizeof rest, "%s", at + strlen(unnamed));
+        (void) snprintf(at, FAILURE_TEXT_BYTES - (size_t) (at - text), "(database %s %s", name, rest);
+}
+
 void failure_answer_of(const failure *f, failure_answer *ret_answer) {
         enum { DETAIL_BYTES_MAX = 300 };
         const wording w = wording_of(f);
@@ -97,15 +110,21 @@ void failure_answer_of(const failure *f, failure_answer *ret_answer) {
                 .json = w.status == 200,
                 .server_error = w.detail == LOGGED,
         };
-        if (w.error == ERROR_RESULT_LOST)
-                (void) snprintf(ret_answer->text, sizeof ret_answer->text,
+        const bool is_lost = w.error == ERROR_RESULT_LOST;
+        char lost[96];
+        if (is_lost)
+                (void) snprintf(lost, sizeof lost,
                                 "committed at index %llu, but the result is lost; do not send it again",
                                 (unsigned long long) f->index);
-        else
-                (void) snprintf(ret_answer->text, sizeof ret_answer->text, "%s%s%.*s", w.text,
-                                w.text[0] != '\0' && detail.size > 0 ? ": " : "",
-                                detail.size > DETAIL_BYTES_MAX ? DETAIL_BYTES_MAX : (int) detail.size,
-                                detail.size > 0 ? (const char *) detail.data : "");
+        if (is_lost && (f->reason != FAILED_OVERLOADED || f->database == NULL))
+                detail.size = 0;
+        const char *text = is_lost ? lost : w.text;
+        (void) snprintf(ret_answer->text, sizeof ret_answer->text, "%s%s%.*s", text,
+                        text[0] != '\0' && detail.size > 0 ? ": " : "",
+                        detail.size > DETAIL_BYTES_MAX ? DETAIL_BYTES_MAX : (int) detail.size,
+                        detail.size > 0 ? (const char *) detail.data : "");
+        if (f->reason == FAILED_OVERLOADED && f->database != NULL)
+                name_database(ret_answer->text, f->database);
 }
 
 const char *failure_name_at(unsigned place) {

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "error_code.h"
+#include "share/resources.h"
 
 /* Numbers as in RequestFailed of proto/consensus.proto. */
 typedef enum failure_outcome {
@@ -32,6 +33,7 @@ typedef struct failure {
         uint64_t index;   /* with FAILED_COMMITTED */
         rq_bytes text;    /* what the other service said; may be empty */
         const char *no_leader; /* why there is no leader and will be none; NULL: there may be one soon */
+        const char *database; /* the name of the request's database; NULL: not known */
         bool typed;       /* its results would be typed */
         bool write;       /* it was a write; a read leaves nothing behind, whatever becomes of it */
         bool private_write; /* it is sent like a read, but changes an open transaction, temporary tables or a branch */
@@ -39,7 +41,7 @@ typedef struct failure {
 
 enum { FAILURE_TEXT_BYTES = 512 };
 
-#define FAILURE_BUSY_TEXT "too many requests are under way, nothing was done, try again"
+#define FAILURE_BUSY_TEXT RESOURCE_BUSY_TEXT
 #define FAILURE_DROPPED_TEXT "the database was dropped, and nothing was done: GET /databases lists the databases"
 
 typedef struct failure_answer {

@@ -3,10 +3,14 @@
 #include "base/cleanup.h"
 #include "hrana/results.h"
 #include "request/exchange.h"
+#include "request/shares.h"
 #include "server/websocket_conn.h"
 
+enum { WAITING_BYTES_MAX = 128 * 1024 * 1024 }; /* so that one socket never uses up RESOURCE_BODY_BYTES */
+
 void hrana_socket_pace(const hrana_socket *s) {
-        http_conn_throttle(s->ex->conn, s->held || s->check != 0 || s->waiting >= HRANA_SOCKET_REQUESTS_MAX);
+        http_conn_throttle(s->ex->conn, s->held || s->check != 0 || s->waiting >= HRANA_SOCKET_REQUESTS_MAX ||
+                                                s->waiting_bytes >= WAITING_BYTES_MAX);
 }
 
 bool hrana_socket_must_read(hrana_socket *s) {
@@ -18,6 +22,11 @@ void hrana_socket_end(hrana_socket *s, unsigned code, const char *why) {
         http_conn *conn = s->ex->conn;
         exchange_free(s->ex);
         websocket_close(conn, code, why);
+}
+
+bool hrana_socket_take_input(hrana_socket *s) {
+        return share_take_body(s->ex, s->frames.in.size - s->frames.at + s->frames.fragments.size + s->waiting_bytes +
+                                              s->texts.bytes);
 }
 
 void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message) {

@@ -13,6 +13,7 @@ typedef struct hrana_socket {
         websocket frames;
         rq_list streams;
         uint32_t stream_count, waiting;
+        size_t waiting_bytes;    /* of the waiting requests */
         size_t cursor_bytes;     /* of all its open cursors */
         hrana_texts texts;       /* that the client stored, for all its streams */
         uint64_t check;          /* that its hello waits for; 0: none */
@@ -36,6 +37,9 @@ bool hrana_socket_must_read(hrana_socket *s);
 
 /* It is gone in any case. */
 void hrana_socket_end(hrana_socket *s, unsigned code, const char *why);
+
+/* Counts its incomplete message, waiting requests and stored SQL as a request body. False: as share_take_body(). */
+bool hrana_socket_take_input(hrana_socket *s);
 
 /* r: of putting the message together. */
 void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message);

@@ -7,11 +7,13 @@
 #include "hrana/run.h"
 #include "hrana/sequel.h"
 #include "request/answers.h"
+#include "request/shares.h"
 #include "request/tally.h"
 
 typedef struct waiting_request {
         struct waiting_request *next;
         rq_arena *arena;
+        size_t bytes;
         hrana_request request;
 } waiting_request;
 
@@ -30,6 +32,7 @@ typedef struct socket_stream {
         bool has_entries;        /* a cursor is open now */
         rq_buf entries;          /* of it, a line each */
         size_t entries_at;
+        quota_hold unread;       /* their memory */
 } socket_stream;
 
 /* --- streams ------------------------------------------------------------------------------ */
@@ -54,13 +57,16 @@ static void drop_first(socket_stream *stream) {
         waiting_request *done = stream->first;
         stream->first = done->next;
         stream->socket->waiting--;
+        stream->socket->waiting_bytes -= done->bytes;
+        (void) hrana_socket_take_input(stream->socket);
         (void) rq_arena_free(done->arena);
         free(done);
 }
 
 static void set_entries(socket_stream *stream, rq_buf take_entries) {
         hrana_socket *s = stream->socket;
-        response_budget_resize_cursor(s->ex->gw, stream->entries.size, take_entries.size);
+        quota_charge(&s->ex->gw->quotas[RESOURCE_UNSENT_BYTES], &stream->unread, s->ex->params.database,
+                     take_entries.size);
         s->cursor_bytes = s->cursor_bytes - stream->entries.size + take_entries.size;
         rq_buf_done(&stream->entries);
         stream->entries = take_entries;
@@ -80,7 +86,6 @@ static void free_stream(socket_stream *stream) {
         set_entries(stream, (rq_buf) {0});
         rq_list_remove(&stream->node);
         stream->socket->stream_count--;
-        stream->stream.session.gw->idle_exchanges--;
         free(stream);
 }
 
@@ -224,13 +229,19 @@ static void open_stream(hrana_socket *s, const hrana_request *request) {
                 return;
         }
         socket_stream *stream = s->stream_count < HRANA_SOCKET_STREAMS_MAX ? calloc(1, sizeof *stream) : NULL;
+        char text[QUOTA_REFUSAL_BYTES];
+        quota_hold slot = {0};
         exchange *client = NULL;
-        if (find_stream(s, request->stream) != NULL || stream == NULL ||
-            (client = exchange_open_internal(s->ex->gw, 0)) == NULL) {
+        const bool is_new = stream != NULL && find_stream(s, request->stream) == NULL,
+                   is_crowded = is_new && !share_take(s->ex, RESOURCE_SOCKET_STREAMS, &slot, 1);
+        if (!is_new || is_crowded || (client = exchange_open_internal(s->ex->gw, 0)) == NULL) {
                 free(stream);
-                hrana_socket_refuse(s, request, "this stream is open already, or too many are");
+                quota_release(&slot);
+                hrana_socket_refuse(s, request, is_crowded ? share_refusal(s->ex, RESOURCE_SOCKET_STREAMS, text)
+                                                           : resource_table[RESOURCE_SOCKET_STREAMS].refusal);
                 return;
         }
+        client->holds.slot = slot;
         client->params = s->ex->params;
         exchange_permit_as(client, s->ex);
         stream->socket = s;
@@ -241,7 +252,6 @@ static void open_stream(hrana_socket *s, const hrana_request *request) {
         stream->run.work.share.cursor_bytes = &s->cursor_bytes;
         rq_list_append(&s->streams, &stream->node);
         s->stream_count++;
-        s->ex->gw->idle_exchanges++;
         hrana_socket_respond(s, request, (rq_bytes) {0});
 }
 
@@ -312,6 +322,8 @@ static void queue(hrana_socket *s, const hrana_request *request, rq_arena **take
         *(idle ? &stream->first : &stream->last->next) = w;
         stream->last = w;
         s->waiting++;
+        w->bytes = rq_arena_size(w->arena);
+        s->waiting_bytes += w->bytes;
         hrana_socket_pace(s);
         if (idle)
                 go_on(stream);

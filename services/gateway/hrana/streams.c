@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "request/holding.h"
+#include "request/shares.h"
 #include "server/fields.h"
 #include "state/gateway.h"
 
@@ -16,6 +17,7 @@ typedef struct kept_stream {
         rq_uuid name;
         uint64_t since_us;
         uint64_t owner;          /* identity.owner; 0: no user of the catalog */
+        quota_hold slot, texts;
         hrana_stream stream;
         holding holding;
 } kept_stream;
@@ -40,31 +42,30 @@ static uint64_t place_of(const rq_uuid *name) { return rq_get_u64(name->bytes) ^
 static void remove_kept(hrana_streams *streams, kept_stream *k, hrana_stream *ret_stream) {
         (void) rq_table_remove(&streams->by_baton, place_of(&k->name));
         rq_list_remove(&k->kept);
-        streams->text_bytes -= k->stream.texts.bytes;
+        quota_release(&k->slot);
+        quota_release(&k->texts);
         *ret_stream = k->stream;
         holding_release(&k->holding);
         free(k);
 }
 
-static void on_client_lost(gateway *gw, holding *h) {
+static kept_stream *kept_at(rq_list *node) { return RQ_LIST_ENTRY(node, kept_stream, kept); }
+
+static void expire(hrana_streams *streams, kept_stream *k) {
         hrana_stream stream;
-        remove_kept(gw->hrana, RQ_LIST_ENTRY(h, kept_stream, holding), &stream);
+        remove_kept(streams, k, &stream);
         hrana_stream_end(&stream);
 }
+
+static void on_client_lost(gateway *gw, holding *h) { expire(gw->hrana, RQ_LIST_ENTRY(h, kept_stream, holding)); }
 
 static const holding_kind of_stream = { .end = on_client_lost, .outlives_jwt = true };
-
-static void end_oldest(hrana_streams *streams) {
-        hrana_stream stream;
-        remove_kept(streams, RQ_LIST_ENTRY(streams->kept.next, kept_stream, kept), &stream);
-        hrana_stream_end(&stream);
-}
 
 hrana_streams *hrana_streams_free(hrana_streams *streams) {
         if (streams == NULL)
                 return NULL;
         while (!rq_list_empty(&streams->kept))
-                end_oldest(streams);
+                expire(streams, kept_at(streams->kept.next));
         rq_table_done(&streams->by_baton);
         free(streams);
         return NULL;
@@ -72,13 +73,25 @@ hrana_streams *hrana_streams_free(hrana_streams *streams) {
 
 /* Those that nobody has asked for in a long time. */
 static void look_through(hrana_streams *streams, uint64_t now_us) {
-        while (!rq_list_empty(&streams->kept)) {
-                const kept_stream *oldest = RQ_LIST_ENTRY(streams->kept.next, kept_stream, kept);
-                const bool too_many = streams->by_baton.count > HRANA_STREAMS_MAX ||
-                                      streams->text_bytes > HRANA_KEPT_TEXT_BYTES_MAX;
-                if (!too_many && now_us - oldest->since_us < HRANA_KEPT_S * UINT64_C(1000000))
+        while (!rq_list_empty(&streams->kept) &&
+               now_us - kept_at(streams->kept.next)->since_us >= HRANA_KEPT_S * UINT64_C(1000000))
+                expire(streams, kept_at(streams->kept.next));
+}
+
+/* Expires the least recently used streams of its database until the newest fits that one's share, or is the last. */
+static void take_share(const exchange *client, kept_stream *newest) {
+        hrana_streams *streams = client->gw->hrana;
+        rq_list *at = streams->kept.next;
+        while (!share_take(client, RESOURCE_KEPT_STREAMS, &newest->slot, 1) ||
+               !share_take(client, RESOURCE_STORED_SQL_BYTES, &newest->texts, newest->stream.texts.bytes)) {
+                while (kept_at(at)->stream.session.database != client->params.database)
+                        at = at->next;
+                kept_stream *oldest = kept_at(at);
+                const bool is_last = oldest == newest;
+                at = at->next;
+                expire(streams, oldest);
+                if (is_last)
                         return;
-                end_oldest(streams);
         }
 }
 
@@ -304,9 +317,9 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
         }
         holding_take(&k->holding, &of_stream, client);
         rq_list_append(&streams->kept, &k->kept);
-        streams->text_bytes += k->stream.texts.bytes;
         *take_stream = (hrana_stream) { .session = { .gw = gw } };
         look_through(streams, k->since_us);
+        take_share(client, k);
         return RQ_OK;
 }
 

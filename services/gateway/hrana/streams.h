@@ -17,14 +17,11 @@ typedef struct hrana_streams {
         rq_table by_baton;
         rq_list kept;            /* the longest unused first */
         rq_list claims;          /* hrana_claim */
-        size_t text_bytes;       /* stored, of all */
         uint64_t count;          /* batons given for streams with nothing to remember */
 } hrana_streams;
 
 enum {
         HRANA_BATON_BYTES  = 64 + SESSION_NOTES_BYTES + DATABASE_MARK_BYTES_MAX,
-        HRANA_STREAMS_MAX  = 10000,
-        HRANA_KEPT_TEXT_BYTES_MAX = 256 * 1024 * 1024, /* then the longest unused is ended */
         HRANA_KEPT_S       = 600,
 };
 

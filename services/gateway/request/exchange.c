@@ -160,7 +160,9 @@ void exchange_free(exchange *ex) {
         pool->hooks->reset(ex);
         if (ex->identity != NULL)
                 exchange_set_identity(ex, NULL, NULL);
-        gw->body_bytes -= ex->charged_bytes;
+        quota_release(&ex->holds.slot);
+        quota_release(&ex->holds.body);
+        quota_release(&ex->holds.read);
         exchange_trim(&ex->body);
         exchange_trim(&ex->location);
         ex->user.size = 0;
@@ -232,12 +234,6 @@ rq_err exchange_put_base_url(const exchange *ex, rq_buf *out) {
         return rq_buf_printf(out, "%s" DATABASES_PATH "%.*s/", url, (int) name.size, (const char *) name.data);
 }
 
-bool exchange_charge(exchange *ex, uint64_t bytes) {
-        ex->gw->body_bytes += bytes - ex->charged_bytes;
-        ex->charged_bytes = bytes;
-        return ex->gw->body_bytes <= BODY_BYTES_MAX || bytes <= BODY_BYTES_SMALL;
-}
-
 static void set_user(exchange *ex, rq_bytes user) {
         ex->user.size = 0;
         if (user.size > 0)
@@ -257,6 +253,7 @@ void exchange_set_identity(exchange *ex, identity *who, database_rights *rights_
 void exchange_permit_as(exchange *ex, const exchange *client) {
         if (ex->identity != NULL || client->identity != NULL)
                 exchange_set_identity(ex, client->identity, client->rights);
+        ex->database_name = client->database_name;
         ex->admitted_id = client->admitted_id;
         ex->rule = client->rule;
         ex->is_unchecked = client->is_unchecked;

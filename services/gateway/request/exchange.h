@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/list.h"
+#include "catalog.h"
 #include "core/database_path.h"
 #include "core/failure.h"
 #include "core/params.h"
@@ -50,6 +51,7 @@ struct exchange {
         uint64_t id;
         uint32_t slot, uses;
         params params;
+        database_name database_name; /* from database_resolve() on. A copy: a call may outlive its client's request */
         rq_permissions may;        /* its client's permissions */
         /* For a user of the catalog (request/permit.h); else NULL. Both are held until the exchange ends. */
         identity *identity;
@@ -64,7 +66,10 @@ struct exchange {
         usage_counts tally;        /* request/tally.h */
         rq_buf user;               /* its client's verified name; empty: anonymous */
         rq_buf body;               /* unless the endpoint parses it as it arrives */
-        uint64_t charged_bytes;    /* its part of gateway.body_bytes */
+        struct {                   /* what it has of its database's shares (request/shares.h), until it ends */
+                quota_hold slot;   /* as a request, a reader of changes or a WebSocket's stream */
+                quota_hold body, read;
+        } holds;
         rq_buf location;           /* the target as sent, if the client asked to be redirected */
 
         uint64_t started_ns;       /* monotonic */
@@ -95,14 +100,10 @@ rq_bytes exchange_path_after(const exchange *ex, const char *prefix);
  * Appends it. Errors: RQ_ENOMEM. */
 rq_err exchange_put_base_url(const exchange *ex, rq_buf *out);
 
-/* Sets how much memory the request's input takes now. False: all requests together take too much, and this one is
- * large enough to be refused for that. */
-bool exchange_charge(exchange *ex, uint64_t bytes);
-
 /* Records who its client is, and what it may do with SQL. Without memory the name is left out: no right
  * depends on it. */
 void exchange_permit(exchange *ex, rq_bytes user, rq_permissions may);
-/* The same, for a request that is made on behalf of another. */
+/* The same, for a request that is made on behalf of another. It also gets the name of that one's database. */
 void exchange_permit_as(exchange *ex, const exchange *client);
 
 /* Replaces both references. Accepts NULL for either. */

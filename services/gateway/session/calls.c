@@ -219,8 +219,6 @@ static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
 
 /* --- the response budget -------------------------------------------------------------- */
 
-#define NO_BUDGET_TEXT "this node holds too many large responses that clients have not read"
-
 /* A write is applied before its result arrives, so that must never be refused. */
 static bool can_wait(exchange *ex) {
         const call_kind kind = kind_of(ex);
@@ -229,7 +227,10 @@ static bool can_wait(exchange *ex) {
 }
 
 static void refuse_for_budget(exchange *ex) {
-        fail(ex, 503, ERROR_OVERLOADED, NO_BUDGET_TEXT ". The statement had no effect: try again, or use LIMIT");
+        char why[QUOTA_REFUSAL_BYTES], text[FAILURE_TEXT_BYTES];
+        (void) snprintf(text, sizeof text, "%s. The statement had no effect: try again, or use LIMIT",
+                        response_budget_refusal(ex, why));
+        fail(ex, 503, ERROR_OVERLOADED, text);
 }
 
 static void resume_result(exchange *ex, bool is_granted, uint64_t credit) {
@@ -242,15 +243,16 @@ static void resume_result(exchange *ex, bool is_granted, uint64_t credit) {
                 refuse_for_budget(ex);
                 return;
         }
+        char why[QUOTA_REFUSAL_BYTES];
         call_result result = { .ended = true };
         call_discard(ex->gw, ex->params.database, &ex->op->interactive.id);
-        set_failure(&result, 503, ERROR_OVERLOADED, NO_BUDGET_TEXT);
+        set_failure(&result, 503, ERROR_OVERLOADED, response_budget_refusal(ex, why));
         finish(ex, &result);
 }
 
 static bool withholds_credit(exchange *ex, size_t bytes) {
         const exchange *client = exchange_find(&ex->gw->exchanges, ((const caller *) exchange_own(ex))->client_id);
-        if (client == NULL || response_charge(ex->gw, client->op->share, ex->op->result.size) || !can_wait(ex))
+        if (client == NULL || response_charge(ex, client->op->share, ex->op->result.size) || !can_wait(ex))
                 return false;
         response_wait(client->op->share, ex, bytes, resume_result);
         return true;
@@ -267,8 +269,6 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         operation *op = ex->op;
         ex->params = client->params;
         ex->params.transaction = c->all_or_nothing;
-        if (ex->params.database_is_hint)
-                op->database_name = client->op->database_name;
         exchange_permit_as(ex, client);
         ex->may_read_answers |= c->reads_records;
         ex->may_write &= !c->reads_only;
@@ -339,11 +339,11 @@ static void resume_start(exchange *ex, bool is_granted, uint64_t credit) {
 static void send_within_budget(exchange *ex, response_share *share, rq_bytes statements) {
         static const exchange_wait for_budget = { .on_deadline = refuse_for_budget };
         ex->op->withholds_credit = withholds_credit;
-        if (!response_charge(ex->gw, share, 0) && can_wait(ex)) {
+        if (!response_charge(ex, share, 0) && can_wait(ex)) {
                 ex->op->done = on_done; /* for call_of() */
                 exchange_hold(ex, &for_budget, exchange_time_left_us(ex));
                 response_wait(share, ex, 0, resume_start);
-        } else if (response_budget_is_overdrawn(ex->gw) && !can_wait(ex) && !ex->op->has_own_sql &&
+        } else if (response_budget_is_overdrawn(ex) && !can_wait(ex) && !ex->op->has_own_sql &&
                    (sql_mentions(statements, "RETURNING") || sql_mentions(statements, "SELECT"))) {
                 refuse_for_budget(ex);
         } else {

@@ -7,6 +7,7 @@
 #include "base/hex.h"
 #include "base/table.h"
 #include "request/holding.h"
+#include "request/shares.h"
 #include "routing_hint.h"
 #include "state/gateway.h"
 
@@ -15,6 +16,7 @@ struct named_session {
         rq_uuid name;
         rq_hash128 owner;
         uint64_t database;
+        quota_hold slot;
         uint64_t used_us;
         holding holding;
         session session;
@@ -94,6 +96,7 @@ void named_end(gateway *gw, named_session *n) {
         holding_release(&n->holding);
         (void) rq_table_remove(&gw->named->by_name, place_of(&n->name));
         rq_list_remove(&n->node);
+        quota_release(&n->slot);
         n->ended = true;
         /* A WebSocket or a waiting request keeps the session. Its next statement finds the transaction lost. */
         if (is_used(n) && n->holder == NULL && n->session.phase == PHASE_OPEN)
@@ -169,7 +172,7 @@ static rq_hash128 user_of(const exchange *ex) {
 bool named_new(const exchange *ex, char ret_name[static NAMED_BYTES + 1]) {
         gateway *gw = ex->gw;
         look_through(gw);
-        named_session *n = gw->named->by_name.count < NAMED_SESSIONS_MAX ? calloc(1, sizeof *n) : NULL;
+        named_session *n = calloc(1, sizeof *n);
         if (n == NULL)
                 return false;
         n->name = session_id_new(gw);
@@ -178,11 +181,10 @@ bool named_new(const exchange *ex, char ret_name[static NAMED_BYTES + 1]) {
         n->session.gw = gw;
         rq_list_init(&n->waiting);
         rq_list_init(&n->node);
-        if (rq_timer_init(&n->abandoned, gw->loop, on_abandoned, n) < 0) {
-                free(n);
-                return false;
-        }
-        if (rq_table_put(&gw->named->by_name, place_of(&n->name), n) < 0) {
+        if (rq_timer_init(&n->abandoned, gw->loop, on_abandoned, n) < 0 ||
+            !share_take(ex, RESOURCE_SESSION_URLS, &n->slot, 1) ||
+            rq_table_put(&gw->named->by_name, place_of(&n->name), n) < 0) {
+                quota_release(&n->slot);
                 rq_timer_done(&n->abandoned);
                 free(n);
                 return false;

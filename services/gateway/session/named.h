@@ -15,7 +15,6 @@ typedef struct named_sessions named_sessions;
 typedef struct named_session named_session;
 
 enum {
-        NAMED_SESSIONS_MAX = 1000,
         NAMED_WAITING_MAX  = 100,  /* requests that wait for the lock of one */
         NAMED_IDLE_S       = 600,  /* then it has ended */
         NAMED_BYTES        = SESSION_ID_DIGITS,

@@ -5,48 +5,82 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "request/shares.h"
 
 enum {
         MIB                     = 1024 * 1024,
-        BUDGET_BYTES            = 192 * MIB,
-        GROWING_BYTES_MAX       = BUDGET_BYTES / 3,
-        UNSENT_BYTES_MAX        = BUDGET_BYTES - GROWING_BYTES_MAX,
-        OVERDRAWN_BYTES         = 2 * BUDGET_BYTES, /* more than reads alone can reach */
+        OVERDRAWN_BYTES         = 384 * MIB, /* more than one database's reads can reach */
         SOCKET_QUEUED_BYTES_MAX = 16 * MIB,
         SOCKET_CURSOR_BYTES_MAX = 64 * MIB,
+        FINISHERS               = 2,
         POLL_US                 = 10 * 1000,
         WAIT_US_MAX             = 25 * 1000 * 1000, /* the store ends a read after 30 s without credit */
 };
 
 struct response_budget {
         gateway *gw;
-        size_t growing_bytes, cursor_bytes;
-        size_t queued_bytes;      /* in the connections' buffers, as of measured_us */
+        quota *growing, *unsent;
+        rq_buf queued;            /* quota_hold: the connections' buffers, as of measured_us */
         uint64_t measured_us;
-        response_share *finisher; /* may exceed the budget, or partial responses could wait for each other forever */
+        /* These may exceed their shares, or partial responses could wait for each other forever. No database has
+         * more than one. */
+        response_share *finishers[FINISHERS];
         rq_list waiting;          /* the oldest first */
         rq_timer poll;
 };
 
-static size_t unsent_bytes(response_budget *b) {
-        const uint64_t now_us = rq_clock_mono_us();
-        if (now_us - b->measured_us >= POLL_US) {
-                b->queued_bytes = http_server_buffered_bytes(b->gw->http, RESPONSE_FREE_BYTES);
-                b->measured_us = now_us;
+/* Without memory for the hold, the buffer goes uncounted until the next measurement. */
+static void count_queued(void *arg, uint64_t database, size_t bytes) {
+        response_budget *b = arg;
+        quota_hold hold = {0};
+        quota_charge(b->unsent, &hold, database, bytes);
+        if (rq_buf_append(&b->queued, &hold, sizeof hold) < 0)
+                quota_release(&hold);
+}
+
+static void forget_queued(response_budget *b) {
+        for (quota_hold hold; b->queued.size > 0; quota_release(&hold)) {
+                b->queued.size -= sizeof hold;
+                memcpy(&hold, b->queued.data + b->queued.size, sizeof hold);
         }
-        return b->queued_bytes + b->cursor_bytes;
+}
+
+void response_budget_measure(const gateway *gw) {
+        response_budget *b = gw->responses;
+        const uint64_t now_us = rq_clock_mono_us();
+        if (now_us - b->measured_us < POLL_US)
+                return;
+        forget_queued(b);
+        http_server_visit_buffers(gw->http, RESPONSE_FREE_BYTES, count_queued, b);
+        b->measured_us = now_us;
 }
 
 static bool clients_keep_up(response_budget *b, const response_share *share) {
         if (share->socket != NULL && (http_conn_queued(share->socket) >= SOCKET_QUEUED_BYTES_MAX ||
                                       *share->cursor_bytes >= SOCKET_CURSOR_BYTES_MAX))
                 return false;
-        return unsent_bytes(b) < UNSENT_BYTES_MAX;
+        response_budget_measure(b->gw);
+        return quota_allows(b->unsent, share->database, 1);
+}
+
+/* NULL: it has none. With share = NULL, finds a free one. */
+static response_share **finisher_slot(response_budget *b, const response_share *share) {
+        for (size_t i = 0; i < FINISHERS; i++)
+                if (b->finishers[i] == share)
+                        return &b->finishers[i];
+        return NULL;
+}
+
+static bool has_finisher(const response_budget *b, uint64_t database) {
+        for (size_t i = 0; i < FINISHERS; i++)
+                if (b->finishers[i] != NULL && b->finishers[i]->database == database)
+                        return true;
+        return false;
 }
 
 static bool may_grow(response_budget *b, const response_share *share) {
-        return share->charged_bytes == 0 || share == b->finisher ||
-               (b->growing_bytes < GROWING_BYTES_MAX && clients_keep_up(b, share));
+        return share->charged.amount == 0 || finisher_slot(b, share) != NULL ||
+               (quota_allows(b->growing, share->database, 1) && clients_keep_up(b, share));
 }
 
 static void poll_share(response_budget *b, response_share *share) {
@@ -56,8 +90,9 @@ static void poll_share(response_budget *b, response_share *share) {
                 share->wake = NULL;
                 return;
         }
-        if (b->finisher == NULL && clients_keep_up(b, share))
-                b->finisher = share;
+        response_share **slot = has_finisher(b, share->database) ? NULL : finisher_slot(b, NULL);
+        if (slot != NULL && clients_keep_up(b, share))
+                *slot = share;
         const bool is_granted = may_grow(b, share);
         if (is_granted || rq_clock_mono_us() >= share->until_us)
                 RQ_TAKE(share->wake, NULL)(call, is_granted, share->credit);
@@ -79,12 +114,15 @@ static void on_poll(void *arg) {
                 rq_timer_set(&b->poll, POLL_US);
 }
 
-bool response_charge(gateway *gw, response_share *share, size_t collected_bytes) {
-        response_budget *b = gw->responses;
+bool response_charge(const exchange *call, response_share *share, size_t collected_bytes) {
+        response_budget *b = call->gw->responses;
         const size_t bytes = share->gathered_bytes + collected_bytes;
-        b->growing_bytes -= share->charged_bytes;
-        share->charged_bytes = bytes > RESPONSE_FREE_BYTES ? bytes - RESPONSE_FREE_BYTES : 0;
-        b->growing_bytes += share->charged_bytes;
+        if (bytes <= RESPONSE_FREE_BYTES) {
+                quota_release(&share->charged);
+                return true;
+        }
+        share->database = call->params.database;
+        quota_charge(b->growing, &share->charged, share->database, bytes - RESPONSE_FREE_BYTES);
         return may_grow(b, share);
 }
 
@@ -109,24 +147,37 @@ void response_release(gateway *gw, response_share *share) {
         response_budget *b = gw->responses;
         if (RQ_TAKE(share->wake, NULL) != NULL)
                 rq_list_remove(&share->node);
-        if (b->finisher == share)
-                b->finisher = NULL;
-        if (share->charged_bytes == 0)
+        response_share **slot = finisher_slot(b, share);
+        if (slot != NULL)
+                *slot = NULL;
+        if (share->charged.amount == 0)
                 return;
-        b->queued_bytes += share->charged_bytes + RESPONSE_FREE_BYTES; /* until the next measurement */
-        b->growing_bytes -= RQ_TAKE(share->charged_bytes, 0);
+        count_queued(b, share->database, (size_t) share->charged.amount + RESPONSE_FREE_BYTES); /* until measured */
+        quota_release(&share->charged);
         if (!rq_list_empty(&b->waiting))
                 rq_timer_set(&b->poll, 0);
 }
 
-void response_budget_resize_cursor(gateway *gw, size_t old_bytes, size_t new_bytes) {
-        gw->responses->cursor_bytes = gw->responses->cursor_bytes - old_bytes + new_bytes;
+static bool is_overdrawn(const response_budget *b, uint64_t database) {
+        return b->growing->used + b->unsent->used >= OVERDRAWN_BYTES &&
+               (!quota_allows(b->growing, database, 1) || !quota_allows(b->unsent, database, 1));
 }
 
-bool response_budget_is_overdrawn(gateway *gw) {
-        response_budget *b = gw->responses;
-        return b->growing_bytes + b->queued_bytes + b->cursor_bytes >= OVERDRAWN_BYTES &&
-               b->growing_bytes + unsent_bytes(b) >= OVERDRAWN_BYTES;
+bool response_budget_is_overdrawn(const exchange *call) {
+        const response_budget *b = call->gw->responses;
+        if (!is_overdrawn(b, call->params.database))
+                return false;
+        response_budget_measure(call->gw);
+        return is_overdrawn(b, call->params.database);
+}
+
+const char *response_budget_refusal(const exchange *call, char text[static QUOTA_REFUSAL_BYTES]) {
+        const response_budget *b = call->gw->responses;
+        const uint64_t database = call->params.database;
+        if (!quota_allows(b->unsent, database, 1))
+                return share_refusal(call, RESOURCE_UNSENT_BYTES, text);
+        return quota_allows(b->growing, database, 1) ? RESOURCE_RESPONSES_TEXT /* its WebSocket is behind */
+                                                     : share_refusal(call, RESOURCE_GROWING_BYTES, text);
 }
 
 rq_err response_budget_init(gateway *gw) {
@@ -134,12 +185,17 @@ rq_err response_budget_init(gateway *gw) {
         if (b == NULL)
                 return RQ_ENOMEM;
         b->gw = gw;
+        b->growing = &gw->quotas[RESOURCE_GROWING_BYTES];
+        b->unsent = &gw->quotas[RESOURCE_UNSENT_BYTES];
         rq_list_init(&b->waiting);
         return rq_timer_init(&b->poll, gw->loop, on_poll, b);
 }
 
 void response_budget_done(gateway *gw) {
-        if (gw->responses != NULL)
-                rq_timer_done(&gw->responses->poll);
+        if (gw->responses == NULL)
+                return;
+        forget_queued(gw->responses);
+        rq_buf_done(&gw->responses->queued);
+        rq_timer_done(&gw->responses->poll);
         free(RQ_TAKE(gw->responses, NULL));
 }

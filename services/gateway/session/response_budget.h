@@ -1,5 +1,6 @@
 /* Bounds the memory of sessions' responses, which are assembled before they are sent (decision 0245). A response
- * is "growing" while its statements run, and "unsent" until its client has taken it. */
+ * is "growing" while its statements run, and "unsent" until its client has taken it. Each state is a resource
+ * that databases share. */
 #ifndef RQ_GATEWAY_RESPONSE_BUDGET_H
 #define RQ_GATEWAY_RESPONSE_BUDGET_H
 
@@ -19,7 +20,8 @@ typedef struct response_share {
         const size_t *cursor_bytes; /* with a socket: the size of its open cursors */
 
         /* Private. */
-        size_t charged_bytes;
+        quota_hold charged;
+        uint64_t database;
         response_wake *wake;        /* NULL: it is not waiting */
         rq_list node;
         uint64_t call_id, credit, until_us;
@@ -29,7 +31,7 @@ rq_err response_budget_init(gateway *gw);
 void response_budget_done(gateway *gw);
 
 /* Records how much the current call has collected. Returns whether the response may grow further. */
-bool response_charge(gateway *gw, response_share *share, size_t collected_bytes);
+bool response_charge(const exchange *call, response_share *share, size_t collected_bytes);
 
 /* Calls wake later, when the response may grow or has waited too long, unless the call has ended or was resent. */
 void response_wait(response_share *share, exchange *call, uint64_t credit, response_wake *wake);
@@ -37,10 +39,13 @@ void response_wait(response_share *share, exchange *call, uint64_t credit, respo
 /* The response is complete or abandoned. The share can be used again. */
 void response_release(gateway *gw, response_share *share);
 
-/* Counts the change in size of a WebSocket's cursor. */
-void response_budget_resize_cursor(gateway *gw, size_t old_bytes, size_t new_bytes);
+/* Brings RESOURCE_UNSENT_BYTES up to date, unless that was just done. */
+void response_budget_measure(const gateway *gw);
 
-/* Whether results that cannot wait have exceeded the budget so far that no more of them should be produced. */
-bool response_budget_is_overdrawn(gateway *gw);
+/* Whether results that cannot wait have exceeded the budget so far that the call's database should produce no more. */
+bool response_budget_is_overdrawn(const exchange *call);
+
+/* Why the call's response may not grow. Returns text, or a static one. */
+const char *response_budget_refusal(const exchange *call, char text[static QUOTA_REFUSAL_BYTES]);
 
 #endif

@@ -21,13 +21,12 @@
 #include "log/log.h"
 #include "loop/loop.h"
 #include "record.h"
+#include "share/quota.h"
 #include "state/config.h"
 #include "tls/tls_watch.h"
 
 enum {
         JSON_BODIES_KEPT       = 64,               /* idle parsers that are kept */
-        BODY_BYTES_MAX         = 512 * 1024 * 1024, /* bodies of all requests in work together may be so large; */
-        BODY_BYTES_SMALL       = 64 * 1024,        /* a smaller body is never refused because of others */
         LINKS_LOST_MAX         = 2, /* a read under which so many links broke isn't sent again: it may be the reason */
         RESULT_CREDIT_BYTES    = 256 * 1024,       /* how much of a result may be under way to a slow client */
         CREDIT_BYTES_MIN       = 32 * 1024,        /* credit is given back in steps of at least that */
@@ -39,9 +38,7 @@ enum {
         ARRIVING_MS            = 1000,
         DRAIN_NOTICE_MS        = 10000, /* load balancers check every few seconds, and want several failures */
         TIMEOUT_DEFAULT_S      = 30,
-        QUEUE_BYTES_MAX        = 64 * 1024 * 1024, /* of the queued writes of a database; */
-        QUEUES_BYTES_MAX       = 4 * QUEUE_BYTES_MAX, /* of all databases, beyond which named ones take no more; */
-        QUEUE_BATCH_BYTES_MAX  = 4 * 1024 * 1024,  /* of those in one entry; a single one may be larger */
+        QUEUE_BATCH_BYTES_MAX  = 4 * 1024 * 1024, /* of queued writes in one entry; a single one may be larger */
         QUEUE_BATCH_WAIT_S     = 60,   /* how long the outcome of a batch is waited for */
         QUEUE_PAUSE_MS         = 250,  /* the pause before a refused batch is tried again */
         /* How long requests in work may take at SIGTERM. A container has 10 s for all services. */
@@ -148,9 +145,7 @@ typedef struct gateway {
         uint64_t last_backup_wall_us; /* when the last backup was sent whole; 0: none was */
 
         exchange_pool exchanges;
-        /* WebSockets and their streams among them; their statements have exchanges of their own. */
-        uint32_t idle_exchanges;
-        uint32_t changes_readers;     /* requests that read changes of rows */
+        quota quotas[RESOURCE_LAST_OF_GATEWAY + 1]; /* request/shares.h */
         rq_timer otlp_timer;          /* otlp.h */
         struct alarm_watch *alarms;   /* alarms/alarm_watch.h */
         struct past_watch *past;      /* figures/past_watch.h */
@@ -173,10 +168,8 @@ typedef struct gateway {
         struct response_budget *responses; /* session/response_budget.h */
         uint64_t breaks;              /* how often the link to consensus broke so far */
         uint64_t barriers;            /* the last of these breaks for which a barrier was sent */
-        uint64_t body_bytes;          /* bytes of the bodies of all requests in work */
         json_body *bodies[JSON_BODIES_KEPT];
         size_t body_count;
-        uint32_t load_count;          /* requests of /db/load and /boot that are under way */
         gateway_join joins[GATEWAY_JOINS_MAX];
         rq_log_limit error_log, warning_log;
         struct denial_quota *denials; /* of the catalog's users */

@@ -8,11 +8,11 @@
 #include "base/clock.h"
 #include "core/owner.h"
 #include "routing_hint.h"
+#include "share/global_quota.h"
 
 enum {
-        BRANCHES_MAX = 16,
-        SLOTS        = 4 * BRANCHES_MAX, /* the others tell why a branch has ended */
-        WAITERS_MAX  = 16,               /* of one branch; each holds a reader's thread */
+        SLOTS        = 64, /* more than RESOURCE_BRANCHES: the others tell why a branch has ended */
+        WAITERS_MAX  = 16, /* of one branch; each holds a reader's thread */
         ID_BYTES     = RQ_UUID_TEXT_BYTES - 1,
         LOOK_US      = 10 * 1000,
 };
@@ -24,6 +24,7 @@ typedef struct slot {
         owner owner;
         branch *branch;        /* NULL: it has ended, */
         const char *why_ended; /* for this reason; NULL: the slot was never used */
+        quota_hold share;      /* while it has a branch */
         uint64_t used_us;
         uint32_t waiters;
         bool taken;
@@ -34,15 +35,15 @@ struct branches {
         pthread_cond_t given_back;
         slot slots[SLOTS];
         uint32_t count;
-        atomic_uint *node_count, own_count;
+        uint64_t database;
 };
 
-rq_err branches_new(atomic_uint *node_count, branches **ret_branches) {
+rq_err branches_new(uint64_t database, branches **ret_branches) {
         branches *all = calloc(1, sizeof *all);
         pthread_condattr_t attributes;
         if (all == NULL)
                 return RQ_ENOMEM;
-        all->node_count = node_count != NULL ? node_count : &all->own_count;
+        all->database = database;
         (void) pthread_condattr_init(&attributes);
         (void) pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
         rq_assert(pthread_mutex_init(&all->mutex, NULL) == 0 && pthread_cond_init(&all->given_back, &attributes) == 0);
@@ -54,9 +55,10 @@ rq_err branches_new(atomic_uint *node_count, branches **ret_branches) {
 branches *branches_free(branches *all) {
         if (all == NULL)
                 return NULL;
-        for (size_t i = 0; i < SLOTS; i++)
+        for (size_t i = 0; i < SLOTS; i++) {
                 (void) branch_free(all->slots[i].branch);
-        (void) atomic_fetch_sub(all->node_count, all->count);
+                global_quota_release(&all->slots[i].share);
+        }
         (void) pthread_cond_destroy(&all->given_back);
         (void) pthread_mutex_destroy(&all->mutex);
         free(all);
@@ -89,7 +91,7 @@ static slot *oldest_free(branches *all) {
 static branch *end(branches *all, slot *s, const char *why) {
         s->why_ended = why;
         all->count--;
-        (void) atomic_fetch_sub(all->node_count, 1);
+        global_quota_release(&s->share);
         return RQ_TAKE(s->branch, NULL);
 }
 
@@ -99,20 +101,21 @@ rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_bra
         rq_err r = id.size == ID_BYTES ? RQ_OK : RQ_EINVAL;
         (void) pthread_mutex_lock(&all->mutex);
         if (r >= 0 && find(all, id) == NULL) {
-                slot *s = atomic_fetch_add(all->node_count, 1) < BRANCHES_MAX ? oldest_free(all) : NULL;
-                if (s != NULL) {
-                        *s = (slot) { .branch = RQ_TAKE(take_branch, NULL), .used_us = rq_clock_mono_us() };
+                quota_hold share = {0};
+                slot *s = oldest_free(all);
+                r = s != NULL && global_quota_take(RESOURCE_BRANCHES, &share, all->database, 1) ? RQ_OK : RQ_EFULL;
+                if (r >= 0) {
+                        *s = (slot) { .branch = RQ_TAKE(take_branch, NULL), .share = share,
+                                      .used_us = rq_clock_mono_us() };
                         memcpy(s->id, id.data, ID_BYTES);
                         owner_set(&s->owner, asker);
                         all->count++;
-                } else {
-                        (void) atomic_fetch_sub(all->node_count, 1);
                 }
-                r = s != NULL ? RQ_OK : RQ_EFULL;
         }
         (void) pthread_mutex_unlock(&all->mutex);
         (void) branch_free(take_branch);
-        *ret_problem = r == RQ_EFULL ? "this node has 16 branches: delete one" : "invalid branch ID";
+        *ret_problem = r == RQ_EFULL ? global_quota_refusal(RESOURCE_BRANCHES, all->database, QUOTA_UNNAMED)
+                                     : "invalid branch ID";
         return r;
 }
 

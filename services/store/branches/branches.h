@@ -1,5 +1,6 @@
-/* The branches of this node, by their ids. This file limits their number and their time, and lets requests take turns.
- * `asker` is a request's encoded rights: another user's branch doesn't exist for it (core/owner.h). Thread-safe. */
+/* The branches of one database, by their ids. This file limits their number and their time, and lets requests take
+ * turns. `asker` is a request's encoded rights: another user's branch doesn't exist for it (core/owner.h).
+ * Thread-safe. */
 #ifndef RQ_STORE_BRANCHES_H
 #define RQ_STORE_BRANCHES_H
 
@@ -8,12 +9,11 @@
 
 typedef struct branches branches;
 
-/* node_count: of the branches of all databases, which share one limit; borrowed. NULL: this one is alone. */
-rq_err branches_new(atomic_uint *node_count, branches **ret_branches);
+rq_err branches_new(uint64_t database, branches **ret_branches);
 branches *branches_free(branches *all); /* no branch may be taken */
 
 /* Takes the branch, also if it fails. One that has this id already stays: its answer was lost on the way.
- * Errors, with a static text: RQ_EFULL, RQ_EINVAL. */
+ * Errors, with a text as of global_quota_refusal(): RQ_EFULL, RQ_EINVAL. */
 rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_branch, const char **ret_problem);
 
 /* Waits until the branch is free, and takes it until branches_give_back(). Errors, with a static text: RQ_ENOENT,

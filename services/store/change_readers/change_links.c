@@ -15,7 +15,7 @@
 #include "changes/change_asks.h"
 
 enum {
-        ASKS_MAX          = 1024,
+        ASKS_MAX          = 1280, /* more than RESOURCE_CHANGE_READERS with its reserve */
         BYTES_DEFAULT     = 256 * 1024,
         BYTES_MAX         = 4 * 1024 * 1024,
         WAIT_MAX_US       = 60 * 1000 * 1000,

@@ -164,7 +164,7 @@ rq_err database_start(database *d) {
         d->applier = apply_thread_applier(d->writer);
         r = transactions_new(d->files, d->applier, &d->options.transactions, &d->transactions);
         if (r >= 0)
-                r = branches_new(d->options.branch_count, &d->branches);
+                r = branches_new(d->options.number, &d->branches);
         if (r >= 0)
                 database_totals_started(d);
         return r;

@@ -21,13 +21,13 @@
 /* Descriptors and pointers are borrowed for as long as the database is used. */
 typedef struct database_options {
         uint64_t number; /* 0: the default database */
+        const char *name; /* of a named one */
         int folder_fd; /* the directory of its files */
         const char *folder_path;
         int run_dir_fd;
         files_options files;
         applier_options applier;
         transaction_limits transactions;
-        atomic_uint *branch_count; /* as for branches_new() */
         struct database_totals *totals; /* the node's; may be NULL */
         thread_pool *writer_pool; /* NULL: its writer has a thread of its own */
         rq_wake *applied; /* signalled when the writer has outputs, or its condition has changed */
@@ -49,7 +49,6 @@ typedef struct database {
         const applier *applier;     /* shared; the writer's, which includes the change log */
         transactions *transactions; /* shared */
         struct branches *branches;  /* shared */
-        atomic_uint past_reads;     /* shared; the number of past states that are being read */
         struct {                    /* of the service's watchdog */
                 uint64_t index, since_us; /* the write that ran at the last tick, and since when; 0: none ran */
                 uint64_t tell_us;         /* the journal tells of that write when it has run so long */

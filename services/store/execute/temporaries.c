@@ -8,10 +8,12 @@
 #include "base/list.h"
 #include "base/rng.h"
 #include "core/owner.h"
+#include "share/global_quota.h"
 
 typedef struct kept {
         rq_list node;
         uint64_t id, version, used_us, database;
+        quota_hold slot, memory;
         owner owner;
         char token[ACCESS_NAME_BYTES_MAX + 1]; /* the id of the one that has used them last; empty: none did */
         rq_buf image;
@@ -20,8 +22,6 @@ typedef struct kept {
 struct temporaries {
         pthread_mutex_t mutex;
         rq_list all;             /* the longest unused first */
-        size_t count;
-        uint64_t bytes;
 };
 
 temporaries *temporaries_new(void) {
@@ -33,23 +33,23 @@ temporaries *temporaries_new(void) {
         return t;
 }
 
-static void drop(temporaries *t, kept *k) {
+static void drop(kept *k) {
         rq_list_remove(&k->node);
-        t->count--;
-        t->bytes -= k->image.size;
+        global_quota_release(&k->slot);
+        global_quota_release(&k->memory);
         rq_buf_done(&k->image);
         free(k);
 }
 
 static kept *oldest(const temporaries *t) {
-        return t->count > 0 ? RQ_LIST_ENTRY(t->all.next, kept, node) : NULL;
+        return !rq_list_empty(&t->all) ? RQ_LIST_ENTRY(t->all.next, kept, node) : NULL;
 }
 
 temporaries *temporaries_free(temporaries *t) {
         if (t == NULL)
                 return NULL;
-        while (t->count > 0)
-                drop(t, oldest(t));
+        while (!rq_list_empty(&t->all))
+                drop(oldest(t));
         (void) pthread_mutex_destroy(&t->mutex);
         free(t);
         return NULL;
@@ -59,6 +59,22 @@ static void use(temporaries *t, kept *k) {
         k->used_us = rq_clock_mono_us();
         rq_list_remove(&k->node);
         rq_list_append(&t->all, &k->node);
+}
+
+/* Drops the least recently used tables of its database until the newest fit that one's share, or are dropped too. */
+static void take_share(temporaries *t, kept *newest) {
+        rq_list *at = t->all.next;
+        while (!global_quota_take(RESOURCE_TEMPORARY_SESSIONS, &newest->slot, newest->database, 1) ||
+               !global_quota_take(RESOURCE_TEMPORARY_BYTES, &newest->memory, newest->database, newest->image.size)) {
+                while (RQ_LIST_ENTRY(at, kept, node)->database != newest->database)
+                        at = at->next;
+                kept *k = RQ_LIST_ENTRY(at, kept, node);
+                const bool is_last = k == newest;
+                at = at->next;
+                drop(k);
+                if (is_last)
+                        return;
+        }
 }
 
 /* NULL: there are none. Looks at the latest first. */
@@ -96,10 +112,8 @@ uint64_t temporaries_add(temporaries *t, uint64_t database, rq_bytes asker, uint
         *ret_version = k->version = new_number();
         k->used_us = rq_clock_mono_us();
         (void) pthread_mutex_lock(&t->mutex);
-        if (t->count == TEMPORARIES_MAX)
-                drop(t, oldest(t));
         rq_list_append(&t->all, &k->node);
-        t->count++;
+        take_share(t, k);
         (void) pthread_mutex_unlock(&t->mutex);
         return id;
 }
@@ -141,19 +155,17 @@ rq_err temporaries_set(temporaries *t, uint64_t id, uint64_t from, uint64_t vers
         (void) pthread_mutex_lock(&t->mutex);
         kept *k = find(t, id);
         if (k != NULL && k->version != from && k->version != version) {
-                drop(t, k);
+                drop(k);
         } else if (k != NULL) {
-                t->bytes -= k->image.size;
                 k->image.size = 0;
                 k->version = version;
                 r = rq_buf_append_bytes(&k->image, image);
-                t->bytes += k->image.size;
                 use(t, k);
                 if (r < 0)
-                        drop(t, k);
+                        drop(k);
+                else
+                        take_share(t, k);
         }
-        while (t->bytes > TEMPORARIES_BYTES_MAX)
-                drop(t, oldest(t));
         (void) pthread_mutex_unlock(&t->mutex);
         return r;
 }
@@ -175,7 +187,7 @@ void temporaries_tend(temporaries *t, const database_catalog *catalog, uint64_t 
                 next = at->next;
                 if (now_us > k->used_us + TEMPORARIES_IDLE_S * UINT64_C(1000000) ||
                     owner_why_gone(&k->owner, catalog, k->database) != NULL || has_lost_token(k, catalog, date_us))
-                        drop(t, k);
+                        drop(k);
         }
         (void) pthread_mutex_unlock(&t->mutex);
 }

@@ -3,7 +3,7 @@
  *
  * Each state of the tables has a version. Whoever writes a new state names the one that it came from. If there is
  * another one by then, the client has missed the answer to a write, and nobody knows what it expects: the tables are
- * lost. Thread-safe. */
+ * lost. So are the least recently used ones of a database that exceeds its share. Thread-safe. */
 #ifndef RQ_STORE_TEMPORARIES_H
 #define RQ_STORE_TEMPORARIES_H
 
@@ -16,11 +16,9 @@
 #include "routing_hint.h"
 
 enum {
-        TEMPORARIES_MAX       = 4096, /* sessions with temporary tables; then the longest unused loses them */
         TEMPORARIES_IDLE_S    = 600,
         TEMPORARY_BYTES_MAX   = 16 * 1024 * 1024, /* of one session's tables */
 };
-#define TEMPORARIES_BYTES_MAX (UINT64_C(256) * 1024 * 1024) /* of all, packed; likewise */
 #define TEMPORARIES_GONE_TEXT                                                                                          \
         "the temporary tables of this session are gone: one node has them, until its rq-store ends or nobody has "     \
         "used them for 10 minutes. Begin a new session. " ROUTING_HINT

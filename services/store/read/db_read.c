@@ -355,8 +355,7 @@ static const char *memory_text(void) {
                 return "the read needs more memory than half of -max-read-memory: use LIMIT, an index for its ORDER BY "
                        "or GROUP BY, or smaller values";
         case SQLITE_MEMORY_TOGETHER_MET:
-                return "the reads under way need more memory than -max-read-memory: try again, or let them sort, group "
-                       "and join less";
+                return sqlite_memory_read_refusal();
         case SQLITE_MEMORY_ENOUGH:
                 break;
         }

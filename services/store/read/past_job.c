@@ -4,8 +4,7 @@
 #include <stdio.h>
 
 #include "request.h"
-
-enum { PASTS_MAX = 32 };
+#include "share/global_quota.h"
 
 static rq_err say(past_job *job, rq_err r, const char *before, const char *problem) {
         (void) snprintf(job->problem, sizeof job->problem, "%s%s", before, problem);
@@ -135,10 +134,11 @@ rq_err past_job_run(database *d, past_job *job) {
         const Rq__Branch *asked = job->query->branch;
         if (asked != NULL && step_of(job) != RQ__BRANCH_OPERATION__STEP__MAKE)
                 return use_branch(d, job);
-        const rq_err r = atomic_fetch_add(&d->past_reads, 1) >= PASTS_MAX
-                                 ? say(job, RQ_EFULL, "", "32 past states are being read already")
-                         : asked != NULL ? make_branch(d, job)
-                                         : read_past(d, job);
-        (void) atomic_fetch_sub(&d->past_reads, 1);
+        const uint64_t owner = d->options.number;
+        quota_hold slot = {0};
+        if (!global_quota_take(RESOURCE_PAST_READS, &slot, owner, 1))
+                return say(job, RQ_EFULL, "", global_quota_refusal(RESOURCE_PAST_READS, owner, QUOTA_UNNAMED));
+        const rq_err r = asked != NULL ? make_branch(d, job) : read_past(d, job);
+        global_quota_release(&slot);
         return r;
 }

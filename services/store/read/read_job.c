@@ -4,6 +4,7 @@
 #include "read/archive_job.h"
 #include "read/past_job.h"
 #include "request.h"
+#include "sqlite/sqlite_memory.h"
 
 static read_event *failure(read_job *job, read_event_kind kind, const char *text) {
         return read_event_new(job, kind, 0, rq_bytes_text(text));
@@ -117,6 +118,7 @@ static read_event *run_past(read_worker *w, read_job *job) {
 /* --- by kind ---------------------------------------------------------------------------------- */
 
 read_event *read_job_run(read_worker *w, read_job *job) {
+        sqlite_memory_read_for(job->database->options.number, job->database->options.name);
         if (job->query->kind == RQ__REQUEST__KIND__TRANSACTION_STEP)
                 return run_step(w, job);
         if (job->archive != NULL)

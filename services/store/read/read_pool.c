@@ -17,7 +17,6 @@
 #include "sqlite/sqlite_memory.h"
 
 enum {
-        QUEUE_MAX        = 16384,
         IDLE_US          = 30 * 1000 * 1000,
         /* For threads beyond the number of processors: they take memory only for a rush. */
         IDLE_EXTRA_US    = 5 * 1000 * 1000,
@@ -54,7 +53,7 @@ struct read_pool {
         read_worker *idle;   /* the thread that was busy last is on top, since its caches are warm */
         read_worker *ended;  /* threads to be joined */
         uint32_t closing;    /* threads that end, and aren't in ended yet */
-        read_job *first, *last;
+        fair_queue queue;    /* of jobs, by database */
         read_event *event_first, *event_last;
         read_pool_stats stats;
         bool quit;
@@ -300,16 +299,25 @@ static read_event *run_job(read_worker *w) {
         return e != NULL ? e : end_event(job);
 }
 
+static read_job *job_of(fair_entry *e) { return e != NULL ? RQ_LIST_ENTRY(e, read_job, turn) : NULL; }
+static uint64_t owner_of(const read_job *job) { return job->database->options.number; }
+
+static bool take_thread(read_job *job) {
+        return global_quota_take(RESOURCE_READER_THREADS, &job->thread, owner_of(job), 1);
+}
+
+static bool may_run(void *unused, fair_entry *e) {
+        (void) unused;
+        return global_quota_allows(RESOURCE_READER_THREADS, owner_of(job_of(e)), 1);
+}
+
+/* NULL: no job waits whose database may have another thread. Under the mutex. */
 static read_job *take_queued(read_pool *p) {
-        read_job *job = p->first;
+        read_job *job = job_of(fair_queue_pop(&p->queue, may_run, NULL));
         if (job == NULL)
                 return NULL;
-        p->first = job->next;
-        if (p->first == NULL)
-                p->last = NULL;
-        job->next = NULL;
-        job->queued = false;
-        p->stats.queued--;
+        const bool is_taken = take_thread(job);
+        rq_assert(is_taken);
         p->stats.wait_us += rq_clock_mono_us() - job->queued_us;
         return job;
 }
@@ -379,6 +387,7 @@ static void *run(void *arg) {
                 /* This event has only a few bytes, and without it the request would never end. */
                 rq_assert(e != NULL);
                 (void) pthread_mutex_lock(&p->mutex);
+                global_quota_release(&w->job->thread);
                 w->job->worker = NULL;
                 w->job = NULL;
                 push(p, e);
@@ -462,14 +471,16 @@ rq_err read_pool_new(read_runner runner, uint32_t threads_max, rq_wake *wake, re
         if (p == NULL)
                 return RQ_ENOMEM;
         long cpus = sysconf(_SC_NPROCESSORS_ONLN);
+        global_quota_set_limit(RESOURCE_READER_THREADS, threads_max);
         *p = (read_pool) {
                 .runner = runner,
                 .wake = wake,
-                .threads_max = threads_max,
+                .threads_max = threads_max + (uint32_t) resource_reserve(RESOURCE_READER_THREADS, threads_max),
                 .cpus = cpus > 1 ? (uint32_t) cpus : 1,
                 .stats.threads_max = threads_max,
         };
         cpu_slots_init(&p->slots, processor_limit(), CPU_SLOTS_OVERDUE_US);
+        fair_queue_init(&p->queue);
         (void) pthread_mutex_init(&p->mutex, NULL);
         (void) pthread_cond_init(&p->settled, NULL);
         (void) pthread_mutex_lock(&p->mutex);
@@ -486,8 +497,8 @@ read_pool *read_pool_free(read_pool *p) {
                 return NULL;
         (void) pthread_mutex_lock(&p->mutex);
         p->quit = true;
-        while (p->first != NULL)
-                (void) take_queued(p);
+        while (fair_queue_pop(&p->queue, NULL, NULL) != NULL)
+                ;
         for (read_worker *w = p->all; w != NULL; w = w->next)
                 interrupt(w);
         while (p->stats.threads > 0 || p->closing > 0)
@@ -499,6 +510,7 @@ read_pool *read_pool_free(read_pool *p) {
                 read_event_free(e);
         }
         cpu_slots_done(&p->slots);
+        fair_queue_done(&p->queue);
         (void) pthread_cond_destroy(&p->settled);
         (void) pthread_mutex_destroy(&p->mutex);
         free(p);
@@ -507,37 +519,24 @@ read_pool *read_pool_free(read_pool *p) {
 
 void read_pool_interrupt(read_pool *p) {
         (void) pthread_mutex_lock(&p->mutex);
-        for (read_job *job = p->first; job != NULL; job = job->next)
-                atomic_store(&job->stop, true);
+        for (fair_entry *e = NULL; (e = fair_queue_next(&p->queue, e)) != NULL;)
+                atomic_store(&job_of(e)->stop, true);
         for (read_worker *w = p->all; w != NULL; w = w->next)
                 interrupt(w);
         (void) pthread_mutex_unlock(&p->mutex);
 }
 
-static void unqueue(read_pool *p, read_job *job) {
-        read_job **at = &p->first, *before = NULL;
-        while (*at != job) {
-                before = *at;
-                at = &before->next;
-        }
-        *at = job->next;
-        if (p->last == job)
-                p->last = before;
-        job->queued = false;
-        p->stats.queued--;
-}
-
 /* Queued jobs end at once, since the threads may be busy with other databases for long. */
 void read_pool_interrupt_database(read_pool *p, const database *d) {
         (void) pthread_mutex_lock(&p->mutex);
-        for (read_job *job = p->first, *next; job != NULL; job = next) {
-                next = job->next;
+        for (read_job *job = job_of(fair_queue_next(&p->queue, NULL)), *next; job != NULL; job = next) {
+                next = job_of(fair_queue_next(&p->queue, &job->turn));
                 if (job->database != d)
                         continue;
                 atomic_store(&job->stop, true);
                 read_event *e = read_event_new(job, READ_STOPPED, 0, (rq_bytes) {0});
                 if (e != NULL) {
-                        unqueue(p, job);
+                        fair_queue_remove(&p->queue, &job->turn);
                         push(p, e);
                 }
         }
@@ -548,7 +547,7 @@ void read_pool_interrupt_database(read_pool *p, const database *d) {
 }
 
 static bool is_busy(const read_pool *p) {
-        bool busy = p->first != NULL;
+        bool busy = p->queue.count > 0;
         for (const read_worker *w = p->all; w != NULL && !busy; w = w->next)
                 busy = w->job != NULL;
         return busy;
@@ -563,44 +562,43 @@ bool read_pool_settle(read_pool *p) {
         return there;
 }
 
-rq_err read_pool_submit(read_pool *p, read_job *job, bool *ret_waits) {
-        rq_err r = RQ_OK;
-        job->next = NULL;
+/* Under the mutex. NULL: none is idle. */
+static read_worker *idle_worker(const read_pool *p) {
+        read_worker *w = p->idle;
+        while (w != NULL && w->job != NULL) /* it has been given a job, and isn't awake yet */
+                w = w->next_idle;
+        return w;
+}
+
+static void assign(read_worker *w, read_job *job) {
+        w->job = job;
+        job->worker = w;
+}
+
+bool read_pool_submit(read_pool *p, read_job *job) {
+        job->turn = (fair_entry) {0};
+        job->thread = (quota_hold) {0};
         job->worker = NULL;
         job->starved = job->crowded = false;
         atomic_store(&job->stop, false);
 
         (void) pthread_mutex_lock(&p->mutex);
-        read_worker *w = p->idle;
-        while (w != NULL && w->job != NULL) /* it has been given a job, and isn't awake yet */
-                w = w->next_idle;
-        if (w != NULL) {
-                w->job = job;
-                job->worker = w;
-                job->queued = false;
-        } else if (p->stats.queued >= QUEUE_MAX) {
-                r = RQ_EFULL;
-        } else {
-                job->queued = true;
+        read_worker *w = idle_worker(p);
+        const bool waits = w == NULL || !take_thread(job);
+        if (waits) {
                 job->queued_us = rq_clock_mono_us();
-                if (p->last != NULL)
-                        p->last->next = job;
-                else
-                        p->first = job;
-                p->last = job;
-                p->stats.queued++;
+                fair_queue_push(&p->queue, &job->turn, owner_of(job));
                 p->stats.waits++;
-                /* More threads than processors are made only when readers block: see
-                 * read_pool_tend(). */
-                if (p->stats.threads < p->cpus && p->stats.threads < p->threads_max)
+                /* More threads than processors are made only when readers block: see read_pool_tend(). */
+                if (p->stats.threads < p->cpus && p->stats.threads < p->threads_max && may_run(NULL, &job->turn))
                         (void) add_worker(p);
+        } else {
+                assign(w, job);
         }
         (void) pthread_mutex_unlock(&p->mutex);
-        if (w != NULL)
+        if (!waits)
                 (void) pthread_cond_signal(&w->changed);
-        if (r >= 0 && ret_waits != NULL)
-                *ret_waits = w == NULL;
-        return r;
+        return waits;
 }
 
 bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *arg) {
@@ -631,8 +629,8 @@ void read_pool_credit(read_pool *p, read_job *job, uint64_t bytes) {
 bool read_pool_cancel(read_pool *p, read_job *job) {
         bool out = false;
         (void) pthread_mutex_lock(&p->mutex);
-        if (job->queued) {
-                unqueue(p, job);
+        if (fair_entry_is_queued(&job->turn)) {
+                fair_queue_remove(&p->queue, &job->turn);
                 out = true;
         } else {
                 atomic_store(&job->stop, true);
@@ -651,18 +649,32 @@ read_event *read_pool_take(read_pool *p) {
         return e;
 }
 
-/* Ends as many reads that wait for credit as there are jobs that wait. Under the mutex. */
-static void make_room(read_pool *p, uint64_t now_us) {
-        uint64_t waited_us = now_us - p->first->queued_us, patience_us = READ_PATIENCE_US_MIN;
-        if (waited_us < READ_PATIENCE_US_MAX - READ_PATIENCE_US_MIN)
-                patience_us = READ_PATIENCE_US_MAX - waited_us;
-        uint32_t wanted = p->stats.queued;
+/* How many jobs of this one's database wait, from this one on, up to one for each thread. */
+static uint32_t count_waiting(const read_pool *p, const read_job *oldest) {
+        uint32_t count = 0;
+        for (const read_job *job = oldest; job != NULL && owner_of(job) == owner_of(oldest) && count < p->threads_max;
+             job = job_of(fair_queue_next(&p->queue, &job->turn)))
+                count++;
+        return count;
+}
+
+/* For a database that may have no more threads: ends as many of its own reads that wait for credit as it has jobs that
+ * wait. A fair_filter that accepts none, so it sees all databases. Under the mutex. */
+static bool make_room(void *pool, fair_entry *e) {
+        read_pool *p = pool;
+        const read_job *oldest = job_of(e);
+        const uint64_t now_us = rq_clock_mono_us(), waited_us = now_us - oldest->queued_us;
+        if (waited_us < READ_TEND_US || may_run(NULL, e))
+                return false;
+        const uint64_t patience_us = waited_us < READ_PATIENCE_US_MAX - READ_PATIENCE_US_MIN
+                                             ? READ_PATIENCE_US_MAX - waited_us : READ_PATIENCE_US_MIN;
+        uint32_t wanted = count_waiting(p, oldest);
         for (const read_worker *w = p->all; w != NULL && wanted > 0; w = w->next)
-                if (w->job != NULL && atomic_load(&w->job->stop)) /* it is about to end */
-                        wanted--;
+                if (w->job != NULL && owner_of(w->job) == owner_of(oldest) && atomic_load(&w->job->stop))
+                        wanted--; /* it is about to end */
         for (read_worker *w = p->all; w != NULL && wanted > 0; w = w->next) {
-                if (w->job == NULL || atomic_load(&w->job->stop) || w->waits_since_us == 0 ||
-                    w->waited_us + (now_us - w->waits_since_us) < patience_us)
+                if (w->job == NULL || owner_of(w->job) != owner_of(oldest) || atomic_load(&w->job->stop) ||
+                    w->waits_since_us == 0 || w->waited_us + (now_us - w->waits_since_us) < patience_us)
                         continue;
                 w->job->starved = w->job->crowded = true;
                 atomic_store(&w->job->stop, true);
@@ -670,19 +682,27 @@ static void make_room(read_pool *p, uint64_t now_us) {
                 p->stats.crowded_out++;
                 wanted--;
         }
+        return false;
+}
+
+static bool needs_thread(void *now_us, fair_entry *e) {
+        return *(const uint64_t *) now_us - job_of(e)->queued_us >= READ_TEND_US && may_run(NULL, e);
 }
 
 bool read_pool_tend(read_pool *p) {
         join_ended(p);
         (void) pthread_mutex_lock(&p->mutex);
-        bool waits = p->first != NULL;
         uint64_t now_us = rq_clock_mono_us();
-        if (waits && now_us - p->first->queued_us >= READ_TEND_US) {
-                if (p->stats.threads < p->threads_max)
-                        (void) add_worker(p);
-                else
-                        make_room(p, now_us);
+        read_job *job;
+        /* One job's end may let several databases continue. */
+        for (read_worker *w; (w = idle_worker(p)) != NULL && (job = take_queued(p)) != NULL;) {
+                assign(w, job);
+                (void) pthread_cond_signal(&w->changed);
         }
+        if (p->stats.threads < p->threads_max && fair_queue_peek(&p->queue, needs_thread, &now_us) != NULL)
+                (void) add_worker(p);
+        (void) fair_queue_peek(&p->queue, make_room, p);
+        const bool waits = p->queue.count > 0;
         (void) pthread_mutex_unlock(&p->mutex);
         return waits;
 }
@@ -690,5 +710,6 @@ bool read_pool_tend(read_pool *p) {
 void read_pool_stats_get(read_pool *p, read_pool_stats *ret_stats) {
         (void) pthread_mutex_lock(&p->mutex);
         *ret_stats = p->stats;
+        ret_stats->queued = (uint32_t) p->queue.count;
         (void) pthread_mutex_unlock(&p->mutex);
 }

@@ -1,6 +1,7 @@
 /* The reader threads. The pool queues jobs, runs each on a thread, and passes its output to the loop as events, within
  * the job's credit. What a job does is the runner's concern (read_job.h). There are as many threads as are needed,
  * within a limit, and an idle one ends after a while. A job borrows a connection from its database.
+ * Databases share the threads (RESOURCE_READER_THREADS), and their waiting jobs are served in turn.
  * A job whose client is slow waits for credit, and holds its thread meanwhile.
  *
  * read_pool_*() are the loop's, read_worker_*() the runner's. */
@@ -15,13 +16,15 @@
 #include "loop/loop.h"
 #include "read/db_read.h"
 #include "read/reader_cache.h"
+#include "share/fair_queue.h"
+#include "share/global_quota.h"
 #include "store.pb-c.h"
 
 enum {
         READ_PIECE_BYTES_MAX  = 64 * 1024,
         READ_WINDOW_PARTS     = 4, /* of a window, which are written in turn */
         READ_STARVED_US       = 30 * 1000 * 1000, /* a read without credit for so long is given up */
-        /* While others wait for a thread and no more threads may be made, a read that waits for
+        /* While others of its database wait, and that may have no more threads, a read that waits for
          * credit has to make room. It is ended when it has waited for credit so long in all. That
          * time falls from MAX to MIN while the others wait. */
         READ_PATIENCE_US_MAX  = 1000 * 1000,
@@ -42,11 +45,12 @@ typedef struct read_job {
         uint64_t credited;      /* how often it has */
         uint64_t asked_us;      /* when the request came */
         /* The rest is the pool's own. */
-        struct read_job *next;
+        fair_entry turn;
+        quota_hold thread;
         read_worker *worker;
         uint64_t queued_us;
         atomic_bool stop;
-        bool queued, starved;
+        bool starved;
         bool crowded; /* it is starved to make room for others */
 } read_job;
 
@@ -105,8 +109,8 @@ read_event *read_worker_finish(read_worker *w, uint64_t index, rq_bytes json, co
 
 /* --- on the loop ------------------------------------------------------------------------------- */
 
-/* Starts one thread. threads_max > 0. wake is signalled when there are events.
- * Errors: RQ_ENOMEM, or that of pthread_create(). */
+/* Starts one thread. A process has one pool. threads_max > 0, without the reserve. wake is signalled when there
+ * are events. Errors: RQ_ENOMEM, or that of pthread_create(). */
 rq_err read_pool_new(read_runner runner, uint32_t threads_max, rq_wake *wake, read_pool **ret_pool);
 
 /* Interrupts what runs, and waits for it. Events that weren't taken are dropped. */
@@ -121,9 +125,8 @@ void read_pool_interrupt_database(read_pool *p, const database *d);
 /* Waits until there is an event. False: there is none, and no job runs or is queued. */
 bool read_pool_settle(read_pool *p);
 
-/* *ret_waits (may be NULL): all threads are busy, so read_pool_tend() is to be called. Errors:
- * RQ_EFULL. */
-rq_err read_pool_submit(read_pool *p, read_job *job, bool *ret_waits);
+/* True: the job waits for a thread, so read_pool_tend() is to be called. */
+bool read_pool_submit(read_pool *p, read_job *job);
 
 /* Runs a query here and now, if it is known to be quick, and its database has an idle
  * connection. True: answer was called with the whole answer, in borrowed bytes.
@@ -140,8 +143,8 @@ bool read_pool_cancel(read_pool *p, read_job *job);
 /* Events so far, oldest first, linked by next; the caller frees each. */
 read_event *read_pool_take(read_pool *p);
 
-/* Adds a thread if jobs wait because all threads have been busy for long. If there may be no more
- * threads, it ends reads that wait for their clients. To be called every READ_TEND_US while it
+/* Adds a thread if jobs wait because all threads have been busy for long. If a database may have no more
+ * threads, it ends those of its reads that wait for their clients. To be called every READ_TEND_US while it
  * returns true. */
 enum { READ_TEND_US = 5000 };
 bool read_pool_tend(read_pool *p);

@@ -19,7 +19,6 @@ enum {
         COPY_THREADS       = 4,
         EVICT_POLL_US      = 20 * 1000,
         STACK_BYTES        = 64 * 1024 * 1024, /* these threads parse schemas */
-        USES_MAX           = 4096,             /* of a named database: a quarter of all reads */
 };
 
 /* --- which databases are open ----------------------------------------------------------------- */
@@ -121,8 +120,6 @@ rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use 
                 return e;
         if (s->phase == SLOT_FAILED)
                 return RQ_EIO;
-        if (s->use_count >= USES_MAX && !slot_is_default(s))
-                return RQ_EFULL;
         use->slot = s;
         use->entered = false;
         rq_list_append(&s->uses, &use->node);

@@ -80,7 +80,7 @@ const catalog_entry *registry_entry(const registry *r, uint64_t number);
 database *registry_running(const registry *r, uint64_t number); /* valid for this turn of the loop */
 
 /* Works for every database of the catalog, also a dropped one.
- * Errors: RQ_ENOENT, RQ_EFULL (it has too many uses), RQ_EIO (it is damaged), RQ_ENOMEM. */
+ * Errors: RQ_ENOENT, RQ_EIO (it is damaged), RQ_ENOMEM. */
 rq_err registry_use(registry *r, uint64_t number, database_use *use);
 /* Also for a database that isn't in the current catalog, while router_keep_directories() keeps its files. */
 rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use *use);

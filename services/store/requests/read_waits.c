@@ -110,8 +110,7 @@ static bool begin_use(reads *r, read_request *q) {
         else if (e == RQ_EIO)
                 return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
         else if (e < 0)
-                return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
-                                       "too many reads of this database are under way");
+                return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
         return e >= 0;
 }
 

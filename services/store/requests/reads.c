@@ -11,7 +11,7 @@
 #include "requests/read_request.h"
 
 enum {
-        REQUESTS_MAX       = 16384,
+        REQUESTS_MAX       = 32768,              /* the gateway admits fewer: RESOURCE_READS */
         SPARES_MAX         = 64,
         FIRST_CREDIT_BYTES = 256 * 1024,         /* if the query says nothing */
         WAIT_US            = 10 * 1000 * 1000,   /* likewise */
@@ -133,7 +133,6 @@ bool read_has_stale_rights(const reads *r, const Rq__Request *query) {
 }
 
 void read_run(reads *r, read_request *q) {
-        bool waits;
         if (read_has_stale_rights(r, q->job.query)) {
                 read_refuse(r, q, RQ__REQUEST_FAILED__REASON__STALE_RIGHTS, ACCESS_STALE_TEXT);
                 return;
@@ -145,10 +144,7 @@ void read_run(reads *r, read_request *q) {
                 read_free(r, q);
                 return;
         }
-        if (read_pool_submit(r->pool, &q->job, &waits) < 0) {
-                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "too many reads are waiting");
-                return;
-        }
+        const bool waits = read_pool_submit(r->pool, &q->job);
         q->in_pool = true;
         r->running++;
         r->stats.started++;

@@ -12,19 +12,21 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "requests/messages.h"
+#include "share/global_quota.h"
 
 enum {
         PIECE_BYTES_MAX    = 64 * 1024,
         FIRST_CREDIT_BYTES = 256 * 1024,       /* proto/README.md */
-        FLOWS_MAX          = 256,              /* each may hold a file */
-        FLOW_BYTES_MAX     = 64 * 1024 * 1024, /* of those in memory, together */
         STARVED_US         = 30 * 1000 * 1000,
 };
+
+#define NO_OWNER UINT64_MAX /* of results that were kept for an absent gateway */
 
 /* A result that is larger than its first credit. */
 typedef struct flow {
         request base;
         rq_list node;
+        quota_hold slot, memory; /* slot: it may hold a file */
         int spill_fd;  /* -1: in json */
         size_t size, at;
         uint64_t credit, moved_us;
@@ -52,11 +54,11 @@ rq_err results_new(gateways *g, results **ret_results) {
         return RQ_OK;
 }
 
-static void flow_free(results *r, flow *f) {
+static void flow_free(flow *f) {
         request_remove(&f->base);
         rq_list_remove(&f->node);
-        r->stats.flow_count--;
-        r->stats.flow_bytes -= f->spill_fd < 0 ? f->size : 0;
+        global_quota_release(&f->slot);
+        global_quota_release(&f->memory);
         rq_closep(&f->spill_fd);
         free(f);
 }
@@ -65,7 +67,7 @@ results *results_free(results *r) {
         if (r == NULL)
                 return NULL;
         while (!rq_list_empty(&r->flows))
-                flow_free(r, RQ_LIST_ENTRY(r->flows.next, flow, node));
+                flow_free(RQ_LIST_ENTRY(r->flows.next, flow, node));
         result_queue_done(&r->kept);
         result_queue_done(&r->kept_unsure);
         free(r);
@@ -75,7 +77,7 @@ results *results_free(results *r) {
 /* Tells the client that its write is done, but that its result is lost. */
 static void say_lost(results *r, gateway *gw, uint64_t request_id, uint64_t index,
                      Rq__RequestFailed__Reason reason, const char *why) {
-        char text[128];
+        char text[64 + QUOTA_REFUSAL_BYTES];
         (void) snprintf(text, sizeof text, "the write is done, but its result is lost: %s", why);
         r->stats.refused++;
         send_failed(gw->link, request_id, RQ__REQUEST_FAILED__OUTCOME__COMMITTED, reason, index, text);
@@ -119,41 +121,43 @@ static void pump(results *r, flow *f) {
                 r->stats.sent_bytes += size;
         }
         if (last)
-                flow_free(r, f);
+                flow_free(f);
 }
 
-static void start_flow(results *r, gateway *gw, uint64_t request_id, const result_header *header,
+static void start_flow(results *r, gateway *gw, uint64_t owner, uint64_t request_id, const result_header *header,
                        rq_bytes json, int take_spill_fd, size_t size) {
         const uint64_t index = header->index;
         RQ_CLEANUP(rq_closep) int fd = take_spill_fd;
         size_t held = fd < 0 ? size : 0;
-        flow *f = NULL;
-        if (r->stats.flow_count < FLOWS_MAX && r->stats.flow_bytes + held <= FLOW_BYTES_MAX)
-                f = malloc(sizeof *f + held);
+        quota_hold slot = {0}, memory = {0};
+        const bool has_slot = global_quota_take(RESOURCE_LARGE_RESULTS, &slot, owner, 1);
+        flow *f = has_slot && global_quota_take(RESOURCE_LARGE_RESULT_BYTES, &memory, owner, held)
+                          ? malloc(sizeof *f + held) : NULL;
         if (f == NULL) {
+                global_quota_release(&slot);
+                global_quota_release(&memory);
                 say_lost(r, gw, request_id, index, RQ__REQUEST_FAILED__REASON__OVERLOADED,
-                         "too many large results are under way");
+                         global_quota_refusal(has_slot ? RESOURCE_LARGE_RESULT_BYTES : RESOURCE_LARGE_RESULTS, owner,
+                                              QUOTA_UNNAMED));
                 return;
         }
         *f = (flow) {
                 .base.kind = REQUEST_RESULT, .spill_fd = RQ_TAKE(fd, -1), .size = size, .header = *header,
-                .credit = FIRST_CREDIT_BYTES, .moved_us = rq_clock_mono_us(),
+                .credit = FIRST_CREDIT_BYTES, .moved_us = rq_clock_mono_us(), .slot = slot, .memory = memory,
         };
         if (held > 0)
                 memcpy(f->json, json.data, held);
         rq_list_append(&r->flows, &f->node);
-        r->stats.flow_count++;
-        r->stats.flow_bytes += held;
         if (request_add(&f->base, gw, request_id) < 0) {
                 say_lost(r, gw, request_id, index, RQ__REQUEST_FAILED__REASON__OTHER, "its number is in use");
-                flow_free(r, f);
+                flow_free(f);
                 return;
         }
         pump(r, f);
 }
 
-static void send_now(results *r, gateway *gw, uint64_t request_id, uint64_t index, const result_status *status,
-                     rq_bytes json, int take_spill_fd, size_t size) {
+static void send_now(results *r, gateway *gw, uint64_t owner, uint64_t request_id, uint64_t index,
+                     const result_status *status, rq_bytes json, int take_spill_fd, size_t size) {
         if (take_spill_fd == RESULT_LOST) {
                 rq_log_event(LOG_WARNING, RQ_MSG_DISK_FULL,
                              "The write at index %" PRIu64
@@ -166,7 +170,7 @@ static void send_now(results *r, gateway *gw, uint64_t request_id, uint64_t inde
         result_header header = { .index = index, .via_log = true, .status = *status };
         r->stats.sent++;
         if (take_spill_fd >= 0 || size > FIRST_CREDIT_BYTES) {
-                start_flow(r, gw, request_id, &header, json, take_spill_fd, size);
+                start_flow(r, gw, owner, request_id, &header, json, take_spill_fd, size);
                 return;
         }
         r->stats.sent_bytes += json.size;
@@ -178,14 +182,15 @@ static void send_now(results *r, gateway *gw, uint64_t request_id, uint64_t inde
         } while (!header.last);
 }
 
-void results_deliver(results *r, apply_output *out) {
+void results_deliver(results *r, uint64_t owner, apply_output *out) {
         for (size_t i = 0; i < out->count; i++) {
                 apply_result *result = &out->results[i];
                 int fd = RQ_TAKE(result->spill_fd, -1);
                 rq_bytes json = fd != -1 ? (rq_bytes) {0} : rq_bytes_of(out->json.data + result->offset, result->size);
                 gateway *gw = gateways_find(r->gateways, &result->gateway);
                 if (gw != NULL)
-                        send_now(r, gw, result->request_id, result->index, &result->status, json, fd, result->size);
+                        send_now(r, gw, owner, result->request_id, result->index, &result->status, json, fd,
+                                 result->size);
                 else
                         (void) result_queue_keep(result->own ? &r->kept : &r->kept_unsure, &result->gateway,
                                                  result->request_id, result->index, &result->status, json, fd,
@@ -198,7 +203,7 @@ static void send_kept(results *r, result_queue *queue, gateway *gw) {
         result_queue_expire(queue, rq_clock_mono_us());
         while ((k = result_queue_take(queue, &gw->incarnation)) != NULL) {
                 rq_bytes json = k->spill_fd >= 0 ? (rq_bytes) {0} : rq_bytes_of(k->json, k->size);
-                send_now(r, gw, k->request_id, k->index, &k->status, json, RQ_TAKE(k->spill_fd, -1), k->size);
+                send_now(r, gw, NO_OWNER, k->request_id, k->index, &k->status, json, RQ_TAKE(k->spill_fd, -1), k->size);
                 (void) kept_result_free(k);
         }
 }
@@ -216,7 +221,7 @@ void results_credit(results *r, request *req, uint64_t bytes) {
         pump(r, f);
 }
 
-void results_cancel(results *r, request *req) { flow_free(r, RQ_LIST_ENTRY(req, flow, base)); }
+void results_cancel(request *req) { flow_free(RQ_LIST_ENTRY(req, flow, base)); }
 
 void results_tick(results *r) {
         uint64_t now_us = rq_clock_mono_us();
@@ -230,12 +235,14 @@ void results_tick(results *r) {
                 r->stats.starved++;
                 say_lost(r, f->base.gateway, f->base.id, f->header.index, RQ__REQUEST_FAILED__REASON__TIMEOUT,
                          "the client takes it too slowly");
-                flow_free(r, f);
+                flow_free(f);
         }
 }
 
 void results_stats_get(const results *r, results_stats *ret_stats) {
         *ret_stats = r->stats;
+        ret_stats->flow_count = (size_t) global_quota_usage(RESOURCE_LARGE_RESULTS).used;
+        ret_stats->flow_bytes = (size_t) global_quota_usage(RESOURCE_LARGE_RESULT_BYTES).used;
         ret_stats->kept_count = r->kept.count + r->kept_unsure.count;
         ret_stats->kept_bytes = r->kept.bytes + r->kept_unsure.bytes;
         ret_stats->kept_dropped = r->kept.dropped;

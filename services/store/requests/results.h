@@ -14,13 +14,13 @@ rq_err results_new(gateways *g, results **ret_results);
 results *results_free(results *r);
 
 /* Sends, keeps or drops each result of out, and takes its spill files. */
-void results_deliver(results *r, apply_output *out);
+void results_deliver(results *r, uint64_t owner, apply_output *out);
 
 /* Sends what was kept for a gateway that has just connected. */
 void results_gateway_up(results *r, gateway *gw);
 
 void results_credit(results *r, request *req, uint64_t bytes);
-void results_cancel(results *r, request *req);
+void results_cancel(request *req);
 
 /* To be called about each second: drops results that nobody takes. */
 void results_tick(results *r);

@@ -19,7 +19,6 @@ rq_err store_open_databases(store *s) {
                 r = router_open(s->router);
         if (r < 0)
                 return r;
-        store_share_transactions(s);
         store_read_wanted(s);
         s->furthest = (store_state) {0};
         if (router_is_active(s->router)) {

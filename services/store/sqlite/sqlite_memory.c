@@ -5,6 +5,7 @@
 #include <sqlite3.h>
 #include <stdatomic.h>
 
+#include "share/global_quota.h"
 #include "sqlite/cache_budget.h"
 
 enum {
@@ -19,38 +20,29 @@ static sqlite3_mem_methods system_memory;
 static bool counted;
 static pthread_key_t thread_end;
 static _Atomic int64_t used, used_max; /* by all threads, but for what they haven't told */
-static _Atomic int64_t together_max = INT64_MAX, one_max = INT64_MAX, together;
+static _Atomic int64_t one_max = INT64_MAX;
 
 /* Counts of the calling thread. */
 static _Thread_local uint64_t failures;
 static _Thread_local int64_t taken;
 static _Thread_local int64_t limit;   /* the limit of taken; 0: there is none */
 static _Thread_local bool reading;
-static _Thread_local int64_t share;   /* this thread's part of together */
+static _Thread_local quota_hold share; /* of RESOURCE_READ_MEMORY */
+static _Thread_local uint64_t owner = UINT64_MAX; /* a database, or the node itself */
+static _Thread_local const char *owner_name = QUOTA_UNNAMED;
 static _Thread_local sqlite_memory_end read_met;
 static _Thread_local int64_t untold;  /* the change of used */
 static _Thread_local bool known;      /* what it hasn't told is told at its end */
 
 static bool is_counting(void) { return limit != 0 || reading; }
 
-/* Makes this thread's part as large as it must be. False: all reads together have too much. */
-static bool share_covers(int64_t bytes) {
-        int64_t more = bytes - SQLITE_MEMORY_READ_FREE - share;
-        if (more <= 0)
-                return true;
-        more = (more + SHARE_BYTES - 1) / SHARE_BYTES * SHARE_BYTES;
-        if (atomic_fetch_add(&together, more) + more > atomic_load(&together_max)) {
-                (void) atomic_fetch_sub(&together, more);
-                return false;
-        }
-        share += more;
-        return true;
+/* What a read that has taken so much needs of its database's share. */
+static uint64_t share_for(int64_t bytes) {
+        return bytes <= SQLITE_MEMORY_READ_FREE
+                       ? 0 : (uint64_t) (bytes - SQLITE_MEMORY_READ_FREE + SHARE_BYTES - 1) / SHARE_BYTES * SHARE_BYTES;
 }
 
-static void share_return(int64_t bytes) {
-        (void) atomic_fetch_sub(&together, bytes);
-        share -= bytes;
-}
+static bool resize_share(uint64_t bytes) { return global_quota_take(RESOURCE_READ_MEMORY, &share, owner, bytes); }
 
 static bool may_take(int64_t more) {
         if (limit != 0 && taken + more > limit)
@@ -61,7 +53,7 @@ static bool may_take(int64_t more) {
                 read_met = SQLITE_MEMORY_ONE_MET;
                 return false;
         }
-        if (!share_covers(taken + more)) {
+        if (share_for(taken + more) > share.amount && !resize_share(share_for(taken + more))) {
                 read_met = SQLITE_MEMORY_TOGETHER_MET;
                 return false;
         }
@@ -70,9 +62,8 @@ static bool may_take(int64_t more) {
 
 static void give_back(int64_t bytes) {
         taken -= bytes;
-        int64_t spare = share - (taken > SQLITE_MEMORY_READ_FREE ? taken - SQLITE_MEMORY_READ_FREE : 0);
-        if (spare > 2 * SHARE_BYTES)
-                share_return((spare - SHARE_BYTES) / SHARE_BYTES * SHARE_BYTES);
+        if (share.amount > share_for(taken) + SHARE_BYTES + SHARE_BYTES)
+                (void) resize_share(share_for(taken) + SHARE_BYTES);
 }
 
 static void tell(void *known_thread) {
@@ -171,11 +162,18 @@ void sqlite_memory_limit(uint64_t bytes) {
 }
 
 void sqlite_memory_reads_max(uint64_t together_bytes, uint64_t one_bytes) {
-        atomic_store(&together_max, (int64_t) together_bytes);
+        global_quota_set_limit(RESOURCE_READ_MEMORY, together_bytes);
         atomic_store(&one_max, (int64_t) one_bytes);
 }
 
-uint64_t sqlite_memory_reads_held(void) { return (uint64_t) atomic_load(&together); }
+uint64_t sqlite_memory_reads_held(void) { return global_quota_usage(RESOURCE_READ_MEMORY).used; }
+
+void sqlite_memory_read_for(uint64_t database, const char *name) {
+        owner = database;
+        owner_name = name != NULL ? name : QUOTA_UNNAMED;
+}
+
+const char *sqlite_memory_read_refusal(void) { return global_quota_refusal(RESOURCE_READ_MEMORY, owner, owner_name); }
 
 void sqlite_memory_read_begin(void) {
         taken = 0;
@@ -185,7 +183,7 @@ void sqlite_memory_read_begin(void) {
 
 void sqlite_memory_read_end(void) {
         reading = false;
-        share_return(share);
+        global_quota_release(&share);
 }
 
 sqlite_memory_end sqlite_memory_read_met(void) { return read_met; }

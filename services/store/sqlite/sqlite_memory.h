@@ -38,8 +38,13 @@ enum { SQLITE_MEMORY_READ_FREE = 3 * 1024 * 1024 };
 typedef enum sqlite_memory_end {
         SQLITE_MEMORY_ENOUGH,
         SQLITE_MEMORY_ONE_MET,      /* something was refused: the read was above the limit of one */
-        SQLITE_MEMORY_TOGETHER_MET, /* something was refused: all reads together had too much */
+        SQLITE_MEMORY_TOGETHER_MET, /* something was refused: its database has used up its share */
 } sqlite_memory_end;
+
+/* Names the database whose share the calling thread's next reads use. name: borrowed until they end. */
+void sqlite_memory_read_for(uint64_t database, const char *name);
+/* The text for SQLITE_MEMORY_TOGETHER_MET, as of global_quota_refusal(). */
+const char *sqlite_memory_read_refusal(void);
 
 /* Around each read of the calling thread. */
 void sqlite_memory_read_begin(void);

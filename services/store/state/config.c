@@ -29,8 +29,8 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
         int64_t interval_ms = rq_config_duration_us(config, "raft-snap-int") / 1000;
         *ret_config = (store_config) {
                 .readers_max = readers <= 0 || readers > READERS_MAX ? READERS_MAX : (uint32_t) readers,
+                .transactions_max = (uint32_t) rq_config_int(config, "max-transactions"),
                 .transactions = {
-                        .count_max = (uint32_t) rq_config_int(config, "max-transactions"),
                         .idle_us = (uint64_t) rq_config_duration_us(config, "transaction-idle-timeout"),
                         .open_us = (uint64_t) rq_config_duration_us(config, "transaction-timeout"),
                         .wal_bytes_max = TRANSACTION_WAL_BYTES_MAX,

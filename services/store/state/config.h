@@ -10,6 +10,7 @@
 #include "transactions/transactions.h"
 
 typedef struct store_config {
+        uint32_t transactions_max;
         uint32_t readers_max;  /* -db-max-ro-conns, within our own limit */
         transaction_limits transactions; /* -max-transactions, -transaction-idle-timeout, -transaction-timeout */
         uint64_t slow_us;      /* -slow-statement; 0: off */

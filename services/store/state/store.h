@@ -35,7 +35,6 @@ typedef struct store {
         database_totals totals;
         inventory inventory;
         named_history named_history;
-        atomic_uint branch_count; /* of all databases */
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         rq_buf told_full;        /* the body of the last DATABASES_FULL */
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
@@ -88,9 +87,5 @@ typedef struct store {
         char misfit[192];
         char status[192];        /* what the supervisor was told last */
 } store;
-
-static inline void store_share_transactions(store *s) {
-        atomic_store(&s->transaction_budget.is_shared, router_catalog(s->router)->count > 0);
-}
 
 #endif

@@ -18,6 +18,7 @@
 #include "record.h"
 #include "replication/horizon.h"
 #include "replication/size_limits.h"
+#include "share/global_quota.h"
 #include "snapshots/snapshots.h"
 #include "sqlite/cache_budget.h"
 #include "sqlite/connection.h"
@@ -226,13 +227,24 @@ static json_t *queues(const store *s, const reads_stats *reading, const database
                 { "reads", reading->count },
                 { "reads_waiting_for_index", reading->waiting },
                 { "reads_waiting_for_thread", reading->pool.queued },
-                { "transactions_open", atomic_load(&s->transaction_budget.open) },
+                { "transactions_open", global_quota_usage(RESOURCE_TRANSACTIONS).used },
                 { "results_kept", writes.kept_count },
                 { "results_kept_bytes", writes.kept_bytes },
                 { "results_flowing", writes.flow_count },
                 { "results_flowing_bytes", writes.flow_bytes },
         };
         return figures(list, sizeof list / sizeof list[0]);
+}
+
+static json_t *resources(void) {
+        json_t *o = json_object();
+        for (resource_id id = RESOURCE_FIRST_OF_STORE; id <= RESOURCE_LAST_OF_STORE; id++) {
+                const quota_usage usage = global_quota_usage(id);
+                const figure list[] = { { "limit", usage.limit }, { "reserve", usage.reserve },
+                                        { "used", usage.used } };
+                (void) json_object_set_new(o, resource_table[id].name, figures(list, sizeof list / sizeof list[0]));
+        }
+        return o;
 }
 
 static uint64_t read_errors(const store *s) {
@@ -425,6 +437,7 @@ static void add_totals(json_t *o, store *s, const reads_stats *reading) {
         };
         (void) json_object_set_new(o, "stages", stages(s, &all));
         (void) json_object_set_new(o, "queues", queues(s, reading, &all));
+        (void) json_object_set_new(o, "resources", resources());
         (void) json_object_set_new(o, "counters", counters(s, reading, &all));
         (void) json_object_set_new(o, "checkpoints", checkpoints(&all));
         (void) json_object_set_new(o, "cache", figures(of_cache, sizeof of_cache / sizeof of_cache[0]));

@@ -13,6 +13,7 @@
 #include "core/owner.h"
 #include "request.h"
 #include "session_notes.h"
+#include "share/global_quota.h"
 #include "sqlite/sqlite_memory.h"
 #include "transactions/spares.h"
 
@@ -52,6 +53,7 @@ struct transactions {
         open_transaction *expired; /* a spare that the same thread closes, before any others that have expired */
         bool thread_runs, thread_works; /* runs: it is to be joined */
         pthread_t thread;
+        quota_hold share;       /* stats.open */
         transactions_stats stats;
 };
 
@@ -79,25 +81,20 @@ static bool take_one(atomic_uint *count, uint32_t most) {
 /* Counts a new transaction, under the mutex. Returns NULL, or why it is refused. */
 static const char *count_in(transactions *t) {
         transaction_budget *budget = t->limits.budget;
-        const uint32_t most = t->limits.count_max;
-        if (!take_one(&budget->open, most))
-                return "too many transactions are open (-max-transactions), try again";
-        const char *refusal = NULL;
-        if (atomic_load(&budget->is_shared) && t->stats.open >= most - most / 4)
-                refusal = "too many transactions are open in this database (three quarters of -max-transactions), "
-                          "try again";
-        else if (t->stats.open == 0 && !take_one(&budget->databases, budget->databases_max ?: UINT32_MAX))
-                refusal = "too many transactions are open: this node has them in too many databases, try again";
-        if (refusal != NULL)
-                (void) atomic_fetch_sub(&budget->open, 1);
-        else
-                t->stats.open++;
-        return refusal;
+        const uint64_t database = applier_database(t->applier);
+        if (!global_quota_take(RESOURCE_TRANSACTIONS, &t->share, database, t->stats.open + 1))
+                return global_quota_refusal(RESOURCE_TRANSACTIONS, database, QUOTA_UNNAMED);
+        if (t->stats.open == 0 && !take_one(&budget->databases, budget->databases_max ?: UINT32_MAX)) {
+                global_quota_release(&t->share);
+                return "too many transactions are open: this node has them in too many databases, try again";
+        }
+        t->stats.open++;
+        return NULL;
 }
 
 static void count_out(transactions *t) {
-        (void) atomic_fetch_sub(&t->limits.budget->open, 1);
-        if (--t->stats.open == 0)
+        (void) global_quota_take(RESOURCE_TRANSACTIONS, &t->share, applier_database(t->applier), --t->stats.open);
+        if (t->stats.open == 0)
                 (void) atomic_fetch_sub(&t->limits.budget->databases, 1);
 }
 
@@ -186,9 +183,10 @@ static rq_err take_connection(transactions *t, open_transaction *take_spare, ope
 
 /* Surplus spares take only the memory and descriptors that the node would allow for further open transactions. */
 static void keep_connection(transactions *t, open_transaction *one) {
-        const uint32_t open = atomic_load(&t->limits.budget->open), most = t->limits.count_max;
+        const quota_usage open = global_quota_usage(RESOURCE_TRANSACTIONS);
+        const uint64_t unused = open.used < open.limit ? open.limit - open.used : 0;
         if (open_transaction_rest(one))
-                spares_put(&t->spares, one, open < most ? most - open : 0, rq_clock_mono_us());
+                spares_put(&t->spares, one, unused < UINT32_MAX ? (uint32_t) unused : UINT32_MAX, rq_clock_mono_us());
         else
                 (void) open_transaction_free(one);
 }

@@ -1,5 +1,6 @@
 /* The transactions that clients keep open from one request to the next, by their ids. This file
- * limits their number and their time, and knows which thread is at work in which. Thread-safe. */
+ * limits their number (RESOURCE_TRANSACTIONS) and their time, and knows which thread is at work in which.
+ * Thread-safe. */
 #ifndef RQ_STORE_TRANSACTIONS_H
 #define RQ_STORE_TRANSACTIONS_H
 
@@ -9,16 +10,14 @@
 
 /* What all databases of a node have open together. Begins as zeroes. */
 typedef struct transaction_budget {
-        atomic_uint open, databases; /* databases: those with an open transaction */
+        atomic_uint databases;       /* those with an open transaction */
         atomic_uint surplus_spares, held_temporaries; /* spares.h, session_tables.h */
-        atomic_bool is_shared;       /* there are named databases: each may use three quarters of count_max */
         uint32_t databases_max;      /* 0: no limit */
         abandoned abandoned;         /* its owner calls abandoned_done() */
 } transaction_budget;
 
 typedef struct transaction_limits {
         transaction_budget *budget; /* borrowed; NULL: the database has its own */
-        uint32_t count_max;       /* transactions that may be open at a time in the budget */
         uint64_t idle_us, open_us; /* how long one may be open without a request; and in all */
         uint64_t wal_bytes_max;   /* what others may write while one is open, which bounds its old pages */
 } transaction_limits;

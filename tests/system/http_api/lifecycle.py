@@ -303,12 +303,12 @@ def is_too_many(response, word):
 def transactions_are_limited_per_node(c):
     node = started(c, "-max-transactions", "4", "-transaction-idle-timeout", "10m", "-transaction-timeout", "10m")
     a, b, root = made(node, "a"), made(node, "b"), Base(node)
-    for greedy in (root, a):
-        held = [greedy.json("POST", "/db/tx", [READ])["transaction"] for _ in range(3)]
-        c.check(is_too_many(greedy.ask("POST", "/db/tx", [READ]), b"in this database"), greedy.name + " cannot take all")
+    for greedy, name in ((root, b"default"), (a, b"a")):
+        held = [greedy.json("POST", "/db/tx", [READ])["transaction"] for _ in range(4)]
+        c.check(is_too_many(greedy.ask("POST", "/db/tx", [READ]), b"(-max-transactions)"), greedy.name + " alone has the whole limit")
         last = b.json("POST", "/db/tx", [READ])["transaction"]
-        c.check(all(is_too_many(x.ask("POST", "/db/tx", [READ]), b"(-max-transactions)") for x in (a, b, root)), "the node is at its limit")
-        c.check(root.json("GET", "/status")["store"]["queues"]["transactions_open"] == 4, "the status counts all databases")
+        c.check(is_too_many(greedy.ask("POST", "/db/tx", [READ]), b"database %s has" % name), greedy.name + " cannot take the reserve")
+        c.check(root.json("GET", "/status")["store"]["queues"]["transactions_open"] == 5, "the status counts all databases")
         for base, name in [(b, last), *((greedy, name) for name in held)]:
             base.json("POST", "/db/tx/%s/commit" % name)
 

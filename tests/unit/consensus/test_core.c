@@ -615,7 +615,7 @@ static proposal *append_to(proposals *p, uint64_t database, raft_index index) {
         const proposal what = { .from = { 1, index }, .deadline_us = UINT64_MAX };
         assert_int_equal(proposals_add(p, &what, index, &which), RQ_OK);
         which->database = database;
-        if (proposals_take_share(p, which, 10, 3, 1000) < 0) {
+        if (proposals_take_share(p, which, 5 << 20) != NULL) { /* three fit */
                 proposals_cancel(p, which);
                 return NULL;
         }
@@ -642,8 +642,8 @@ static void test_proposals_end_by_database(void **state) {
 }
 
 static void test_small_proposals_do_not_starve_a_large_one(void **state) {
-        static const struct { uint32_t bytes; rq_err expected; } steps[] = {
-                { 10, RQ_OK }, { 239, RQ_OK }, { 5000, RQ_OK }, { 10, RQ_EFULL }, { 5000, RQ_EFULL },
+        static const struct { uint32_t bytes; bool is_taken; } steps[] = {
+                { 10, true }, { (4 << 20) - 11, true }, { 50 << 20, true }, { 10, false }, { 50 << 20, false },
         };
         proposals *p = proposals_new();
         (void) state;
@@ -652,8 +652,8 @@ static void test_small_proposals_do_not_starve_a_large_one(void **state) {
                 const proposal what = { .from = { 1, i + 1 }, .deadline_us = UINT64_MAX };
                 assert_int_equal(proposals_add(p, &what, i + 1, &which), RQ_OK);
                 which->database = 7;
-                assert_int_equal(proposals_take_share(p, which, steps[i].bytes, 100, 1000), steps[i].expected);
-                if (steps[i].expected == RQ_OK)
+                assert_int_equal(proposals_take_share(p, which, steps[i].bytes) == NULL, steps[i].is_taken);
+                if (steps[i].is_taken)
                         proposals_append(p, which, i + 1, 1);
                 else
                         proposals_cancel(p, which);

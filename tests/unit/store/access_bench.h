@@ -113,7 +113,7 @@ static inline result_text read_as(db_reader *r, const char *grants, const char *
 
 static inline transactions *transactions_of(bench *b) {
         const transaction_limits limits = {
-                .count_max = 16, .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
+                .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
         };
         transactions *all;
         assert_int_equal(transactions_new(b->files, b->applier, &limits, &all), RQ_OK);

@@ -76,7 +76,7 @@ static void write_directly(world *w, const char *sql) {
 
 static int setup(void **state) {
         const transaction_limits limits = {
-                .count_max = 16, .idle_us = 3600000000U, .open_us = 3600000000U, .wal_bytes_max = UINT64_MAX / 2
+                .idle_us = 3600000000U, .open_us = 3600000000U, .wal_bytes_max = UINT64_MAX / 2
         };
         world *w = *state = calloc(1, sizeof *w);
         bench_open(w->b = bench_new());

@@ -37,7 +37,7 @@ static int teardown(void **state) {
 
 static transactions *transactions_of(bench *b) {
         const transaction_limits limits = {
-                .count_max = 16, .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
+                .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
         };
         transactions *all;
         assert_int_equal(transactions_new(b->files, b->applier, &limits, &all), RQ_OK);
@@ -638,7 +638,7 @@ static void test_a_late_begin_keeps_the_statements(void **state) {
 
 /* The thread that looks for them is the service's loop, which has no time to roll much back. */
 static void test_a_large_one_that_is_overdue_ends_beside(void **state) {
-        static const transaction_limits limits = { .count_max = 16, .wal_bytes_max = UINT64_MAX / 2 };
+        static const transaction_limits limits = { .wal_bytes_max = UINT64_MAX / 2 };
         static const char *const changes[] = { "INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(zeroblob(6000000))" };
         faulty_disk disk;
         (void) state;

@@ -58,7 +58,7 @@ static void write_directly(world *w, const char *sql) {
 
 static void open_transactions(world *w) {
         const transaction_limits limits = {
-                .count_max = 4, .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
+                .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
         };
         (void) transactions_free(w->all);
         assert_int_equal(transactions_new(w->b->files, w->b->applier, &limits, &w->all), RQ_OK);

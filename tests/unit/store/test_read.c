@@ -425,10 +425,10 @@ static void pooled_open(pooled *p, bench *b, uint32_t threads_max) {
         assert_int_equal(read_pool_new(read_job_run, threads_max, &p->wake, &p->pool), RQ_OK);
 }
 
-static rq_err submit(pooled *p, read_job *job) {
+static void submit(pooled *p, read_job *job) {
         job->database = &p->db;
         job->readers = p->readers;
-        return read_pool_submit(p->pool, job, NULL);
+        (void) read_pool_submit(p->pool, job);
 }
 
 static void pooled_close(pooled *p) {
@@ -461,7 +461,7 @@ static void test_pieces_flow_only_with_credit(void **state) {
         Rq__Request *q = query_of(&(const asked) { .sql = { MANY_ROWS } });
         read_job job = { .query = q, .credit = 100000 };
         pooled_open(&p, *state, 2);
-        assert_int_equal(submit(&p, &job), RQ_OK);
+        submit(&p, &job);
         TURN_UNTIL(&p, p.bytes == 100000);
         turn(&p, 50);
         assert_int_equal(p.bytes, 100000);
@@ -497,7 +497,7 @@ static void test_a_file_comes_in_a_window_that_is_used_again(void **state) {
                 backup.window = i == 1;
                 pooled_open(&p, *state, 1);
                 p.keeps = true;
-                assert_int_equal(submit(&p, &job), RQ_OK);
+                submit(&p, &job);
                 TURN_UNTIL(&p, p.bytes == WINDOW);
                 turn(&p, 20);
                 assert_int_equal(p.bytes, WINDOW); /* nothing is written over what wasn't given back */
@@ -524,7 +524,7 @@ static void test_one_large_value_comes_in_pieces(void **state) {
         Rq__Request *q = query_of(&(const asked) { .sql = { "SELECT printf('%.*c', 1000000, 'x')" } });
         read_job job = { .query = q, .credit = UINT64_MAX };
         pooled_open(&p, *state, 1);
-        assert_int_equal(submit(&p, &job), RQ_OK);
+        submit(&p, &job);
         TURN_UNTIL(&p, p.ended == 1);
         assert_true(p.bytes > 1000000);
         assert_true(p.largest <= READ_PIECE_BYTES_MAX);
@@ -545,7 +545,7 @@ static void test_cancel_ends_a_statement_and_a_wait_for_credit(void **state) {
         read_job jobs[] = { { .query = endless, .credit = 1 }, { .query = rows, .credit = 1 } };
         pooled_open(&p, *state, 1);
         for (uint32_t i = 0; i < 2; i++) {
-                assert_int_equal(submit(&p, &jobs[i]), RQ_OK);
+                submit(&p, &jobs[i]);
                 TURN_UNTIL(&p, started(&p) == i + 1 && p.bytes == i); /* the second has used its credit */
                 turn(&p, 30);
                 assert_int_equal(p.ended, i);
@@ -565,11 +565,11 @@ static void test_a_queued_job_is_cancelled_at_once(void **state) {
         read_job running = { .query = endless, .credit = 1 }, first = { .query = one, .credit = 1000 },
                  second = { .query = one, .credit = 1000 }, third = { .query = one, .credit = 1000 };
         pooled_open(&p, *state, 1);
-        assert_int_equal(submit(&p, &running), RQ_OK);
+        submit(&p, &running);
         TURN_UNTIL(&p, started(&p) > 0); /* a thread that has just begun takes it from the queue */
-        assert_int_equal(submit(&p, &first), RQ_OK);
-        assert_int_equal(submit(&p, &second), RQ_OK);
-        assert_int_equal(submit(&p, &third), RQ_OK);
+        submit(&p, &first);
+        submit(&p, &second);
+        submit(&p, &third);
         assert_true(read_pool_cancel(p.pool, &second));
         assert_true(read_pool_cancel(p.pool, &third));
         assert_false(read_pool_cancel(p.pool, &running));
@@ -592,9 +592,9 @@ static void test_threads_are_added_when_all_are_held(void **state) {
         pooled_open(&p, *state, HELD + 1);
         for (int i = 0; i < HELD; i++) {
                 held[i] = (read_job) { .query = rows, .credit = 1 };
-                assert_int_equal(submit(&p, &held[i]), RQ_OK);
+                submit(&p, &held[i]);
         }
-        assert_int_equal(submit(&p, &quick), RQ_OK);
+        submit(&p, &quick);
         TURN_UNTIL(&p, p.ended == 1);
         assert_int_equal(p.last_kind, READ_LAST);
         read_pool_stats_get(p.pool, &stats);
@@ -621,7 +621,7 @@ static void test_reads_beside_commits_are_consistent(void **state) {
                 uint64_t bytes = p.bytes;
                 for (int k = 0; k < 3; k++) {
                         jobs[k] = (read_job) { .query = q, .credit = 100000 };
-                        assert_int_equal(submit(&p, &jobs[k]), RQ_OK);
+                        submit(&p, &jobs[k]);
                 }
                 transaction(b, "UPDATE pair SET a = a + 1", "UPDATE pair SET b = b + 1");
                 assert_int_equal(run_queued(b, 0), RQ_OK);

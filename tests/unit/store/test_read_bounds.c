@@ -405,10 +405,10 @@ static void pooled_open(pooled *p, bench *b, uint32_t threads_max) {
         assert_int_equal(read_pool_new(read_job_run, threads_max, &p->wake, &p->pool), RQ_OK);
 }
 
-static rq_err submit(pooled *p, read_job *job) {
+static void submit(pooled *p, read_job *job) {
         job->database = &p->db;
         job->readers = p->readers;
-        return read_pool_submit(p->pool, job, NULL);
+        (void) read_pool_submit(p->pool, job);
 }
 
 static void pooled_close(pooled *p) {
@@ -446,7 +446,7 @@ static void test_the_pool_lends_an_idle_connection(void **state) {
         bool done = false;
         counted_clock_begin();
         for (uint32_t i = 0; i < 5000 && !done; i++) {
-                assert_int_equal(submit(&p, &job), RQ_OK);
+                submit(&p, &job);
                 TURN_UNTIL(&p, p.ended == i + 1);
                 p.last[0] = '\0';
                 done = read_pool_try(p.pool, &job, on_answer, &p);
@@ -485,7 +485,7 @@ static void test_a_job_runs_on_its_own_database(void **state) {
                 if (read_pool_try(p.pool, &job, on_answer, &p))
                         assert_true(i >= 2 && (strstr(p.last, "other") != NULL) == (i % 2 == 0));
                 for (uint32_t k = 1; k <= 3; k++) {
-                        assert_int_equal(read_pool_submit(p.pool, &job, NULL), RQ_OK);
+                        (void) read_pool_submit(p.pool, &job);
                         TURN_UNTIL(&p, p.ended == 3 * i + k);
                         assert_non_null(strstr(p.last, i % 2 == 0 ? "other" : "two"));
                 }
@@ -503,7 +503,7 @@ static void test_who_takes_no_rows_makes_room_for_others(void **state) {
         pooled_open(&p, *state, HELD);
         for (int i = 0; i < HELD; i++) {
                 held[i] = (read_job) { .query = question_init(&many[i], MANY_ROWS, 1000000), .credit = 1 };
-                assert_int_equal(submit(&p, &held[i]), RQ_OK);
+                submit(&p, &held[i]);
         }
         /* As long as nobody else wants a thread they stay. */
         uint64_t start_us = rq_clock_mono_us();
@@ -511,7 +511,7 @@ static void test_who_takes_no_rows_makes_room_for_others(void **state) {
                 turn(&p);
         assert_int_equal(p.ended, 0);
         start_us = rq_clock_mono_us();
-        assert_int_equal(submit(&p, &quick), RQ_OK);
+        submit(&p, &quick);
         TURN_UNTIL(&p, p.last[0] == '{');
         if (test_timed())
                 assert_in_range(rq_clock_mono_us() - start_us, 0, 10 * READ_PATIENCE_US_MAX);
@@ -531,15 +531,15 @@ static void test_all_reads_together_have_their_limit(void **state) {
         read_job refused = { .query = question_init(&larger, SORTED, 20000), .credit = 1000000 };
         sqlite_memory_reads_max(32 * MIB, 31 * MIB);
         pooled_open(&p, b, 3);
-        assert_int_equal(submit(&p, &held), RQ_OK);
+        submit(&p, &held);
         TURN_UNTIL(&p, sqlite_memory_reads_held() > 15 * MIB); /* 6 MB, and room for it as JSON */
         assert_int_equal(p.ended, 0);
-        assert_int_equal(submit(&p, &refused), RQ_OK);
+        submit(&p, &refused);
         TURN_UNTIL(&p, p.ended == 1);
         assert_non_null(strstr(p.last, TOGETHER_MET));
         question q;
         read_job small = { .query = question_init(&q, POINT, 2), .credit = 1000 };
-        assert_int_equal(submit(&p, &small), RQ_OK);
+        submit(&p, &small);
         TURN_UNTIL(&p, p.ended == 2);
         assert_string_equal(p.last, POINT_TWO);
         apply(b, "INSERT INTO t VALUES (9, hex(zeroblob(20000000)))");
@@ -548,7 +548,7 @@ static void test_all_reads_together_have_their_limit(void **state) {
         assert_int_equal(sqlite_memory_reads_held(), 0);
         refused.credit = UINT64_MAX;
         larger.value.integer = 10000;
-        assert_int_equal(submit(&p, &refused), RQ_OK);
+        submit(&p, &refused);
         TURN_UNTIL(&p, p.ended == 4);
         assert_null(strstr(p.last, "error"));
         pooled_close(&p);

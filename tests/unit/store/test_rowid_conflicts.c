@@ -35,7 +35,7 @@ typedef struct client {
 
 static int setup(void **state) {
         const transaction_limits limits = {
-                .count_max = 16, .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
+                .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
         };
         world *w = *state = calloc(1, sizeof *w);
         w->b = bench_new();

@@ -26,7 +26,7 @@ typedef struct client {
 
 static client *client_new(void) {
         const transaction_limits limits = {
-                .count_max = 16, .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
+                .idle_us = 3600000000u, .open_us = 3600000000u, .wal_bytes_max = UINT64_MAX / 2
         };
         client *c = calloc(1, sizeof *c);
         assert_non_null(c);
@@ -240,7 +240,7 @@ static void test_what_is_lost_is_said(void **state) {
         bench_close(c->b);
         c->b->temporaries = temporaries_new();
         bench_open(c->b);
-        const transaction_limits limits = { .count_max = 16 };
+        const transaction_limits limits = {0};
         assert_int_equal(transactions_new(c->b->files, c->b->applier, &limits, &c->all), RQ_OK);
         for (int i = 0; i < 2; i++) {
                 assert_int_equal(run(c, "SELECT * FROM t"), STEP_BROKEN);
@@ -282,7 +282,7 @@ static ssize_t counted_pread(void *context, int fd, void *data, size_t size, off
 
 static void test_the_schema_is_not_read_for_each_statement(void **state) {
         enum { TABLES = 700, PADDING = 3500 };
-        const transaction_limits limits = { .count_max = 16 };
+        const transaction_limits limits = {0};
         static files_io io; /* the store's threads outlive a failed test */
         rq_buf schema = {0};
         client *c = client_new();
@@ -434,7 +434,7 @@ static void test_versions(void **state) {
         assert_true(now == 7 && rq_bytes_equal(rq_buf_bytes(&image), rq_bytes_text("two")));
         assert_int_equal(temporaries_set(t, id, version, 8, rq_bytes_text("late")), RQ_OK);
         assert_false(temporaries_has(t, id)); /* nobody knows what its client expects */
-        for (int i = 0; i <= TEMPORARIES_MAX; i++)
+        for (int i = 0; i <= 4096; i++)
                 assert_true(temporaries_add(t, DEFAULT_DATABASE, (rq_bytes) {0}, &version) != 0);
         rq_buf_done(&image);
         (void) temporaries_free(t);
