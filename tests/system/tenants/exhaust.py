@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""One database exhausts each row of the resource table in turn, and its neighbor is still served."""
+
+import os
+import resource
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+from access import harness
+from cluster_nodes import Refused, wait_for
+from tenants.exhausters import EVICTS, EXHAUSTERS, REFUSES, table
+from tenants.tenant import Tenant
+
+LONG = 120
+
+
+def new_tenant(admin, name):
+    tenant = Tenant(admin.node, name, admin.json("PUT", "/databases/" + name, {"owner": name})["owner"]["token"])
+    tenant.post("/db/execute", ["CREATE TABLE t(v)", "INSERT INTO t VALUES(1)"])
+    return tenant
+
+
+def usage(admin, row):
+    """None: the status doesn't have it."""
+    status = admin.json("GET", "/status")
+    return {**status["resources"], **status["store"]["resources"]}.get(row.name)
+
+
+def refusal(action, *arguments):
+    try:
+        action(*arguments)
+    except Refused as e:
+        return str(e.text)
+    return None
+
+
+def check_exhausted(c, admin, exhauster, row, greedy):
+    """Returns what fill() has returned."""
+    limit = row.limit or usage(admin, row)["limit"]
+    held = exhauster.fill(greedy, limit)
+    if usage(admin, row) is not None:
+        wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, row)["used"] > limit - exhauster.unit)
+    if exhauster.beyond == REFUSES:
+        text = wait_for("a refusal", LONG, lambda: (text := refusal(exhauster.exceed, greedy)) and "(database " in text and text)
+        c.check(all(part in text for part in (row.what, "database greedy ", row.remedy)), "the refusal names resource, database and remedy: " + text)
+    elif exhauster.beyond != EVICTS:
+        c.check("timed out" in (refusal(exhauster.exceed, greedy) or ""), "further work of that database waits")
+    return held
+
+
+def check_eviction(c, exhauster, held, greedy, calm):
+    neighbors = exhauster.take(calm)
+    c.check(refusal(held[0]) is None, "the neighbor evicts nothing")
+    newest = exhauster.fill(greedy, (len(held) + 2) * exhauster.unit)[-1]
+    c.check(refusal(neighbors) is None, "the neighbor keeps what it holds")
+    c.check(refusal(held[1]) is not None and refusal(newest) is None, "the database loses its own oldest")
+
+
+def exhaust(c, exhauster, row):
+    admin = harness.started(c, flags=exhauster.flags)
+    greedy, calm = (new_tenant(admin, name) for name in ("greedy", "calm"))
+    try:
+        for tenant in (greedy, calm):
+            exhauster.prepare(admin, tenant)
+        held = check_exhausted(c, admin, exhauster, row, greedy)
+        if exhauster.beyond == EVICTS:
+            check_eviction(c, exhauster, held, greedy, calm)
+        else:
+            c.check((text := refusal(exhauster.use, calm)) is None, f"the neighbor is refused: {text}")
+        c.check((text := refusal(calm.post, "/db/request", ["UPDATE t SET v = 2", "SELECT v FROM t"])) is None, f"the neighbor's write fails: {text}")
+    finally:
+        greedy.close()
+        calm.close()
+
+
+def every_row_has_an_exhauster(c):
+    rows = {name for name in table() if not name.startswith("proxy_")}    # exhausters_proxy.py is to have those
+    c.check(rows == {kind.name for kind in EXHAUSTERS}, f"rows and exhausters differ: {rows ^ {kind.name for kind in EXHAUSTERS}}")
+
+
+def test_of(kind):
+    def test(c):
+        exhaust(c, kind(), table()[kind.name])
+    test.__name__ = kind.name
+    return test
+
+
+def main():
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--cheap", action="store_true", help="leave out the rows that take seconds, or hundreds of MiB")
+    args = parser.parse_args()
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    return cases.main([every_row_has_an_exhauster, *(test_of(kind) for kind in EXHAUSTERS if not (args.cheap and kind.is_costly))], cases.Case, args)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
