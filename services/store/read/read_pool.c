@@ -475,7 +475,7 @@ rq_err read_pool_new(read_runner runner, uint32_t threads_max, rq_wake *wake, re
         *p = (read_pool) {
                 .runner = runner,
                 .wake = wake,
-                .threads_max = threads_max + (uint32_t) resource_reserve(RESOURCE_READER_THREADS, threads_max),
+                .threads_max = threads_max,
                 .cpus = cpus > 1 ? (uint32_t) cpus : 1,
                 .stats.threads_max = threads_max,
         };
@@ -699,7 +699,10 @@ bool read_pool_tend(read_pool *p) {
                 assign(w, job);
                 (void) pthread_cond_signal(&w->changed);
         }
-        if (p->stats.threads < p->threads_max && fair_queue_peek(&p->queue, needs_thread, &now_us) != NULL)
+        /* The reserve gets a thread only when all others have jobs. */
+        if ((p->stats.threads < p->threads_max ||
+             p->stats.threads <= global_quota_usage(RESOURCE_READER_THREADS).used) &&
+            fair_queue_peek(&p->queue, needs_thread, &now_us) != NULL)
                 (void) add_worker(p);
         (void) fair_queue_peek(&p->queue, make_room, p);
         const bool waits = p->queue.count > 0;
