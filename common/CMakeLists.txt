@@ -64,7 +64,8 @@ target_link_libraries(rq_users PUBLIC rq_base PRIVATE rq_json ${CMAKE_DL_LIBS})
 # What the gateway and the proxy speak with clients.
 add_library(rq_server STATIC server/encoding.c server/fields.c server/http_answer.c server/http_conn.c server/http_encoding.c
   server/http_listen.c server/http_metrics.c server/http_requests.c server/http_server.c server/origin.c server/request_line.c
-  server/budget.c server/handshakes.c server/http_budget.c server/namespace.c server/transport.c server/websocket.c server/websocket_conn.c server/wheel.c)
+  server/budget.c server/handshakes.c server/http_budget.c server/http_claims.c
+  server/namespace.c server/transport.c server/websocket.c server/websocket_conn.c server/wheel.c)
 target_link_libraries(rq_server PUBLIC rq_base rq_error_code rq_gzip rq_log rq_loop rq_share rq_tls rq_llhttp PRIVATE rq_service PkgConfig::OPENSSL Threads::Threads)
 
 add_library(rq_json_reader STATIC json/json_quoted.c json/json_reader.c json/json_tree.c)

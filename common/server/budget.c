@@ -4,32 +4,31 @@
 
 enum { TRIM_BYTES = 16 * 1024 * 1024 };
 
-size_t budget_ceiling(size_t size) {
-        if (size <= BUDGET_TINY_BYTES)
-                return BUDGET_TOTAL_BYTES;
-        const size_t spared_mib = size <= BUDGET_SMALL_BYTES ? 8 : size <= BUDGET_MEDIUM_BYTES ? 16 : 32;
-        return BUDGET_TOTAL_BYTES - spared_mib * 1024 * 1024;
+/* A neighbor on the reserve holds too little to leave anything free. */
+bool budget_allows(const client_budget *b, uint64_t owner, size_t more_bytes, size_t size) {
+        const quota *q = &b->quota;
+        const uint64_t free_mib = size <= BUDGET_TINY_BYTES     ? 0
+                                  : size <= BUDGET_SMALL_BYTES  ? 8
+                                  : size <= BUDGET_MEDIUM_BYTES ? 16
+                                                                : 32;
+        return quota_allows(q, owner, more_bytes + free_mib * RESOURCE_MIB) ||
+               (quota_held(q, owner) + more_bytes <= q->reserve / 2 && quota_allows(q, owner, more_bytes));
 }
 
-bool budget_allows(const client_budget *b, size_t charged_bytes, size_t size) {
-        return size <= charged_bytes || b->used_bytes - charged_bytes + size <= budget_ceiling(size);
-}
-
-bool budget_request(client_budget *b, size_t *charged_bytes, size_t size) {
-        if (!budget_allows(b, *charged_bytes, size))
+bool budget_take(client_budget *b, quota_hold *hold, uint64_t owner, size_t size) {
+        if (size > hold->amount && !budget_allows(b, owner, size - hold->amount, size))
                 return false;
-        budget_set(b, charged_bytes, size);
+        budget_charge(b, hold, owner, size);
         return true;
 }
 
-void budget_set(client_budget *b, size_t *charged_bytes, size_t size) {
-        b->used_bytes = b->used_bytes - *charged_bytes + size;
-        *charged_bytes = size;
-        if (b->used_bytes > b->high_bytes) {
-                b->high_bytes = b->used_bytes;
-        } else if (b->high_bytes - b->used_bytes > TRIM_BYTES) {
+void budget_charge(client_budget *b, quota_hold *hold, uint64_t owner, size_t size) {
+        quota_charge(&b->quota, hold, owner, size);
+        if (b->quota.used > b->high_bytes) {
+                b->high_bytes = b->quota.used;
+        } else if (b->high_bytes - b->quota.used > TRIM_BYTES) {
                 /* The next holder may use a file or a mapping, in addition to the holes in the heap. */
-                b->high_bytes = b->used_bytes;
+                b->high_bytes = b->quota.used;
                 (void) malloc_trim(0);
         }
 }

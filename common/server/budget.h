@@ -1,34 +1,31 @@
-/* One limit on the memory that a process holds for its clients. Each holder keeps the amount that it is charged. Large
- * amounts may fill only a part of the budget, so that they never keep small requests out. Loop thread only. */
+/* The memory that a process holds for its clients. The quota shares it between owners. Within an owner's share, large
+ * amounts leave space free, so that they never keep its own small requests out. Loop thread only. */
 #ifndef RQ_SERVER_BUDGET_H
 #define RQ_SERVER_BUDGET_H
 
-#include <stdbool.h>
-#include <stddef.h>
+#include "share/quota.h"
 
 enum {
-        BUDGET_TOTAL_BYTES  = 256 * 1024 * 1024,
-        BUDGET_TINY_BYTES   = 16 * 1024,   /* an amount up to this may fill all of it */
-        BUDGET_SMALL_BYTES  = 128 * 1024,  /* 248 MiB */
-        BUDGET_MEDIUM_BYTES = 1024 * 1024, /* 240 MiB; a larger one 224 MiB */
+        BUDGET_TINY_BYTES   = 16 * 1024,   /* an amount up to this leaves nothing free */
+        BUDGET_SMALL_BYTES  = 128 * 1024,  /* 8 MiB */
+        BUDGET_MEDIUM_BYTES = 1024 * 1024, /* 16 MiB; a larger one 32 MiB */
 };
 
-/* Zero-initialize. */
+/* Zero-initialize, and call quota_init(). */
 typedef struct client_budget {
-        size_t used_bytes;
-        size_t high_bytes; /* since free memory was last returned to the system */
+        quota quota;
+        uint64_t high_bytes; /* since free memory was last returned to the system */
 } client_budget;
 
-/* How far a holder of this amount may fill the budget. */
-size_t budget_ceiling(size_t size);
+/* Whether an owner may take more_bytes for something of this size. */
+bool budget_allows(const client_budget *b, uint64_t owner, size_t more_bytes, size_t size);
 
-/* Whether a holder's charge may become `size`. It may always shrink. */
-bool budget_allows(const client_budget *b, size_t charged_bytes, size_t size);
+/* Sets a hold. False: the budget does not allow it, and nothing changed. A hold may always shrink. */
+bool budget_take(client_budget *b, quota_hold *hold, uint64_t owner, size_t size);
 
-/* Changes a holder's charge. False: the budget does not allow it, and nothing changed. */
-bool budget_request(client_budget *b, size_t *charged_bytes, size_t size);
+/* Sets it unconditionally, for memory that is in use already. */
+void budget_charge(client_budget *b, quota_hold *hold, uint64_t owner, size_t size);
 
-/* Changes it unconditionally: to release it, or for memory that is in use already. */
-void budget_set(client_budget *b, size_t *charged_bytes, size_t size);
+static inline void budget_release(client_budget *b, quota_hold *hold) { budget_charge(b, hold, 0, 0); }
 
 #endif

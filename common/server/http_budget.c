@@ -20,17 +20,17 @@ static size_t held_bytes(http_conn *conn) {
                (conn->coding.inflater != NULL ? INFLATER_BYTES + conn->coding.deflated.size : 0);
 }
 
-/* A large response was admitted before it was queued, so the lowest ceiling does not apply again. */
+/* A large response was admitted before it was queued, so it need not leave the most space free again. */
 static bool exceeds_budget(const http_conn *conn) {
-        const size_t size = conn->charged_bytes - fixed_bytes(conn);
-        return conn->server->limits.budget->used_bytes >
-               budget_ceiling(size < BUDGET_MEDIUM_BYTES ? size : BUDGET_MEDIUM_BYTES);
+        const size_t size = conn->memory.amount - fixed_bytes(conn);
+        return !budget_allows(conn->server->limits.budget, conn->owner, 0,
+                              size < BUDGET_MEDIUM_BYTES ? size : BUDGET_MEDIUM_BYTES);
 }
 
 void conn_update_charge(http_conn *conn) {
-        const size_t before = conn->charged_bytes;
-        budget_set(conn->server->limits.budget, &conn->charged_bytes, held_bytes(conn));
-        if (conn->charged_bytes > before && exceeds_budget(conn)) {
+        const size_t before = conn->memory.amount;
+        budget_charge(conn->server->limits.budget, &conn->memory, conn->owner, held_bytes(conn));
+        if (conn->memory.amount > before && exceeds_budget(conn)) {
                 conn->has_overdrawn = true;
                 server_dirty(conn->server, conn);
         }

@@ -9,7 +9,6 @@
 #include "server/http_encoding.h"
 #include "server/http_requests.h"
 #include "server/http_state.h"
-#include "share/quota.h"
 
 const http_request *http_conn_request(const http_conn *conn) { return &conn->request; }
 void http_conn_watch(http_conn *conn, rq_bytes what) { (void) rq_buf_append_bytes(&conn->watched, what); }
@@ -20,7 +19,6 @@ void http_conn_add_warning(http_conn *conn, rq_bytes field) { (void) rq_buf_appe
 rq_bytes http_conn_warnings(const http_conn *conn) { return rq_buf_bytes(&conn->warnings); }
 void http_conn_count_as(http_conn *conn, unsigned place) { conn->request.counted_as = place; }
 void http_conn_set_data(http_conn *conn, void *data) { conn->data = data; }
-void http_conn_set_response_owner(http_conn *conn, uint64_t owner) { conn->response_owner = owner; }
 void *http_conn_data(const http_conn *conn) { return conn->data; }
 size_t http_conn_queued(const http_conn *conn) { return transport_queued(&conn->transport); }
 void http_conn_keep_on_eof(http_conn *conn) {
@@ -142,6 +140,7 @@ void conn_lost(http_conn *conn) {
                 rq_buf_done(&conn->watched);
         }
         conn->state = CONN_DEAD;
+        claims_remove(conn);
         conn_set_idle(conn, false);
         transport_want_read(&conn->transport, false);
         server_dirty(conn->server, conn);
@@ -479,9 +478,7 @@ rq_err conn_new(http_server *server, int take_fd, bool is_unix) {
                 free(conn);
                 return r;
         }
-        http_peer peer;
-        http_conn_peer(conn, &peer);
-        conn->transport.owner = quota_owner_of(rq_bytes_of(peer.key, sizeof peer.key));
+        claims_add(conn);
         requests_init(conn);
         rq_list_init(&conn->dirty_node);
         rq_list_init(&conn->idle_node);
@@ -503,6 +500,7 @@ void conn_free(http_conn *conn) {
         conn_set_idle(conn, false);
         wheel_cancel(&server->deadlines, &conn->deadline);
         rq_list_remove(&conn->node);
+        claims_remove(conn);
         if (conn->is_dirty)
                 rq_list_remove(&conn->dirty_node);
         return_note(conn);
@@ -513,7 +511,7 @@ void conn_free(http_conn *conn) {
         rq_buf_done(&conn->watched);
         rq_buf_done(&conn->warnings);
         if (server->limits.budget != NULL)
-                budget_set(server->limits.budget, &conn->charged_bytes, 0);
+                budget_release(server->limits.budget, &conn->memory);
         server->conn_count--;
         server->metrics->connections_open--;
         free(conn);

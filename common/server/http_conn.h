@@ -84,7 +84,6 @@ void http_conn_count_as(http_conn *conn, unsigned place);
 /* A pointer for the code that answers. It is NULL at first and after an answer. */
 void http_conn_set_data(http_conn *conn, void *data);
 void *http_conn_data(const http_conn *conn);
-void http_conn_set_response_owner(http_conn *conn, uint64_t owner); /* for http_server_visit_buffers() */
 
 enum {
         HTTP_KEY_BYTES_MAX        = 128, /* the limit of an Idempotency-Key */
@@ -98,6 +97,14 @@ typedef struct http_peer { uint8_t key[HTTP_PEER_KEY_BYTES]; char text[HTTP_PEER
 void http_conn_peer(const http_conn *conn, http_peer *ret_peer);
 /* The same for a numeric host:port. Anything else counts as a unix socket. */
 void http_peer_of(const char *address, http_peer *ret_peer);
+
+/* Counts the connection for this owner, normally its request's database, until another claim. That may close an idle
+ * connection. Returns NULL, or the quota that has no space for it: nothing has changed then, and the caller refuses the
+ * request and closes the connection. */
+const quota *http_conn_claim(http_conn *conn, uint64_t owner);
+/* Owners for quota.h: that of the last claim, or else the address; and the client's address. */
+uint64_t http_conn_owner(const http_conn *conn);
+uint64_t http_conn_address(const http_conn *conn);
 
 /* The time since the kernel last received data on this connection, even if this process was not running then. Makes a
  * system call. 0 if it is not known, as on a Unix socket. */

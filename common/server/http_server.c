@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,7 +15,6 @@
 #include "server/http_state.h"
 
 enum { ACCEPTS_A_TURN = 64, FULL_PAUSE_US = 10 * 1000 };
-enum { REFUSALS_BYTES = 2 * 1024 * 1024 }; /* beyond the budget, for connections that will get a 503 */
 
 /* --- turns and time --------------------------------------------------------- */
 
@@ -96,26 +94,10 @@ static void set_accepting(http_server *server, bool accepting) {
                                   : event_del(server->listeners[i].acceptable));
 }
 
-static bool is_full(const http_server *server) {
-        const client_budget *budget = server->limits.budget;
-        return server->conn_count >= server->limits.connection_count_max ||
-               (budget != NULL && budget->used_bytes > BUDGET_TOTAL_BYTES + REFUSALS_BYTES);
-}
-
-static bool has_unread_input(const http_conn *conn) {
-        int bytes = 0;
-        return ioctl(conn->transport.fd, FIONREAD, &bytes) == 0 && bytes > 0;
-}
-
-/* A new connection is waiting at the limit: closes the one that has been idle longest, unless its next request has
- * arrived. Accepting resumes when a connection is gone, or after a pause in which one may have become idle. */
+/* A new connection is waiting at the limit. Accepting resumes when a connection is gone, or after a pause in which one
+ * may have become idle. */
 static void make_room(http_server *server) {
-        http_conn *oldest = rq_list_empty(&server->idle) ? NULL
-                                                         : RQ_LIST_ENTRY(server->idle.next, http_conn, idle_node);
-        if (oldest != NULL && !has_unread_input(oldest)) {
-                server->metrics->connections_evicted++;
-                conn_lost(oldest);
-        }
+        claims_make_room(server);
         set_accepting(server, false);
         rq_timer_set(&server->accept_again, FULL_PAUSE_US);
 }
@@ -153,9 +135,9 @@ static void on_acceptable(evutil_socket_t fd, short what, void *arg) {
         http_server *server = l->server;
         (void) what;
         server->now_ns = rq_clock_mono_ns();
-        if (is_full(server))
+        if (claims_are_full(server))
                 make_room(server);
-        for (int i = 0; i < ACCEPTS_A_TURN && !is_full(server); i++) {
+        for (int i = 0; i < ACCEPTS_A_TURN && !claims_are_full(server); i++) {
                 int conn = accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
                 if (conn < 0) {
                         accept_later(server, errno);
@@ -195,7 +177,7 @@ void http_server_visit_buffers(const http_server *server, size_t least_bytes, ht
         for (rq_list *node = server->conns.next; node != &server->conns; node = node->next) {
                 const http_conn *conn = RQ_LIST_ENTRY(node, http_conn, node);
                 if (conn->transport.out.size > least_bytes && (conn->answer != ANSWER_STREAMING || conn->probe != NULL))
-                        visit(arg, conn->response_owner, conn->transport.out.size);
+                        visit(arg, conn->owner, conn->transport.out.size);
         }
 }
 
@@ -270,6 +252,7 @@ rq_err http_server_new(rq_loop *loop, const http_limits *limits, const http_hand
         rq_list_init(&server->conns);
         rq_list_init(&server->dirty);
         rq_list_init(&server->idle);
+        claims_init(server);
         wheel_init(&server->deadlines, HTTP_TICK_MS * 1000, server->now_ns / 1000);
 
         rq_err r = limits->relays ? RQ_OK : build_lines(server, allow_origin, served_by);
@@ -312,6 +295,7 @@ http_server *http_server_free(http_server *server) {
         rq_task_done(&server->turn_end);
         rq_timer_done(&server->tick);
         rq_timer_done(&server->accept_again);
+        claims_done(server);
         transport_tls_done(&server->tls);
         rq_buf_done(&server->common);
         rq_buf_done(&server->other_common);

@@ -36,12 +36,13 @@ typedef struct http_handlers {
 typedef struct http_limits {
         uint64_t idle_timeout_us;
         uint64_t body_bytes_max;   /* also for a body that is read only to be ignored */
-        size_t connection_count_max;
+        quota *connections;        /* borrowed; counts the claimed ones */
+        size_t files_max;          /* how many connections the open file limit allows; the reserve is cut to that */
         rq_tls *tls;               /* for TCP sockets; borrowed; NULL: they are plain */
         bool credentials;          /* Authorization is looked at, and CORS allows it at first */
         bool relays;               /* for a proxy: requests keep their header lines, and no CORS fields are added */
-        /* Is charged for the connections' buffers; NULL: none. While it is exhausted, a connection that needs more
-         * is refused, or closed if its client does not read. */
+        /* Is charged for the connections' buffers; NULL: none. While an owner's share is exhausted, its
+         * connection that needs more is refused, or closed if its client does not read. */
         client_budget *budget;
 } http_limits;
 
@@ -50,6 +51,10 @@ rq_err http_server_new(rq_loop *loop, const http_limits *limits, const http_hand
                        const char *allow_origin, const char *served_by, http_metrics *counters,
                        http_server **ret_server);
 http_server *http_server_free(http_server *server); /* accepts NULL, returns NULL */
+
+/* There are several databases. Until this call, a new connection waits while the limit is reached and none is idle.
+ * From now on it is accepted on the reserve, and http_conn_claim() decides. */
+void http_server_share(http_server *server);
 
 /* Changes whether CORS allows the Authorization header. */
 void http_server_allow_credentials(http_server *server, bool are_allowed);
@@ -64,7 +69,7 @@ rq_err http_server_listen(http_server *server, const http_place *place);
 const char *http_server_address(const http_server *server);
 
 /* Reports the output buffers above least_bytes that hold whole responses or WebSocket messages. Streamed responses
- * have flow control, and are left out. It looks at every connection. owner: from http_conn_set_response_owner(). */
+ * have flow control, and are left out. It looks at every connection. owner: from http_conn_owner(). */
 typedef void http_buffer_visitor(void *arg, uint64_t owner, size_t bytes);
 void http_server_visit_buffers(const http_server *server, size_t least_bytes, http_buffer_visitor *visit, void *arg);
 

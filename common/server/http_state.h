@@ -96,7 +96,6 @@ struct http_conn {
         http_request request;
         uint64_t body_bytes, progress_bytes;
         void *data;
-        uint64_t response_owner;
         rq_buf warnings;         /* header fields for the response: http_conn_add_warning() */
         void *sent_note;         /* see http_conn_await_sent(); NULL: none */
         rq_buf watched;          /* see http_conn_watch(); empty: nobody watches */
@@ -104,7 +103,12 @@ struct http_conn {
         rq_buf pending;          /* bytes that were read and not parsed yet: pipelined requests */
         size_t pending_at;
 
-        size_t charged_bytes, out_high_bytes; /* for http_limits.budget */
+        uint64_t owner, accepted_ns;
+        quota_hold claim, address_hold; /* a live connection has one of them */
+        rq_list unclaimed_node;
+
+        quota_hold memory;       /* of http_limits.budget */
+        size_t out_high_bytes;
         bool has_overdrawn;      /* it has grown while that was exhausted */
 
         bool is_dirty, is_idle;
@@ -138,6 +142,9 @@ struct http_server {
         size_t deflater_count;
         rq_list conns, dirty, idle;
         size_t conn_count;
+        quota addresses;          /* counts the unclaimed connections */
+        rq_list unclaimed;        /* the oldest first */
+        bool is_shared;           /* see http_server_share() */
         rq_task turn_end;
         wheel deadlines;
         rq_timer tick;
@@ -188,6 +195,14 @@ static inline void conn_charge(http_conn *conn) {
         if (conn->server->limits.budget != NULL)
                 conn_update_charge(conn);
 }
+
+/* http_claims.c */
+void claims_init(http_server *server);
+void claims_done(http_server *server);
+void claims_add(http_conn *conn);
+void claims_remove(http_conn *conn);                /* may be called twice */
+bool claims_are_full(const http_server *server);
+void claims_make_room(http_server *server);         /* closes a connection for a new one, if any gives way */
 
 /* http_server.c */
 void server_dirty(http_server *server, http_conn *conn);

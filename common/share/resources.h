@@ -27,6 +27,8 @@ typedef struct resource {
         /* rq-gateway */                                                                                               \
         X(REQUESTS, "requests", "concurrent requests", false, 0, "-max-inflight", 25,                                  \
           RESOURCE_BUSY_TEXT, "send fewer at once")                                                                    \
+        X(CONNECTIONS, "connections", "client connections", false, 0, "-max-connections", 25,                          \
+          "too many connections are in use, nothing was done, try again", "use fewer connections")                     \
         X(BODY_BYTES, "body_bytes", "memory for request bodies", true, 512 * RESOURCE_MIB, NULL, 50,                   \
           RESOURCE_BUSY_TEXT, "send fewer large requests at once")                                                     \
         X(READS, "reads", "reads in progress", false, 16384, NULL, 20,                                                 \
@@ -75,8 +77,20 @@ typedef struct resource {
         X(BRANCHES, "branches", "branches", false, 16, NULL, 100,                                                      \
           "this node has 16 branches: delete one", "DELETE /db/branches/ID ends one")                                  \
         /* rq-proxy */                                                                                                 \
-        X(PROXY_NODE_CONNECTIONS, "proxy_node_connections", "rq-proxy's connections to a node", false, 0, NULL, 6,     \
+        X(PROXY_MEMORY, "proxy_memory", "rq-proxy's memory", true, 256 * RESOURCE_MIB, NULL, 12,                       \
+          "nothing was done: rq-proxy cannot buffer the request: other requests are using its 256 MiB of memory, "     \
+          "try again", "send fewer or smaller requests at once, and read their responses")                             \
+        X(PROXY_CONNECTIONS, "proxy_connections", "rq-proxy's client connections", false, 0, NULL, 25,                 \
+          "nothing was done: too many connections to rq-proxy are in use, try again", "use fewer connections")         \
+        X(PROXY_NODE_CONNECTIONS, "proxy_node_connections", "rq-proxy's connections to a node", false, 0, NULL, 25,    \
           "no connection to the node was free", "send fewer requests at once")                                         \
+        /* At these limits, a database loses its own least recently used entry, and nothing is refused. */             \
+        X(PROXY_STREAMS, "proxy_streams", "rq-proxy's streams with stored SQL", false, 10000, NULL, 25, "", "")        \
+        X(PROXY_STORED_SQL, "proxy_stored_sql", "rq-proxy's stored SQL", true, 64 * RESOURCE_MIB, NULL, 25, "", "")    \
+        X(PROXY_ROUTES, "proxy_routes", "rq-proxy's routes to transactions, sessions and branches", false, 16384,      \
+          NULL, 25, "", "")                                                                                            \
+        X(PROXY_IDLE_TRANSACTIONS, "proxy_idle_transactions", "the transactions that a stopping rq-proxy rolls back",  \
+          false, 1024, NULL, 25, "", "")                                                                               \
         /* end */
 
 typedef enum resource_id {

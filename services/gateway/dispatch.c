@@ -216,6 +216,20 @@ static bool enter_database(exchange *ex, failure_answer *ret_refusal) {
         return ex->identity == NULL || permit_enter_database(ex, database_request_name(ex), ret_refusal);
 }
 
+/* False: the request was refused. One about the node is served in any case, and a WebSocket is claimed by its hello. */
+static bool claim_connection(exchange *ex) {
+        char text[QUOTA_REFUSAL_BYTES];
+        http_conn *conn = ex->conn;
+        if (hrana_socket_is_offered(http_conn_request(conn)) || http_conn_claim(conn, ex->params.database) == NULL ||
+            endpoint_scope_of(ex->endpoint) == SCOPE_NODE)
+                return true;
+        (void) share_refusal(ex, RESOURCE_CONNECTIONS, text);
+        exchange_free(ex);
+        http_refuse_with(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1,
+                                             .close = true }, text);
+        return false;
+}
+
 static void begin_endpoint(exchange *ex) {
         failure_answer refusal;
         if (!enter_database(ex, &refusal)) {
@@ -223,11 +237,12 @@ static void begin_endpoint(exchange *ex) {
                 return;
         }
         ex->tally.requests = ex->rule.kind == RULE_DATABASE;
+        if (!claim_connection(ex))
+                return;
         if (!take_slot(ex)) {
                 end_without_slot(ex, false);
                 return;
         }
-        http_conn_set_response_owner(ex->conn, ex->params.database);
         ex->has_begun = true;
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);

@@ -24,6 +24,8 @@ static rq_err on_access_state(void *arg, ipc_link *link, const ipc_frame *frame)
         (void) link;
         if (state == NULL)
                 return RQ_EPROTO;
+        if (frame->payload.size > 0)
+                http_server_share(gw->http);
         const rq_err r = database_names_announce(gw, state, frame->payload);
         if (r >= 0)
                 access_refresh_on_state(gw, state);

@@ -87,7 +87,8 @@ static rq_err open_http(gateway *gw) {
         const http_limits limits = {
                 .idle_timeout_us = gw->config->http_idle_timeout_us,
                 .body_bytes_max = gw->config->max_body_bytes,
-                .connection_count_max = gw->config->max_connections,
+                .files_max = gw->config->max_connections + gw->config->spare_connections,
+                .connections = &gw->quotas[RESOURCE_CONNECTIONS],
                 .tls = gw->tls,
                 .credentials = true,
         };

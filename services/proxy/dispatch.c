@@ -33,6 +33,23 @@ static bool select_database(proxy *p, http_conn *conn, const traffic *t) {
         return r >= 0;
 }
 
+/* False: the request was refused. The proxy's own paths are always served. */
+static bool claim_connection(proxy *p, http_conn *conn, const traffic *t) {
+        if (t->kind >= TRAFFIC_PROXY_STATUS)
+                return true;
+        const rq_bytes namespace = exchange_namespace(conn);
+        const uint64_t database = traffic_database_key(http_conn_method(conn), t->target, namespace),
+                       owner = tenants_owner(&p->tenants, database,
+                                             header_value(http_conn_header_lines(conn), "authorization"),
+                                             http_conn_address(conn));
+        if (p->config->database[0] == '\0' && database != 0 && !traffic_is_default_database(database))
+                http_server_share(p->http);
+        const quota *full = http_conn_claim(conn, owner);
+        if (full != NULL)
+                exchange_refuse_over_share(p, conn, full, owner);
+        return full == NULL;
+}
+
 static void on_headers(void *arg, http_conn *conn) {
         proxy *p = arg;
         const http_request *request = http_conn_request(conn);
@@ -40,7 +57,7 @@ static void on_headers(void *arg, http_conn *conn) {
                                   hrana_socket_protocol(request->websocket_protocols) != NULL;
         const traffic t = traffic_classify(request->method, rq_bytes_of(request->target, request->target_size),
                                            offers_hrana);
-        if (!select_database(p, conn, &t))
+        if (!select_database(p, conn, &t) || !claim_connection(p, conn, &t))
                 return;
         if (offers_hrana && t.kind != TRAFFIC_HRANA_SOCKET) {
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST,

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include "base/cleanup.h"
+#include "base/rng.h"
 #include "cluster/call.h"
 #include "cluster/members.h"
 #include "core/header_lines.h"
@@ -16,6 +17,7 @@ enum {
         CLIENT_IDLE_US      = 120 * 1000 * 1000,
         CONNECTIONS_MAX     = 16384,
         RESERVED_FILES      = 2 * ROSTER_SLOTS + 32,
+        SPARE_FILES         = RESERVED_FILES - 64, /* of those, for the reserve of connections */
         REFRESH_INTERVAL_US = 1000 * 1000,
         STOP_LOOK_US        = 20 * 1000,
         CLEANUP_US          = 1000 * 1000,
@@ -23,7 +25,6 @@ enum {
 
 struct proxy_service {
         proxy proxy;
-        http_server *http;
         rq_tls *listen_tls, *node_tls;
         rq_tls_watch *listen_watch;
         rq_timer refresh, stop_timer;
@@ -76,11 +77,16 @@ void proxy_service_reload(proxy_service *s) {
 }
 
 /* Each client may need a connection to a node, and the probes must never run out of descriptors. */
-static size_t connections_allowed(void) {
+static size_t clients_for_files(size_t reserved_files) {
         struct rlimit limit;
-        if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= 2 * CONNECTIONS_MAX + RESERVED_FILES)
-                return CONNECTIONS_MAX;
-        return limit.rlim_cur > 2 * RESERVED_FILES ? (limit.rlim_cur - RESERVED_FILES) / 2 : limit.rlim_cur / 4;
+        if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > SIZE_MAX / 2)
+                return SIZE_MAX / 2;
+        return limit.rlim_cur > 2 * reserved_files ? (limit.rlim_cur - reserved_files) / 2 : limit.rlim_cur / 4;
+}
+
+static size_t connections_allowed(void) {
+        const size_t count = clients_for_files(RESERVED_FILES);
+        return count < CONNECTIONS_MAX ? count : CONNECTIONS_MAX;
 }
 
 /* The proxy's own errors get the nodes' CORS fields, so that a web page can read them. */
@@ -95,7 +101,7 @@ static void on_verified(void *arg, rq_bytes lines) {
                     header_is(&line, "access-control-allow-methods"))
                         r = rq_buf_append_bytes(&common, line.text);
         if (r >= 0)
-                (void) http_server_set_fields(s->http, rq_buf_bytes(&common));
+                (void) http_server_set_fields(s->proxy.http, rq_buf_bytes(&common));
 }
 
 static rq_err open_http(proxy_service *s, rq_buf *problem) {
@@ -103,21 +109,22 @@ static rq_err open_http(proxy_service *s, rq_buf *problem) {
         http_handlers handlers = proxy_http_handlers;
         handlers.arg = p;
         const http_limits limits = { .idle_timeout_us = CLIENT_IDLE_US, .body_bytes_max = SPOOL_BYTES_MAX,
-                                     .connection_count_max = connections_allowed(), .tls = s->listen_tls,
+                                     .files_max = clients_for_files(RESERVED_FILES - SPARE_FILES),
+                                     .connections = &p->connections, .tls = s->listen_tls,
                                      .relays = true, .budget = &p->buffers.memory };
         const http_place place = { .addresses = (const char *) p->config->listen.data,
                                    .unix_mode = p->config->unix_mode, .unix_group = p->config->unix_group,
                                    .address_flag = "-listen", .unix_flags = "-unix" };
-        rq_err r = http_server_new(p->loop, &limits, &handlers, "", "", &p->server, &s->http);
+        rq_err r = http_server_new(p->loop, &limits, &handlers, "", "", &p->server, &p->http);
         if (r >= 0)
-                r = http_server_listen(s->http, &place);
+                r = http_server_listen(p->http, &place);
         if (r < 0)
                 return r;
         p->nodes->on_verified = on_verified;
         p->nodes->verified_arg = s;
         if (s->listen_tls != NULL)
                 return rq_tls_watch_new(p->loop, s->listen_tls, "HTTPS", NULL, NULL, &s->listen_watch);
-        if (http_server_is_local(s->http)) /* a socket from systemd is not among the flags */
+        if (http_server_is_local(p->http)) /* a socket from systemd is not among the flags */
                 return RQ_OK;
         return rq_buf_printf(problem, "other machines can reach the listening socket, which requires HTTPS: add -cert "
                                       "and -key, or listen on localhost") < 0 ? RQ_ENOMEM : RQ_ECONFIG;
@@ -153,7 +160,7 @@ void proxy_service_stop(proxy_service *s, void (*on_stopped)(void *arg), void *a
         s->stop_left_us = s->proxy.config->timeout_us;
         rq_timer_set(&s->stop_timer, 0);
         hrana_proxy_stop(s->proxy.hrana);
-        http_server_stop(s->http, clean_up, s);
+        http_server_stop(s->proxy.http, clean_up, s);
 }
 
 rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_service **ret_service, rq_buf *problem) {
@@ -164,6 +171,10 @@ rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_servic
         p->loop = loop;
         p->config = config;
         p->buffers.directory = config->buffer_dir;
+        quota_init(&p->buffers.memory.quota, RESOURCE_PROXY_MEMORY, 0);
+        quota_init(&p->connections, RESOURCE_PROXY_CONNECTIONS, connections_allowed());
+        p->tenants.memory = &p->buffers.memory.quota;
+        rq_random_bytes(&p->tenants.key, sizeof p->tenants.key);
         affinity_init(&p->owners);
         rq_list_init(&p->change_streams);
 
@@ -173,7 +184,7 @@ rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_servic
         if (r >= 0)
                 r = rq_timer_init(&s->stop_timer, loop, on_stop_timer, s);
         if (r >= 0)
-                r = nodes_new(loop, config, s->node_tls, connections_allowed(), &p->nodes);
+                r = nodes_new(loop, config, s->node_tls, p->connections.limit, &p->nodes);
         if (r >= 0)
                 r = members_new(p->nodes, &p->members);
         if (r >= 0)
@@ -197,12 +208,15 @@ proxy_service *proxy_service_free(proxy_service *s) {
                 return NULL;
         proxy *p = &s->proxy;
         p->stopping = true;
-        (void) http_server_free(s->http); /* ends every client's request */
+        (void) http_server_free(p->http); /* ends every client's request */
         (void) hrana_proxy_free(p->hrana);
         (void) calls_free(p->calls);
         (void) members_free(p->members);
         (void) nodes_free(p->nodes);
         affinity_done(&p->owners);
+        tenants_done(&p->tenants);
+        quota_done(&p->connections);
+        quota_done(&p->buffers.memory.quota);
         rq_timer_done(&s->refresh);
         rq_timer_done(&s->stop_timer);
         (void) rq_tls_watch_free(s->listen_watch);
@@ -212,4 +226,4 @@ proxy_service *proxy_service_free(proxy_service *s) {
         return NULL;
 }
 
-const char *proxy_service_address(const proxy_service *s) { return http_server_address(s->http); }
+const char *proxy_service_address(const proxy_service *s) { return http_server_address(s->proxy.http); }

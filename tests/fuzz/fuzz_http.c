@@ -95,14 +95,16 @@ static void on_gone(void *arg, http_conn *conn) {
 }
 
 static void open_server(void) {
+        static quota connections;
         static const http_limits limits = {
-                .idle_timeout_us = 1000000, .body_bytes_max = 1 << 20, .credentials = true, .connection_count_max = 10
+                .idle_timeout_us = 1000000, .body_bytes_max = 1 << 20, .credentials = true, .connections = &connections
         };
         static const http_handlers handlers = { .on_headers = on_headers,
                                                 .on_body = on_body,
                                                 .on_complete = on_complete,
                                                 .on_drained = on_drained,
                                                 .on_gone = on_gone };
+        quota_init(&connections, RESOURCE_CONNECTIONS, 10);
         rq_assert(rq_loop_new(&loop) == RQ_OK);
         rq_assert(http_server_new(loop, &limits, &handlers, "", "h:1", &counters, &server) == RQ_OK);
 }

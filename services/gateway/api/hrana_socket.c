@@ -55,10 +55,16 @@ static void greet(hrana_socket *s, const access_answer *answer) {
         exchange *ex = s->ex;
         named_refusal expired;
         failure_answer refusal;
+        char full[QUOTA_REFUSAL_BYTES];
         s->greeted = false;
         permit_admit(ex, answer, access_token_user(ex->gw->access, s->shown), rule);
         if (ex->identity != NULL && !permit_enter_database(ex, database_request_name(ex), &refusal)) {
                 refuse_for(s, &refusal);
+                return;
+        }
+        if (http_conn_claim(ex->conn, ex->params.database) != NULL) {
+                refuse(s, share_refusal(ex, RESOURCE_CONNECTIONS, full), "SQLITE_BUSY", ERROR_OVERLOADED,
+                       WEBSOCKET_TRY_LATER);
                 return;
         }
         if (ex->identity != NULL)

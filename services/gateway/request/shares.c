@@ -6,7 +6,8 @@ enum { BODY_FREE_BYTES = 64 * 1024 }; /* a body up to this size is not counted, 
 
 void shares_init(gateway *gw) {
         quota_init(&gw->quotas[RESOURCE_REQUESTS], RESOURCE_REQUESTS, gw->config->max_inflight);
-        for (resource_id id = RESOURCE_REQUESTS + 1; id <= RESOURCE_LAST_OF_GATEWAY; id++)
+        quota_init(&gw->quotas[RESOURCE_CONNECTIONS], RESOURCE_CONNECTIONS, gw->config->max_connections);
+        for (resource_id id = RESOURCE_CONNECTIONS + 1; id <= RESOURCE_LAST_OF_GATEWAY; id++)
                 quota_init(&gw->quotas[id], id, 0);
 }
 

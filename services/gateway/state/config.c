@@ -11,6 +11,7 @@
 
 enum {
         FILES_RESERVED  = 64, /* libraries, links, listeners, the journal */
+        FILES_SPARE     = 24, /* of those, for the reserve of connections */
         CONNECTIONS_MIN = 16,
 };
 
@@ -68,6 +69,7 @@ rq_err gateway_config_check(const rq_config *config, char *const *argv, rq_buf *
 }
 
 rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) {
+        const uint32_t connections = connections_max(config);
         gateway_config c = {
                 .http_place = {
                         .addresses = rq_config_string(config, "http-addr"),
@@ -100,7 +102,8 @@ rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) 
                 .max_inflight = (uint32_t) rq_config_int(config, "max-inflight"),
                 .max_answer_rows = (uint64_t) rq_config_int(config, "max-answer-rows"),
                 .max_answer_bytes = (uint64_t) rq_config_int(config, "max-answer-size"),
-                .max_connections = connections_max(config),
+                .max_connections = connections,
+                .spare_connections = connections_allowed() - connections + FILES_SPARE,
                 .heartbeat_timeout_us = (uint64_t) rq_config_duration_us(config, "raft-heartbeat-timeout"),
                 .commit_timeout_us = (uint64_t) rq_config_duration_us(config, "raft-commit-timeout"),
                 .checkpoint_interval_us = (uint64_t) rq_config_duration_us(config, "raft-snap-int"),

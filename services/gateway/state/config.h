@@ -36,6 +36,7 @@ typedef struct gateway_config {
         bool sends_changes;         /* -cdc-config */
         bool has_backups;           /* -auto-backup: rq-backup tells of them in /status */
         uint32_t max_connections;   /* -max-connections, and what the limit on open files allows */
+        uint32_t spare_connections; /* how many more it allows, for the reserve */
 } gateway_config;
 
 /* Texts are borrowed from config. Errors: RQ_ECONFIG (logged). */

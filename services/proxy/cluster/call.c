@@ -90,12 +90,22 @@ static void on_failed(void *arg, const upstream_failure *failure) {
         lose(c, failure->was_sent, failure->problem);
 }
 
+/* Only requests for data, and POST requests, are sure to need credentials and an existing database. */
+static void note_credentials(call *c, unsigned status) {
+        c->is_accepted = status == 200 && (!c->request.has_no_position || strcmp(c->request.method, "POST") == 0);
+        if (c->is_accepted && c->request.owner != c->database)
+                tenants_accept(&c->p->tenants, c->database, header_value(c->request.fields, "authorization"));
+        else if (status == 401)
+                tenants_refuse(&c->p->tenants, c->database, header_value(c->request.fields, "authorization"));
+}
+
 static void on_head(void *arg, unsigned status, rq_bytes lines) {
         call *c = arg;
         c->result.status = status;
         c->result.error = ERROR_NONE;
         c->fields.size = c->content_length = 0;
         call_enter(c, CALL_BUFFERING);
+        note_credentials(c, status);
         if (rq_buf_reserve(&c->fields, lines.size) < 0) {
                 abandon(c, rq_err_text(RQ_ENOMEM));
                 return;
@@ -228,7 +238,7 @@ static void on_turn(upstream_ticket *ticket, const upstream_failure *failure) {
  * counted with them. */
 static rq_err ask_for_connection(call *c, node *n) {
         const bool continues = c->request.node != NODE_ANY && !c->request.is_queued;
-        c->ticket = (upstream_ticket) { .owner = continues ? ~c->database : c->database, .on_turn = on_turn,
+        c->ticket = (upstream_ticket) { .owner = continues ? ~c->request.owner : c->request.owner, .on_turn = on_turn,
                                         .needs_new = c->request.flow == CALL_UPLOAD };
         call_enter(c, CALL_NEEDS_CONNECTION);
         const rq_err r = upstream_ticket_ask(&c->ticket, &n->pool) ? send_to(c, n) : RQ_OK;
@@ -306,6 +316,14 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
         return n->state == NODE_REJECTED || (roster_is_superseded(r, c->slot) && now_us - n->since_us >= wait_us);
 }
 
+static void end_wait_for_connection(call *c) {
+        char text[REFUSAL_BYTES];
+        const quota *shares = &node_of(c)->pool.shares;
+        abandon(c, quota_allows(shares, c->ticket.owner, 1)
+                           ? "no connection to the node could be opened in time"
+                           : call_refusal(c, resource_table[shares->resource].refusal, shares, c->ticket.owner, text));
+}
+
 static void review(call *c, uint64_t now_us) {
         if ((c->upstream != NULL || c->state == CALL_NEEDS_CONNECTION) && should_leave_node(c, now_us)) {
                 abandon(c, node_of(c)->problem);
@@ -319,7 +337,7 @@ static void review(call *c, uint64_t now_us) {
                 if (!node_state_is_usable(node_health(node_of(c))->state))
                         abandon(c, node_of(c)->problem);
                 else if (now_us > c->deadline_us + GRACE_US)
-                        abandon(c, "no connection to the node in time");
+                        end_wait_for_connection(c);
                 return;
         case CALL_AWAITS_HEAD:
                 if (now_us > c->deadline_us + GRACE_US && !(c->request.is_patient && is_sent(c)))
@@ -406,22 +424,23 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
         const size_t head_bytes = request->target.size + request->fields.size,
                      own_bytes = sizeof(call) + head_bytes + (handlers == NULL ? request->body.size : 0),
                      body_bytes = request->flow == CALL_UPLOAD ? SIZE_MAX : request->body.size,
-                     charge = own_bytes + upstream_memory(p->config->nodes[0].is_tls, head_bytes, body_bytes);
-        if (p->buffers.memory.used_bytes + charge > budget_ceiling(own_bytes))
+                     more_bytes = own_bytes + upstream_memory(p->config->nodes[0].is_tls, head_bytes, body_bytes);
+        if (!budget_allows(&p->buffers.memory, request->owner, more_bytes, own_bytes))
                 return RQ_EFULL;
         call *c = malloc(own_bytes);
         if (c == NULL)
                 return RQ_ENOMEM;
         *c = (call) {
-                .p = p, .handlers = handlers, .arg = arg, .request = *request, .body = { .budget = &p->buffers },
+                .p = p, .handlers = handlers, .arg = arg, .request = *request,
+                .body = { .budget = &p->buffers, .owner = request->owner },
                 .retry = { .mode = request->mode, .is_bound = request->pinned && request->node != NODE_ANY,
                            .searches = request->searches, .is_stream = request->flow == CALL_CHANGES,
                            .needs_slot = request->needs_slot, .only_reads = request->only_reads },
                 .request_body = request->flow == CALL_UPLOAD ? BODY_ARRIVING : BODY_COMPLETE,
-                .overflow = { .budget = &p->buffers }, .started_us = now_us,
+                .overflow = { .budget = &p->buffers, .owner = request->owner }, .started_us = now_us,
                 .deadline_us = now_us + (timeout_us < TIMEOUT_MAX_US ? timeout_us : TIMEOUT_MAX_US),
         };
-        budget_set(&p->buffers.memory, &c->charged_bytes, charge);
+        budget_charge(&p->buffers.memory, &c->memory, request->owner, more_bytes);
         if (handlers == NULL)
                 c->request.body = copy_to(c->text + head_bytes, request->body);
         c->request.target = copy_to(c->text, request->target);

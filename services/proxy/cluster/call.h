@@ -15,6 +15,7 @@ enum { CALL_WHOLE_BYTES_MAX = 160 * 1024 * 1024 }; /* of a response that cannot 
 
 /* Everything is copied, except the body. */
 typedef struct call_request {
+        uint64_t owner;       /* of what the call holds: core/tenants.h */
         const char *method;   /* static */
         rq_bytes target;      /* path and query, as the client sent them */
         rq_bytes fields;      /* header lines, from exchange_fields(). The client's key and deadline count */
@@ -46,6 +47,7 @@ typedef struct call_response {
         error_code failure;
         const char *problem;
         node_id node;         /* that responded, or was tried last */
+        uint64_t owner;       /* the request's, or its database if the node has accepted its credentials */
         unsigned attempts;
         unsigned status;
         error_code error;     /* X-Rq-Error */

@@ -6,7 +6,8 @@ enum {
         SLICE_BYTES        = 64 * 1024,
         SLICES_MAX         = 16,                /* of one response in one loop iteration */
         FREE_COPY_BYTES    = 48 * 1024 * 1024,  /* a handler's copy of a whole response may exceed the budget so far */
-        RESERVED_BYTES_MAX = 200 * 1024 * 1024, /* leaves space for other clients below the budget's ceiling */
+        RESERVED_BYTES_MAX = 200 * 1024 * 1024, /* leaves space for other clients below the budget's limit */
+        NEIGHBOR_BYTES     = 4 * 1024 * 1024,   /* see admit() */
 };
 
 /* --- partial responses -------------------------------------------------------- */
@@ -81,16 +82,22 @@ static void refuse(call *c, error_code error, const char *why) {
 }
 
 static void refuse_overloaded(call *c) {
-        refuse(c, ERROR_OVERLOADED, "rq-proxy has no memory for the response, because other clients are using it");
+        char text[REFUSAL_BYTES];
+        refuse(c, ERROR_OVERLOADED,
+               call_refusal(c, "rq-proxy has no memory for the response, because other clients are using it",
+                            &c->p->buffers.memory.quota, c->request.owner, text));
 }
 
 /* Responses that each hold a part of the budget could wait for each other forever. So a response of known size is
- * reserved at once, and only one of unknown size is large at a time. */
+ * reserved at once, and only one of unknown size is large at a time. Other owners do not wait for that one as
+ * long as they hold little. */
 static bool admit(call *c) {
         calls *all = c->p->calls;
         const size_t size = c->content_length > 0 ? (size_t) c->content_length : c->body.size + SLICE_BYTES,
                      wanted = size > FREE_COPY_BYTES ? 2 * size - FREE_COPY_BYTES : size;
-        const bool grows = c->content_length == 0 && size > BUDGET_SMALL_BYTES;
+        const bool is_small_neighbor = all->growing != NULL && all->growing->request.owner != c->request.owner &&
+                                       quota_held(&c->p->buffers.memory.quota, c->request.owner) < NEIGHBOR_BYTES;
+        const bool grows = c->content_length == 0 && size > BUDGET_SMALL_BYTES && !is_small_neighbor;
         if ((grows && all->growing != NULL && all->growing != c) ||
             !spool_reserve(&c->body, wanted < RESERVED_BYTES_MAX ? wanted : RESERVED_BYTES_MAX))
                 return false;
@@ -118,7 +125,7 @@ static void take_whole(call *c, rq_bytes piece) {
         const rq_err r = spool_force(&c->body, piece);
         if (r >= 0 && (c->state == CALL_NEEDS_MEMORY || c->body.size == c->content_length || admit(c)))
                 return;
-        if (r < 0 || c->p->buffers.memory.used_bytes > BUDGET_TOTAL_BYTES)
+        if (r < 0 || !quota_allows(&c->p->buffers.memory.quota, c->request.owner, 0))
                 refuse_overloaded(c);
         else
                 wait_for_memory(c);

@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "core/header_lines.h"
 
-enum { PROBLEM_BYTES = 768 };
+enum { PROBLEM_BYTES = 1024 };
 
 #define TO(state) (1u << CALL_##state)
 static const unsigned transitions[] = {
@@ -40,7 +41,7 @@ void call_destroy(call *c) {
         rq_buf_done(&c->fields);
         call_drop_response(c);
         spool_done(&c->overflow);
-        budget_set(&c->p->buffers.memory, &c->charged_bytes, 0);
+        budget_release(&c->p->buffers.memory, &c->memory);
         rq_buf_done(&c->upload);
         free(c);
 }
@@ -63,10 +64,16 @@ bool call_leave_handler(call *c) {
 
 /* --- the end ------------------------------------------------------------------ */
 
+const char *call_refusal(const call *c, const char *start, const quota *q, uint64_t owner,
+                         char text[static REFUSAL_BYTES]) {
+        return refusal_text(start, q, owner, c->request.target, header_value(c->request.fields, "x-namespace"), text);
+}
+
 call_response call_response_of(call *c) {
         return (call_response) { .node = c->node, .attempts = c->attempts, .status = c->result.status,
                                  .error = c->result.error, .fields = rq_buf_bytes(&c->fields),
-                                 .body = spool_bytes(&c->body), .problem = "" };
+                                 .body = spool_bytes(&c->body), .problem = "",
+                                 .owner = c->is_accepted ? c->database : c->request.owner };
 }
 
 void call_finish(call *c, const call_response *response) {
@@ -88,7 +95,7 @@ void call_give_up(call *c, const char *why) {
         }
         const char *outcome = is_uncertain ? "the outcome is unknown, the request may or may not have been applied: "
                                            : "nothing was done: ";
-        const int size = snprintf(problem, sizeof problem, "%s%.100s", outcome, why);
+        const int size = snprintf(problem, sizeof problem, "%s%.350s", outcome, why);
         if (c->last_problem != NULL)
                 (void) snprintf(problem + size, sizeof problem - (size_t) size, "; last error: %.500s",
                                 c->last_problem);
@@ -101,5 +108,6 @@ void call_give_up(call *c, const char *why) {
                       is_settled ? problem + strlen(outcome) : problem);
         call_finish(c, &(call_response) { .failure = is_uncertain ? ERROR_OUTCOME_UNKNOWN
                                                      : is_exact   ? c->last.error : ERROR_UNAVAILABLE,
-                                          .problem = problem, .node = c->node, .attempts = c->attempts });
+                                          .problem = problem, .node = c->node, .attempts = c->attempts,
+                                          .owner = c->request.owner });
 }

@@ -4,6 +4,7 @@
 
 #include "cluster/call.h"
 #include "cluster/nodes.h"
+#include "state/refusal.h"
 
 /* call_state.c has the table of transitions. A call can end in any state. */
 typedef enum call_state {
@@ -39,9 +40,10 @@ struct call {
         void *arg;
         enum { HANDLER_IDLE, HANDLER_RUNNING, HANDLER_HAS_CANCELED } handler;
         call_request request;
-        size_t charged_bytes;
+        quota_hold memory;
         retry retry;
         uint64_t database;             /* from traffic_database_key() */
+        bool is_accepted;              /* a node has accepted its credentials for that database */
         uint64_t started_us, deadline_us;
         uint64_t cluster_deadline_us;  /* the same for all attempts; 0: the cluster has no deadlines */
         uint64_t client_deadline_us;   /* its X-Rq-Deadline; 0: none */
@@ -84,6 +86,10 @@ static inline bool call_is_partial(const call *c) { return c->state >= CALL_STRE
 
 /* Follows a handler that ran with HANDLER_RUNNING. False: it has canceled the call, which is gone. */
 bool call_leave_handler(call *c);
+
+/* refusal_text() for this call. */
+const char *call_refusal(const call *c, const char *start, const quota *q, uint64_t owner,
+                         char text[static REFUSAL_BYTES]);
 
 call_response call_response_of(call *c);
 void call_drop_response(call *c);

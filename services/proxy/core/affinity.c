@@ -2,39 +2,49 @@
 
 #include <stdlib.h>
 
+#include "base/cleanup.h"
+
 typedef struct entry {
-        rq_list order;
-        uint64_t key;
+        fair_entry order;
+        quota_hold hold;
+        uint64_t key, owner;
         node_id node;
         affinity_mark mark;
 } entry;
 
-static struct affinity_order *order_of(affinity *a, const entry *e) {
-        return e->mark == AFFINITY_LOST ? &a->lost : &a->live;
+static struct affinity_kind *kind_of(affinity *a, affinity_mark mark) {
+        return mark == AFFINITY_LOST ? &a->lost : &a->live;
 }
 
 static void unlist(affinity *a, entry *e) {
-        rq_list_remove(&e->order);
-        order_of(a, e)->count--;
+        fair_queue_remove(&kind_of(a, e->mark)->order, &e->order);
+        quota_release(&e->hold);
 }
 
 static void enlist(affinity *a, entry *e) {
-        rq_list_append(&order_of(a, e)->list, &e->order);
-        order_of(a, e)->count++;
+        fair_queue_push(&kind_of(a, e->mark)->order, &e->order, e->owner);
+        quota_charge(&kind_of(a, e->mark)->shares, &e->hold, e->owner, 1);
 }
 
 void affinity_init(affinity *a) {
         *a = (affinity) {0};
-        rq_list_init(&a->live.list);
-        rq_list_init(&a->lost.list);
+        for (affinity_mark mark = AFFINITY_COMMITTING; mark <= AFFINITY_LOST; mark++) {
+                fair_queue_init(&kind_of(a, mark)->order);
+                quota_init(&kind_of(a, mark)->shares, RESOURCE_PROXY_ROUTES, 0);
+        }
 }
 
 void affinity_done(affinity *a) {
-        uint64_t key;
         size_t cursor = 0;
-        for (entry *e; (e = rq_table_next(&a->entries, &cursor, &key)) != NULL;)
+        for (entry *e; (e = rq_table_next(&a->entries, &cursor, NULL)) != NULL;) {
+                unlist(a, e);
                 free(e);
+        }
         rq_table_done(&a->entries);
+        for (affinity_mark mark = AFFINITY_COMMITTING; mark <= AFFINITY_LOST; mark++) {
+                fair_queue_done(&kind_of(a, mark)->order);
+                quota_done(&kind_of(a, mark)->shares);
+        }
 }
 
 void affinity_forget(affinity *a, uint64_t key) {
@@ -44,21 +54,37 @@ void affinity_forget(affinity *a, uint64_t key) {
         free(e);
 }
 
-rq_err affinity_put(affinity *a, uint64_t key, node_id node, affinity_mark mark) {
-        entry *e = rq_table_get(&a->entries, key);
-        if (e != NULL) {
-                unlist(a, e);
-        } else if ((e = calloc(1, sizeof *e)) == NULL || rq_table_put(&a->entries, key, e) < 0) {
-                free(e);
+/* False: the owner has no space, and nothing to forget. */
+static bool make_space(affinity *a, struct affinity_kind *kind, uint64_t owner) {
+        if (quota_allows(&kind->shares, owner, 1))
+                return true;
+        fair_entry *oldest = fair_queue_oldest(&kind->order, owner);
+        if (oldest != NULL)
+                affinity_forget(a, RQ_LIST_ENTRY(oldest, entry, order)->key);
+        return oldest != NULL;
+}
+
+static rq_err add(affinity *a, const entry *wanted) {
+        if (!make_space(a, kind_of(a, wanted->mark), wanted->owner))
+                return RQ_EFULL;
+        RQ_CLEANUP(rq_freep) entry *e = malloc(sizeof *e);
+        if (e == NULL || rq_table_put(&a->entries, wanted->key, e) < 0)
                 return RQ_ENOMEM;
-        }
-        e->key = key;
+        *e = *wanted;
+        enlist(a, RQ_TAKE(e, NULL));
+        return RQ_OK;
+}
+
+rq_err affinity_put(affinity *a, uint64_t owner, uint64_t key, node_id node, affinity_mark mark) {
+        entry *e = rq_table_get(&a->entries, key);
+        if (e == NULL)
+                return add(a, &(entry) { .key = key, .owner = owner, .node = node, .mark = mark });
+        unlist(a, e);
+        if (mark == AFFINITY_LOST && e->mark != AFFINITY_LOST)
+                (void) make_space(a, &a->lost, e->owner); /* it is kept in any case, because it must never commit */
         e->node = node;
         e->mark = mark > e->mark ? mark : e->mark;
         enlist(a, e);
-        const struct affinity_order *order = order_of(a, e);
-        if (order->count > AFFINITY_ENTRIES_MAX)
-                affinity_forget(a, RQ_LIST_ENTRY(order->list.next, entry, order)->key);
         return RQ_OK;
 }
 

@@ -2,12 +2,9 @@
 #ifndef RQ_PROXY_AFFINITY_H
 #define RQ_PROXY_AFFINITY_H
 
-#include "base/list.h"
-#include "base/table.h"
 #include "core/roster.h"
-
-/* Of live entries, and of lost ones. At the limit, the least recently used entry of the same kind is forgotten. */
-enum { AFFINITY_ENTRIES_MAX = 16384 };
+#include "share/fair_queue.h"
+#include "share/quota.h"
 
 /* A transaction's mark never returns to an earlier one. */
 typedef enum affinity_mark {
@@ -18,14 +15,15 @@ typedef enum affinity_mark {
 
 typedef struct affinity {
         rq_table entries;
-        struct affinity_order { rq_list list; size_t count; } live, lost;
+        /* Each has the limit of RESOURCE_PROXY_ROUTES. There, an owner's least recently used entry is forgotten. */
+        struct affinity_kind { fair_queue order; quota shares; } live, lost;
 } affinity;
 
 void affinity_init(affinity *a);
 void affinity_done(affinity *a);
 
-/* Errors: RQ_ENOMEM (only for a new key). */
-rq_err affinity_put(affinity *a, uint64_t key, node_id node, affinity_mark mark);
+/* An entry keeps its first owner. Errors, only for a new key: RQ_ENOMEM, RQ_EFULL (others have the whole reserve). */
+rq_err affinity_put(affinity *a, uint64_t owner, uint64_t key, node_id node, affinity_mark mark);
 
 /* NODE_ANY: not known. ret_mark may be NULL. */
 node_id affinity_get(affinity *a, uint64_t key, affinity_mark *ret_mark);

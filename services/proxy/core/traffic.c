@@ -9,7 +9,7 @@
 #include "server/http_method.h"
 #include "session_notes.h"
 
-enum { NAME_BYTES = 256, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
+enum { NAME_BYTES = TRAFFIC_NAME_BYTES, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
 enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
 enum { PROBE = METHOD_GET | METHOD_HEAD | METHOD_OPTIONS }; /* HAProxy checks with OPTIONS by default */
 enum { EXACT = 1, DATA = 2, PROTOBUF = 4, NODES = 8 };
@@ -126,13 +126,31 @@ static bool changes_catalog(unsigned method, rq_bytes rest) {
         return method == POST ? query_take_prefix(&rest, "/fork/") : rest.size == 0 && (method & (PUT | DELETE)) != 0;
 }
 
-/* Removes an encoded name from the start of *path, and returns its key. */
-static uint64_t take_database_key(rq_bytes *path) {
-        char plain[NAME_BYTES];
+/* Removes an encoded name from the start of *path, and returns it decoded. */
+static rq_bytes take_name(rq_bytes *path, char plain[static NAME_BYTES]) {
         const rq_bytes all = *path;
         skip_name(path);
-        const rq_bytes name = rq_bytes_of(all.data, all.size - path->size);
-        return traffic_state_key(STATE_NONE, query_decode(name, plain, sizeof plain));
+        return query_decode(rq_bytes_of(all.data, all.size - path->size), plain, NAME_BYTES);
+}
+
+static uint64_t take_database_key(rq_bytes *path) {
+        char plain[NAME_BYTES];
+        return traffic_state_key(STATE_NONE, take_name(path, plain));
+}
+
+void traffic_database_name(rq_bytes target, rq_bytes namespace, char name[static TRAFFIC_NAME_BYTES]) {
+        char plain[NAME_BYTES];
+        rq_bytes path, query, found = namespace.size > 0 ? namespace : rq_bytes_text(DEFAULT_DATABASE_NAME);
+        query_split(target, &path, &query);
+        if (query_take_prefix(&path, "/databases/"))
+                found = take_name(&path, plain);
+        name[0] = '\0';
+        if (found.size > 0 && found.size < NAME_BYTES) {
+                memcpy(name, found.data, found.size);
+                name[found.size] = '\0';
+        }
+        if (!database_name_is_valid(name))
+                memcpy(name, "?", sizeof "?");
 }
 
 uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes namespace) {
@@ -151,6 +169,10 @@ uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes name
                                         namespace.size > 0 ? namespace : rq_bytes_text(DEFAULT_DATABASE_NAME));
         }
         return query_take_prefix(&path, "/access") || query_take_prefix(&path, "/databases") ? 0 : key;
+}
+
+bool traffic_is_default_database(uint64_t key) {
+        return key == traffic_state_key(STATE_NONE, rq_bytes_text(DEFAULT_DATABASE_NAME));
 }
 
 /* A WebSocket may have any path, but one that misplaces a database's name must not reach the default database. */

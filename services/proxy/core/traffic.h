@@ -24,7 +24,7 @@ typedef enum traffic_kind {
         TRAFFIC_HRANA_PIPELINE,
         TRAFFIC_HRANA_CURSOR,
         TRAFFIC_HRANA_SOCKET,
-        TRAFFIC_PROXY_STATUS,
+        TRAFFIC_PROXY_STATUS,    /* from here on, the proxy itself responds */
         TRAFFIC_PROXY_READY,
         TRAFFIC_PROXY_LIVE,
         TRAFFIC_PROXY_UNKNOWN,
@@ -67,6 +67,11 @@ traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana);
  * database. 0: none, because the request changes or shows only the catalog's metadata.
  * namespace: the value of X-Namespace; empty: none. */
 uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes namespace);
+bool traffic_is_default_database(uint64_t key);
+
+/* The name of the database that a request is sent to, for a message; "?" if it is not a valid name. */
+enum { TRAFFIC_NAME_BYTES = 256 };
+void traffic_database_name(rq_bytes target, rq_bytes namespace, char name[static TRAFFIC_NAME_BYTES]);
 
 /* Whether the path concerns at most this database, names or creates another one, or concerns all of them. */
 typedef enum traffic_reach { REACH_OWN, REACH_OTHER, REACH_ALL } traffic_reach;

@@ -21,7 +21,10 @@ rq_err hrana_proxy_new(proxy *p, hrana_proxy **ret_hrana) {
         rq_random_bytes(&h->key, sizeof h->key);
         kept_texts_init(&h->kept, &p->buffers.memory);
         rq_list_init(&h->sockets);
-        rq_list_init(&h->idle_by_age);
+        idle_transactions_init(h);
+        p->hrana_quotas[0] = &h->kept.streams;
+        p->hrana_quotas[1] = &h->kept.bytes;
+        p->hrana_quotas[2] = &h->idle_shares;
         *ret_hrana = h;
         return RQ_OK;
 }
@@ -30,6 +33,7 @@ hrana_proxy *hrana_proxy_free(hrana_proxy *h) {
         if (h == NULL)
                 return NULL;
         rq_timer_done(&h->watch_timer);
+        fair_queue_done(&h->unchecked);
         idle_transactions_done(h);
         kept_texts_done(&h->kept);
         free(h);

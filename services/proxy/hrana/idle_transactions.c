@@ -2,15 +2,17 @@
 
 #include "base/cleanup.h"
 
-enum { COUNT_MAX = 1024, SCOPE_BYTES_MAX = 16 * 1024 };
+enum { SCOPE_BYTES_MAX = 16 * 1024 };
 
 typedef struct entry {
-        rq_list node;
+        fair_entry order;
         uint64_t key;
-        size_t charged_bytes;
+        quota_hold share, memory;
         stream_scope scope;
         stream_position position;
 } entry;
+
+static entry *entry_of(fair_entry *order) { return order != NULL ? RQ_LIST_ENTRY(order, entry, order) : NULL; }
 
 static bool key_of(const stream_position *position, uint64_t *ret_key) {
         return baton_has_transaction(position->baton) &&
@@ -21,8 +23,9 @@ static void drop(hrana_proxy *h, entry *e) {
         if (e == NULL)
                 return;
         (void) rq_table_remove(&h->idle_by_key, e->key);
-        rq_list_remove(&e->node);
-        budget_set(&h->proxy->buffers.memory, &e->charged_bytes, 0);
+        fair_queue_remove(&h->idle_by_age, &e->order);
+        quota_release(&e->share);
+        budget_release(&h->proxy->buffers.memory, &e->memory);
         scope_done(&e->scope);
         free(e);
 }
@@ -32,8 +35,11 @@ void idle_transactions_add(hrana_proxy *h, stream_scope *scope, const stream_pos
         if (!key_of(position, &key) || scope_size(scope) > SCOPE_BYTES_MAX)
                 return;
         entry *replaced = rq_table_get(&h->idle_by_key, key);
-        if (replaced == NULL && h->idle_by_key.count == COUNT_MAX)
-                replaced = RQ_LIST_ENTRY(h->idle_by_age.next, entry, node);
+        if (replaced == NULL && !quota_allows(&h->idle_shares, scope->account, 1)) {
+                replaced = entry_of(fair_queue_oldest(&h->idle_by_age, scope->account));
+                if (replaced == NULL)
+                        return;
+        }
         drop(h, replaced);
         entry *e = malloc(sizeof *e);
         if (e == NULL || rq_table_put(&h->idle_by_key, key, e) < 0) {
@@ -42,8 +48,9 @@ void idle_transactions_add(hrana_proxy *h, stream_scope *scope, const stream_pos
         }
         *e = (entry) { .key = key, .scope = *scope, .position = *position };
         *scope = (stream_scope) {0};
-        rq_list_append(&h->idle_by_age, &e->node);
-        budget_set(&h->proxy->buffers.memory, &e->charged_bytes, sizeof *e + scope_size(&e->scope));
+        fair_queue_push(&h->idle_by_age, &e->order, e->scope.account);
+        quota_charge(&h->idle_shares, &e->share, e->scope.account, 1);
+        budget_charge(&h->proxy->buffers.memory, &e->memory, e->scope.account, sizeof *e + scope_size(&e->scope));
 }
 
 void idle_transactions_remove(hrana_proxy *h, const stream_position *position) {
@@ -52,17 +59,21 @@ void idle_transactions_remove(hrana_proxy *h, const stream_position *position) {
                 drop(h, rq_table_get(&h->idle_by_key, key));
 }
 
+void idle_transactions_init(hrana_proxy *h) {
+        fair_queue_init(&h->idle_by_age);
+        quota_init(&h->idle_shares, RESOURCE_PROXY_IDLE_TRANSACTIONS, 0);
+}
+
 void idle_transactions_roll_back(hrana_proxy *h) {
-        for (rq_list *node = h->idle_by_age.next; node != &h->idle_by_age; node = node->next) {
-                const entry *e = RQ_LIST_ENTRY(node, entry, node);
-                stream_call_discard(h, &e->scope, &e->position, rq_bytes_text(STREAM_CLOSE_MEMBERS));
-        }
+        for (fair_entry *at = NULL; (at = fair_queue_next(&h->idle_by_age, at)) != NULL;)
+                stream_call_discard(h, &entry_of(at)->scope, &entry_of(at)->position,
+                                    rq_bytes_text(STREAM_CLOSE_MEMBERS));
 }
 
 void idle_transactions_done(hrana_proxy *h) {
-        for (rq_list *node = h->idle_by_age.next, *next; node != &h->idle_by_age; node = next) {
-                next = node->next;
-                drop(h, RQ_LIST_ENTRY(node, entry, node));
-        }
+        while (h->idle_by_age.count > 0)
+                drop(h, entry_of(fair_queue_next(&h->idle_by_age, NULL)));
         rq_table_done(&h->idle_by_key);
+        fair_queue_done(&h->idle_by_age);
+        quota_done(&h->idle_shares);
 }

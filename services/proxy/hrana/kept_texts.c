@@ -6,6 +6,8 @@ enum { TEXT_OVERHEAD_BYTES = 32 }; /* so that empty texts count, too */
 
 typedef struct entry {
         rq_list node;
+        fair_entry of_owner;
+        quota_hold stream, bytes, memory;
         uint64_t name, since_us;
         hrana_texts texts;
 } entry;
@@ -16,44 +18,74 @@ static hrana_texts remove_entry(kept_texts *kept, entry *e) {
         const hrana_texts texts = e->texts;
         (void) rq_table_remove(&kept->by_name, e->name);
         rq_list_remove(&e->node);
-        budget_set(kept->budget, &kept->bytes, kept->bytes - kept_texts_size(&texts));
+        fair_queue_remove(&kept->by_owner, &e->of_owner);
+        quota_release(&e->stream);
+        quota_release(&e->bytes);
+        budget_release(kept->budget, &e->memory);
         free(e);
         return texts;
+}
+
+static void drop(kept_texts *kept, entry *e) {
+        hrana_texts texts = remove_entry(kept, e);
+        hrana_texts_done(&texts);
 }
 
 static void expire(kept_texts *kept, uint64_t now_us) {
         for (rq_list *node = kept->by_age.next, *next; node != &kept->by_age; node = next) {
                 entry *e = RQ_LIST_ENTRY(node, entry, node);
                 next = node->next;
-                if (kept->by_name.count <= KEPT_STREAMS_MAX && kept->bytes <= KEPT_BYTES_MAX &&
-                    now_us - e->since_us < KEPT_IDLE_S * UINT64_C(1000000))
+                if (now_us - e->since_us < KEPT_IDLE_S * UINT64_C(1000000))
                         return;
-                hrana_texts texts = remove_entry(kept, e);
-                hrana_texts_done(&texts);
+                drop(kept, e);
+        }
+}
+
+/* An owner gives up no more than it adds. One that has nothing to give up is still within the budget. */
+static void make_space(kept_texts *kept, uint64_t owner, size_t size) {
+        bool lacks_stream = !quota_allows(&kept->streams, owner, 1);
+        size_t freed = 0;
+        for (fair_entry *oldest; (lacks_stream || (freed < size && !quota_allows(&kept->bytes, owner, size))) &&
+                                 (oldest = fair_queue_oldest(&kept->by_owner, owner)) != NULL;) {
+                entry *e = RQ_LIST_ENTRY(oldest, entry, of_owner);
+                freed += e->bytes.amount;
+                lacks_stream = false;
+                drop(kept, e);
         }
 }
 
 void kept_texts_init(kept_texts *kept, client_budget *budget) {
         *kept = (kept_texts) { .budget = budget };
         rq_list_init(&kept->by_age);
+        fair_queue_init(&kept->by_owner);
+        quota_init(&kept->streams, RESOURCE_PROXY_STREAMS, 0);
+        quota_init(&kept->bytes, RESOURCE_PROXY_STORED_SQL, 0);
 }
 
 void kept_texts_done(kept_texts *kept) {
         expire(kept, UINT64_MAX);
         rq_table_done(&kept->by_name);
+        fair_queue_done(&kept->by_owner);
+        quota_done(&kept->streams);
+        quota_done(&kept->bytes);
 }
 
-rq_err kept_texts_put(kept_texts *kept, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name) {
+rq_err kept_texts_put(kept_texts *kept, uint64_t owner, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name) {
         entry *e = malloc(sizeof *e);
         const uint64_t name = ++kept->last_name;
+        const size_t size = kept_texts_size(take_texts);
         if (e == NULL || rq_table_put(&kept->by_name, name, e) < 0) {
                 free(e);
                 return RQ_ENOMEM;
         }
+        expire(kept, now_us);
+        make_space(kept, owner, size);
         *e = (entry) { .name = name, .since_us = now_us, .texts = RQ_TAKE(*take_texts, (hrana_texts) {0}) };
         rq_list_append(&kept->by_age, &e->node);
-        budget_set(kept->budget, &kept->bytes, kept->bytes + kept_texts_size(&e->texts));
-        expire(kept, now_us);
+        fair_queue_push(&kept->by_owner, &e->of_owner, owner);
+        quota_charge(&kept->streams, &e->stream, owner, 1);
+        quota_charge(&kept->bytes, &e->bytes, owner, size);
+        budget_charge(kept->budget, &e->memory, owner, size);
         *ret_name = name;
         return RQ_OK;
 }

@@ -6,19 +6,16 @@
 #include "base/table.h"
 #include "hrana/texts.h"
 #include "server/budget.h"
+#include "share/fair_queue.h"
 
-/* Beyond a limit, the least recently used stream expires. */
-enum {
-        KEPT_STREAMS_MAX = 10000,
-        KEPT_BYTES_MAX   = 64 * 1024 * 1024,
-        KEPT_IDLE_S      = 600,
-};
+enum { KEPT_IDLE_S = 600 };
 
 typedef struct kept_texts {
         rq_table by_name;
         rq_list by_age;
         client_budget *budget;
-        size_t bytes; /* charged */
+        fair_queue by_owner;
+        quota streams, bytes; /* beyond its share of either, an owner's least recently used stream expires */
         uint64_t last_name;
 } kept_texts;
 
@@ -30,7 +27,7 @@ void kept_texts_done(kept_texts *kept);
 
 /* Takes the texts, which the budget has admitted.
  * *ret_name is never 0. Errors: RQ_ENOMEM (the caller still owns them). */
-rq_err kept_texts_put(kept_texts *kept, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name);
+rq_err kept_texts_put(kept_texts *kept, uint64_t owner, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name);
 
 /* false: they have expired, or were taken before. */
 bool kept_texts_take(kept_texts *kept, uint64_t name, uint64_t now_us, hrana_texts *ret_texts);

@@ -39,18 +39,18 @@ typedef struct pipeline {
         bool is_closed;
         request_effect effect;
         rq_buf plan;
-        size_t charged_bytes; /* for all but the body */
+        quota_hold memory;   /* for all but the body */
         stream_call call;
 } pipeline;
 
 static rq_err charge(pipeline *p) {
         const size_t size = sizeof *p + scope_size(&p->scope) + kept_texts_size(&p->texts) + p->plan.size;
-        return budget_request(&p->hrana->proxy->buffers.memory, &p->charged_bytes, size) ? RQ_OK : RQ_EFULL;
+        return budget_take(&p->hrana->proxy->buffers.memory, &p->memory, p->scope.account, size) ? RQ_OK : RQ_EFULL;
 }
 
 static void free_pipeline(pipeline *p) {
         idle_transactions_add(p->hrana, &p->scope, &p->position);
-        budget_set(&p->hrana->proxy->buffers.memory, &p->charged_bytes, 0);
+        budget_release(&p->hrana->proxy->buffers.memory, &p->memory);
         stream_call_cancel(&p->call);
         scope_done(&p->scope);
         spool_done(&p->body);
@@ -89,9 +89,13 @@ static void refuse_unbuffered(pipeline *p, rq_err r) {
                 413, ERROR_REQUEST_TOO_LARGE, "SQLITE_TOOBIG",
                 "the request exceeds 64 MiB as JSON with its stored SQL, or has too many values and members (at most "
                 "4000000); send fewer at a time, or use /db/load for bulk data",
-        }, overloaded = {
+        };
+        static const char no_memory[] = PIPELINE_NO_MEMORY_TEXT;
+        char text[REFUSAL_BYTES];
+        const stream_failure overloaded = {
                 503, ERROR_OVERLOADED, "SQLITE_BUSY",
-                "rq-proxy could not buffer the request: nothing was done, try again",
+                r == RQ_EFULL ? scope_refusal(&p->scope, no_memory, &p->hrana->proxy->buffers.memory.quota, text)
+                              : no_memory,
         };
         p->hrana->proxy->counters.refused++;
         fail(p, r == RQ_ETOOBIG ? &too_large : &overloaded);
@@ -142,7 +146,8 @@ static rq_err keep_stream(pipeline *p, char sealed[static BATON_SEALED_BYTES], c
                 *ret_baton = baton[0] == '\0' ? NULL : baton;
                 return RQ_OK;
         }
-        if (p->texts.count > 0 && kept_texts_put(&h->kept, &p->texts, rq_clock_mono_us(), &name) < 0)
+        if (p->texts.count > 0 &&
+            kept_texts_put(&h->kept, p->scope.account, &p->texts, rq_clock_mono_us(), &name) < 0)
                 return RQ_ENOMEM;
         baton_seal(&h->key, scope_owner(&p->scope, &h->key), &p->position, name, sealed);
         *ret_baton = sealed;
@@ -204,6 +209,7 @@ static void on_done(void *arg, const call_response *response, const stream_failu
                 return;
         }
         p->position.node = response->node;
+        p->scope.account = response->owner;
         if (response->status != 200)
                 respond_refusal(p, response);
         else if (p->is_cursor)
@@ -358,7 +364,8 @@ void pipeline_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
                 return;
         }
         *p = (pipeline) {
-                .ex = { .events = &events }, .hrana = h, .conn = conn, .body = { .budget = &h->proxy->buffers },
+                .ex = { .events = &events }, .hrana = h, .conn = conn,
+                .body = { .budget = &h->proxy->buffers, .owner = http_conn_owner(conn) },
                 .encoding = t->is_protobuf ? HRANA_PROTOBUF : HRANA_JSON, .is_cursor = t->kind == TRAFFIC_HRANA_CURSOR,
                 .call = { .hrana = h, .scope = &p->scope, .done = on_done, .arg = p },
         };

@@ -4,7 +4,8 @@
 #include "relay/exchange.h"
 
 rq_err scope_init(stream_scope *scope, const http_conn *conn, const traffic *t) {
-        *scope = (stream_scope) { .is_session_url = t->is_session_url, .timeout_us = t->timeout_us };
+        *scope = (stream_scope) { .account = http_conn_owner(conn), .is_session_url = t->is_session_url,
+                                  .timeout_us = t->timeout_us };
         rq_err r = rq_buf_append_bytes(&scope->prefix, t->prefix);
         if (r >= 0)
                 r = rq_buf_append_bytes(&scope->query, t->query);
@@ -17,6 +18,12 @@ void scope_done(stream_scope *scope) {
         if (scope->fields.capacity > 0)
                 explicit_bzero(scope->fields.data, scope->fields.capacity);
         rq_buf_done(&scope->fields);
+}
+
+const char *scope_refusal(const stream_scope *scope, const char *start, const quota *q,
+                          char text[static REFUSAL_BYTES]) {
+        return refusal_text(start, q, scope->account, rq_buf_bytes(&scope->prefix),
+                            header_value(rq_buf_bytes(&scope->fields), "x-namespace"), text);
 }
 
 rq_hash128 scope_owner(const stream_scope *scope, const rq_hash_key *key) {

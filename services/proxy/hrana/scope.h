@@ -6,8 +6,10 @@
 #include "core/traffic.h"
 #include "server/http_conn.h"
 #include "state/proxy.h"
+#include "state/refusal.h"
 
 typedef struct stream_scope {
+        uint64_t account; /* the owner of what the stream holds: core/tenants.h */
         rq_buf prefix, query, fields;
         bool is_session_url;
         uint64_t timeout_us;
@@ -20,6 +22,10 @@ void scope_done(stream_scope *scope);
 static inline size_t scope_size(const stream_scope *scope) {
         return scope->prefix.capacity + scope->query.capacity + scope->fields.capacity;
 }
+
+/* refusal_text() for this stream. */
+const char *scope_refusal(const stream_scope *scope, const char *start, const quota *q,
+                          char text[static REFUSAL_BYTES]);
 
 /* Identifies the credentials, the base path and the namespace. A stream continues only while these stay the same. */
 rq_hash128 scope_owner(const stream_scope *scope, const rq_hash_key *key);

@@ -12,11 +12,12 @@ typedef struct hrana_proxy {
         kept_texts kept;
         rq_list sockets;
         rq_timer watch_timer; /* socket_watch.h */
-        rq_list unchecked;    /* sockets that wait for a check of their credentials */
+        fair_queue unchecked; /* sockets that wait for a check of their credentials */
         unsigned check_count; /* in progress */
         bool is_watching;     /* the timer is set */
         rq_table idle_by_key; /* idle_transactions.h */
-        rq_list idle_by_age;
+        fair_queue idle_by_age;
+        quota idle_shares;
         bool stopping;    /* idle sockets are closed */
         bool is_closed;   /* all sockets count as idle */
 } hrana_proxy;

@@ -59,18 +59,32 @@ static void bind_database(client_socket *s, const call_response *response) {
                 s->start = start;
 }
 
-static void on_hello_checked(void *arg, const call_response *response, const stream_failure *failure) {
+/* The credentials come with the hello, so only now does the socket count for its database. */
+static void greet(client_socket *s, const call_response *response) {
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
+        char text[REFUSAL_BYTES];
+        const quota *full = http_conn_claim(s->conn, response->owner);
+        s->scope.account = response->owner;
+        s->is_greeted = full == NULL;
+        if (full != NULL) {
+                (void) scope_refusal(&s->scope, resource_table[full->resource].refusal, full, text);
+                refuse_hello(s, NULL, &(stream_failure) { 503, ERROR_OVERLOADED, "SQLITE_BUSY", text });
+                return;
+        }
+        (void) socket_charge(s, &s->own_bytes, s->own_bytes.amount);
+        bind_database(s, response);
+        socket_watch_start(s, response);
+        socket_send(s, hrana_message_hello_ok(&message, s->encoding), &message);
+}
+
+static void on_hello_checked(void *arg, const call_response *response, const stream_failure *failure) {
         client_socket *s = arg;
         socket_enter(s);
-        s->is_greeted = failure == NULL && response->status == 200;
-        if (s->is_greeted) {
-                bind_database(s, response);
-                socket_watch_start(s, response);
-                socket_send(s, hrana_message_hello_ok(&message, s->encoding), &message);
-        } else {
+        s->is_greeted = false;
+        if (failure == NULL && response->status == 200)
+                greet(s, response);
+        else
                 refuse_hello(s, response, failure);
-        }
         socket_leave(s);
 }
 
@@ -91,7 +105,7 @@ static void on_suspect_checked(void *arg, const call_response *response, const s
                 rq_buf_done(&s->suspect);
                 s->suspect = (rq_buf) {0};
                 if (start_check(s, on_hello_checked) < 0)
-                        socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+                        socket_end_overloaded(s, no_memory);
         }
         socket_leave(s);
 }
@@ -115,7 +129,7 @@ static void take_hello(client_socket *s, rq_bytes token) {
         if (is_suspect)
                 swap_prefix(s);
         if (r < 0 || start_check(s, is_suspect ? on_suspect_checked : on_hello_checked) < 0)
-                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+                socket_end_overloaded(s, no_memory);
 }
 
 /* --- messages --------------------------------------------------------------------------- */
@@ -130,7 +144,7 @@ static void take_message(client_socket *s, rq_bytes text) {
         if (workspace_explain(&w, r) == RQ_ETOOBIG)
                 socket_end(s, WEBSOCKET_TOO_BIG, "a message has too many values: send fewer at a time");
         else if (r < 0)
-                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+                socket_end_overloaded(s, no_memory);
         else if (!is_readable)
                 socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                            s->encoding == HRANA_JSON ? "a message isn't JSON" : "a message isn't Protobuf");
@@ -161,7 +175,7 @@ static void take_frame(client_socket *s, websocket_kind kind, rq_bytes text) {
 
 static bool takes_messages(client_socket *s) {
         return !socket_is_blocked(s) && s->check.call == NULL && s->waiting_count < HRANA_SOCKET_REQUESTS_MAX &&
-               s->waiting_bytes < WAITING_BYTES_MAX;
+               s->waiting_bytes.amount < WAITING_BYTES_MAX;
 }
 
 static size_t unread_bytes(const client_socket *s) {
@@ -183,7 +197,7 @@ static void take_frames(client_socket *s) {
         else if (r < 0 && r != RQ_ENOMEM)
                 socket_end(s, WEBSOCKET_AGAINST_PROTOCOL, "a frame is malformed");
         else if (r < 0 || !socket_charge(s, &s->frame_bytes, websocket_shrink(&s->frames)))
-                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+                socket_end_overloaded(s, no_memory);
 }
 
 /* --- the connection --------------------------------------------------------------------- */
@@ -258,7 +272,7 @@ static void on_body(exchange *ex, rq_bytes piece) {
         client_socket *s = (client_socket *) ex;
         socket_enter(s);
         if (s->is_upgraded && websocket_take(&s->frames, piece) < 0)
-                socket_end(s, WEBSOCKET_TRY_LATER, no_memory);
+                socket_end_overloaded(s, no_memory);
         socket_leave(s);
 }
 
@@ -324,7 +338,6 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
                 .encoding = hrana_socket_encoding(protocol), .check = { .hrana = h, .scope = &s->scope, .arg = s },
         };
         rq_list_init(&s->streams);
-        rq_list_init(&s->watch.node);
         rq_list_append(&h->sockets, &s->node);
         rq_err r = scope_init(&s->scope, conn, t);
         if (r >= 0)

@@ -1,6 +1,8 @@
 #include "hrana/socket_state.h"
 
 #include "base/cleanup.h"
+#include "catalog.h"
+#include "core/header_lines.h"
 #include "hrana/node_response.h"
 #include "hrana/results.h"
 #include "server/fields.h"
@@ -15,8 +17,8 @@ void socket_leave(client_socket *s) {
                 s->on_leave(s);
 }
 
-bool socket_charge(const client_socket *s, size_t *charged_bytes, size_t size) {
-        return budget_request(&s->hrana->proxy->buffers.memory, charged_bytes, size);
+bool socket_charge(const client_socket *s, quota_hold *hold, size_t size) {
+        return budget_take(&s->hrana->proxy->buffers.memory, hold, s->scope.account, size);
 }
 
 bool socket_is_blocked(client_socket *s) {
@@ -33,6 +35,14 @@ void socket_end(client_socket *s, unsigned code, const char *why) {
         http_conn_set_data(conn, NULL);
         http_conn_throttle(conn, false);
         websocket_close(conn, code, why);
+}
+
+void socket_end_overloaded(client_socket *s, const char *why) {
+        char name[TRAFFIC_NAME_BYTES], text[REFUSAL_BYTES];
+        traffic_database_name(rq_buf_bytes(&s->scope.prefix),
+                              header_value(rq_buf_bytes(&s->scope.fields), "x-namespace"), name);
+        (void) snprintf(text, sizeof text, "%s (database %s has used up its share of memory; send less)", why, name);
+        socket_end(s, WEBSOCKET_TRY_LATER, strcmp(name, DEFAULT_DATABASE_NAME) == 0 ? why : text);
 }
 
 void socket_send(client_socket *s, rq_err r, const rq_buf *message) {

@@ -27,12 +27,12 @@ struct client_socket {
         rq_buf suspect;       /* /databases/SEGMENT, if the path's first segment may be a database's name */
         stream_position start; /* of new streams. Its baton binds them to the named database of the first hello */
         websocket frames;
-        size_t own_bytes, frame_bytes, text_bytes, stream_bytes, waiting_bytes; /* charged */
+        quota_hold own_bytes, frame_bytes, text_bytes, stream_bytes, waiting_bytes;
         bool is_upgraded, is_greeted;
         bool is_held;         /* nothing starts until the client has read */
 
         struct {              /* socket_watch.h */
-                rq_list node; /* in hrana->unchecked */
+                fair_entry entry; /* in hrana->unchecked */
                 call *call;
                 uint64_t users_version; /* when the last check began */
                 uint64_t expires_us;    /* of that check's result; monotonic */
@@ -50,12 +50,14 @@ void socket_enter(client_socket *s);
 void socket_leave(client_socket *s);
 
 /* Sets an amount that counts against the budget. false: the budget is exhausted, and nothing changed. */
-bool socket_charge(const client_socket *s, size_t *charged_bytes, size_t size);
+bool socket_charge(const client_socket *s, quota_hold *hold, size_t size);
 
 /* Whether the socket has ended, or so much waits for the client that it must read first. */
 bool socket_is_blocked(client_socket *s);
 
 void socket_end(client_socket *s, unsigned code, const char *why);
+/* Ends it because memory is short, and names the database. A close frame cuts a long reason. */
+void socket_end_overloaded(client_socket *s, const char *why);
 
 /* r: the result of encoding the message. */
 void socket_send(client_socket *s, rq_err r, const rq_buf *message);

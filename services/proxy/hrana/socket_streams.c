@@ -55,7 +55,7 @@ static socket_stream *find_cursor(const client_socket *s, int32_t id) {
 static bool is_of_cursor(hrana_kind kind) { return kind == HRANA_FETCH_CURSOR || kind == HRANA_CLOSE_CURSOR; }
 
 static void release(client_socket *s, waiting_request *w) {
-        (void) socket_charge(s, &s->waiting_bytes, s->waiting_bytes - RQ_TAKE(w->charged_bytes, 0));
+        (void) socket_charge(s, &s->waiting_bytes, s->waiting_bytes.amount - RQ_TAKE(w->charged_bytes, 0));
 }
 
 static void drop_first(socket_stream *stream) {
@@ -112,9 +112,10 @@ static void send_first(socket_stream *stream) {
                 r = stream_call_start(&stream->call, &stream->position, kind == HRANA_OPEN_CURSOR, w->effect,
                                       rq_buf_bytes(&w->members));
         rq_buf_done(&w->members);
-        if (r < 0)
-                socket_end(stream->socket, r == RQ_ETOOBIG ? WEBSOCKET_TOO_BIG : WEBSOCKET_TRY_LATER,
-                           "rq-proxy could not buffer a request");
+        if (r == RQ_ETOOBIG)
+                socket_end(stream->socket, WEBSOCKET_TOO_BIG, "rq-proxy could not buffer a request");
+        else if (r < 0)
+                socket_end_overloaded(stream->socket, "rq-proxy could not buffer a request");
 }
 
 /* The protocol allows fewer entries than the client asks for. */
@@ -126,8 +127,8 @@ static void fetch_entries(socket_stream *stream, hrana_request request) {
         uint32_t count = 0;
         for (; count < request.entries_max && end < all.size && end - stream->entries_at < FETCH_BYTES; count++)
                 end = (size_t) ((const uint8_t *) memchr(all.data + end, '\n', all.size - end) - all.data) + 1;
-        if (s->hrana->proxy->buffers.memory.used_bytes + (end - stream->entries_at) > BUDGET_TOTAL_BYTES) {
-                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy has no memory for the entries of a cursor");
+        if (!quota_allows(&s->hrana->proxy->buffers.memory.quota, s->scope.account, end - stream->entries_at)) {
+                socket_end_overloaded(s, "rq-proxy has no memory for the entries of a cursor");
                 return;
         }
         request.entries_max = count;
@@ -275,7 +276,7 @@ static void open_stream(client_socket *s, const hrana_request *request) {
         rq_list_append(&s->streams, &stream->node);
         s->stream_count++;
         if (!socket_charge(s, &s->stream_bytes, s->stream_count * sizeof *stream))
-                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy has no memory for another stream");
+                socket_end_overloaded(s, "rq-proxy has no memory for another stream");
         socket_respond(s, request, (rq_bytes) {0});
 }
 
@@ -288,7 +289,7 @@ static void store_text(client_socket *s, const hrana_request *request) {
                 return;
         }
         if (!socket_charge(s, &s->text_bytes, kept_texts_size(&s->texts)))
-                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy has no memory for more stored SQL");
+                socket_end_overloaded(s, "rq-proxy has no memory for more stored SQL");
         socket_respond(s, request, (rq_bytes) {0});
 }
 
@@ -310,7 +311,7 @@ static void queue(socket_stream *stream, workspace *space, const hrana_request *
         client_socket *s = stream->socket;
         waiting_request *w = calloc(1, sizeof *w);
         if (w == NULL) {
-                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy could not buffer a request");
+                socket_end_overloaded(s, "rq-proxy could not buffer a request");
                 return;
         }
         w->request = (hrana_request) { .kind = request->kind, .id = request->id, .step_count = request->step_count,
@@ -323,7 +324,7 @@ static void queue(socket_stream *stream, workspace *space, const hrana_request *
         if (r == RQ_ETOOBIG)
                 socket_end(s, WEBSOCKET_TOO_BIG, "a request exceeds 64 MiB as JSON with its stored SQL");
         else if (r < 0)
-                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy could not buffer a request");
+                socket_end_overloaded(s, "rq-proxy could not buffer a request");
         if (request->kind == HRANA_OPEN_CURSOR || request->kind == HRANA_CLOSE_CURSOR) {
                 stream->has_cursor = request->kind == HRANA_OPEN_CURSOR;
                 stream->cursor = request->cursor;
@@ -336,10 +337,10 @@ void socket_streams_send(client_socket *s) {
         if (stream == NULL)
                 return;
         const size_t size = sizeof *stream->last + stream->last->members.size;
-        if (socket_charge(s, &s->waiting_bytes, s->waiting_bytes + size))
+        if (socket_charge(s, &s->waiting_bytes, s->waiting_bytes.amount + size))
                 stream->last->charged_bytes = size;
         else
-                socket_end(s, WEBSOCKET_TRY_LATER, "rq-proxy could not buffer a request");
+                socket_end_overloaded(s, "rq-proxy could not buffer a request");
         advance(stream);
 }
 

@@ -71,23 +71,24 @@ static rq_err start_check(client_socket *s) {
         const call_request request = {
                 .method = "POST", .target = rq_buf_bytes(&target), .fields = rq_buf_bytes(&s->scope.fields),
                 .body = rq_bytes_text("{\"requests\":[]}"), .mode = RETRY_READ, .node = NODE_ANY,
+                .owner = s->scope.account,
         };
         return r < 0 ? r : call_start(s->hrana->proxy, &request, &handlers, s, &s->watch.call);
 }
 
 static void start_checks(hrana_proxy *h) {
-        while (h->check_count < CHECKS_MAX && !rq_list_empty(&h->unchecked)) {
-                client_socket *s = RQ_LIST_ENTRY(h->unchecked.next, client_socket, watch.node);
+        while (h->check_count < CHECKS_MAX && h->unchecked.count > 0) {
+                client_socket *s = RQ_LIST_ENTRY(fair_queue_pop(&h->unchecked, NULL, NULL), client_socket, watch.entry);
                 if (start_check(s) < 0)
-                        return; /* until the next sweep */
-                rq_list_remove(&s->watch.node);
+                        continue; /* until the next sweep */
                 s->watch.users_version = users_version(h);
                 h->check_count++;
         }
 }
 
 static bool needs_check(const client_socket *s, uint64_t now_us) {
-        return s->is_greeted && s->check.call == NULL && s->watch.call == NULL && rq_list_empty(&s->watch.node) &&
+        return s->is_greeted && s->check.call == NULL && s->watch.call == NULL &&
+               !fair_entry_is_queued(&s->watch.entry) &&
                (s->watch.users_version != users_version(s->hrana) || now_us >= s->watch.expires_us);
 }
 
@@ -97,7 +98,7 @@ static void on_sweep(void *arg) {
         for (rq_list *at = h->sockets.next; at != &h->sockets; at = at->next) {
                 client_socket *s = RQ_LIST_ENTRY(at, client_socket, node);
                 if (needs_check(s, now_us))
-                        rq_list_append(&h->unchecked, &s->watch.node);
+                        fair_queue_push(&h->unchecked, &s->watch.entry, s->scope.account);
         }
         start_checks(h);
         h->is_watching = !rq_list_empty(&h->sockets);
@@ -106,7 +107,7 @@ static void on_sweep(void *arg) {
 }
 
 rq_err socket_watch_init(hrana_proxy *h) {
-        rq_list_init(&h->unchecked);
+        fair_queue_init(&h->unchecked);
         return rq_timer_init(&h->watch_timer, h->proxy->loop, on_sweep, h);
 }
 
@@ -114,7 +115,7 @@ void socket_watch_reset(client_socket *s) {
         s->hrana->check_count -= s->watch.call != NULL;
         s->watch.call = call_cancel(s->watch.call);
         s->watch.users_version = users_version(s->hrana);
-        rq_list_remove(&s->watch.node);
+        fair_queue_remove(&s->hrana->unchecked, &s->watch.entry);
 }
 
 void socket_watch_start(client_socket *s, const call_response *response) {

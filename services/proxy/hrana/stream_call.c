@@ -60,7 +60,7 @@ static void count_if_lost(stream_call *c, const call_response *response, const s
         if (response == NULL ? failure->error != ERROR_OUTCOME_UNKNOWN
                              : response->body.size > 0 &&
                                        memmem(response->body.data, response->body.size, text, strlen(text)) != NULL)
-                sessions_count_lost(c->hrana->proxy, key);
+                sessions_count_lost(c->hrana->proxy, c->scope->account, key);
 }
 
 /* response: NULL if there is a failure. */
@@ -74,7 +74,7 @@ static void finish(stream_call *c, const call_response *response, const stream_f
 }
 
 static void finish_given_up(stream_call *c, const call_response *response) {
-        char text[512];
+        char text[1200];
         const bool is_unknown = response->failure == ERROR_OUTCOME_UNKNOWN;
         const char *prefix = is_unknown ? "" : "database is locked: ";
         const char *suffix = "";
@@ -117,13 +117,13 @@ rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cu
         RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
         proxy *p = c->hrana->proxy;
         c->from = *from;
-        c->body = (spool) { .budget = &p->buffers };
+        c->body = (spool) { .budget = &p->buffers, .owner = c->scope->account };
         rq_err r = put_body(&c->body, from, members);
         if (r >= 0)
                 r = put_target(&target, c->scope, is_cursor);
         call_request request = { .method = "POST", .target = rq_buf_bytes(&target), .body = spool_bytes(&c->body),
                                  .fields = rq_buf_bytes(&c->scope->fields), .timeout_us = c->scope->timeout_us,
-                                 .spool = &c->body };
+                                 .spool = &c->body, .owner = c->scope->account };
         const bool may_be_open = baton_has_transaction(from->baton) || c->scope->is_session_url;
         request.only_reads = effect == REQUEST_READS || (effect == REQUEST_MAY_COMMIT && !may_be_open);
         choose_route(c, &request);
@@ -146,7 +146,7 @@ void stream_call_cancel(stream_call *c) {
 void stream_call_discard(hrana_proxy *h, const stream_scope *scope, const stream_position *position, rq_bytes members) {
         RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf fields = {0};
-        RQ_CLEANUP(spool_done) spool body = { .budget = &h->proxy->buffers };
+        RQ_CLEANUP(spool_done) spool body = { .budget = &h->proxy->buffers, .owner = scope->account };
         call *c;
         if (put_body(&body, position, members) < 0 || put_target(&target, scope, false) < 0 ||
             rq_buf_append_bytes(&fields, rq_buf_bytes(&scope->fields)) < 0)
@@ -155,7 +155,7 @@ void stream_call_discard(hrana_proxy *h, const stream_scope *scope, const stream
         const call_request request = {
                 .method = "POST", .target = rq_buf_bytes(&target), .fields = rq_buf_bytes(&fields),
                 .body = spool_bytes(&body), .mode = RETRY_ONCE, .node = position->node, .pinned = true,
-                .timeout_us = DISCARD_TIMEOUT_US,
+                .timeout_us = DISCARD_TIMEOUT_US, .owner = scope->account,
         };
         (void) call_start(h->proxy, &request, NULL, NULL, &c);
 }

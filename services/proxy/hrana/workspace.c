@@ -6,7 +6,7 @@ static size_t minus(size_t a, size_t b) { return a > b ? a - b : 0; }
 
 rq_err workspace_open(workspace *w, client_budget *budget, size_t source_bytes) {
         *w = (workspace) { .budget = budget, .arena = rq_arena_new(), .source_bytes = source_bytes,
-                           .allowed_bytes = minus((size_t) BUDGET_TOTAL_BYTES + WORKSPACE_BYTES, budget->used_bytes) };
+                           .allowed_bytes = minus(budget->quota.limit + WORKSPACE_BYTES, budget->quota.used) };
         if (w->arena == NULL)
                 return RQ_ENOMEM;
         workspace_note_output(w, source_bytes); /* the parser decodes a string outside of the arena */
@@ -15,10 +15,11 @@ rq_err workspace_open(workspace *w, client_budget *budget, size_t source_bytes) 
 
 /* The passing charge makes the budget return a large arena to the system. */
 void workspace_close(workspace *w) {
-        size_t charged_bytes = 0;
-        budget_set(w->budget, &charged_bytes, w->arena != NULL ? rq_arena_size(w->arena) : 0);
+        quota_hold hold = {0};
+        if (w->arena != NULL && rq_arena_size(w->arena) > BUDGET_MEDIUM_BYTES)
+                budget_charge(w->budget, &hold, 0, rq_arena_size(w->arena));
         w->arena = rq_arena_free(w->arena);
-        budget_set(w->budget, &charged_bytes, 0);
+        budget_release(w->budget, &hold);
 }
 
 size_t workspace_output_max(workspace *w, size_t other_bytes) {
@@ -34,5 +35,5 @@ void workspace_note_output(workspace *w, size_t output_bytes) {
 rq_err workspace_explain(const workspace *w, rq_err r) {
         if (w->arena == NULL || (r != RQ_ENOMEM && !(r == RQ_ETOOBIG && w->is_cramped)))
                 return r;
-        return w->budget->used_bytes > w->source_bytes + QUIET_BYTES ? RQ_EFULL : RQ_ETOOBIG;
+        return w->budget->quota.used > w->source_bytes + QUIET_BYTES ? RQ_EFULL : RQ_ETOOBIG;
 }

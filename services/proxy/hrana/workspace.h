@@ -1,5 +1,6 @@
 /* The memory in which a client's request is parsed, and written again for a node. Only one workspace exists at a time,
- * within one event. It may use what is left of the budget, and WORKSPACE_BYTES beyond it. */
+ * within one event. It may use what is left of the budget, and WORKSPACE_BYTES beyond its limit. That is more
+ * than the reserve, so a neighbor always finds space. */
 #ifndef RQ_PROXY_HRANA_WORKSPACE_H
 #define RQ_PROXY_HRANA_WORKSPACE_H
 

@@ -91,11 +91,11 @@ static void end(stream *s, rq_bytes error) {
 }
 
 /* The client sees a truncated response, and can resume from its own position. */
-static void cut(stream *s) {
+static void cut(stream *s, rq_err why) {
         if (s->has_begun)
                 http_answer_cut(detach(s));
         else
-                exchange_refuse(s->p, detach(s), RQ_ENOMEM);
+                exchange_refuse(s->p, detach(s), why == RQ_EFULL ? why : RQ_ENOMEM);
         destroy(s);
 }
 
@@ -164,7 +164,7 @@ static void on_piece(void *arg, rq_bytes piece) {
                 rq_timer_set(&s->reconnect, FULL_PAUSE_US);
         } else if (r < 0) {
                 rq_log_warning("A change stream ends, because one of its lines cannot be buffered: %s", rq_err_text(r));
-                cut(s);
+                cut(s, RQ_ENOMEM);
         }
 }
 
@@ -198,7 +198,7 @@ static void on_response(void *arg, const call_response *response) {
                 s->revoked_index = revoked_index_of(response);
                 s->p->counters.streams_resumed += s->has_begun;
                 if (!s->has_begun && keep_fields(s, response->fields) < 0)
-                        cut(s);
+                        cut(s, RQ_ENOMEM);
                 else
                         on_piece(s, response->body);
         } else if (!s->has_begun && !response->is_partial) {
@@ -209,7 +209,7 @@ static void on_response(void *arg, const call_response *response) {
         } else if (response->failure == ERROR_NONE && (response->status == 401 || response->status == 403)) {
                 end(s, rq_bytes_text(response->status == 401 ? REVOKED : DENIED));
         } else {
-                cut(s);
+                cut(s, RQ_ENOMEM);
         }
 }
 
@@ -236,9 +236,11 @@ static void connect_to_node(void *arg) {
         }
         const call_request request = { .method = "GET", .target = rq_buf_bytes(&s->target),
                                        .fields = rq_buf_bytes(&s->fields), .mode = RETRY_READ, .flow = CALL_CHANGES,
-                                       .timeout_us = s->timeout_us };
-        if (r < 0 || call_start(s->p, &request, &handlers, s, &s->call) < 0)
-                cut(s);
+                                       .timeout_us = s->timeout_us, .owner = s->event.owner };
+        if (r >= 0)
+                r = call_start(s->p, &request, &handlers, s, &s->call);
+        if (r < 0)
+                cut(s, r);
 }
 
 /* --- life --------------------------------------------------------------------- */
@@ -277,7 +279,8 @@ bool changes_begin(proxy *p, http_conn *conn, const traffic *t) {
         }
         *s = (stream) {
                 .exchange = { &events }, .p = p, .conn = conn, .timeout_us = t->timeout_us,
-                .event = { .budget = &p->buffers }, .is_once = query_find(t->query, "once", NULL),
+                .event = { .budget = &p->buffers, .owner = http_conn_owner(conn) },
+                .is_once = query_find(t->query, "once", NULL),
                 .has_start = from.size > 0 || request->last_event_id.size > 0,
                 .wants_events = format.size > 0 ? query_equals(format, "sse")
                                                 : memmem(request->accept.data, request->accept.size,
@@ -287,7 +290,7 @@ bool changes_begin(proxy *p, http_conn *conn, const traffic *t) {
         http_conn_set_data(conn, &s->exchange);
         if (write_target(&s->target, t) < 0 || exchange_fields(conn, &s->fields) < 0 ||
             rq_timer_init(&s->reconnect, p->loop, connect_to_node, s) < 0)
-                cut(s);
+                cut(s, RQ_ENOMEM);
         return true;
 }
 

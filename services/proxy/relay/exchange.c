@@ -3,7 +3,9 @@
 #include "base/cleanup.h"
 #include "core/header_lines.h"
 #include "hrana/before_hrana.h"
+#include "hrana/http_body.h"
 #include "hrana/results.h"
+#include "state/refusal.h"
 
 enum { QUEUED_BYTES_MAX = 256 * 1024, PIECE_BYTES = 64 * 1024, FIELDS_BYTES = 2048 };
 
@@ -30,6 +32,11 @@ static rq_err put_hosts(const origin_fields *page, rq_buf *fields) {
         return r;
 }
 
+rq_bytes exchange_namespace(const http_conn *conn) {
+        const rq_bytes names = http_conn_request(conn)->namespaces;
+        return names.size > 0 ? rq_bytes_of(names.data + 1, names.size - 1) : names;
+}
+
 rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields) {
         rq_bytes lines = http_conn_header_lines(conn);
         rq_err r = rq_buf_reserve(fields, lines.size + strlen("X-Forwarded-"));
@@ -39,10 +46,10 @@ rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *
         if (r >= 0)
                 r = put_hosts(&http_conn_request(conn)->page, fields);
         /* Nodes of version 0.4 know only this header. They all refuse several names. */
-        const rq_bytes names = http_conn_request(conn)->namespaces;
+        const rq_bytes names = exchange_namespace(conn);
         if (r < 0 || names.size == 0)
                 return r;
-        return rq_buf_printf(fields, "X-Namespace: %.*s\r\n", (int) names.size - 1, (const char *) names.data + 1);
+        return rq_buf_printf(fields, "X-Namespace: %.*s\r\n", (int) names.size, (const char *) names.data);
 }
 
 rq_err exchange_fields(const http_conn *conn, rq_buf *fields) {
@@ -88,7 +95,8 @@ static bool send_from_spool(proxy *p, http_conn *conn, const http_head *head, sp
         sender *s = malloc(sizeof *s);
         if (s == NULL)
                 return false;
-        *s = (sender) { .exchange = { &events }, .conn = conn, .body = { .budget = &p->buffers } };
+        *s = (sender) { .exchange = { &events }, .conn = conn,
+                        .body = { .budget = &p->buffers, .owner = http_conn_owner(conn) } };
         if (source != NULL && first.data == spool_bytes(source).data && first.size == source->size &&
             second.size == 0) {
                 s->body = spool_take(source);
@@ -103,13 +111,25 @@ static bool send_from_spool(proxy *p, http_conn *conn, const http_head *head, sp
 
 /* --- responses ---------------------------------------------------------------- */
 
+static traffic traffic_of(const http_conn *conn) {
+        const http_request *request = http_conn_request(conn);
+        return traffic_classify(request->method, rq_bytes_of(request->target, request->target_size), false);
+}
+
+static bool is_pipeline(const traffic *t) {
+        return t->kind == TRAFFIC_HRANA_PIPELINE || t->kind == TRAFFIC_HRANA_CURSOR;
+}
+
 /* Responds with an error of the proxy's own, in the format of the request's protocol. code: for Hrana. */
 static void respond_error(http_conn *conn, http_head head, const char *code, const char *text) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
-        const http_request *request = http_conn_request(conn);
-        const traffic t = traffic_classify(request->method, rq_bytes_of(request->target, request->target_size), false);
+        RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
+        const traffic t = traffic_of(conn);
+        const hrana_encoding encoding = t.is_protobuf ? HRANA_PROTOBUF : HRANA_JSON;
         rq_err r = RQ_OK;
-        if (t.errors == ERRORS_HRANA)
+        if (is_pipeline(&t) && (r = hrana_error_append_text(&error, rq_bytes_text(text), code, head.error)) >= 0)
+                r = hrana_put_error(&body, encoding, rq_buf_bytes(&error));
+        else if (t.errors == ERRORS_HRANA)
                 r = hrana_error_append_text(&body, rq_bytes_text(text), code, head.error);
         else if (t.errors == ERRORS_BEFORE_HRANA)
                 r = before_hrana_refusal(&body, text);
@@ -117,7 +137,7 @@ static void respond_error(http_conn *conn, http_head head, const char *code, con
                 http_refuse_with(conn, head, text);
                 return;
         }
-        head.content_type = "application/json";
+        head.content_type = t.is_protobuf ? hrana_content_type(encoding) : "application/json";
         http_answer(conn, &head, rq_buf_bytes(&body), (rq_bytes) {0});
 }
 
@@ -171,11 +191,29 @@ rq_err exchange_admit(const proxy *p, const http_conn *conn) {
         const uint64_t size = http_conn_request(conn)->content_length;
         if (size > SPOOL_BYTES_MAX)
                 return RQ_ETOOBIG;
-        return budget_allows(&p->buffers.memory, 0, (size_t) size + 1) ? RQ_OK : RQ_EFULL;
+        return budget_allows(&p->buffers.memory, http_conn_owner(conn), size + 1, size + 1) ? RQ_OK : RQ_EFULL;
+}
+
+static void respond_overloaded(http_conn *conn, const char *text) {
+        respond_error(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1,
+                                          .close = true }, "SQLITE_BUSY", text);
+}
+
+void exchange_refuse_over_share(proxy *p, http_conn *conn, const quota *q, uint64_t owner) {
+        char text[REFUSAL_BYTES];
+        const traffic t = traffic_of(conn);
+        const char *start = is_pipeline(&t) && q->resource == RESOURCE_PROXY_MEMORY
+                                    ? PIPELINE_NO_MEMORY_TEXT : resource_table[q->resource].refusal;
+        p->counters.refused++;
+        respond_overloaded(conn, refusal_text(start, q, owner, t.target, exchange_namespace(conn), text));
 }
 
 void exchange_refuse(proxy *p, http_conn *conn, rq_err r) {
         char text[256];
+        if (r == RQ_EFULL) {
+                exchange_refuse_over_share(p, conn, &p->buffers.memory.quota, http_conn_owner(conn));
+                return;
+        }
         p->counters.refused++;
         if (r == RQ_ETOOBIG) {
                 respond_error(conn, (http_head) { .status = 413, .error = ERROR_REQUEST_TOO_LARGE }, "SQLITE_TOOBIG",
@@ -183,10 +221,8 @@ void exchange_refuse(proxy *p, http_conn *conn, rq_err r) {
                               "use /db/load for bulk data");
                 return;
         }
-        (void) snprintf(text, sizeof text, "nothing was done: rq-proxy cannot buffer the request: %s",
-                        r == RQ_EFULL ? "other requests are using its 256 MiB of memory, try again" : rq_err_text(r));
-        if (r != RQ_EFULL && r != RQ_ENOMEM)
+        (void) snprintf(text, sizeof text, "nothing was done: rq-proxy cannot buffer the request: %s", rq_err_text(r));
+        if (r != RQ_ENOMEM)
                 rq_log_warning("Cannot buffer a request in %s (-buffer-dir): %s", p->buffers.directory, rq_err_text(r));
-        respond_error(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1,
-                                          .close = true }, "SQLITE_BUSY", text);
+        respond_overloaded(conn, text);
 }

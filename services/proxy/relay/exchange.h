@@ -6,6 +6,8 @@
 #include "core/traffic.h"
 #include "server/http_conn.h"
 
+#define PIPELINE_NO_MEMORY_TEXT "rq-proxy could not buffer the request: nothing was done, try again"
+
 typedef struct exchange exchange;
 
 /* The events of http_handlers. Any but on_gone may be NULL. */
@@ -28,6 +30,9 @@ rq_err exchange_fields(const http_conn *conn, rq_buf *fields);
 /* The same, but with one of the encodings, for a body that the proxy does not look into. name: in lower case. */
 rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *fields);
 
+/* The names of the request's X-Namespace, as a node gets it; empty: none. */
+rq_bytes exchange_namespace(const http_conn *conn);
+
 /* Responds with the status and fields of `response` and the given body, or with its failure. Returns false if the
  * response is complete. Returns true if it has only begun, because it is partial: continue with http_answer_piece().
  * A large complete response is sent from a spool, which takes the connection over: no more events follow. */
@@ -41,5 +46,7 @@ rq_err exchange_admit(const proxy *p, const http_conn *conn);
 
 /* Refuses a request that could not be buffered or started: 413 for RQ_ETOOBIG, otherwise 503. */
 void exchange_refuse(proxy *p, http_conn *conn, rq_err r);
+/* Refuses a request with 503, because its owner has used up its share. */
+void exchange_refuse_over_share(proxy *p, http_conn *conn, const quota *q, uint64_t owner);
 
 #endif

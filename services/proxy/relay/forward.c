@@ -170,7 +170,7 @@ void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
                 return;
         }
         *f = (forward) { .exchange = { &events }, .p = p, .conn = conn, .traffic = *t, .request = plans[t->kind],
-                         .body = { .budget = &p->buffers } };
+                         .body = { .budget = &p->buffers, .owner = http_conn_owner(conn) } };
         http_conn_set_data(conn, &f->exchange);
         const bool is_read = sessions_read_response(t) || node_list_is_rewritten(p, conn, t);
         /* The server inflates a buffered body. An upload, and a response that nobody reads here, stay compressed. */
@@ -182,6 +182,7 @@ void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
                 refuse(f, r);
                 return;
         }
+        f->request.owner = http_conn_owner(conn);
         f->request.method = http_conn_method(conn);
         f->request.target = t->target;
         f->request.fields = rq_buf_bytes(&f->fields);

@@ -23,7 +23,7 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request) {
         if (mark == AFFINITY_LOST)
                 return false;
         if (t->kind == TRAFFIC_TX_COMMIT) {
-                (void) affinity_put(&p->owners, t->state_key, request->node, AFFINITY_COMMITTING);
+                (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_COMMITTING);
         } else if (t->state == STATE_TRANSACTION) {
                 request->pinned = true;
                 request->ends_transaction_if_lost = request->node != NODE_ANY && mark == AFFINITY_OPEN;
@@ -45,13 +45,13 @@ static void count_lost(proxy *p) {
 }
 
 /* Each statement of a lost transaction fails, so the transaction is remembered, under a key that no request has. */
-void sessions_count_lost(proxy *p, uint64_t state_key) {
+void sessions_count_lost(proxy *p, uint64_t owner, uint64_t state_key) {
         const uint64_t key = traffic_state_key(STATE_NONE, rq_bytes_of(&state_key, sizeof state_key));
         affinity_mark mark;
         (void) affinity_get(&p->owners, key, &mark);
         if (mark == AFFINITY_LOST)
                 return;
-        (void) affinity_put(&p->owners, key, NODE_ANY, AFFINITY_LOST);
+        (void) affinity_put(&p->owners, owner, key, NODE_ANY, AFFINITY_LOST);
         count_lost(p);
 }
 
@@ -63,7 +63,8 @@ static bool reports_loss(const call_response *response) {
 static void learn_name(proxy *p, const call_response *response, traffic_state state, const char *member) {
         const rq_bytes name = json_peek_member(response->body, member);
         if (name.size > 0)
-                (void) affinity_put(&p->owners, traffic_state_key(state, name), response->node, AFFINITY_OPEN);
+                (void) affinity_put(&p->owners, response->owner, traffic_state_key(state, name), response->node,
+                                    AFFINITY_OPEN);
 }
 
 static void learn_token(proxy *p, const traffic *t, const call_response *response) {
@@ -71,7 +72,7 @@ static void learn_token(proxy *p, const traffic *t, const call_response *respons
         const rq_bytes token = json_peek_member(response->body, "session");
         if (traffic_state_of_session(token, &key) != STATE_NONE &&
             (key != t->state_key || t->state == STATE_SESSION_TRANSACTION))
-                (void) affinity_put(&p->owners, key, response->node, AFFINITY_OPEN);
+                (void) affinity_put(&p->owners, response->owner, key, response->node, AFFINITY_OPEN);
         if (token.size > 0 && t->state == STATE_SESSION_TRANSACTION && key != t->state_key)
                 affinity_forget(&p->owners, t->state_key);
 }
@@ -89,7 +90,7 @@ static void learn_from_success(proxy *p, const traffic *t, const call_response *
                 affinity_forget(&p->owners, t->state_key);
         else if (t->kind != TRAFFIC_LOOKUP &&
                  (t->state == STATE_TRANSACTION || t->state == STATE_SESSION_URL || t->state == STATE_BRANCH))
-                (void) affinity_put(&p->owners, t->state_key, response->node, AFFINITY_OPEN);
+                (void) affinity_put(&p->owners, response->owner, t->state_key, response->node, AFFINITY_OPEN);
 }
 
 /* Releases the write lock without waiting for its timeout, if only the connection was lost or the node comes back. */
@@ -110,7 +111,7 @@ bool sessions_learn(proxy *p, const traffic *t, const call_request *request, con
             (t->state != STATE_NONE || sessions_read_response(t)))
                 learn_from_success(p, t, response);
         if (t->state == STATE_SESSION_TRANSACTION && reports_loss(response))
-                sessions_count_lost(p, t->state_key);
+                sessions_count_lost(p, response->owner, t->state_key);
         if (t->state != STATE_TRANSACTION)
                 return false;
         if (t->kind == TRAFFIC_TX_COMMIT) {
@@ -125,7 +126,7 @@ bool sessions_learn(proxy *p, const traffic *t, const call_request *request, con
         if (response->failure == ERROR_NONE || affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY ||
             mark != AFFINITY_OPEN)
                 return false;
-        (void) affinity_put(&p->owners, t->state_key, request->node, AFFINITY_LOST);
+        (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_LOST);
         count_lost(p);
         roll_back(p, t, request);
         return true;

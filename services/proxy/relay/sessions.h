@@ -18,7 +18,7 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request);
 bool sessions_learn(proxy *p, const traffic *t, const call_request *request, const call_response *response);
 
 /* Counts and logs the loss of the transaction of a session token or a baton, once. */
-void sessions_count_lost(proxy *p, uint64_t state_key);
+void sessions_count_lost(proxy *p, uint64_t owner, uint64_t state_key);
 
 void sessions_respond_lost(http_conn *conn, const traffic *t);
 

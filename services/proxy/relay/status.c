@@ -29,6 +29,32 @@ static json_t *node_object(const node *n) {
         return o;
 }
 
+static void add_resource(json_t *all, const quota *q) {
+        uint64_t owner;
+        (void) json_object_set_new(all, resource_table[q->resource].name,
+                                   json_pack("{so so so so}", "limit", number(q->limit), "reserve", number(q->reserve),
+                                             "used", number(q->used), "largest", number(quota_largest(q, &owner))));
+}
+
+/* Of the nodes' pools, the one that is used most. */
+static json_t *resources_of(const proxy *p) {
+        json_t *all = json_object();
+        const quota *busiest = NULL;
+        for (unsigned slot = 0; slot < p->nodes->roster.slot_count; slot++) {
+                const node *n = p->nodes->at[slot];
+                if (n != NULL && (busiest == NULL || n->pool.shares.used > busiest->used))
+                        busiest = &n->pool.shares;
+        }
+        add_resource(all, &p->buffers.memory.quota);
+        add_resource(all, &p->connections);
+        if (busiest != NULL)
+                add_resource(all, busiest);
+        add_resource(all, &p->owners.live.shares);
+        for (size_t i = 0; i < sizeof p->hrana_quotas / sizeof p->hrana_quotas[0]; i++)
+                add_resource(all, p->hrana_quotas[i]);
+        return all;
+}
+
 static json_t *document_of(proxy *p) {
         nodes *all = p->nodes;
         char id[2 * RQ_UUID_BYTES + 1];
@@ -54,7 +80,8 @@ static json_t *document_of(proxy *p) {
 #undef X
         (void) json_object_set_new(o, "connections", number(p->server.connections_open));
         (void) json_object_set_new(o, "buffered_bytes", number(p->buffers.large_bytes));
-        (void) json_object_set_new(o, "memory_bytes", number(p->buffers.memory.used_bytes));
+        (void) json_object_set_new(o, "memory_bytes", number(p->buffers.memory.quota.used));
+        (void) json_object_set_new(o, "resources", resources_of(p));
         return o;
 }
 

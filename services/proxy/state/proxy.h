@@ -3,6 +3,7 @@
 #define RQ_PROXY_PROXY_H
 
 #include "core/affinity.h"
+#include "core/tenants.h"
 #include "loop/loop.h"
 #include "server/http_metrics.h"
 #include "state/config.h"
@@ -23,6 +24,10 @@ typedef struct proxy {
         const proxy_config *config;
         spool_budget buffers;
         affinity owners;
+        tenants tenants;
+        quota connections; /* of clients */
+        const quota *hrana_quotas[3]; /* for /proxy/status */
+        struct http_server *http;
         struct nodes *nodes;
         struct members *members;
         struct calls *calls;

@@ -13,8 +13,8 @@ static size_t large_part(size_t size) { return size > 64 * 1024 ? size : 0; }
 static void set_size(spool *s, size_t size) {
         s->budget->large_bytes = s->budget->large_bytes - large_part(s->size) + large_part(size);
         s->size = size;
-        if (size == 0 || size > s->charged_bytes)
-                budget_set(&s->budget->memory, &s->charged_bytes, size);
+        if (size == 0 || size > s->hold.amount)
+                budget_charge(&s->budget->memory, &s->hold, s->owner, size);
 }
 
 rq_err spool_open_file(const char *directory, int *ret_fd) {
@@ -56,7 +56,7 @@ rq_err spool_append(spool *s, rq_bytes bytes) {
         if (bytes.size > SPOOL_BYTES_MAX - s->size)
                 return RQ_ETOOBIG;
         const size_t size = s->size + bytes.size;
-        if (!budget_allows(&s->budget->memory, s->charged_bytes, size))
+        if (size > s->hold.amount && !budget_allows(&s->budget->memory, s->owner, size - s->hold.amount, size))
                 return RQ_EFULL;
         rq_err r = s->map == NULL && size > SPOOL_MEMORY_BYTES_MAX ? move_to_file(s) : RQ_OK;
         if (r >= 0)
@@ -73,7 +73,7 @@ rq_err spool_force(spool *s, rq_bytes bytes) {
 }
 
 bool spool_reserve(spool *s, size_t size) {
-        return size <= s->charged_bytes || budget_request(&s->budget->memory, &s->charged_bytes, size);
+        return size <= s->hold.amount || budget_take(&s->budget->memory, &s->hold, s->owner, size);
 }
 
 void spool_adopt(spool *s, rq_buf *take_bytes) {
@@ -85,8 +85,8 @@ void spool_adopt(spool *s, rq_buf *take_bytes) {
 rq_bytes spool_bytes(const spool *s) { return rq_bytes_of(s->map != NULL ? s->map : s->memory.data, s->size); }
 
 spool spool_take(spool *s) {
-        budget_set(&s->budget->memory, &s->charged_bytes, s->size);
-        return RQ_TAKE(*s, ((spool) { .budget = s->budget }));
+        budget_charge(&s->budget->memory, &s->hold, s->owner, s->size);
+        return RQ_TAKE(*s, ((spool) { .budget = s->budget, .owner = s->owner }));
 }
 
 void spool_done(spool *s) {
@@ -95,7 +95,7 @@ void spool_done(spool *s) {
                 (void) close(s->fd);
         }
         rq_buf_done(&s->memory);
-        if (s->charged_bytes > 0)
+        if (s->hold.amount > 0)
                 set_size(s, 0);
-        *s = (spool) { .budget = s->budget };
+        *s = (spool) { .budget = s->budget, .owner = s->owner };
 }

@@ -16,13 +16,15 @@ typedef struct spool_budget {
         size_t large_bytes;    /* in spools of more than 64 KiB */
 } spool_budget;
 
-/* Initialize with { .budget = ... }. */
+/* Initialize with { .budget = ..., .owner = ... }. */
 typedef struct spool {
         spool_budget *budget;
+        uint64_t owner;
         rq_buf memory;
         uint8_t *map;          /* of the file; NULL: the bytes are in memory */
         int fd;
-        size_t size, charged_bytes;
+        size_t size;
+        quota_hold hold;
 } spool;
 
 /* Errors (nothing changed): RQ_ETOOBIG (SPOOL_BYTES_MAX), RQ_EFULL (the budget), RQ_ENOMEM, or those of a file. */

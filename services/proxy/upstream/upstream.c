@@ -258,10 +258,6 @@ void upstream_ticket_cancel(upstream_ticket *ticket) {
                 fair_queue_remove(&ticket->pool->tickets, &ticket->entry);
 }
 
-bool upstream_ticket_is_over_share(const upstream_ticket *ticket) {
-        return !quota_allows(&ticket->pool->shares, ticket->owner, 1);
-}
-
 /* --- the request -------------------------------------------------------------- */
 
 /* A node that refuses a request may close before it has read the body, so its response is still read. */

@@ -67,8 +67,6 @@ struct upstream_ticket {
 bool upstream_ticket_ask(upstream_ticket *ticket, upstream_pool *pool);
 /* Accepts a ticket that does not wait. */
 void upstream_ticket_cancel(upstream_ticket *ticket);
-/* Whether a waiting ticket's owner has used up its share. */
-bool upstream_ticket_is_over_share(const upstream_ticket *ticket);
 
 /* Each may call upstream_close(), except on_end and on_failed, before which the connection was given up. */
 typedef struct upstream_handlers {

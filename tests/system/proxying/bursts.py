@@ -53,7 +53,7 @@ def pool(proxy: rqproxy.Proxy) -> dict[str, int]:
     return found
 
 
-def create(c: cases.Case, proxy: rqproxy.Proxy, *names: str) -> None:
+def create(c: cases.Case, proxy: Node, *names: str) -> None:
     for name in names:
         c.need(ask(proxy, "PUT", "/databases/" + name, None, LONG).status < 300, "the database " + name)
         document(ask(proxy, "POST", "/databases/%s/db/execute" % name, ["CREATE TABLE t(a)"], LONG))

@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import PATIENT, execute as write, query, wait_for
+from cluster_nodes import PATIENT, ask, execute as write, query, wait_for
 from proxying import hrana_case
 from proxying.tap import Faults, Tap
 from proxying.traffic import MIB, request_bytes, response_of, rows_of, stalled
@@ -246,7 +246,27 @@ def many_small_bodies(c):
     c.holds(min(240, len(c.clients) // 10))
 
 
+def neighbors_fill_the_reserve(c):
+    """The peak stays within the limit while one database has the budget, and others have the reserve."""
+    names = ["n%d" % i for i in range(6)]
+    for name in names:
+        c.need(ask(c.proxy, "PUT", "/databases/" + name).status < 300 and post(c, "/databases/%s/db/query" % name, '["SELECT 1"]')[0] == 200, name)
+    for _ in range(4):
+        c.stall(request_bytes(b"/db/execute", b" " * (55 * MIB), 55 * MIB + 1))
+    c.holds(220)
+    for _ in range(240):
+        c.stall(request_bytes(b"/db/execute", b" " * 100000, 100001))
+    c.holds(242)
+    for name, mib, total in zip(names, (14, 12, 6, 3), (256, 268, 274, 277)):
+        c.stall(request_bytes(b"/databases/%s/db/execute" % name.encode(), b" " * (mib * MIB), mib * MIB + 1))
+        wait_for("%s has %d MiB" % (name, mib), LONG, lambda total=total: c.proxy.status()["memory_bytes"] > total * MIB)
+    status, text = post(c, "/databases/n5/v3/pipeline", pipeline(execute(select(1))))
+    c.check(status == 200 and len(text) > MIB, "a further neighbor is served: %d %.300r" % (status, text))
+    status, text = post(c, "/databases/n0/v3/pipeline", pipeline(execute("SELECT 1".ljust(8 * MIB))))
+    c.check(status == 503 and b"database n0" in text and b"memory" in text, "one that has its share is told: %d %.300r" % (status, text))
+
+
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     sys.exit(cases.main([large_batches, requests_that_expand, many_large_reads, chunked_responses, responses_wait_for_memory, sockets_that_do_not_read, sockets_that_store,
-                         incomplete_heads, many_small_bodies], Case, cases.arguments(__doc__).parse_args()))
+                         incomplete_heads, many_small_bodies, neighbors_fill_the_reserve], Case, cases.arguments(__doc__).parse_args()))

@@ -7,22 +7,36 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import rqproxy
 from access import harness
 from cluster_nodes import Refused, wait_for
-from tenants.exhausters import EVICTS, EXHAUSTERS, REFUSES, table
+from tenants.exhausters import EVICTS, EXHAUSTERS, FORGETS, REFUSES, table
+from tenants.exhausters_proxy import PROXY_EXHAUSTERS
 from tenants.tenant import Tenant
 
 LONG = 120
+KINDS = EXHAUSTERS + PROXY_EXHAUSTERS
 
 
-def new_tenant(admin, name):
-    tenant = Tenant(admin.node, name, admin.json("PUT", "/databases/" + name, {"owner": name})["owner"]["token"])
+def new_proxy(c, admin, files):
+    prefix = ["env", "RQ_PROXY_PASSWORD=" + harness.ADMIN_PASSWORD, *(["prlimit", f"--nofile={files}"] if files else [])]
+    proxy = rqproxy.Proxy(c.args.rqd, [admin.node], c.args.dir, ["-user", harness.ADMIN, "-probe-timeout", "1m"], prefix=prefix)
+    c.nodes.append(proxy)
+    proxy.start()
+    c.need(proxy.log_says("is healthy", LONG), "the proxy finds its node")
+    return proxy
+
+
+def new_tenant(admin, name, front=None):
+    tenant = Tenant(front or admin.node, name, admin.json("PUT", "/databases/" + name, {"owner": name})["owner"]["token"])
     tenant.post("/db/execute", ["CREATE TABLE t(v)", "INSERT INTO t VALUES(1)"])
     return tenant
 
 
-def usage(admin, row):
+def usage(admin, front, row):
     """None: the status doesn't have it."""
+    if front is not admin.node:
+        return front.status()["resources"][row.name]
     status = admin.json("GET", "/status")
     return {**status["resources"], **status["store"]["resources"]}.get(row.name)
 
@@ -37,14 +51,14 @@ def refusal(action, *arguments):
 
 def check_exhausted(c, admin, exhauster, row, greedy):
     """Returns what fill() has returned."""
-    limit = row.limit or usage(admin, row)["limit"]
+    limit = row.limit or usage(admin, greedy.front, row)["limit"]
     held = exhauster.fill(greedy, limit)
-    if usage(admin, row) is not None:
-        wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, row)["used"] > limit - exhauster.unit)
+    if usage(admin, greedy.front, row) is not None:
+        wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, greedy.front, row)["used"] > limit - exhauster.unit)
     if exhauster.beyond == REFUSES:
         text = wait_for("a refusal", LONG, lambda: (text := refusal(exhauster.exceed, greedy)) and "(database " in text and text)
         c.check(all(part in text for part in (row.what, "database greedy ", row.remedy)), "the refusal names resource, database and remedy: " + text)
-    elif exhauster.beyond != EVICTS:
+    elif exhauster.beyond not in (EVICTS, FORGETS):
         c.check("timed out" in (refusal(exhauster.exceed, greedy) or ""), "further work of that database waits")
     return held
 
@@ -57,15 +71,25 @@ def check_eviction(c, exhauster, held, greedy, calm):
     c.check(refusal(held[1]) is not None and refusal(newest) is None, "the database loses its own oldest")
 
 
+def check_forgetting(c, admin, exhauster, row, greedy, calm):
+    exhauster.take(calm)
+    exhauster.fill(greedy, 3 * exhauster.unit)
+    found = usage(admin, greedy.front, row)
+    c.check(found["largest"] == found["limit"] == found["used"] - exhauster.unit, f"the database replaces its own, and the neighbor keeps one: {found}")
+
+
 def exhaust(c, exhauster, row):
     admin = harness.started(c, flags=exhauster.flags)
-    greedy, calm = (new_tenant(admin, name) for name in ("greedy", "calm"))
+    front = new_proxy(c, admin, exhauster.proxy_files) if isinstance(exhauster, PROXY_EXHAUSTERS) else None
+    greedy, calm = (new_tenant(admin, name, front) for name in ("greedy", "calm"))
     try:
         for tenant in (greedy, calm):
             exhauster.prepare(admin, tenant)
         held = check_exhausted(c, admin, exhauster, row, greedy)
         if exhauster.beyond == EVICTS:
             check_eviction(c, exhauster, held, greedy, calm)
+        elif exhauster.beyond == FORGETS:
+            check_forgetting(c, admin, exhauster, row, greedy, calm)
         else:
             c.check((text := refusal(exhauster.use, calm)) is None, f"the neighbor is refused: {text}")
         c.check((text := refusal(calm.post, "/db/request", ["UPDATE t SET v = 2", "SELECT v FROM t"])) is None, f"the neighbor's write fails: {text}")
@@ -75,8 +99,8 @@ def exhaust(c, exhauster, row):
 
 
 def every_row_has_an_exhauster(c):
-    rows = {name for name in table() if not name.startswith("proxy_")}    # exhausters_proxy.py is to have those
-    c.check(rows == {kind.name for kind in EXHAUSTERS}, f"rows and exhausters differ: {rows ^ {kind.name for kind in EXHAUSTERS}}")
+    rows = set(table())
+    c.check(rows == {kind.name for kind in KINDS}, f"rows and exhausters differ: {rows ^ {kind.name for kind in KINDS}}")
 
 
 def test_of(kind):
@@ -92,7 +116,7 @@ def main():
     args = parser.parse_args()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    return cases.main([every_row_has_an_exhauster, *(test_of(kind) for kind in EXHAUSTERS if not (args.cheap and kind.is_costly))], cases.Case, args)
+    return cases.main([every_row_has_an_exhauster, *(test_of(kind) for kind in KINDS if not (args.cheap and kind.is_costly))], cases.Case, args)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from cluster_nodes import Refused
 from tenants.tenant import ENDLESS, MIB, numbers, rows_of
 
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../common/share/resources.h")
-REFUSES, WAITS, EVICTS = "refuses", "waits", "evicts"
+REFUSES, WAITS, EVICTS, FORGETS = "refuses", "waits", "evicts", "forgets"
 NEVER = "level=none&min_index=999999999&timeout=10m"    # a read that waits, and takes no CPU time
 CLOSE = {"type": "close"}
 
@@ -43,7 +43,8 @@ def execute(sql):
 class Exhauster:
     name = ""
     flags = ()          # of the node in the test, which lower its limit or lengthen its timeouts
-    beyond = REFUSES    # what the database gets above its share. EVICTS: it loses its own oldest
+    beyond = REFUSES    # what the database gets above its share. EVICTS: it loses its own oldest. FORGETS: likewise, but only the status shows it
+    proxy_files = None  # the open file limit of the proxy in the test
     unit = 1            # about how much take() holds
     is_costly = False   # it takes more than a second, or hundreds of MiB
 
@@ -78,6 +79,16 @@ class Requests(Exhauster):
 
     def use(self, tenant):
         tenant.post("/db/query", ["SELECT v FROM t"])
+
+
+class Connections(Exhauster):
+    name, flags = "connections", ("-max-connections", "16")
+
+    def prepare(self, admin, tenant):
+        tenant.client.close()    # an idle connection counts, too
+
+    def take(self, tenant):
+        tenant.websocket()
 
 
 class BodyBytes(Exhauster):
@@ -316,6 +327,6 @@ class Branches(Exhauster):
         tenant.post("/db/branches")
 
 
-EXHAUSTERS = (Requests, BodyBytes, Reads, SessionUrls, KeptStreams, StoredSqlBytes, SocketStreams, GrowingResponseBytes, UnsentResponseBytes,
+EXHAUSTERS = (Requests, Connections, BodyBytes, Reads, SessionUrls, KeptStreams, StoredSqlBytes, SocketStreams, GrowingResponseBytes, UnsentResponseBytes,
               QueuedWriteBytes, Loads, ChangeReaders, PendingWrites, PendingWriteBytes, ReaderThreads, ReadMemoryBytes, Transactions,
               TemporarySessions, TemporaryTableBytes, LargeResults, LargeResultBytes, PastReads, Branches)

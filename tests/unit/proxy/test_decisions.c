@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "core/affinity.h"
+#include "core/tenants.h"
 #include "core/lineage.h"
 #include "core/positions.h"
 #include "core/released_texts.h"
@@ -220,21 +221,83 @@ static void test_positions_never_fall(void **state) {
         assert_int_equal(positions_get(&p, COUNT * scatter), 0);
 }
 
+static void test_a_database_forgets_only_its_own_routes(void **state) {
+        enum { BUSY = 1, CALM = 2, LATE = 3, FIRST = 10 };
+        affinity a;
+        affinity_mark found;
+        (void) state;
+        for (affinity_mark mark = AFFINITY_OPEN; mark <= AFFINITY_LOST; mark++) {
+                affinity_init(&a);
+                assert_int_equal(affinity_put(&a, CALM, 1, 7, mark), RQ_OK);
+                for (uint64_t key = FIRST; key < 2 * a.live.shares.limit; key++)
+                        assert_int_equal(affinity_put(&a, BUSY, key, 8, mark), RQ_OK);
+                assert_int_equal(affinity_put(&a, LATE, 2, 9, mark), RQ_OK);
+                assert_int_equal(affinity_put(&a, BUSY, 3, 8, mark), RQ_OK);
+                assert_int_equal(affinity_get(&a, FIRST, NULL), NODE_ANY);
+                assert_int_equal(affinity_get(&a, 1, &found), 7);
+                assert_int_equal(found, mark);
+                assert_int_equal(affinity_get(&a, 2, NULL), 9);
+                assert_int_equal(a.entries.count, a.live.shares.limit + 1);
+                affinity_done(&a);
+        }
+}
+
+static void test_a_name_counts_only_with_accepted_credentials(void **state) {
+        enum { CALM = 1, ADDRESS = 5, OTHER_ADDRESS = 6 };
+        const rq_bytes token = rq_bytes_text("Bearer a"), guess = rq_bytes_text("Bearer b");
+        quota memory;
+        quota_hold holds[100] = {0};
+        tenants t = { .memory = &memory };
+        (void) state;
+        quota_init(&memory, RESOURCE_PROXY_MEMORY, 0);
+        assert_int_not_equal(tenants_owner(&t, CALM, token, ADDRESS), CALM);
+        tenants_accept(&t, CALM, token);
+        assert_int_equal(tenants_owner(&t, CALM, token, OTHER_ADDRESS), CALM);
+        assert_int_not_equal(tenants_owner(&t, CALM, guess, ADDRESS), CALM);
+        assert_int_not_equal(tenants_owner(&t, CALM + 1, token, ADDRESS), CALM + 1);
+
+        /* A new database avoids the share that another one uses, and invented names get no further shares. */
+        const uint64_t first = tenants_owner(&t, 100, guess, ADDRESS);
+        quota_charge(&memory, &holds[0], first, 1);
+        const uint64_t second = tenants_owner(&t, 101, guess, ADDRESS);
+        assert_int_not_equal(first, second);
+        assert_int_equal(tenants_owner(&t, 100, guess, ADDRESS), first);
+        for (size_t i = 1; i < 100; i++) {
+                const uint64_t owner = tenants_owner(&t, 200 + i, guess, ADDRESS);
+                assert_true(owner == first || owner == second);
+                quota_charge(&memory, &holds[i], owner, 1);
+        }
+        assert_int_equal(quota_held(&memory, tenants_owner(&t, 100, guess, OTHER_ADDRESS)), 0);
+
+        for (uint64_t i = 0; i < 1000; i++)
+                tenants_accept(&t, CALM + 1, rq_bytes_of(&i, sizeof i));
+        assert_int_equal(tenants_owner(&t, CALM, token, ADDRESS), CALM);
+        tenants_refuse(&t, CALM, token);
+        assert_int_not_equal(tenants_owner(&t, CALM, token, ADDRESS), CALM);
+        for (uint64_t database = 0; database < 2 * TENANTS_MAX; database++)
+                tenants_accept(&t, database, token);
+        assert_in_range(t.known.count, 1, TENANTS_MAX);
+        for (size_t i = 0; i < 100; i++)
+                quota_release(&holds[i]);
+        tenants_done(&t);
+        quota_done(&memory);
+}
+
 static void test_a_lost_transaction_outlasts_other_entries(void **state) {
         affinity a;
         affinity_mark mark;
         (void) state;
         affinity_init(&a);
-        assert_int_equal(affinity_put(&a, 1, 7, AFFINITY_LOST), RQ_OK);
-        assert_int_equal(affinity_put(&a, 1, 7, AFFINITY_OPEN), RQ_OK);
-        for (uint64_t key = 2; key < 2 * AFFINITY_ENTRIES_MAX; key++) {
-                assert_int_equal(affinity_put(&a, key, 8, AFFINITY_OPEN), RQ_OK);
+        assert_int_equal(affinity_put(&a, 0, 1, 7, AFFINITY_LOST), RQ_OK);
+        assert_int_equal(affinity_put(&a, 0, 1, 7, AFFINITY_OPEN), RQ_OK);
+        for (uint64_t key = 2; key < 2 * a.live.shares.limit; key++) {
+                assert_int_equal(affinity_put(&a, 0, key, 8, AFFINITY_OPEN), RQ_OK);
                 assert_int_equal(affinity_get(&a, 2, NULL), 8);
         }
         assert_int_equal(affinity_get(&a, 3, NULL), NODE_ANY);
         assert_int_equal(affinity_get(&a, 1, &mark), 7);
         assert_int_equal(mark, AFFINITY_LOST);
-        assert_int_equal(a.entries.count, AFFINITY_ENTRIES_MAX + 1);
+        assert_int_equal(a.entries.count, a.live.shares.limit + 1);
         affinity_done(&a);
 }
 
@@ -243,6 +306,8 @@ int main(void) {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
                 cmocka_unit_test(test_verdicts), cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
                 cmocka_unit_test(test_positions_never_fall),
+                cmocka_unit_test(test_a_database_forgets_only_its_own_routes),
+                cmocka_unit_test(test_a_name_counts_only_with_accepted_credentials),
                 cmocka_unit_test(test_a_lost_transaction_outlasts_other_entries),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
