@@ -38,13 +38,21 @@ static bool uses_its_database(const exchange *ex) {
         return scope == SCOPE_DATABASE || scope == SCOPE_STATEMENTS;
 }
 
-static void end_for_drop(exchange *ex) {
+/* A request with a hint may be meant for the name's next database. */
+static void end_for_drop(exchange *ex, uint64_t now_us) {
         static const failure_answer dropped = { .status = 404, .error = ERROR_NO_DATABASE,
-                                                .text = FAILURE_DROPPED_TEXT };
-        if (ex->params.database_is_hint && ex->state != EX_STREAMING) /* it may be meant for the name's next database */
+                                                .text = FAILURE_DROPPED_TEXT },
+                                    in_doubt = { .status = 503, .error = ERROR_UNAVAILABLE, .retry_after_s = 1,
+                                                 .text = "a database of this name was dropped while the request "
+                                                         "arrived, nothing was done, try again" };
+        if (!ex->params.database_is_hint || ex->state == EX_STREAMING) {
+                if (ex->endpoint != NULL && uses_its_database(ex))
+                        (void) request_end(ex, &dropped);
+        } else if (rq_list_empty(&ex->arriving)) {
                 backend_doubt_database(ex);
-        else if (ex->endpoint != NULL && uses_its_database(ex))
-                (void) request_end(ex, &dropped);
+        } else if (now_us > ex->started_ns / 1000 + ARRIVING_MS * 1000) {
+                end_arriving(ex, &in_doubt);
+        }
 }
 
 /* While this node cannot confirm the user, only what may last without limit ends. */
@@ -84,9 +92,9 @@ void recheck_all(void *arg) {
         exchange *ex;
         for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;) {
                 if (database_is_dropped(gw, ex->params.database)) {
-                        if (ex->endpoint != NULL) /* it may yet leave a stream behind */
+                        if (ex->endpoint != NULL) /* it may stay, or leave a stream behind */
                                 rq_timer_set(&gw->recheck_timer, AGAIN_US);
-                        end_for_drop(ex);
+                        end_for_drop(ex, now_us);
                 } else if (ex->has_begun && permit_is_revocable(ex)) {
                         check_user(ex, now_us);
                 }

@@ -25,10 +25,14 @@ void control_requests(control *c, int count, char **words) {
         const json_value *root = NULL;
         session *s = &c->s;
         (void) count, (void) words;
-        if (document_ask(&s->http, "GET", "requests", &answer, &tree, &root))
-                show(c, json_member(root, "requests"));
-        else
+        if (!document_ask(&s->http, "GET", "requests", &answer, &tree, &root)) {
                 document_refused(c, &answer);
+                return;
+        }
+        show(c, json_member(root, "requests"));
+        const json_value *omitted = json_member(root, "omitted");
+        if (omitted != NULL)
+                session_warning(s, "%.*s more requests are not listed", TEXT_OF(omitted->text));
 }
 
 void control_cancel(control *c, int count, char **words) {

@@ -19,7 +19,7 @@ from cluster_nodes import Refused, wait_for
 from session.hrana import execute
 from tenants.records import ENDLESS, OWNER, listed, tenant
 
-PATIENT = ["-transaction-idle-timeout", "1h", "-transaction-timeout", "1h", "-transaction-turn-timeout", "1h"]
+PATIENT = ["-http-idle-timeout", "1h", "-transaction-idle-timeout", "1h", "-transaction-timeout", "1h", "-transaction-turn-timeout", "1h"]
 LARGE = "SELECT zeroblob(1000000) FROM json_each('%s')" % ([0] * 8)
 NO_LIMIT = "?timeout=1h&db_timeout=1h"
 
@@ -69,6 +69,8 @@ class Holder:
         streams.run(self.socket, "SELECT * FROM t")
         self.clients = {"a load": post(who, "/db/load", b"INSERT INTO t VALUES('loaded');", 100)}
         listed(admin, path="/db/load")
+        self.arriving = post(who, "/db/request", b'["SELECT', 100)
+        listed(admin, path="/db/request", state="receiving")
         who.json("POST", "/db/tx?write", ["INSERT INTO t VALUES('uncommitted')"])
         for name, target, body, state in (("a read", "/db/query" + NO_LIMIT, [ENDLESS], "running"), ("a step", "/db/tx" + NO_LIMIT, [ENDLESS], "running"),
                                           ("a read of libSQL", "/v2/pipeline" + NO_LIMIT, hrana(ENDLESS), "running"),
@@ -82,6 +84,8 @@ def check_freed(c: cases.Case, admin: Caller, holder: Holder, code: str) -> None
     for name, client in holder.clients.items():
         head = head_of(client)
         c.check(code in head or "SQLITE_AUTH" in head, f"{name}: {head}")
+    head = head_of(holder.arriving)
+    c.check(code in head or "was dropped while" in head, f"a request whose body stalls: {head}")
     c.check(streams.close_of(holder.socket)[0] == 1000, "the WebSocket")
     c.check(holder.feed.rest()[-1].get("code") == code, "the change stream")
     wait_for("the end of all requests", 60, lambda: not [r for r in admin.json("GET", "/requests")["requests"] if r.get("database") == "shop"])
@@ -156,10 +160,7 @@ def a_token_is_revoked(c: cases.Case) -> None:
     shop.json("POST", rotated, ["CREATE TEMP TABLE kept(x)"])
     again.json("POST", rotated, ["INSERT INTO kept VALUES(7)"])
     holder = Holder(admin, shop)
-    arriving = post(shop, "/db/request", b'["SELECT', 100)
-    listed(admin, state="receiving", path="/db/request")
     admin.json("DELETE", "/access/tokens/" + shop.token_id)
-    c.check(" 401 " in head_of(arriving), "a request whose body stalls")
     check_freed(c, admin, holder, "UNAUTHORIZED")
     check_sessions_are_gone(c, holder, again)
     await_lost_tables(holder, admin)

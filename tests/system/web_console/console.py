@@ -238,6 +238,7 @@ def data_in_and_out(c):
     asked.start()
     console.page("Activity")
     b.one(".statements", "RECURSIVE")
+    c.check("default" in b.text(".statements"), "the running request's database: %s" % b.text(".statements"))
     b.press(".statements button", "Plan")
     b.one("dialog .plan", "RECURSIVE STEP")
     b.press("dialog button", "Close")

@@ -1,6 +1,7 @@
 // What the node works on, with a button that ends it.
 import { h } from "../base/dom.js";
 import { json, request } from "../base/api.js";
+import { databaseName } from "../base/database.js";
 import { seconds } from "../base/format.js";
 import { may } from "../base/session.js";
 import { openSql } from "../sql/page.js";
@@ -53,9 +54,11 @@ export class Running {
   /** @param {any} r */
   row(r) {
     const more = r.statements > 1 ? h("small", {}, ` and ${r.statements - 1} more`) : null;
-    const what = r.sql === undefined ? r.path : h("button.link", { title: "Open in SQL editor", onclick: () => openSql(r.sql) }, h("code", {}, r.sql));
+    // The editor and the plan use this page's database.
+    const isHere = r.sql !== undefined && (r.database ?? "default") === (databaseName || "default"), text = h("code", {}, r.sql ?? r.path);
+    const what = isHere ? h("button.link", { title: "Open in SQL editor", onclick: () => openSql(r.sql) }, text) : text;
     const row = h("tr", {}, h("td.numeric"), h("td.text", {}, what, more),
-      h("td", {}, r.database ?? ""), h("td", {}, r.user ?? ""), h("td", {}, r.client), h("td"), h("td.actions", {}, may("query") && r.sql !== undefined ? h("button", { onclick: () => showPlan(r.sql) }, "Plan") : null, h("button", { onclick: () => this.end(r.id) }, r.writes ? "Try to stop" : "Stop")));
+      h("td", {}, r.database ?? ""), h("td", {}, r.user ?? ""), h("td", {}, r.client), h("td"), h("td.actions", {}, may("query") && isHere ? h("button", { onclick: () => showPlan(r.sql) }, "Plan") : null, h("button", { onclick: () => this.end(r.id) }, r.writes ? "Try to stop" : "Stop")));
     this.shown.set(r.id, row);
     this.rows.append(row);
     return row;
