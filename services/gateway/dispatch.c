@@ -27,6 +27,7 @@
 #include "request/answers.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "request/tally.h"
 #include "request/warnings.h"
 #include "session/named.h"
 
@@ -114,6 +115,7 @@ static void end_without_slot(exchange *ex, bool closes) {
         http_conn *conn = ex->conn;
         (void) share_refusal(ex, RESOURCE_REQUESTS, text);
         ex->gw->metrics.gateway.requests_refused_inflight++;
+        tally_failure(ex);
         exchange_free(ex);
         http_refuse_with(conn, head, text);
 }

@@ -233,6 +233,17 @@ def metrics_count_each_database(c: cases.Case) -> None:
     wait_for("the end of a dropped database's series", 30, lambda: "shop" not in str(metrics_of(monitor)))
 
 
+def metrics_count_refusals_for_overload(c: cases.Case) -> None:
+    admin = started(c, flags=["-max-inflight", "1"], users=FILE_USERS[:1] + [{"username": "*", "perms": ["ready"]}])
+    shop = tenant(admin, "shop")
+    with ThreadPoolExecutor() as pool:
+        pool.submit(shop.request, "POST", "/db/query", [ENDLESS])
+        running = listed(admin, sql=ENDLESS)
+        c.check(shop.request("POST", "/db/query", ["SELECT 1"]).status == 503, "a second request")
+        c.check(metrics_of(admin)['rq_database_errors_total{database="shop"}'] == 1, "the refusal is not counted")
+        admin.request("DELETE", "/requests/" + running["id"])
+
+
 def metrics_name_no_database_to_the_public(c: cases.Case) -> None:
     admin = started(c, enable=False)
     admin.json("PUT", "/databases/shop")
@@ -242,7 +253,8 @@ def metrics_name_no_database_to_the_public(c: cases.Case) -> None:
 
 
 TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
-         requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_name_no_database_to_the_public]
+         requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_count_refusals_for_overload,
+         metrics_name_no_database_to_the_public]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
