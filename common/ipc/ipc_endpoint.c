@@ -260,5 +260,5 @@ ipc_connector *ipc_connector_free(ipc_connector *connector) {
 }
 
 ipc_link *ipc_connector_link(const ipc_connector *connector) {
-        return connector->link != NULL && ipc_link_is_up(connector->link) ? connector->link : NULL;
+        return connector != NULL && connector->link != NULL && ipc_link_is_up(connector->link) ? connector->link : NULL;
 }

@@ -27,7 +27,7 @@ rq_err ipc_connect(rq_loop *loop, int run_dir_fd, const char *socket_name, const
 /* Not from a handler of its link. */
 ipc_connector *ipc_connector_free(ipc_connector *connector);
 
-/* The link if it is up, else NULL. */
+/* The link if it is up, else NULL. Accepts NULL. */
 ipc_link *ipc_connector_link(const ipc_connector *connector);
 
 #endif

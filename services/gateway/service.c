@@ -224,9 +224,9 @@ gateway *gateway_free(gateway *gw) {
         gw->named = named_sessions_free(gw->named);
         (void) rq_tls_watch_free(gw->tls_watch);
         (void) rq_tls_free(gw->tls);
-        (void) ipc_connector_free(gw->consensus);
-        (void) ipc_connector_free(gw->store);
-        (void) ipc_connector_free(gw->backup);
+        gw->consensus = ipc_connector_free(gw->consensus);
+        gw->store = ipc_connector_free(gw->store);
+        gw->backup = ipc_connector_free(gw->backup);
         exchange_pool_done(&gw->exchanges);
         gw->idle_transactions = idle_transactions_free(gw->idle_transactions);
         rq_timer_done(&gw->recheck_timer);

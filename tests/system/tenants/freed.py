@@ -184,6 +184,13 @@ def a_user_loses_the_database(c: cases.Case) -> None:
     check_freed(c, admin, holder, "SQLITE_AUTH")
 
 
+def a_node_stops_meanwhile(c: cases.Case) -> None:
+    """A sanitized build finds what is used after it was freed, or never freed."""
+    admin = started(c, flags=PATIENT)
+    holder = Holder(admin, tenant(admin, "shop"))
+    c.check(admin.node.stop() == 0 and "Sanitizer" not in admin.node.log(), f"the stop, with {len(holder.clients)} requests in progress")
+
+
 def until_it_expires(make: Callable[[int], Caller], hold: Callable[[Caller], object]) -> object:
     """Holds something with a credential of so many seconds. A slow machine needs a longer one."""
     for seconds in (2, 8, 32):
@@ -217,7 +224,8 @@ def credentials_expire(c: cases.Case) -> None:
     c.check(shop.rows("SELECT x FROM t") == [(1,), (1,)], "a transaction was committed")
 
 
-TESTS = [a_database_is_dropped_and_restored, a_database_is_dropped_at_another_node, a_token_is_revoked, a_user_is_dropped, a_user_loses_the_database, credentials_expire]
+TESTS = [a_database_is_dropped_and_restored, a_database_is_dropped_at_another_node, a_token_is_revoked, a_user_is_dropped, a_user_loses_the_database,
+         a_node_stops_meanwhile, credentials_expire]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
