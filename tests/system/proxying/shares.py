@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import resource
 import socket
 import sys
 from collections.abc import Iterator
@@ -12,13 +13,15 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from cluster_nodes import PATIENT, ask, document, wait_for
-from proxying.bursts import create, pool
-from proxying.traffic import LONG, request_bytes, response_of, stalled, stop_all
+from http_api.http_tls import Https
+from proxying.bursts import create, https_node, pool
+from proxying.traffic import LONG, MIB, request_bytes, response_of, stalled, stop_all, unstarted
 from rqnode import Node
 from session.hrana import execute
 from session.hrana_socket import OPEN, Socket
 
 FILES, PROXY_LIMIT, NODE_LIMIT = 400, 120, 40   # the proxy's limit follows from its open file limit
+SILENT_COUNT = 5600
 CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 
 
@@ -94,6 +97,24 @@ def silent_clients_give_way(c: cases.Case) -> None:
             client.close()
 
 
+def silent_tls_clients_fill_the_memory(c: cases.Case) -> None:
+    """Each is charged for what OpenSSL may hold, so the memory runs out before the connections do."""
+    node, certificate, ca = https_node(c)
+    proxy = unstarted(c, ["https://" + node.address()], "-ca-cert", ca, *certificate)
+    proxy.start()
+    c.need(proxy.log_says("is healthy", LONG), "the node is healthy")
+    calm = Https(proxy, ca)
+    c.need(calm.ask("PUT", "/databases/calm")[0] < 300, "the database")
+    with contextlib.ExitStack() as silent:
+        for _ in range(SILENT_COUNT):
+            silent.enter_context(stalled(proxy, b""))
+        for client in (Https(proxy, ca), calm):
+            c.check(client.ask(target="/databases/calm/db/query?q=SELECT+1")[0] == 200, "a new and an old client are served")
+        used = json.loads(calm.ask(target="/proxy/status")[1])["memory_bytes"]
+        c.check(used < 262 * MIB, "silent clients replace each other: %d MiB" % (used // MIB))
+    stop_all(c)
+
+
 def websockets_leave_a_reserve(c: cases.Case) -> None:
     for server, limit in servers(c, "busy", "calm"):
         sockets, hello = [], {"type": "hello_ok"}
@@ -157,5 +178,9 @@ def a_commit_passes_the_writes_that_wait_for_it(c: cases.Case) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([idle_connections_give_way_to_their_own, silent_clients_give_way, websockets_leave_a_reserve, without_named_databases_connections_wait,
-                         invented_names_get_no_share, a_commit_passes_the_writes_that_wait_for_it], cases.Case, cases.arguments(__doc__).parse_args()))
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    sys.exit(cases.main([idle_connections_give_way_to_their_own, silent_clients_give_way, silent_tls_clients_fill_the_memory, websockets_leave_a_reserve,
+                         without_named_databases_connections_wait, invented_names_get_no_share, a_commit_passes_the_writes_that_wait_for_it],
+                        cases.Case, cases.arguments(__doc__).parse_args(),
+                        lambda test: "too few open files" if test is silent_tls_clients_fill_the_memory and most < 2 * SILENT_COUNT + 200 else None))
