@@ -20,8 +20,8 @@ target_link_libraries(rq_gzip PUBLIC rq_base PRIVATE PkgConfig::ZLIB)
 add_library(rq_archive STATIC archive/archive.c archive/manifest.c archive/scan.c archive/tar.c)
 target_link_libraries(rq_archive PUBLIC rq_base PRIVATE PkgConfig::JANSSON)
 
-add_library(rq_loop STATIC loop/loop.c)
-target_link_libraries(rq_loop PUBLIC rq_base PkgConfig::LIBEVENT)
+add_library(rq_loop STATIC loop/background.c loop/loop.c)
+target_link_libraries(rq_loop PUBLIC rq_base rq_share PkgConfig::LIBEVENT PRIVATE Threads::Threads)
 
 add_library(rq_ipc STATIC ipc/ipc_frame.c ipc/ipc_framing.c ipc/ipc_zmtp.c ipc/ipc_zmtp_pub.c ipc/ipc_rqi1.c ipc/ipc_link.c ipc/ipc_endpoint.c ipc/ipc_report.c ipc/ipc_window.c)
 target_link_libraries(rq_ipc PUBLIC rq_base rq_loop PRIVATE rq_log)

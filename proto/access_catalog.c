@@ -225,7 +225,7 @@ rq_err access_catalog_change(access_catalog **a, const database_catalog *databas
                              "the access catalog was changed meanwhile, at index %" PRIu64 ": try again",
                              access_catalog_index(*a));
         else if (change->n_operations > ACCESS_OPERATIONS_MAX)
-                draft_refuse(&d, ERROR_INVALID_REQUEST, "a change has at most %d operations", ACCESS_OPERATIONS_MAX);
+                draft_refuse(&d, ERROR_INVALID_REQUEST, ACCESS_OPERATIONS_FORMAT, ACCESS_OPERATIONS_MAX);
         for (size_t i = 0; i < change->n_operations && draft_is_sound(&d); i++) {
                 if (change->operations[i]->kind == RQ__ACCESS_OPERATION__KIND__RESTORE)
                         draft_restore(&d, databases, change->operations[i]);

@@ -10,6 +10,7 @@
 #include "record.h"
 
 enum { ACCESS_OPERATIONS_MAX = 100000, ACCESS_ERROR_BYTES = 384 };
+#define ACCESS_OPERATIONS_FORMAT "a change has at most %d operations"
 
 typedef struct access_catalog access_catalog;
 struct database_catalog;

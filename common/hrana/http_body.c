@@ -11,6 +11,13 @@
 enum { BATON = 1, REQUESTS = 2, BATCH = 2, BASE_URL = 2, RESULTS = 3, RESULT_OK = 1, RESULT_ERROR = 2 };
 
 enum { REQUESTS_MAX = JSON_TREE_NODES_MAX / 4 }; /* a request in JSON is an object with members */
+enum { DECODED_BYTES_MAX = 128 * 1024 * 1024 };
+
+struct hrana_decoded {
+        const hrana_decoded *next;
+        const char *problem;
+        hrana_request request;
+};
 
 /* --- what clients send ---------------------------------------------------------------- */
 
@@ -52,8 +59,8 @@ rq_err hrana_body_open(rq_arena *arena, hrana_encoding encoding, rq_bytes text, 
         return RQ_OK;
 }
 
-rq_err hrana_body_next(hrana_body *body, rq_arena *arena, bool *ret_any, hrana_request *ret_request,
-                       char problem[static HRANA_PROBLEM_BYTES]) {
+static rq_err decode_next(hrana_body *body, rq_arena *arena, bool *ret_any, hrana_request *ret_request,
+                          char problem[static HRANA_PROBLEM_BYTES]) {
         hrana_field f;
         if (body->encoding == HRANA_JSON) {
                 const json_node *node = body->next;
@@ -66,10 +73,42 @@ rq_err hrana_body_next(hrana_body *body, rq_arena *arena, bool *ret_any, hrana_r
         do
                 *ret_any = hrana_protobuf_next(body->message, &body->at, &f);
         while (*ret_any && f.number != REQUESTS);
-        if (!*ret_any)
+        return *ret_any ? hrana_protobuf_request(arena, f.bytes, ret_request, problem) : RQ_OK;
+}
+
+rq_err hrana_body_decode(hrana_body *body, rq_arena *arena) {
+        const size_t bytes_max = rq_arena_size(arena) + DECODED_BYTES_MAX;
+        for (const hrana_decoded **end = &body->decoded; rq_arena_size(arena) < bytes_max;) {
+                char problem[HRANA_PROBLEM_BYTES];
+                hrana_request request;
+                bool any;
+                const rq_err r = decode_next(body, arena, &any, &request, problem);
+                if (r < 0 || !any)
+                        return r;
+                const size_t size = strlen(problem) + 1;
+                hrana_decoded *d = rq_arena_alloc(arena, sizeof *d + (size > 1 ? size : 0));
+                if (d == NULL)
+                        return RQ_ENOMEM;
+                *d = (hrana_decoded) { .problem = size > 1 ? memcpy(d + 1, problem, size) : "", .request = request };
+                *end = d;
+                end = &d->next;
+        }
+        return RQ_OK;
+}
+
+rq_err hrana_body_next(hrana_body *body, rq_arena *arena, bool *ret_any, hrana_request *ret_request,
+                       char problem[static HRANA_PROBLEM_BYTES]) {
+        const hrana_decoded *d = body->decoded;
+        if (d != NULL) {
+                body->decoded = d->next;
+                *ret_any = true;
+                *ret_request = d->request;
+                memcpy(problem, d->problem, strlen(d->problem) + 1);
                 return RQ_OK;
-        rq_arena_reset(arena); /* the one before it is done */
-        return hrana_protobuf_request(arena, f.bytes, ret_request, problem);
+        }
+        if (body->encoding == HRANA_PROTOBUF)
+                rq_arena_reset(arena); /* the one before it is done */
+        return decode_next(body, arena, ret_any, ret_request, problem);
 }
 
 rq_err hrana_body_batch(const hrana_body *body, rq_arena *arena, hrana_request *ret_request,

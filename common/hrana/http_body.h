@@ -7,6 +7,8 @@
 
 typedef enum hrana_encoding { HRANA_JSON, HRANA_PROTOBUF } hrana_encoding;
 
+typedef struct hrana_decoded hrana_decoded;
+
 typedef struct hrana_body {
         hrana_encoding encoding;
         rq_bytes baton;          /* empty: a new stream */
@@ -14,12 +16,17 @@ typedef struct hrana_body {
         const json_node *root, *next, *batch; /* HRANA_JSON */
         rq_bytes message;        /* HRANA_PROTOBUF */
         size_t at;               /* likewise: the next request */
+        const hrana_decoded *decoded; /* requests that come before `next` or `at` */
 } hrana_body;
 
 /* text stays as it is while the body is in use. problem: not empty: what is wrong with it. Errors: RQ_ENOMEM,
  * RQ_ETOOBIG. */
 rq_err hrana_body_open(rq_arena *arena, hrana_encoding encoding, rq_bytes text, hrana_body *ret_body,
                        char problem[static JSON_TREE_PROBLEM_BYTES]);
+
+/* Decodes a pipeline's requests in advance, as far as 128 MiB allow, so that hrana_body_next() has little to do.
+ * arena: not one that hrana_body_next() gets. Errors: RQ_ENOMEM. */
+rq_err hrana_body_decode(hrana_body *body, rq_arena *arena);
 
 /* The next request of a pipeline. *ret_any: false: there is none. Otherwise as hrana_json_request(). */
 rq_err hrana_body_next(hrana_body *body, rq_arena *arena, bool *ret_any, hrana_request *ret_request,

@@ -27,10 +27,10 @@ enum {
 
 rq_err transport_tls_init(transport_tls *shared, rq_loop *loop, rq_tls *tls) {
         *shared = (transport_tls) { .tls = tls };
-        return handshakes_new(loop, &shared->handshakes);
+        return rq_background_new(loop, "handshakes", &shared->handshakes);
 }
 
-void transport_tls_done(transport_tls *shared) { shared->handshakes = handshakes_free(shared->handshakes); }
+void transport_tls_done(transport_tls *shared) { shared->handshakes = rq_background_free(shared->handshakes); }
 
 static void tell_failure(transport *t, const char *problem) {
         uint8_t key[9];

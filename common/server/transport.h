@@ -17,13 +17,13 @@ enum { TRANSPORT_TLS_BYTES = 48 * 1024 }; /* about what OpenSSL holds for a busy
 /* Shared by all TLS connections of a port, or to a set of servers. */
 typedef struct transport_tls {
         rq_tls *tls;              /* borrowed */
-        handshakes *handshakes;
+        rq_background *handshakes;
         /* The handshake of an accepted connection failed. problem: words about the other side. May be NULL. */
         void (*on_failed)(void *arg, const char *peer, const char *problem);
         void *arg;
 } transport_tls;
 
-/* Errors: those of handshakes_new(). */
+/* Errors: those of rq_background_new(). */
 rq_err transport_tls_init(transport_tls *shared, rq_loop *loop, rq_tls *tls);
 /* Its transports must be done. Accepts a zeroed one. */
 void transport_tls_done(transport_tls *shared);

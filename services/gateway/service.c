@@ -183,6 +183,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         if (r >= 0)
                 r = response_budget_init(gw);
         if (r >= 0)
+                r = rq_background_new(loop, "parser", &gw->parser);
+        if (r >= 0)
                 r = exchange_pool_init(gw, &backend_exchange_hooks);
         if (r >= 0)
                 r = rq_timer_init(&s->stop_timer, loop, on_stop_timeout, gw);
@@ -228,6 +230,7 @@ gateway *gateway_free(gateway *gw) {
         gw->store = ipc_connector_free(gw->store);
         gw->backup = ipc_connector_free(gw->backup);
         exchange_pool_done(&gw->exchanges);
+        gw->parser = rq_background_free(gw->parser);
         gw->idle_transactions = idle_transactions_free(gw->idle_transactions);
         rq_timer_done(&gw->recheck_timer);
         usage_done(&gw->usage);

@@ -12,11 +12,13 @@
 #include "api/access_request.h"
 #include "api/access_restore.h"
 #include "api/access_revoke.h"
+#include "api/access_upload.h"
 #include "auth/password_thread.h"
 #include "base/cleanup.h"
 #include "base/keyed_hash.h"
 #include "cluster/idempotency.h"
 #include "request/endpoint.h"
+#include "request/parsing.h"
 
 enum { REMOVAL_WAIT_US = 5000000, ADDITION_WAIT_US = 1000000, MEMBERS_WAIT_US = 3000000 };
 
@@ -29,6 +31,7 @@ typedef struct job {
         json_t *body, *response;
         Rq__AccessOperation *user; /* waits for the hash of its password */
         uint64_t index;
+        access_upload *upload;     /* NULL: the endpoint takes only small bodies */
 } job;
 
 _Static_assert(sizeof(job) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
@@ -53,6 +56,7 @@ static void on_free(exchange *ex) {
         json_decref(j->body);
         json_decref(j->response);
         (void) access_order_free(j->order);
+        (void) access_upload_free(j->upload);
 }
 
 /* --- proposing ------------------------------------------------------------------------- */
@@ -399,34 +403,97 @@ static const action *find_action(unsigned method, const access_path *path) {
         return NULL;
 }
 
+/* A request's body on its way through the parser. */
+typedef struct reading {
+        parsing parsing;
+        access_path path;
+        access_order *order;
+        rq_buf text;
+        json_t *body;
+        rq_hash128 key; /* of all but the body; {0}: there is no Idempotency-Key */
+} reading;
+
+static rq_hash128 add_to_hash(rq_hash128 hash, rq_bytes part) {
+        return rq_keyed_hash(&(rq_hash_key) { hash.low, hash.high }, part);
+}
+
 /* The same on every node, and never 0. The catalog keeps it, so this fast hash must not cover the password. */
-static uint64_t key_of(exchange *ex, const access_path *path, rq_bytes key) {
-        const job *j = job_of(ex);
-        json_auto_t *body = json_copy(j->body);
+static uint64_t key_of(const reading *r) {
+        json_auto_t *body = json_copy(r->body);
         (void) json_object_del(body, "password");
         RQ_CLEANUP(rq_freep) char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
-        const rq_bytes parts[] = { key, rq_bytes_of(path, sizeof *path), rq_bytes_text(text != NULL ? text : "") };
-        rq_hash128 hash = { .low = ex->op->key_use.user, .high = j->action->method };
-        j->order->lacks_memory |= text == NULL;
-        for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-                hash = rq_keyed_hash(&(rq_hash_key) { hash.low, hash.high }, parts[i]);
-        return hash.low | 1;
+        r->order->lacks_memory |= text == NULL;
+        return add_to_hash(r->key, rq_bytes_text(text != NULL ? text : "")).low | 1;
+}
+
+static void parse(parsing *p) {
+        reading *r = RQ_LIST_ENTRY(p, reading, parsing);
+        r->body = body_parse(r->order, rq_buf_bytes(&r->text));
+        if (r->body != NULL && (r->key.low | r->key.high) != 0)
+                r->order->change.key = key_of(r);
+}
+
+static void on_parsed(parsing *p, exchange *ex) {
+        RQ_CLEANUP(rq_freep) reading *r = RQ_LIST_ENTRY(p, reading, parsing);
+        if (r->text.size > 0)
+                explicit_bzero(r->text.data, r->text.size);
+        rq_buf_done(&r->text);
+        if (ex == NULL) {
+                json_decref(r->body);
+                (void) access_order_free(r->order);
+                return;
+        }
+        job *j = job_of(ex);
+        j->order = r->order;
+        j->body = r->body;
+        j->response = json_object();
+        if (j->action->what != NULL && j->action->start != revoke_token)
+                body_check_name(j->order, j->action->what, r->path.name);
+        if (http_conn_request(ex->conn)->idempotency_key.size > HTTP_KEY_BYTES_MAX)
+                access_order_complain(j->order, API_KEY_TOO_LONG);
+        if (!refuses(ex))
+                j->action->start(ex, r->path.name);
 }
 
 static void start(exchange *ex, const access_path *path, rq_bytes key) {
-        job *j = job_of(ex);
-        j->response = json_object();
-        j->body = body_parse(j->order, rq_buf_bytes(&ex->body));
-        if (ex->body.size > 0) /* the buffer is reused */
-                explicit_bzero(ex->body.data, ex->body.size);
-        if (j->action->what != NULL && j->action->start != revoke_token)
-                body_check_name(j->order, j->action->what, path->name);
-        if (key.size > HTTP_KEY_BYTES_MAX)
-                access_order_complain(j->order, API_KEY_TOO_LONG);
-        if (refuses(ex))
+        reading *r = calloc(1, sizeof *r);
+        if (r == NULL || (r->order = access_order_new(ex)) == NULL) {
+                free(r);
+                api_refuse_busy(ex);
                 return;
-        j->order->change.key = key.size > 0 ? key_of(ex, path, key) : 0;
-        j->action->start(ex, path->name);
+        }
+        r->parsing = (parsing) { .run = parse, .done = on_parsed };
+        r->path = *path;
+        r->text = RQ_TAKE(ex->body, (rq_buf) {0});
+        if (key.size > 0) {
+                const rq_hash128 seed = { .low = ex->op->key_use.user, .high = job_of(ex)->action->method };
+                r->key = add_to_hash(add_to_hash(seed, key), rq_bytes_of(path, sizeof *path));
+        }
+        if (r->text.size > PARSING_LOOP_BYTES_MAX) {
+                parsing_start(&r->parsing, ex);
+        } else {
+                parse(&r->parsing);
+                on_parsed(&r->parsing, ex);
+        }
+}
+
+static void take_body(exchange *ex, rq_bytes piece) {
+        job *j = job_of(ex);
+        const uint64_t limit = ex->endpoint->body_bytes_max;
+        ex->on_free = on_free;
+        if (ex->body.size + piece.size > limit || rq_buf_append_bytes(&ex->body, piece) < 0) {
+                api_refuse(ex, 413, ERROR_REQUEST_TOO_LARGE, "request body too large");
+                return;
+        }
+        if (limit <= PARSING_LOOP_BYTES_MAX) /* these have passwords, of which no copy may be left */
+                return;
+        if (j->upload == NULL && (j->upload = access_upload_new()) == NULL) {
+                api_refuse_busy(ex);
+        } else if (!access_upload_fits(j->upload, piece)) {
+                char text[64];
+                (void) snprintf(text, sizeof text, ACCESS_OPERATIONS_FORMAT, ACCESS_OPERATIONS_MAX);
+                api_refuse_invalid(ex, text);
+        }
 }
 
 static void complete(exchange *ex) {
@@ -441,10 +508,8 @@ static void complete(exchange *ex) {
                 access_request_refuse_path(ex);
         else if (request->idempotency_key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)
                 api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
-        else if ((j->order = access_order_new(ex)) == NULL)
-                api_refuse_busy(ex);
         else
                 start(ex, &path, request->idempotency_key);
 }
 
-const endpoint_functions access_change_endpoint = { .complete = complete };
+const endpoint_functions access_change_endpoint = { .body = take_body, .complete = complete };

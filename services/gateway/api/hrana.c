@@ -1,6 +1,7 @@
 /* /v2, /v3, /v3-protobuf, their /pipeline and /cursor, /v1/execute and /v1/batch: libSQL's protocol Hrana over HTTP,
  * for its clients and what is built on them. POST / and /version: what its server had before that. This file receives
  * a body, and finds its database and session. The rest is in hrana/pipeline*.c. */
+#include "base/cleanup.h"
 #include "cluster/database_names.h"
 #include "hrana/look_ahead.h"
 #include "hrana/pipeline.h"
@@ -8,13 +9,14 @@
 #include "hrana/pipeline_start.h"
 #include "hrana/sequel.h"
 #include "request/endpoint.h"
+#include "request/parsing.h"
 #include "request/shares.h"
 
 static void on_granted(session_work *work, const named_refusal *refusal) {
         exchange *ex = work->client;
         pipeline *p = pipeline_of(ex);
         p->run.goes_on = NULL; /* the session does */
-        p->run.is_continued = p->body.baton.size > 0 && !p->relay.shares;
+        p->run.is_continued = p->in.body.baton.size > 0 && !p->relay.shares;
         if (refusal != NULL)
                 hrana_refuse(ex, refusal->status, refusal->text,
                              refusal->status == 503 ? "SQLITE_BUSY" : "SESSION_EXPIRED", refusal->error);
@@ -23,7 +25,7 @@ static void on_granted(session_work *work, const named_refusal *refusal) {
 }
 
 static named_need need_of(pipeline *p) {
-        if (hrana_baton_has_transaction(p->body.baton))
+        if (hrana_baton_has_transaction(p->in.body.baton))
                 return NAMED_CONTINUES;
         return pipeline_only_reads(p) ? NAMED_ONLY_READS : NAMED_MAY_WRITE;
 }
@@ -43,14 +45,14 @@ static void supersede(exchange *ex, bool is_same) {
 static void start(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         named_refusal refusal;
-        p->is_of_socket = socket_relay_read(p->body.root, &p->relay);
+        p->is_of_socket = socket_relay_read(p->in.body.root, &p->relay);
         if (p->relay.lost != 0 && !pipeline_visit(p, writes_nothing, &p->stream)) {
                 char text[HRANA_SEQUEL_TEXT_BYTES];
                 p->report.refused = hrana_sequels_explain(p->relay.lost, text);
                 hrana_refuse(ex, 409, text, "SQLITE_ERROR", ERROR_CONFLICT);
                 return;
         }
-        hrana_claim_take(&p->claim, &p->run.work, p->body.baton, supersede);
+        hrana_claim_take(&p->claim, &p->run.work, p->in.body.baton, supersede);
         if (ex->params.named.size == 0) {
                 pipeline_start(ex);
                 return;
@@ -63,7 +65,7 @@ static void start(exchange *ex) {
 }
 
 static void on_settled(exchange *ex, const failure_answer *refusal) {
-        const rq_bytes baton = pipeline_of(ex)->body.baton;
+        const rq_bytes baton = pipeline_of(ex)->in.body.baton;
         if (refusal != NULL)
                 hrana_refuse_failed(ex, refusal);
         else if (baton.size > 0 && database_mark_of(baton) != ex->params.database)
@@ -81,10 +83,10 @@ static bool is_no_describe(const hrana_request *request, void *arg) {
  * store at no consistency level, and would bind the stream to a database that was dropped a moment ago. */
 static void settle_database(exchange *ex) {
         pipeline *p = pipeline_of(ex);
-        if (p->body.baton.size > 0)
-                database_settle(ex, database_mark_of(p->body.baton), on_settled);
-        else if (ex->params.database_is_hint && p->form == FORM_PIPELINE && !pipeline_visit(p, is_no_describe, NULL) &&
-                 !pipeline_closes(p))
+        if (p->in.body.baton.size > 0)
+                database_settle(ex, database_mark_of(p->in.body.baton), on_settled);
+        else if (ex->params.database_is_hint && p->in.form == FORM_PIPELINE &&
+                 !pipeline_visit(p, is_no_describe, NULL) && !pipeline_closes(p))
                 database_check_hint(ex, on_settled);
         else
                 on_settled(ex, NULL);
@@ -111,31 +113,67 @@ static void take_body(exchange *ex, rq_bytes piece) {
                 hrana_refuse_busy(ex);
 }
 
-/* kind: that of the request of FORM_SINGLE. */
-static void complete(exchange *ex, body_form form, hrana_kind kind) {
-        hrana_exchange *own = exchange_own(ex);
-        char problem[JSON_TREE_PROBLEM_BYTES];
-        pipeline *p = own->pipeline = pipeline_new(ex);
-        rq_err r = RQ_ENOMEM;
-        if (p != NULL)
-                r = hrana_body_open(p->arena, own->encoding, rq_buf_bytes(&ex->body), &p->body, problem);
-        if (r == RQ_ETOOBIG) {
+static void take_input(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        if (p->in.err == RQ_ETOOBIG) {
                 hrana_refuse(ex, 413,
                              "the request has more than 4000000 values and members; send fewer at a time, or use "
                              "/db/load for bulk data",
                              "SQLITE_TOOBIG", ERROR_REQUEST_TOO_LARGE);
-        } else if (r < 0) {
+        } else if (p->in.err < 0) {
                 hrana_refuse_busy(ex);
-        } else if (problem[0] != '\0') {
-                hrana_refuse_invalid(ex, problem);
+        } else if (p->in.problem[0] != '\0') {
+                hrana_refuse_invalid(ex, p->in.problem);
         } else {
-                p->form = form;
-                p->is_empty = form == FORM_PIPELINE && own->encoding == HRANA_JSON && p->body.next == NULL;
-                p->request.kind = kind;
-                if (form == FORM_SINGLE || form == FORM_STATEMENTS)
-                        p->body.baton = (rq_bytes) {0};
+                if (p->in.form == FORM_SINGLE || p->in.form == FORM_STATEMENTS)
+                        p->in.body.baton = (rq_bytes) {0};
                 settle_database(ex);
         }
+}
+
+typedef struct large_body {
+        parsing parsing;
+        rq_buf text;
+        hrana_input in;
+} large_body;
+
+static void parse_large(parsing *job) {
+        large_body *body = RQ_LIST_ENTRY(job, large_body, parsing);
+        hrana_input_read(&body->in, rq_buf_bytes(&body->text), true);
+}
+
+static void on_parsed(parsing *job, exchange *ex) {
+        RQ_CLEANUP(rq_freep) large_body *body = RQ_LIST_ENTRY(job, large_body, parsing);
+        if (ex == NULL) {
+                hrana_input_done(&body->in);
+                rq_buf_done(&body->text);
+                return;
+        }
+        ex->body = body->text;
+        pipeline_of(ex)->in = body->in;
+        take_input(ex);
+}
+
+/* kind: that of the request of FORM_SINGLE. */
+static void complete(exchange *ex, body_form form, hrana_kind kind) {
+        hrana_exchange *own = exchange_own(ex);
+        pipeline *p = own->pipeline = pipeline_new(ex, own->encoding);
+        if (p == NULL) {
+                hrana_refuse_busy(ex);
+                return;
+        }
+        p->in.encoding = own->encoding;
+        p->in.form = form;
+        p->in.kind = kind;
+        large_body *large = ex->body.size > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large) : NULL;
+        if (large != NULL) {
+                *large = (large_body) { .parsing = { .run = parse_large, .done = on_parsed },
+                                        .text = RQ_TAKE(ex->body, (rq_buf) {0}), .in = p->in };
+                parsing_start(&large->parsing, ex);
+                return;
+        }
+        hrana_input_read(&p->in, rq_buf_bytes(&ex->body), false);
+        take_input(ex);
 }
 
 static void complete_pipeline(exchange *ex) { complete(ex, FORM_PIPELINE, HRANA_BATCH); }

@@ -10,6 +10,7 @@
 #include "hrana/socket_streams.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
+#include "request/parsing.h"
 #include "request/permit.h"
 #include "request/shares.h"
 #include "server/namespace.h"
@@ -136,25 +137,79 @@ static void take_hello(hrana_socket *s, rq_bytes token) {
 
 /* --- messages ------------------------------------------------------------------------------------ */
 
-static void free_arena(rq_arena **arena) { *arena = rq_arena_free(*arena); }
+typedef struct parsed_message {
+        hrana_encoding encoding;
+        rq_arena *arena;
+        hrana_message message;
+        bool is_readable;
+        rq_err err;
+} parsed_message;
+
+typedef struct large_message {
+        parsing parsing;
+        parsed_message parsed;
+        size_t size;
+        uint8_t text[];
+} large_message;
+
+static void take_messages(exchange *ex);
+
+static void parse(parsed_message *m, rq_bytes text) {
+        m->arena = rq_arena_new();
+        m->err = m->arena != NULL ? hrana_message_read(m->arena, m->encoding, text, &m->message, &m->is_readable)
+                                  : RQ_ENOMEM;
+}
 
 /* The socket may be gone after it. */
-static void take_message(hrana_socket *s, rq_bytes text) {
-        RQ_CLEANUP(free_arena) rq_arena *arena = rq_arena_new();
-        hrana_message message;
-        bool readable = false;
-        if (arena == NULL || hrana_message_read(arena, s->encoding, text, &message, &readable) < 0)
+static void take_parsed(hrana_socket *s, parsed_message *m) {
+        if (m->err < 0)
                 hrana_socket_end(s, WEBSOCKET_TOO_BIG, "no memory for this message");
-        else if (!readable)
+        else if (!m->is_readable)
                 hrana_socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                                  s->encoding == HRANA_JSON ? "a message isn't JSON" : "a message isn't Protobuf");
-        else if (message.kind == HRANA_HELLO)
-                take_hello(s, message.token);
-        else if (message.kind == HRANA_UNKNOWN || !s->greeted)
+        else if (m->message.kind == HRANA_HELLO)
+                take_hello(s, m->message.token);
+        else if (m->message.kind == HRANA_UNKNOWN || !s->greeted)
                 hrana_socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                                  s->greeted ? "a message is a hello or a request" : "the first message is a hello");
         else
-                socket_streams_take(s, &message, &arena);
+                socket_streams_take(s, &m->message, &m->arena);
+}
+
+static void parse_large(parsing *job) {
+        large_message *large = RQ_LIST_ENTRY(job, large_message, parsing);
+        parse(&large->parsed, rq_bytes_of(large->text, large->size));
+}
+
+static void on_parsed(parsing *job, exchange *ex) {
+        large_message *large = RQ_LIST_ENTRY(job, large_message, parsing);
+        gateway *gw = ex != NULL ? ex->gw : NULL;
+        const uint64_t id = ex != NULL ? ex->id : 0;
+        if (ex != NULL) {
+                socket_of(ex)->parsed_bytes = 0;
+                take_parsed(socket_of(ex), &large->parsed);
+        }
+        (void) rq_arena_free(large->parsed.arena);
+        free(large);
+        if (gw != NULL && exchange_find(&gw->exchanges, id) != NULL)
+                take_messages(ex);
+}
+
+/* The socket may be gone after it. */
+static void take_message(hrana_socket *s, rq_bytes text) {
+        parsed_message m = { .encoding = s->encoding };
+        large_message *large = text.size > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large + text.size) : NULL;
+        if (large != NULL) {
+                *large = (large_message) { .parsing = { .run = parse_large, .done = on_parsed }, .parsed = m,
+                                           .size = text.size };
+                memcpy(large->text, text.data, text.size);
+                s->parsed_bytes = text.size;
+                parsing_start(&large->parsing, s->ex);
+                return;
+        }
+        parse(&m, text);
+        take_parsed(s, &m);
+        (void) rq_arena_free(m.arena);
 }
 
 /* Counts what the socket holds of its client's input. False: the socket was closed. */
@@ -175,7 +230,7 @@ static void take_messages(exchange *ex) {
         websocket_kind kind;
         rq_bytes text;
         int r = 0;
-        while (s->check == 0 && !hrana_socket_must_read(s) &&
+        while (s->check == 0 && ex->parsing == NULL && !hrana_socket_must_read(s) &&
                (r = websocket_next(&s->frames, s->greeted ? gw->config->max_body_bytes : HRANA_HELLO_BYTES_MAX,
                                    &kind, &text)) > 0) {
                 if (kind == WEBSOCKET_PING)
@@ -285,7 +340,8 @@ void hrana_socket_on_access(gateway *gw, uint64_t check, access_stage stage, rq_
 static bool is_idle(const hrana_socket *s, bool with_transactions) {
         if (s->named != NULL && named_in_transaction(s->named) && !with_transactions)
                 return false;
-        if (s->check != 0 || s->waiting > 0 || s->frames.in.size > s->frames.at || s->frames.fragments.size > 0)
+        if (s->check != 0 || s->waiting > 0 || s->frames.in.size > s->frames.at || s->frames.fragments.size > 0 ||
+            s->ex->parsing != NULL)
                 return false;
         return socket_streams_are_idle(s, with_transactions);
 }

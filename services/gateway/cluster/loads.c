@@ -18,6 +18,7 @@
 #include "request/answers.h"
 #include "cluster/idempotency.h"
 #include "request/audit.h"
+#include "request/parsing.h"
 #include "request/permit.h"
 #include "request/shares.h"
 #include "request/tally.h"
@@ -27,6 +28,7 @@
 enum {
         BOOT_BYTES_MIN   = 32,
         TEXT_BYTES       = 256 * 1024,      /* of CSV or JSON, looked at in a turn of the loop */
+        LONG_ROW_BYTES   = 4 * TEXT_BYTES,  /* so much text is pending only if a row has not ended */
         PIECE_PATIENCE_US = 60 * 1000 * 1000,
 };
 enum { ASK_FIRST_MS = 20, ASK_MAX_MS = 1000 }; /* between two questions whether a file is checked */
@@ -47,6 +49,14 @@ struct load {
         const char *nothing_done;
         void (*on_loaded)(exchange *ex); /* the feed gives a database file; NULL: it gives text */
         rq_buf text;          /* of `table` or `feed`, not looked at yet */
+        struct {              /* while a long row is parsed, the thread has table, text, data and gathered */
+                parsing parsing;
+                bool is_running, is_orphaned; /* orphaned: the load has ended meanwhile */
+                bool was_complete, is_last, has_new_text;
+                size_t data_bytes;            /* before */
+                rq_err err;
+                char problem[LOAD_SOURCE_PROBLEM_BYTES];
+        } rows;
         rq_timer next_turn;   /* then more of it is looked at, or the store is asked again whether it has checked the
                                  file, */
         bool goes_on;         /* if there is more */
@@ -87,6 +97,11 @@ static const char *nothing_done(const load *l) { return l->feed != NULL ? l->not
 /* --- the end --------------------------------------------------------------------- */
 
 static void load_free(load *l) {
+        l->rows.is_orphaned = l->rows.is_running;
+        if (l->rows.is_orphaned) {
+                rq_timer_cancel(&l->next_turn);
+                return;
+        }
         quota_release(&l->slot);
         l->source = load_source_free(l->source);
         l->table = load_table_free(l->table);
@@ -355,6 +370,23 @@ static rq_err refuse_table(char problem[static LOAD_SOURCE_PROBLEM_BYTES], const
         return RQ_EINVAL;
 }
 
+static void parse_rows(parsing *job) {
+        load *l = RQ_LIST_ENTRY(job, load, rows.parsing);
+        l->rows.err = load_table_read(l->table, &l->text, l->rows.is_last, &l->data, LOAD_CHUNK_DATA_BYTES,
+                                      &l->gathered, l->rows.problem);
+}
+
+static rq_err take_rows(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES]) {
+        l->goes_on = l->rows.err >= 0 && !l->gathered && (l->rows.has_new_text || l->data.size > l->rows.data_bytes);
+        if (l->goes_on)
+                rq_timer_set(&l->next_turn, 0); /* a timer, so that the loop looks at all sockets first */
+        if (l->rows.err < 0)
+                memcpy(problem, l->rows.problem, LOAD_SOURCE_PROBLEM_BYTES);
+        return l->rows.err;
+}
+
+static void on_rows_parsed(parsing *job, exchange *client);
+
 /* Makes rows of CSV or JSON. Each turn of the loop looks at some text only, since a small packed
  * file can hold hours of lines that come to nothing. */
 static rq_err gather_rows(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES]) {
@@ -366,14 +398,21 @@ static rq_err gather_rows(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES
         if (r >= 0 && load_source_kind(l->source) == LOAD_DATABASE)
                 r = refuse_table(problem, "the file is a SQLite database, which replaces the whole database: omit "
                                  "table=");
-        const size_t more = l->text.size - text;
-        if (r >= 0)
-                r = load_table_read(l->table, &l->text, l->complete && load_source_is_read(l->source) && !l->is_part,
-                                    &l->data, LOAD_CHUNK_DATA_BYTES, &l->gathered, problem);
-        l->goes_on = r >= 0 && !l->gathered && (more > 0 || l->data.size > data);
-        if (l->goes_on)
-                rq_timer_set(&l->next_turn, 0); /* a timer, so that the loop looks at all sockets first */
-        return r;
+        if (r < 0)
+                return r;
+        l->rows.has_new_text = l->text.size > text;
+        l->rows.data_bytes = data;
+        l->rows.was_complete = l->complete;
+        l->rows.is_last = l->complete && load_source_is_read(l->source) && !l->is_part;
+        if (l->text.size > LONG_ROW_BYTES) {
+                l->rows.is_running = true;
+                l->rows.parsing = (parsing) { .run = parse_rows, .done = on_rows_parsed };
+                http_conn_throttle(l->client->conn, true);
+                parsing_start(&l->rows.parsing, l->client);
+                return RQ_OK;
+        }
+        parse_rows(&l->rows.parsing);
+        return take_rows(l, problem);
 }
 
 static void on_next_turn(void *arg) {
@@ -414,9 +453,9 @@ static rq_err gather_fed(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES]
 }
 
 /* Gathers the next piece. False: the load has failed. */
-static bool gather(load *l) {
+static bool gather(load *l, rq_err (*from)(load *l, char problem[static LOAD_SOURCE_PROBLEM_BYTES])) {
         char problem[LOAD_SOURCE_PROBLEM_BYTES], text[LOAD_SOURCE_PROBLEM_BYTES + 32];
-        rq_err r = (l->feed != NULL ? gather_fed : l->table != NULL ? gather_rows : gather_file)(l, problem);
+        const rq_err r = from(l, problem);
         if (r >= 0)
                 return true;
         (void) snprintf(text, sizeof text, "%s: %s", nothing_done(l), r == RQ_ENOMEM ? "out of memory" : problem);
@@ -527,14 +566,7 @@ static void show(load *l) {
         rq_buf_done(&answer);
 }
 
-/* Does what can be done now. The load may be gone afterwards. */
-static void pump(load *l) {
-        if (l->known.size > 0) {
-                skip(l);
-                return;
-        }
-        if (!gather(l))
-                return;
+static void use_gathered(load *l) {
         if (l->is_shown) {
                 show(l);
                 return;
@@ -556,6 +588,30 @@ static void pump(load *l) {
                 fail_invalid(l, "nothing was loaded: the file is empty");
         else if (may_begin(l))
                 send_next(l);
+}
+
+/* Does what can be done now. The load may be gone afterwards. */
+static void pump(load *l) {
+        if (l->known.size > 0)
+                skip(l);
+        else if (!l->rows.is_running &&
+                 gather(l, l->feed != NULL ? gather_fed : l->table != NULL ? gather_rows : gather_file) &&
+                 !l->rows.is_running)
+                use_gathered(l);
+}
+
+static void on_rows_parsed(parsing *job, exchange *client) {
+        load *l = RQ_LIST_ENTRY(job, load, rows.parsing);
+        l->rows.is_running = false;
+        if (l->rows.is_orphaned) {
+                load_free(l);
+        } else if (client != NULL && l->known.size == 0) {
+                /* Input that came meanwhile has had no turn. */
+                l->rows.has_new_text |= load_source_has_more(l->source) || l->complete != l->rows.was_complete;
+                http_conn_throttle(client->conn, false);
+                if (gather(l, take_rows))
+                        use_gathered(l);
+        }
 }
 
 /* --- from the client ------------------------------------------------------------------ */

@@ -1,9 +1,16 @@
 #include "hrana/look_ahead.h"
 
+/* Each of a million statements may name the same stored text, so a long one is not looked at. */
+static bool is_known(const hrana_stream *s, const hrana_statement *statement, rq_bytes *ret_sql) {
+        enum { STORED_BYTES_MAX = 4096 };
+        return hrana_stream_sql(s, &statement->sql, ret_sql) &&
+               (statement->sql.has_text || ret_sql->size <= STORED_BYTES_MAX);
+}
+
 static bool heeds(const hrana_stream *s, const hrana_statement *statement) {
         sql_setting_act act;
         rq_bytes sql;
-        return !hrana_stream_sql(s, &statement->sql, &sql) || sql_setting_of(sql, &act) == SQL_SETTINGS;
+        return !is_known(s, statement, &sql) || sql_setting_of(sql, &act) == SQL_SETTINGS;
 }
 
 static bool writes(const hrana_stream *s, const hrana_statement *statement) {
@@ -13,7 +20,7 @@ static bool writes(const hrana_stream *s, const hrana_statement *statement) {
 
 static bool is_more_than_read(const hrana_stream *s, const hrana_statement *statement) {
         rq_bytes sql;
-        return !hrana_stream_sql(s, &statement->sql, &sql) || !sql_only_reads(sql);
+        return !is_known(s, statement, &sql) || !sql_only_reads(sql);
 }
 
 static bool lacks_text(const hrana_stream *s, const hrana_statement *statement) {

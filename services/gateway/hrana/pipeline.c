@@ -1,8 +1,6 @@
 #include "hrana/pipeline.h"
 
 #include "base/cleanup.h"
-#include "hrana/before_hrana.h"
-#include "hrana/json.h"
 #include "hrana/look_ahead.h"
 #include "hrana/pipeline_answers.h"
 
@@ -10,25 +8,14 @@ enum { LOOK_AHEAD_MAX = 16 }; /* requests of a pipeline; behind that something f
 
 /* --- before they run ---------------------------------------------------------------- */
 
-/* Reads the sole request of a body that is not a pipeline. */
-static rq_err read_sole_request(const pipeline *p, rq_arena *arena, hrana_request *ret_request,
-                                char problem[static HRANA_PROBLEM_BYTES]) {
-        if (p->form == FORM_CURSOR)
-                return hrana_body_batch(&p->body, arena, ret_request, problem);
-        if (p->form == FORM_SINGLE)
-                return hrana_json_of_kind(arena, p->body.root, p->request.kind, ret_request, problem);
-        return before_hrana_read(arena, p->body.root, ret_request, problem);
-}
-
 bool pipeline_visit(const pipeline *p, bool (*visit)(const hrana_request *request, void *arg), void *arg) {
-        hrana_body rest = p->body;
+        if (p->in.form != FORM_PIPELINE)
+                return p->in.sole_problem[0] == '\0' && visit(&p->in.sole, arg);
+        hrana_body rest = p->in.body;
         rq_arena *arena = rq_arena_new();
         hrana_request request;
         char problem[HRANA_PROBLEM_BYTES];
-        bool good = arena != NULL, any = p->form == FORM_PIPELINE;
-        if (good && !any)
-                good = read_sole_request(p, arena, &request, problem) >= 0 && problem[0] == '\0' &&
-                       visit(&request, arg);
+        bool good = arena != NULL, any = true;
         while (good && any)
                 good = hrana_body_next(&rest, arena, &any, &request, problem) >= 0 &&
                        (!any || (problem[0] == '\0' && visit(&request, arg)));
@@ -42,9 +29,9 @@ static bool leaves_open(const hrana_request *request, void *arg) {
 }
 
 bool pipeline_closes(pipeline *p) {
-        if (p->form == FORM_PIPELINE && !RQ_TAKE(p->knows_close, true))
+        if (p->in.form == FORM_PIPELINE && !RQ_TAKE(p->knows_close, true))
                 p->has_close = !pipeline_visit(p, leaves_open, NULL);
-        return p->form == FORM_PIPELINE ? p->has_close : p->form != FORM_CURSOR;
+        return p->in.form == FORM_PIPELINE ? p->has_close : p->in.form != FORM_CURSOR;
 }
 
 static bool ends_stream(hrana_run *run) { return pipeline_closes(pipeline_of(run->work.client)); }
@@ -59,7 +46,7 @@ static void go_on(exchange *ex);
 
 static bool goes_on(const hrana_run *run) {
         const pipeline *p = pipeline_of(run->work.client);
-        hrana_body rest = p->body;
+        hrana_body rest = p->in.body;
         rq_arena *arena = rq_arena_new();
         hrana_request request;
         char problem[HRANA_PROBLEM_BYTES];
@@ -79,7 +66,7 @@ static void on_done(hrana_run *run) {
         exchange *ex = run->work.client;
         pipeline *p = pipeline_of(ex);
         if (p->err >= 0)
-                p->err = hrana_put_result(&p->results, p->body.encoding, p->request.kind, run->failed,
+                p->err = hrana_put_result(&p->results, p->in.body.encoding, p->request.kind, run->failed,
                                           rq_buf_bytes(&run->answer));
         hrana_run_drop_answer(run);
         p->closed |= p->request.kind == HRANA_CLOSE && !run->failed;
@@ -88,8 +75,11 @@ static void on_done(hrana_run *run) {
                 go_on(ex);
 }
 
+static void on_pause_over(hrana_run *run) { go_on(run->work.client); }
+
 static void go_on(exchange *ex) {
         pipeline *p = pipeline_of(ex);
+        uint64_t since_us = 0;
         char problem[HRANA_PROBLEM_BYTES];
         bool any;
         do {
@@ -97,7 +87,7 @@ static void go_on(exchange *ex) {
                         pipeline_answer(ex);
                         return;
                 }
-                if (hrana_body_next(&p->body, p->arena, &any, &p->request, problem) < 0) {
+                if (hrana_body_next(&p->in.body, p->arena ?: p->in.arena, &any, &p->request, problem) < 0) {
                         hrana_refuse_busy(ex);
                         return;
                 }
@@ -115,7 +105,7 @@ static void go_on(exchange *ex) {
                 else
                         hrana_run_start(&p->run, &p->request);
                 p->inside = false;
-        } while (p->again);
+        } while (p->again && !hrana_run_pauses(&p->run, &since_us, on_pause_over));
 }
 
 static bool never(const hrana_run *run) {
@@ -127,14 +117,12 @@ static void on_sole_done(hrana_run *run) { pipeline_answer(run->work.client); }
 
 static void run_sole_request(exchange *ex) {
         pipeline *p = pipeline_of(ex);
-        char problem[HRANA_PROBLEM_BYTES];
-        if (read_sole_request(p, p->arena, &p->request, problem) < 0) {
-                hrana_refuse_busy(ex);
-        } else if (problem[0] != '\0') {
-                hrana_refuse_invalid(ex, problem);
+        if (p->in.sole_problem[0] != '\0') {
+                hrana_refuse_invalid(ex, p->in.sole_problem);
         } else {
-                p->run.as_entries = p->form != FORM_SINGLE;
-                p->run.goes_on = p->form == FORM_CURSOR || p->run.lock.named != NULL ? NULL : never;
+                p->request = p->in.sole;
+                p->run.as_entries = p->in.form != FORM_SINGLE;
+                p->run.goes_on = p->in.form == FORM_CURSOR || p->run.lock.named != NULL ? NULL : never;
                 p->run.done = on_sole_done;
                 hrana_run_start(&p->run, &p->request);
         }
@@ -142,19 +130,19 @@ static void run_sole_request(exchange *ex) {
 
 void pipeline_run(exchange *ex) {
         pipeline *p = pipeline_of(ex);
-        if (p->form != FORM_PIPELINE)
+        if (p->in.form != FORM_PIPELINE)
                 run_sole_request(ex);
-        else if (!p->body.is_pipeline)
+        else if (!p->in.body.is_pipeline)
                 hrana_refuse_invalid(ex, "the body is to be {\"baton\":...,\"requests\":[...]}");
-        else if (hrana_put_begin(&p->results, p->body.encoding) < 0)
+        else if (hrana_put_begin(&p->results, p->in.body.encoding) < 0)
                 hrana_refuse_busy(ex);
         else
                 go_on(ex);
 }
 
-pipeline *pipeline_new(exchange *ex) {
+pipeline *pipeline_new(exchange *ex, hrana_encoding encoding) {
         pipeline *p = calloc(1, sizeof *p);
-        if (p == NULL || (p->arena = rq_arena_new()) == NULL) {
+        if (p == NULL || (encoding == HRANA_PROTOBUF && (p->arena = rq_arena_new()) == NULL)) {
                 free(p);
                 return NULL;
         }
@@ -176,5 +164,6 @@ void pipeline_free(exchange *ex) {
         rq_buf_done(&p->results);
         rq_buf_done(&p->base_url);
         (void) rq_arena_free(p->arena);
+        hrana_input_done(&p->in);
         free(p);
 }

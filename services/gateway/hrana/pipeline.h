@@ -2,15 +2,13 @@
 #ifndef RQ_GATEWAY_HRANA_PIPELINE_H
 #define RQ_GATEWAY_HRANA_PIPELINE_H
 
-#include "hrana/http_body.h"
+#include "hrana/input.h"
 #include "hrana/memory.h"
 #include "hrana/relayed.h"
 #include "hrana/run.h"
 #include "hrana/streams.h"
 
 #define PROTOCOL_ERROR "HRANA_PROTO_ERROR"
-
-typedef enum body_form { FORM_PIPELINE, FORM_CURSOR, FORM_SINGLE, FORM_STATEMENTS } body_form;
 
 typedef struct pipeline {
         hrana_run run;
@@ -21,12 +19,10 @@ typedef struct pipeline {
         bool is_open;            /* the baton's stream was found */
         bool expired;            /* sent again, with a baton whose transaction wasn't committed */
         bool is_of_socket;       /* rq-proxy relays it from a WebSocket */
-        bool is_empty;           /* it has no requests: rq-proxy checks credentials with it */
         socket_relay relay;
         socket_report report;
-        body_form form;
-        rq_arena *arena;         /* of requests */
-        hrana_body body;
+        hrana_input in;          /* rq-proxy checks credentials with an empty one */
+        rq_arena *arena;         /* of a request in Protobuf; NULL for JSON, which uses the input's */
         hrana_request request;
         rq_buf results;
         rq_buf base_url;         /* of a named database */
@@ -47,7 +43,7 @@ _Static_assert(sizeof(hrana_exchange) <= EXCHANGE_OWN_BYTES, "it has its place i
 static inline pipeline *pipeline_of(exchange *ex) { return ((hrana_exchange *) exchange_own(ex))->pipeline; }
 
 /* NULL: no memory. */
-pipeline *pipeline_new(exchange *ex);
+pipeline *pipeline_new(exchange *ex, hrana_encoding encoding);
 /* For ex->on_free. */
 void pipeline_free(exchange *ex);
 

@@ -96,10 +96,10 @@ static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_seco
         char token[OPERATION_TOKEN_BYTES], report[SOCKET_REPORT_LINE_BYTES], ttl[TTL_LINE_BYTES],
              both[sizeof token + sizeof report + sizeof ttl];
         http_head head = { .status = 200,
-                           .content_type = hrana_content_type(p->body.encoding),
+                           .content_type = hrana_content_type(p->in.body.encoding),
                            .served_by = true,
                            .fields = operation_token(ex, ex->op->done_index, token) };
-        if (p->report.sequels != 0 || (p->is_empty && ex->identity != NULL)) {
+        if (p->report.sequels != 0 || (p->in.is_empty && ex->identity != NULL)) {
                 (void) snprintf(both, sizeof both, "%s%s", head.fields != NULL ? head.fields : "",
                                 p->report.sequels != 0 ? socket_report_line(p->report, report)
                                                        : ttl_line(ex->identity, ttl));
@@ -129,7 +129,7 @@ static void answer_results(exchange *ex) {
         if (r >= 0)
                 r = keep_stream(ex, p, &name);
         if (r >= 0)
-                r = hrana_put_end(&p->results, p->body.encoding, name.baton, name.base_url);
+                r = hrana_put_end(&p->results, p->in.body.encoding, name.baton, name.base_url);
         answer(ex, r, &p->results, &nothing);
 }
 
@@ -139,16 +139,16 @@ static void answer_entries(exchange *ex) {
         stream_name name;
         rq_err r = keep_stream(ex, p, &name);
         if (r >= 0)
-                r = hrana_put_cursor(&p->results, p->body.encoding, name.baton, name.base_url);
+                r = hrana_put_cursor(&p->results, p->in.body.encoding, name.baton, name.base_url);
         if (r >= 0)
-                r = hrana_put_entries(&entries, p->body.encoding, &p->run.answer);
+                r = hrana_put_entries(&entries, p->in.body.encoding, &p->run.answer);
         answer(ex, r, &p->results, &entries);
 }
 
 static void on_baton_checked(exchange *ex, const failure_answer *refusal) {
         if (refusal != NULL)
                 hrana_refuse_failed(ex, refusal);
-        else if (pipeline_of(ex)->form == FORM_CURSOR)
+        else if (pipeline_of(ex)->in.form == FORM_CURSOR)
                 answer_entries(ex);
         else
                 answer_results(ex);
@@ -203,9 +203,9 @@ void pipeline_answer(exchange *ex) {
                 hrana_refuse_stopped(ex, stop->status,
                                      stop->text.size > 0 ? (const char *) stop->text.data : "out of memory",
                                      stop->error);
-        else if (p->form == FORM_SINGLE)
+        else if (p->in.form == FORM_SINGLE)
                 answer_single(ex);
-        else if (p->form == FORM_STATEMENTS)
+        else if (p->in.form == FORM_STATEMENTS)
                 answer_statements(ex);
         else
                 answer_stream(ex);

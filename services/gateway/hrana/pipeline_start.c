@@ -39,8 +39,8 @@ static bool can_replay(const pipeline *p) {
 }
 
 static bool may_resume(const pipeline *p) {
-        return p->run.is_retried && hrana_baton_has_transaction(p->body.baton) &&
-               json_tree_member(p->body.root, RELAYED_RESUME) != NULL;
+        return p->run.is_retried && hrana_baton_has_transaction(p->in.body.baton) &&
+               json_tree_member(p->in.body.root, RELAYED_RESUME) != NULL;
 }
 
 /* The baton's transaction was not committed, and never will be. If an earlier attempt has written after its end, the
@@ -48,7 +48,7 @@ static bool may_resume(const pipeline *p) {
 static void resume(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         session *s = &p->stream.session;
-        if (!hrana_stream_begin_again(&p->stream, p->body.baton)) {
+        if (!hrana_stream_begin_again(&p->stream, p->in.body.baton)) {
                 p->run.lost = s->transaction;
                 s->phase = hrana_memory_is_empty(&p->memory) ? PHASE_IN_DOUBT : PHASE_OPEN;
         }
@@ -180,7 +180,7 @@ void pipeline_start(exchange *ex) {
         p->memory.deadline_us = ex->op->has_deadline && !p->memory.for_0_3 ? ex->op->key_deadline_us : 0;
         p->memory.keeps_order = p->run.is_retried = attempt != 0 && !p->memory.for_0_3;
         p->run.memory = has_key ? &p->memory : NULL;
-        bool is_open = hrana_streams_take(ex, p->body.baton, &p->stream);
+        bool is_open = hrana_streams_take(ex, p->in.body.baton, &p->stream);
         if (p->run.lock.named != NULL)
                 named_resume_stream(&p->run.lock, &p->stream.session);
         if (has_key && p->stream.session.phase == PHASE_IN_DOUBT) { /* an earlier attempt may have left its answers */

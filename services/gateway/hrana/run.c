@@ -2,12 +2,16 @@
 
 #include <stdlib.h>
 
+#include "base/cleanup.h"
+#include "base/clock.h"
 #include "cluster/idempotency.h"
 #include "hrana/look_ahead.h"
 #include "hrana/lost_transaction.h"
 #include "hrana/results.h"
 #include "messages/statement.h"
 #include "request/tally.h"
+
+enum { BUSY_US_MAX = 5000, SCANNED_BYTES_MAX = 128 * 1024 * 1024 };
 
 typedef enum outcome { SKIPPED, DONE, FAILED } outcome;
 
@@ -125,10 +129,15 @@ static bool needs(const hrana_condition *c, uint32_t step) {
 
 /* --- a batch that is a transaction ------------------------------------------------ */
 
+static rq_bytes sql_at(const hrana_run *run, uint32_t i) {
+        rq_bytes sql;
+        return hrana_stream_sql(run->stream, &statement_at(run, i)->sql, &sql) ? sql : (rq_bytes) {0};
+}
+
 static sql_move move_at(const hrana_run *run, uint32_t i) {
-        rq_bytes sql, name;
-        const bool known = hrana_stream_sql(run->stream, &statement_at(run, i)->sql, &sql);
-        return known && sql.size > 0 ? sql_move_of(sql, &name) : SQL_SAVEPOINT;
+        rq_bytes name;
+        const rq_bytes sql = sql_at(run, i);
+        return sql.size > 0 ? sql_move_of(sql, &name) : SQL_SAVEPOINT;
 }
 
 /* Whether the condition would hold if the steps before i were done, and step i came to o. */
@@ -151,9 +160,11 @@ static uint32_t find_commit(hrana_run *run) {
         const hrana_request *request = run->request;
         uint32_t i = run->step + 1;
         run->outcomes[run->step] = DONE;
-        while (i < request->step_count && needs(request->steps[i].condition, i - 1) &&
-               would_hold(run, request->steps[i].condition, i - 1, DONE) && move_at(run, i) == SQL_STAYS)
-                i++;
+        /* A stored text may be used a million times. No request has room for that, so the rest isn't looked at. */
+        for (uint64_t bytes = 0; i < request->step_count && bytes <= SCANNED_BYTES_MAX; bytes += sql_at(run, i++).size)
+                if (!needs(request->steps[i].condition, i - 1) ||
+                    !would_hold(run, request->steps[i].condition, i - 1, DONE) || move_at(run, i) != SQL_STAYS)
+                        break;
         if (i + 1 >= request->step_count || !needs(request->steps[i].condition, i - 1) ||
             !would_hold(run, request->steps[i].condition, i - 1, DONE) || move_at(run, i) != SQL_COMMIT ||
             move_at(run, i + 1) != SQL_ROLLBACK)
@@ -400,7 +411,26 @@ static void finish(hrana_run *run) {
         run->done(run);
 }
 
+static void on_pause_over(void *arg) {
+        hrana_run *run = arg;
+        void (*resume)(hrana_run *) = RQ_TAKE(run->after_pause, NULL);
+        resume(run);
+}
+
+bool hrana_run_pauses(hrana_run *run, uint64_t *since_us, void (*resume)(hrana_run *run)) {
+        const uint64_t now_us = rq_clock_mono_us();
+        *since_us = *since_us ?: now_us;
+        if (now_us - *since_us < BUSY_US_MAX)
+                return false;
+        if (run->pause.event == NULL && rq_timer_init(&run->pause, run->work.client->gw->loop, on_pause_over, run) < 0)
+                return false;
+        run->after_pause = resume;
+        rq_timer_set(&run->pause, 0); /* a timer, so that the loop looks at all sockets first */
+        return true;
+}
+
 static void go_on(hrana_run *run) {
+        uint64_t since_us = 0;
         const hrana_request *request = run->request;
         const uint32_t count = is_batch(run) ? request->step_count : 1;
         while (run->step < count && run->stop.status == 0) {
@@ -409,7 +439,7 @@ static void go_on(hrana_run *run) {
                         skip_step(run);
                 else
                         start_step(run);
-                if (run->work.waiting)
+                if (run->work.waiting || (run->step < count && hrana_run_pauses(run, &since_us, go_on)))
                         return;
         }
         finish(run);
@@ -509,6 +539,7 @@ void hrana_run_drop_answer(hrana_run *run) {
 }
 
 void hrana_run_done(hrana_run *run) {
+        rq_timer_done(&run->pause);
         session_work_done(&run->work);
         named_unlock(&run->lock);
         rq_buf_done(&run->answer);

@@ -48,6 +48,8 @@ struct hrana_run {
         rq_buf errors;
         bool has_replayed;       /* a call had its result from an earlier attempt */
         bool undone;             /* the batch's transaction has failed, and its ROLLBACK is still to come */
+        rq_timer pause;          /* for hrana_run_pauses() */
+        void (*after_pause)(hrana_run *run); /* NULL: it doesn't pause */
 };
 
 /* Sets a run up. */
@@ -55,6 +57,10 @@ void hrana_run_init(hrana_run *run, hrana_stream *stream, exchange *client, void
 
 /* done is called later or at once. The request stays as it is until then. */
 void hrana_run_start(hrana_run *run, const hrana_request *request);
+
+/* For a loop over steps or requests that need no call, of which a body can have a million. *since_us: 0 at first.
+ * True: the loop has run for long, and must return; resume is called after the other clients were served. */
+bool hrana_run_pauses(hrana_run *run, uint64_t *since_us, void (*resume)(hrana_run *run));
 
 /* Instead: the request can't be done as it is. */
 void hrana_run_refuse(hrana_run *run, const char *problem, const char *code, error_code error);

@@ -10,7 +10,7 @@ enum { WAITING_BYTES_MAX = 128 * 1024 * 1024 }; /* so that one socket never uses
 
 void hrana_socket_pace(const hrana_socket *s) {
         http_conn_throttle(s->ex->conn, s->held || s->check != 0 || s->waiting >= HRANA_SOCKET_REQUESTS_MAX ||
-                                                s->waiting_bytes >= WAITING_BYTES_MAX);
+                                                s->waiting_bytes >= WAITING_BYTES_MAX || s->ex->parsing != NULL);
 }
 
 bool hrana_socket_must_read(hrana_socket *s) {
@@ -26,7 +26,7 @@ void hrana_socket_end(hrana_socket *s, unsigned code, const char *why) {
 
 bool hrana_socket_take_input(hrana_socket *s) {
         return share_take_body(s->ex, s->frames.in.size - s->frames.at + s->frames.fragments.size + s->waiting_bytes +
-                                              s->texts.bytes);
+                                              s->parsed_bytes + s->texts.bytes);
 }
 
 void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message) {

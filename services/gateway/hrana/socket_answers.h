@@ -11,6 +11,7 @@ typedef struct hrana_socket {
         exchange *ex;
         hrana_encoding encoding;
         websocket frames;
+        size_t parsed_bytes;     /* of the message that ex->parsing has */
         rq_list streams;
         uint32_t stream_count, waiting;
         size_t waiting_bytes;    /* of the waiting requests */

@@ -371,7 +371,7 @@ void socket_streams_go_on(hrana_socket *s) {
                 socket_stream *stream = RQ_LIST_ENTRY(node, socket_stream, node);
                 next = node->next;
                 if (stream->first != NULL && !stream->inside && !stream->run.work.waiting &&
-                    !stream->run.lock.is_waiting)
+                    stream->run.after_pause == NULL && !stream->run.lock.is_waiting)
                         go_on(stream);
                 if (exchange_find(&gw->exchanges, id) == NULL)
                         return;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/hex.h"
 #include "load_rows.h"
 
@@ -22,8 +23,7 @@ typedef struct rewriter {
         rq_bytes text;
         rq_buf copy;
         size_t done;      /* so much of the text is in the copy, or replaced */
-        char **names;     /* of the columns so far, as JSON has them */
-        size_t count;
+        json_t *names;    /* of the columns so far, as JSON has them; each with the last number that it was given */
         rq_err err;
 } rewriter;
 
@@ -44,34 +44,25 @@ static void replace(rewriter *w, size_t from, size_t to, const char *format, ...
         w->done = to;
 }
 
-static bool is_taken(const rewriter *w, const char *name) {
-        size_t i = 0;
-        while (i < w->count && strcmp(w->names[i], name) != 0)
-                i++;
-        return i < w->count;
-}
-
 /* The second column with the name id becomes id_2, as in CSV. */
 static void take_name(rewriter *w, size_t from, size_t to) {
+        RQ_CLEANUP(rq_freep) char *name = NULL;
         const int size = (int) (to - from);
         const char *text = (const char *) w->text.data + from;
-        char *name = NULL;
-        unsigned number = 1;
-        if (w->count == LOAD_ROWS_COLUMNS_MAX) /* who counts the columns refuses them */
+        if (json_object_size(w->names) == LOAD_ROWS_COLUMNS_MAX) /* who counts the columns refuses them */
                 return;
-        if (asprintf(&name, "%.*s", size, text) < 0)
-                name = NULL;
-        while (name != NULL && is_taken(w, name)) {
+        name = strndup(text, (size_t) size);
+        json_t *last = json_object_get(w->names, name);
+        unsigned number = last != NULL ? (unsigned) json_integer_value(last) : 1;
+        while (json_object_get(w->names, name) != NULL) {
                 free(name);
                 if (asprintf(&name, "%.*s_%u", size, text, ++number) < 0)
                         name = NULL;
         }
-        if (name == NULL) {
+        (void) json_integer_set(last, number);
+        if (json_object_set_new_nocheck(w->names, name, json_integer(1)) != 0)
                 w->err = RQ_ENOMEM;
-                return;
-        }
-        w->names[w->count++] = name;
-        if (number > 1)
+        else if (number > 1)
                 replace(w, to, to, "_%u", number);
 }
 
@@ -149,16 +140,14 @@ json_t *json_row_read(rq_bytes text, json_error_t *error) {
         if (object != NULL || (!may_have_blobs && json_error_code(error) != json_error_numeric_overflow &&
                                json_error_code(error) != json_error_duplicate_key))
                 return object;
-        rewriter w = { .text = text, .names = calloc(LOAD_ROWS_COLUMNS_MAX, sizeof *w.names) };
+        rewriter w = { .text = text, .names = json_object() };
         if (w.names != NULL)
                 rewrite(&w);
         if (w.names != NULL && w.err >= 0)
                 object = json_loadb((const char *) w.copy.data, w.copy.size, FLAGS, error);
         else
                 *error = (json_error_t) { .text = "out of memory" };
-        while (w.count > 0)
-                free(w.names[--w.count]);
-        free(w.names);
+        json_decref(w.names);
         rq_buf_done(&w.copy);
         return object;
 }

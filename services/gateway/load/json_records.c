@@ -273,7 +273,7 @@ rq_err json_records_read(json_records *r, rq_bytes *in, bool last, rq_buf *out, 
                         if (e < 0 || waits || r->is_inside)
                                 json_decref(object);
                         if (e < 0 || waits) {
-                                r->wanted = in->size + 1;
+                                r->wanted = in->size + in->size / 2;
                                 return e;
                         }
                         if (r->is_inside)

@@ -13,7 +13,7 @@ typedef struct endpoint_functions {
          * All other functions are NULL then. path: decoded. */
         void (*answer)(gateway *gw, http_conn *conn, rq_bytes path);
         void (*begin)(exchange *ex);                /* the headers are complete */
-        /* For BODY_SQL and BODY_ANY; other bodies are gathered in ex->body. */
+        /* It must enforce the row's limit. NULL: the body is gathered in ex->body. */
         void (*body)(exchange *ex, rq_bytes piece);
         void (*complete)(exchange *ex);             /* the body is complete, and what the row waits for has come */
         void (*drained)(exchange *ex);              /* little of the answer is queued. NULL: backend_give_credit() */

@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log_fields.h"
+#include "request/parsing.h"
 
 enum {
         SLOT_BITS        = 20,
@@ -155,6 +156,8 @@ void exchange_free(exchange *ex) {
         wheel_cancel(&pool->deadlines, &ex->deadline);
         rq_list_remove(&ex->waiting);
         rq_list_remove(&ex->arriving);
+        if (ex->parsing != NULL)
+                parsing_abandon(ex->parsing);
         if (ex->on_free != NULL)
                 ex->on_free(ex);
         pool->hooks->reset(ex);

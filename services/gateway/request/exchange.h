@@ -21,6 +21,7 @@
 #include "users/permissions.h"
 
 typedef struct endpoint endpoint;
+typedef struct parsing parsing;
 
 enum { EXCHANGE_OWN_BYTES = 64 };
 
@@ -66,6 +67,7 @@ struct exchange {
         usage_counts tally;        /* request/tally.h */
         rq_buf user;               /* its client's verified name; empty: anonymous */
         rq_buf body;               /* unless the endpoint parses it as it arrives */
+        parsing *parsing;          /* of its input, on another thread; NULL: none */
         struct {                   /* what it has of its database's shares (request/shares.h), until it ends */
                 quota_hold slot;   /* as a request, a reader of changes or a WebSocket's stream */
                 quota_hold body, read;

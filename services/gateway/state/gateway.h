@@ -19,7 +19,7 @@
 #include "ipc/ipc_endpoint.h"
 #include "json/json_body.h"
 #include "log/log.h"
-#include "loop/loop.h"
+#include "loop/background.h"
 #include "record.h"
 #include "share/quota.h"
 #include "state/config.h"
@@ -145,6 +145,7 @@ typedef struct gateway {
         uint64_t last_backup_wall_us; /* when the last backup was sent whole; 0: none was */
 
         exchange_pool exchanges;
+        rq_background *parser;         /* request/parsing.h */
         quota quotas[RESOURCE_LAST_OF_GATEWAY + 1]; /* request/shares.h */
         rq_timer otlp_timer;          /* otlp.h */
         struct alarm_watch *alarms;   /* alarms/alarm_watch.h */

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""Large inputs are parsed off the gateway's loop, with the same results as small ones. No test measures elapsed time."""
+
+import contextlib
+import json
+import os
+import pathlib
+import struct
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+from access import harness
+from tenants.exhaust import new_tenant
+from tenants.exhausters import CLOSE, execute
+from tenants.tenant import MIB
+
+PADDING = [[1, 2.5, "three"]] * 70_000    # ignored by libSQL's protocol, and slow to parse
+
+
+@contextlib.contextmanager
+def off_the_loop(c, node):
+    pid = node.find("rq-gateway")[0].pid
+
+    def cpu_ns():
+        threads = {int(task.name): int((task / "schedstat").read_text().split()[0]) for task in pathlib.Path("/proc/%d/task" % pid).iterdir()}
+        return threads.pop(pid), sum(threads.values())
+    before = cpu_ns()
+    yield
+    loop, others = (now - then for now, then in zip(cpu_ns(), before))
+    c.check(others > loop / 2, "the loop has used %d ns, and other threads %d" % (loop, others))
+
+
+def started(c):
+    admin = harness.started(c)
+    return admin, new_tenant(admin, "a")
+
+
+def value_of(result):
+    return result["rows"][0][0]["value"]
+
+
+def a_large_pipeline(c):
+    admin, tenant = started(c)
+    with off_the_loop(c, admin.node):
+        results = json.loads(tenant.request("POST", "/v2/pipeline", {"padding": PADDING, "requests": [
+            execute("SELECT 1"), {"type": "nonsense"}, execute("SELECT 3"), CLOSE, execute("SELECT 5")]}).body)["results"]
+    c.check([value_of(results[i]["response"]["result"]) for i in (0, 2)] == ["1", "3"], results)
+    c.check("isn't known" in results[1]["error"]["message"] and "closed" in results[4]["error"]["message"], results)
+    c.check(value_of(tenant.post("/v1/execute", {"padding": PADDING, "stmt": {"sql": "SELECT 7"}})["result"]) == "7", "a single request")
+    c.check(tenant.request("POST", "/v2/pipeline", json.dumps({"padding": PADDING}).encode()[:-1]).status == 400, "a truncated body")
+
+
+def many_steps_without_a_call(c):
+    """The gateway pauses among them, and continues where it was."""
+    _, tenant = started(c)
+    skipped = [{"condition": {"type": "error", "step": 0}, "stmt": {"sql": "SELECT 0"}}] * 100_000
+    steps = [{"stmt": {"sql": "BEGIN"}}, *skipped, {"stmt": {"sql": "SELECT 2"}}]
+    results = tenant.pipeline({"type": "batch", "batch": {"steps": steps}}, *[{"type": "get_autocommit"}] * 100_000, execute("SELECT 3"), CLOSE)["results"]
+    batch = results[0]["response"]["result"]["step_results"]
+    c.check(batch[1:-1] == [None] * len(skipped) and value_of(batch[-1]) == "2", "the batch")
+    c.check([r["response"]["is_autocommit"] for r in results[1:-2]] == [False] * 100_000 and value_of(results[-2]["response"]["result"]) == "3", "the requests")
+
+
+def a_large_socket_message_keeps_its_place(c):
+    admin, tenant = started(c)
+    socket = tenant.websocket()
+    socket.open_streams(1)
+    large = json.dumps({"type": "request", "request_id": 9, "padding": PADDING, "request": {**execute("UPDATE t SET v = v || 'b'"), "stream_id": 0}}).encode()
+    with off_the_loop(c, admin.node):
+        socket.send([{**execute("UPDATE t SET v = 'a'"), "stream_id": 0}])
+        socket.sock.sendall(struct.pack(">BBQI", 0x81, 0xff, len(large), 0) + large)
+        socket.send([{**execute("UPDATE t SET v = v || 'c'"), "stream_id": 0}])
+        socket.results(3)
+    c.check(admin.within("a").rows("SELECT v FROM t") == [("abc",)], "the order")
+
+
+def long_rows_are_loaded(c):
+    admin, tenant = started(c)
+    rows = [{"v": "first"}, {"v": PADDING}, {"v": "last"}]
+    with off_the_loop(c, admin.node):
+        tenant.post("/db/load?table=j", rows)
+    c.check([row[0] for row in admin.within("a").rows("SELECT v FROM j")] == ["first", json.dumps(PADDING, separators=(",", ":")), "last"], "JSON")
+    tenant.post("/db/load?table=c&header=yes", b'n,v\n1,"%s"\n2,x\n' % (b"y" * (3 * MIB)))
+    c.check(admin.within("a").rows("SELECT n, length(v) FROM c") == [(1, 3 * MIB), (2, 1)], "CSV")
+    c.check(tenant.request("POST", "/db/load?table=p&preview=whole&header=yes", b'n,v\n1,"%s"\n' % (b"y" * (3 * MIB))).status == 200, "a preview")
+    response = tenant.request("POST", "/db/load?table=w", json.dumps(rows).encode().replace(b'"last"', b"last"))
+    c.check(response.status == 400 and b"invalid token" in response.body, "an error after a long row: %s" % response.body)
+
+
+def equal_names_are_numbered(c):
+    """2000 of them once took seconds for each row."""
+    admin, tenant = started(c)
+    tenant.post("/db/load?table=few", b'{"a":1,"a_3":2,"a":3,"a":4,"a_2":5}\n')
+    c.check(admin.within("a").rows("SELECT group_concat(name) FROM pragma_table_info('few')") == [("a,a_3,a_2,a_4,a_2_2",)], "the names")
+    tenant.post("/db/load?table=many", (b"{%s}\n" % b",".join([b'"c":1'] * 2000)) * 30)
+    c.check(admin.within("a").rows("SELECT sum(c_2000) FROM many") == [(30,)], "the rows")
+
+
+def clients_leave_meanwhile(c):
+    admin, tenant = started(c)
+    gateway = admin.node.find("rq-gateway")[0].pid
+    for path, body in (("/v2/pipeline", {"padding": PADDING, "requests": []}), ("/db/load?table=j", [{"v": PADDING}])):
+        data = json.dumps(body).encode()
+        for _ in range(3):
+            tenant.begin("POST", path, data)
+        tenant.close()
+    c.check(value_of(tenant.post("/v1/execute", {"padding": PADDING, "stmt": {"sql": "SELECT 7"}})["result"]) == "7", "the next request")
+    c.check(admin.node.find("rq-gateway")[0].pid == gateway and admin.node.stop() == 0, "the gateway has stayed, and stops cleanly")
+
+
+def an_import_is_refused_while_it_arrives(c):
+    admin, _ = started(c)
+    head = "POST /access/import HTTP/1.1\r\nHost: rq\r\nAuthorization: %s\r\nContent-Length: %d\r\n\r\n" % (admin.authorization, 30 * MIB)
+    for items in ('{"name":"u"},' * 101_000, "1," * 1_100_000):
+        with contextlib.closing(admin.node.client()) as client:
+            response = client.raw((head + '{"format":1,"users":[' + items).encode(), time.monotonic() + 60)
+        c.check(response.status == 400 and b"at most 100000 operations" in response.body, "%d %s" % (response.status, response.body))
+    document = {"format": 1, "jwt_keys": [], "roles": [], "users": [{"name": "u%d" % i, "roles": []} for i in range(10_001)]}
+    c.check(admin.request("POST", "/access/import", document).status == 409, "one user too many")
+    document["users"].pop()
+    key = {"Idempotency-Key": "k"}
+    c.check(admin.json("POST", "/access/import", document, key)["index"] == admin.json("POST", "/access/import", document, key)["index"], "a repetition")
+
+
+if __name__ == "__main__":
+    sys.exit(cases.main([a_large_pipeline, many_steps_without_a_call, a_large_socket_message_keeps_its_place, long_rows_are_loaded,
+                         equal_names_are_numbered, clients_leave_meanwhile, an_import_is_refused_while_it_arrives],
+                        cases.Case, cases.arguments(__doc__).parse_args()))
