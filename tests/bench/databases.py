@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Named databases against their targets, on one node. Takes about six minutes, and 4 GB of disk. Exits with 1 if a target is missed.
+"""Named databases against their targets. Takes about 30 minutes, and 4 GB of disk. Exits with 1 if a target is missed.
 
 costs.py checks the remaining target: the instruction budgets of the default database.
 """
@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from cluster_nodes import ask, document, wait_for
+from database_neighbors import RESOURCES, Neighbors
 from rqnode import Node, exit_on_sigterm
 
 PATIENCE = 300
@@ -201,9 +202,21 @@ def measure_throughput(args, nodes):
     yield report("CPU-heavy writes, two databases compared with one", two / one, "times", 1.5, "%.0f instead of %.0f per second" % (two, one), at_least=True)
 
 
+def measure_neighbors(args, nodes):
+    """A quiet database's requests while another one exhausts a resource, compared with those next to two busy loops."""
+    bench = Neighbors(args, nodes)
+    control = bench.next_to_busy_loops()
+    print("%-52s p99 %.1f ms, %d failed, %d elections" % ("control: two busy loops", p99(control.times), len(control.failures), control.elections), flush=True)
+    for name in args.resource or RESOURCES:
+        run = bench.next_to_exhauster(RESOURCES[name]())
+        yield report(name + ": p99 compared with the control", p99(run.times) / p99(control.times), "times", 3, "%.1f ms; %s" % (p99(run.times), run.usage))
+        yield report("  failed requests of %d" % len(run.times), len(run.failures), "", 0, "".join(run.failures[:1])[:200])
+        yield report("  elections", run.elections, "", 0)
+
+
 def main():
     parts = {"idle": measure_idle, "creation": measure_creation, "active": measure_active, "own-write": measure_own_write,
-             "isolation": measure_isolation, "throughput": measure_throughput}
+             "isolation": measure_isolation, "throughput": measure_throughput, "neighbors": measure_neighbors}
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
@@ -211,6 +224,8 @@ def main():
     parser.add_argument("--databases", type=int, default=1000)
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
     parser.add_argument("--long-write", type=float, default=20, metavar="SECONDS")
+    parser.add_argument("--resource", choices=RESOURCES, action="append", metavar="NAME", help="for neighbors (default: all): " + ", ".join(RESOURCES))
+    parser.add_argument("--exhaust", type=float, default=30, metavar="SECONDS", help="for how long each resource stays exhausted")
     args = parser.parse_args()
     exit_on_sigterm()
     met = []
