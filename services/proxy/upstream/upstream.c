@@ -19,6 +19,7 @@ enum {
         OPENING_MAX     = 16,        /* likewise, for tickets */
         FEW_BUSY        = 16,        /* an owner that uses more connections… */
         SPARE_COUNT     = 4,         /* …leaves so many idle, so that neighbors and probes need no handshake */
+        PROBE_BUSY      = 4,         /* with so many in use, one stays idle: a probe's handshake would wait behind others */
         NEW_US          = 1000 * 1000, /* for so long, a connection that was never used counts as new */
 };
 enum { HANDSHAKE_OF_PROXY, HANDSHAKE_OF_TICKETS }; /* owners */
@@ -191,7 +192,7 @@ static bool is_within_share(void *pool, fair_entry *entry) {
 static bool can_be_served(void *arg, fair_entry *entry) {
         upstream_pool *pool = arg;
         const upstream_ticket *ticket = ticket_of(entry);
-        if (pool->idle_count == 0 ||
+        if (pool->idle_count <= (pool->busy_count >= PROBE_BUSY) ||
             (pool->idle_count <= SPARE_COUNT && quota_held(&pool->shares, ticket->owner) >= FEW_BUSY))
                 return false;
         if (ticket->needs_new &&

@@ -29,6 +29,7 @@ class Gate(Tap):
         self.accepts, self.passes = threading.Event(), threading.Event()
         self.accepts.set()
         self.passes.set()
+        self.passed = 0    # about the number of requests
         super().__init__(node, Faults())
 
     def serve(self, proxy: socket.socket) -> None:
@@ -39,6 +40,7 @@ class Gate(Tap):
         while data := proxy.recv(1 << 16):
             self.passes.wait()
             node.sendall(data)
+            self.passed += 1
 
 
 def https_node(c: cases.Case) -> tuple[Node, list[str], str]:
@@ -110,6 +112,26 @@ def long_requests_get_a_connection_each(c: cases.Case) -> None:
     stop_all(c)
 
 
+def probes_keep_a_connection(c: cases.Case) -> None:
+    """A probe that waited for a handshake behind a burst made the node look silent, and moved the burst to the next node."""
+    node, _, ca = https_node(c)
+    gate = Gate(node)
+    proxy = rqproxy.started(c, [gate.url.replace("http:", "https:")], *CALM, "-ca-cert", ca)
+    ask(proxy, "PUT", "/db/changes", None, LONG)
+    request = b"GET /db/changes HTTP/1.1\r\nHost: x\r\n\r\n"
+    streams = [stalled(proxy, request) for _ in range(5)]
+    responses = [response_of(stream) for stream in streams]
+    gate.accepts.clear()
+    streams += [stalled(proxy, request) for _ in range(10)]
+    wait_for("streams that wait for a connection", LONG, lambda: pool(proxy)["waiting"] > 0)
+    passed = gate.passed + len(streams) // 3
+    wait_for("further probes", 30, lambda: gate.passed > passed)
+    gate.accepts.set()
+    for stream in (*responses, *streams):
+        stream.close()
+    stop_all(c)
+
+
 def cpu_ns(pid: int) -> dict[str, int]:
     """Of the loop and of the other threads."""
     threads = {int(task.name): int((task / "schedstat").read_text().split()[0]) for task in pathlib.Path("/proc/%d/task" % pid).iterdir()}
@@ -147,5 +169,6 @@ def handshakes_leave_the_loop_free(c: cases.Case) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([a_burst_shares_connections_in_turn, long_requests_get_a_connection_each, handshakes_leave_the_loop_free],
+    sys.exit(cases.main([a_burst_shares_connections_in_turn, long_requests_get_a_connection_each, probes_keep_a_connection,
+                         handshakes_leave_the_loop_free],
                         cases.Case, cases.arguments(__doc__).parse_args()))
