@@ -19,7 +19,7 @@ enum {
         OPENING_MAX     = 16,        /* likewise, for tickets */
         FEW_BUSY        = 16,        /* an owner that uses more connections… */
         SPARE_COUNT     = 4,         /* …leaves so many idle, so that neighbors and probes need no handshake */
-        PROBE_BUSY      = 4,         /* with so many in use, one stays idle: a probe's handshake would wait behind others */
+        PROBE_BUSY      = 4,         /* with so many in use, one stays idle for the probes */
         NEW_US          = 1000 * 1000, /* for so long, a connection that was never used counts as new */
 };
 enum { HANDSHAKE_OF_PROXY, HANDSHAKE_OF_TICKETS }; /* owners */
