@@ -18,7 +18,9 @@ enum {
         OUT_IDLE_BYTES_MAX = 256 * 1024,
         WARM_BYTES_MAX     = 2 * 1024 * 1024,   /* kept while frames of that size are to be expected */
         WARM_TURNS         = 16,                /* so many turns without one, and they aren't */
-        QUEUE_BYTES_MAX    = 128 * 1024 * 1024, /* above it a send is refused */
+        QUEUE_BYTES_MAX    = 128 * 1024 * 1024, /* above it a send is refused, */
+        RESERVE_BYTES      = 16 * 1024 * 1024,  /* except that two large frames must not keep small ones out */
+        SMALL_FRAME_BYTES  = 256 * 1024,
         TURN_READS_MAX     = 4,                 /* then other sockets get their turn */
         TOOL_QUEUE_BYTES   = 1024 * 1024,       /* above it a tool must read before it is heard again */
         TOOL_QUEUE_US      = 20 * 1000,         /* so often is looked whether it has */
@@ -250,7 +252,8 @@ static void on_writable(evutil_socket_t fd, short what, void *arg) {
 }
 
 static rq_err make_room(ipc_link *link, size_t total) {
-        if (link->out.size - link->out_sent + total > QUEUE_BYTES_MAX)
+        if (link->out.size - link->out_sent + total >
+            QUEUE_BYTES_MAX + (total <= SMALL_FRAME_BYTES ? RESERVE_BYTES : 0))
                 return RQ_EFULL;
         /* Reclaim what was sent before growing. */
         if (link->out_sent > 0 && link->out.capacity - link->out.size < total) {

@@ -19,6 +19,7 @@
 #include "load_changes.h"
 #include "record.h"
 #include "request/endpoint.h"
+#include "request/shares.h"
 #include "routing_hint.h"
 #include "state/gateway.h"
 
@@ -333,6 +334,10 @@ static void look(exchange *ex) {
             steady_clock_is_jump(gateway_date_us(ex->gw), gateway_log_clock_us(ex->gw))) {
                 api_refuse(ex, 409, ERROR_CONFLICT, "a time cannot select requests while the cluster's clock is frozen "
                            "(see rqctl clock): pass an index. Without from, the largest requests are listed");
+                return;
+        }
+        if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1)) {
+                share_refuse(ex, RESOURCE_CHANGE_READERS);
                 return;
         }
         r->form = RQ__CHANGES_READ__FORM__SUMS;

@@ -184,6 +184,8 @@ static void try_send(exchange *ex) {
                 if (ex->state == EX_RECEIVING && !operation_is_own(ex) && now * 1000 > ex->started_ns)
                         rq_histogram_add(&ex->gw->metrics.parse, now * 1000 - ex->started_ns);
                 ex->state = EX_SENT;
+                if (operation_is_write(ex))
+                        write_locks_note_write(ex);
                 if (ex->op->trip.first_sent_us == 0)
                         ex->op->trip.first_sent_us = now;
                 ex->op->trip.proposed_here = operation_is_write(ex) && ex->gw->node.role == ROLE_LEADER;
@@ -526,7 +528,7 @@ bool backend_end(exchange *ex, const failure_answer *why) {
                                                                 : write_lock_delays(ex) && ex->go_on == try_send;
         if (is_held_back)
                 exchange_end_wait(ex);
-        else if (sent && !operation_is_write(ex))
+        else if (ex->state == EX_STREAMING || (sent && !operation_is_write(ex)))
                 backend_cancel(ex->gw, ex->id);
         else if (ex->state != EX_WAITING)
                 return false;
@@ -553,7 +555,7 @@ void backend_doubt_database(exchange *ex) {
 /* The gateway doesn't know which tables a response has, so any loss in its database cuts it. A read that has not begun
  * to respond is left to the store, which compares its rights at the read's position. */
 void backend_recheck(exchange *ex) {
-        if (ex->state != EX_STREAMING || is_private_write(ex) || ex->rights == NULL ||
+        if (ex->state != EX_STREAMING || operation_is_write(ex) || is_private_write(ex) || ex->rights == NULL ||
             ex->rights->narrowed_index <= ex->op->trip.rights_index)
                 return;
         const failure_answer refusal = permit_deny(

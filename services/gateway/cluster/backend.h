@@ -45,7 +45,8 @@ void backend_store_down(gateway *gw);
 /* The client's connection has ended. */
 void backend_on_gone(exchange *ex);
 
-/* Fails the request with this response. false: it goes on, since it may be in the log already, or isn't here. */
+/* Fails the request with this response, or cuts the one that has begun. false: it goes on, since it may be in the log
+ * already, or isn't here. */
 bool backend_end(exchange *ex, const failure_answer *why);
 
 /* The database of its hint was dropped. A read that was sent is cancelled, and its name is confirmed. */

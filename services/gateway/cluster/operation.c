@@ -11,6 +11,8 @@ void operation_drop_documents(operation *op) {
 }
 
 void operation_reset(operation *op) {
+        if (op->sent_write.next != NULL)
+                rq_list_remove(&op->sent_write);
         operation_drop_documents(op);
         (void) gzip_free(op->gzip);
         ipc_window_done(&op->window);

@@ -117,6 +117,7 @@ struct operation {
 
         /* Private to the cluster client. */
         operation_trip trip;
+        rq_list sent_write;                 /* in write_locks.sent_writes, until the exchange ends; else zero */
         bool was_admitted, locks_briefly;   /* of a step (writers.c) */
         uint64_t queue_key, queue_database; /* of a plain insert in a commit queue; key 0: it is in none */
         documents documents;

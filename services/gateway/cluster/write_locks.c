@@ -52,12 +52,19 @@ write_lock *write_locks_find_or_add(gateway *gw, uint64_t database) {
 
 /* --- writes in progress ----------------------------------------------------------------- */
 
+void write_locks_note_write(exchange *ex) {
+        if (ex->op->sent_write.next == NULL)
+                rq_list_append(&ex->gw->locks->sent_writes, &ex->op->sent_write);
+}
+
 bool writes_are_in_progress(const gateway *gw, uint64_t database) {
-        const exchange *ex;
-        for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
+        const rq_list *all = &gw->locks->sent_writes;
+        for (rq_list *at = all->next; at != all; at = at->next) {
+                const exchange *ex = exchange_of_operation(RQ_LIST_ENTRY(at, operation, sent_write));
                 if (ex->state == EX_SENT && ex->op->way == WAY_PROPOSE && !ex->op->has_ended &&
                     ex->params.database == database)
                         return true;
+        }
         return false;
 }
 
@@ -219,6 +226,7 @@ void write_locks_on_node_state(gateway *gw) {
 
 rq_err write_locks_init(gateway *gw) {
         write_locks *all = gw->locks;
+        rq_list_init(&all->sent_writes);
         rq_err r = add(&all->of_default, gw, DEFAULT_DATABASE);
         if (r >= 0)
                 r = rq_timer_init(&all->tick, gw->loop, on_tick, gw);

@@ -17,6 +17,7 @@ typedef struct write_locks {
         write_lock of_default;
         rq_table named;       /* by the database's number */
         rq_list all;
+        rq_list sent_writes;  /* operation.sent_write; idle streams must not make the search for them slow */
         uint64_t term;        /* whose leader coordinates; 0: there is none */
         uint64_t last_number; /* of a request at any coordinator */
         uint64_t last_key;    /* of a plain insert in any commit queue */
@@ -26,6 +27,9 @@ typedef struct write_locks {
         bool ticking;
         uint32_t store_ticks; /* ticks since the store was probed; 0: it has replied */
 } write_locks;
+
+/* To be called when a write was sent. */
+void write_locks_note_write(exchange *ex);
 
 rq_err write_locks_init(gateway *gw);
 void write_locks_done(gateway *gw);

@@ -94,6 +94,8 @@ struct exchange {
  * declares a struct of at most EXCHANGE_OWN_BYTES for it. */
 static inline void *exchange_own(exchange *ex) { return ex->own; }
 
+static inline const exchange *exchange_of_operation(const operation *op) { return (const exchange *) op - 1; }
+
 /* The request's decoded path after the first occurrence of prefix that follows the base URL.
  * Empty if it does not occur. */
 rq_bytes exchange_path_after(const exchange *ex, const char *prefix);

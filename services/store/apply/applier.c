@@ -130,7 +130,7 @@ static rq_err take_connection(applier *a, sqlite3 *db) {
         const applier_options *o = &a->options;
         const entry_options options = { .io = o->io, .spill_bytes = o->spill_bytes, .spill_dir_fd = o->spill_dir_fd,
                                         .figures = o->figures, .disk_uuid = o->disk_uuid,
-                                        .temporaries = o->temporaries };
+                                        .temporaries = o->temporaries, .database = o->number };
         const rq_err r = entry_context_init(&a->entry, db, a->files, &a->obstacle, &options);
         if (r >= 0)
                 follow_foreign_keys(a);

@@ -15,7 +15,7 @@
 #include "changes/change_asks.h"
 
 enum {
-        ASKS_MAX          = 1280, /* more than RESOURCE_CHANGE_READERS with its reserve */
+        ASKS_MAX          = 2560, /* RESOURCE_CHANGE_READERS with its reserve, and as many being cancelled */
         BYTES_DEFAULT     = 256 * 1024,
         BYTES_MAX         = 4 * 1024 * 1024,
         WAIT_MAX_US       = 60 * 1000 * 1000,

@@ -6,7 +6,7 @@
 #include "record.h"
 #include "undo/planner.h"
 
-enum { PLANS_MAX = 16 };
+enum { PLANS_MAX = 32 }; /* RESOURCE_LOADS with its reserve, and as many that are being cancelled */
 
 typedef struct plan {
         rq_list node;

@@ -54,7 +54,8 @@ def check_exhausted(c, admin, exhauster, row, greedy):
     limit = row.limit or usage(admin, greedy.front, row)["limit"]
     held = exhauster.fill(greedy, limit)
     if usage(admin, greedy.front, row) is not None:
-        wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, greedy.front, row)["used"] > limit - exhauster.unit)
+        least = limit if exhauster.is_exact else limit - exhauster.unit
+        wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, greedy.front, row)["used"] >= least)
     if exhauster.beyond == REFUSES:
         text = wait_for("a refusal", LONG, lambda: (text := refusal(exhauster.exceed, greedy)) and "(database " in text and text)
         c.check(all(part in text for part in (row.what, "database greedy ", row.remedy)), "the refusal names resource, database and remedy: " + text)
@@ -93,6 +94,10 @@ def exhaust(c, exhauster, row):
         else:
             c.check((text := refusal(exhauster.use, calm)) is None, f"the neighbor is refused: {text}")
         c.check((text := refusal(calm.post, "/db/request", ["UPDATE t SET v = 2", "SELECT v FROM t"])) is None, f"the neighbor's write fails: {text}")
+        if front is None and usage(admin, admin.node, row) is not None and exhauster.after_drop is not None:
+            for tenant in (greedy, calm):
+                admin.json("DELETE", tenant.base)
+            wait_for("a drop frees everything, while the clients stay", LONG, lambda: usage(admin, admin.node, row)["used"] <= exhauster.after_drop)
     finally:
         greedy.close()
         calm.close()

@@ -23,6 +23,9 @@ class Row:
     name: str
     what: str
     limit: int    # 0: a flag sets it
+    unit: int     # of the limit as the table writes it
+    flag: str
+    percent: int
     remedy: str
 
 
@@ -30,10 +33,11 @@ def table():
     """The rows of the resource table, by name."""
     with open(TABLE, encoding="utf-8") as f:
         text = re.sub(r'"\s+"', "", f.read().replace("\\\n", " "))
-    found = re.findall(r'X\(\w+,\s*"(\w+)",\s*"([^"]*)",\s*\w+,\s*(\w+)( \* RESOURCE_MIB)?,.*?"([^"]*)"\)', text)
+    found = re.findall(r'X\(\w+,\s*"(\w+)",\s*"([^"]*)",\s*\w+,\s*(\w+)( \* RESOURCE_MIB)?,\s*(?:"([^"]*)"|NULL),\s*(\d+),.*?"([^"]*)"\)', text)
     if len(found) != len(re.findall(r'\bX\(\w+,\s*"', text)):
         raise ValueError("resources.h has a row that cannot be parsed")
-    return {name: Row(name, what, int(limit) * (MIB if mib else 1), remedy) for name, what, limit, mib, remedy in found}
+    return {name: Row(name, what, int(limit) * (MIB if mib else 1), MIB if mib else 1, flag, int(percent), remedy)
+            for name, what, limit, mib, flag, percent, remedy in found}
 
 
 def execute(sql):
@@ -46,7 +50,9 @@ class Exhauster:
     beyond = REFUSES    # what the database gets above its share. EVICTS: it loses its own oldest. FORGETS: likewise, but only the status shows it
     proxy_files = None  # the open file limit of the proxy in the test
     unit = 1            # about how much take() holds
+    is_exact = True     # it holds just that
     is_costly = False   # it takes more than a second, or hundreds of MiB
+    after_drop = 0      # how much may still be used once the databases are dropped; None: anything
 
     def prepare(self, admin, tenant):
         """Once for each database. admin: a Caller of access/harness.py."""
@@ -83,6 +89,7 @@ class Requests(Exhauster):
 
 class Connections(Exhauster):
     name, flags = "connections", ("-max-connections", "16")
+    after_drop = 3    # the tenants' idle connections, and the one that asks
 
     def prepare(self, admin, tenant):
         tenant.client.close()    # an idle connection counts, too
@@ -128,7 +135,7 @@ class KeptStreams(Exhauster):
 
 
 class StoredSqlBytes(KeptStreams):
-    name, unit = "stored_sql_bytes", 8 * MIB
+    name, unit, is_exact = "stored_sql_bytes", 8 * MIB, False
     sql = "SELECT 1".ljust(unit - 1024)
 
 
@@ -143,7 +150,7 @@ class SocketStreams(Exhauster):
 
 
 class UnsentResponseBytes(Exhauster):
-    name, unit, is_costly = "unsent_response_bytes", 32 * MIB, True
+    name, unit, is_exact, is_costly = "unsent_response_bytes", 32 * MIB, False, True
 
     def take(self, tenant):
         tenant.begin("POST", "/v2/pipeline?timeout=10m", {"requests": [execute(rows_of(self.unit)), CLOSE]}, stalls=True)
@@ -163,7 +170,8 @@ class GrowingResponseBytes(UnsentResponseBytes):
 
 
 class QueuedWriteBytes(Exhauster):
-    name, unit, is_costly = "queued_write_bytes", MIB, True
+    name, unit, is_exact, is_costly = "queued_write_bytes", MIB, False, True
+    after_drop = None    # acknowledged writes wait for an undrop
     flags = ("-transaction-turn-timeout", "10m", "-transaction-idle-timeout", "10m")
 
     def fill(self, tenant, limit):
@@ -250,14 +258,14 @@ class ReaderThreads(Exhauster):
 
 class ReadMemoryBytes(Exhauster):
     """A sort keeps its rows until the client has read them."""
-    name, flags, unit = "read_memory_bytes", ("-max-read-memory", "64MiB"), 16 * MIB
+    name, flags, unit, is_exact = "read_memory_bytes", ("-max-read-memory", "64MiB"), 16 * MIB, False
 
     @staticmethod
     def sort(size):
         return f"SELECT zeroblob(65536) FROM {numbers(size // 65536)} ORDER BY -i"
 
     def take(self, tenant):
-        tenant.begin("POST", "/db/query?timeout=10m", [self.sort(self.unit)], stalls=True)
+        tenant.begin("POST", "/db/query?timeout=10m", [self.sort(self.unit)], stalls=True).getresponse()
 
     def use(self, tenant):
         tenant.post("/db/query", [self.sort(5 * MIB)])
@@ -283,7 +291,7 @@ class TemporarySessions(Exhauster):
 
 
 class TemporaryTableBytes(TemporarySessions):
-    name, unit = "temporary_table_bytes", 8 * MIB
+    name, unit, is_exact = "temporary_table_bytes", 8 * MIB, False
     size = unit - 128 * 1024
 
 
@@ -300,7 +308,7 @@ class LargeResults(Exhauster):
 
 
 class LargeResultBytes(LargeResults):
-    name, unit = "large_result_bytes", 900_200
+    name, unit, is_exact = "large_result_bytes", 900_200, False
     sql = "UPDATE t SET v = v RETURNING hex(zeroblob(450000))"
 
 

@@ -9,7 +9,7 @@ FEW_FILES = 400    # allows 120 clients, and as many connections to a node
 
 class ProxyMemory(Exhauster):
     """Large requests leave 32 MiB of the limit to their database's small ones."""
-    name, unit, is_costly = "proxy_memory", 55 * MIB, True
+    name, unit, is_exact, is_costly = "proxy_memory", 55 * MIB, False, True
 
     def take(self, tenant):
         tenant.begin("POST", "/db/query?timeout=10m", b" " * self.unit, unsent=1)

@@ -1,5 +1,6 @@
 /* core/driver: what is staged when leadership goes, members that change, a disk that
  * fails, bounds. */
+#include "database_record.h"
 #include "driver_cluster.h"
 
 static rq_err read_strong(cluster *c, int i, uint64_t request_id) {
@@ -216,6 +217,36 @@ static void test_own_and_forwarded_writes_share_the_bounds(void **state) {
         assert_int_equal(propose(c, leader, 1, "o"), RQ_OK);
 }
 
+static rq_err propose_in(cluster *c, int i, uint64_t database, size_t size) {
+        static uint8_t entry[RECORD_BODY_BYTES_MAX - 1024];
+        static uint64_t request_id;
+        rq_buf body = {0};
+        const database_record inner = { .database = database, .kind = RECORD_SQL, .body = rq_bytes_of(entry, size) };
+        const driver_proposal what = { .from = { 1, ++request_id }, .deadline_us = UINT64_MAX,
+                                       .kind = RECORD_DATABASE };
+        assert_int_equal(database_record_encode(&inner, &body), RQ_OK);
+        const rq_err r = driver_propose(c->nodes[i].d, &what, rq_buf_bytes(&body));
+        rq_buf_done(&body);
+        return r;
+}
+
+static void test_the_largest_write_leaves_room_for_neighbors(void **state) {
+        cluster *c = *state;
+        (void) elect(c);
+        elapse(c, 2 * HEARTBEAT_US);
+        for (int i = 0; i < 3; i++) { /* the leader, and followers that keep what they forward */
+                driver *d = c->nodes[i].d;
+                assert_int_equal(driver_applied_ranges(d, 0, &(applied_ranges) {0}), RQ_OK);
+                isolate(c, i, true);
+                assert_int_equal(propose_in(c, i, 7, RECORD_BODY_BYTES_MAX - 1024), RQ_OK);
+                assert_int_equal(propose_in(c, i, 7, 100000), RQ_EFULL);
+                assert_non_null(strstr(driver_why_full(d), "memory for pending writes"));
+                assert_int_equal(propose_in(c, i, 8, 100000), RQ_OK);
+                assert_int_equal(propose_in(c, i, 9, DRIVER_SMALL_BYTES), RQ_EFULL);
+                assert_string_equal(driver_why_full(d), "too many requests are waiting for the log");
+        }
+}
+
 static void test_what_waits_on_a_follower_is_bounded(void **state) {
         cluster *c = *state;
         int leader = elect(c), follower = (leader + 1) % 3;
@@ -260,6 +291,7 @@ int main(void) {
                 cmocka_unit_test(test_members_change_with_their_names),
                 cmocka_unit_test(test_a_replaced_membership_is_the_old_one_again),
                 cmocka_unit_test_setup_teardown(test_a_failed_disk_answers_everything_and_hands_over, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_the_largest_write_leaves_room_for_neighbors, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_own_and_forwarded_writes_share_the_bounds, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_what_waits_on_a_follower_is_bounded, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_unfetched_messages_are_bounded, setup, teardown),

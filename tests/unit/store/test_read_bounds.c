@@ -495,6 +495,26 @@ static void test_a_job_runs_on_its_own_database(void **state) {
         bench_free(b);
 }
 
+/* Each database has the one thread that it may have, so the greedy one can crowd out only its own read. */
+static void test_a_stalled_read_makes_room_only_in_its_database(void **state) {
+        pooled p;
+        question many, one;
+        pooled_open(&p, *state, 1);
+        database neighbor = p.db;
+        neighbor.options.number = 1;
+        const Rq__Request *rows = question_init(&many, MANY_ROWS, 1000000);
+        read_job own = { .query = rows, .credit = 1 },
+                 quick = { .query = question_init(&one, POINT, 2), .credit = 1000 },
+                 neighbors = { .database = &neighbor, .readers = p.readers, .query = rows, .credit = 1 };
+        (void) read_pool_submit(p.pool, &neighbors);
+        submit(&p, &own);
+        submit(&p, &quick);
+        TURN_UNTIL(&p, p.ended == 2);
+        assert_true(atomic_load(&own.stop) && !atomic_load(&neighbors.stop));
+        assert_non_null(strstr(p.last, "two"));
+        pooled_close(&p);
+}
+
 static void test_who_takes_no_rows_makes_room_for_others(void **state) {
         enum { HELD = 3 };
         pooled p;
@@ -569,6 +589,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_idle_connections_share_a_limit_and_expire, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_the_pool_lends_an_idle_connection, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_job_runs_on_its_own_database, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_stalled_read_makes_room_only_in_its_database, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_who_takes_no_rows_makes_room_for_others, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_all_reads_together_have_their_limit, setup, teardown),
         };
