@@ -25,7 +25,7 @@ from tenants.tenant import Tenant
 
 PER_SECOND = 50      # reads, and as many writes
 CLIENTS = 10         # of each kind, so that one slow response doesn't delay the next request
-FILL_SECONDS = 60    # at most; the exhausted time follows
+FILL_SECONDS = 120   # at most; the exhausted time follows
 QUIET = {"/db/query": "SELECT v FROM t", "/db/execute": "UPDATE t SET v = v + 1"}
 
 
@@ -68,6 +68,7 @@ class TlsProxy(WithTls, Proxy):
 @dataclass
 class Run:
     times: list[float] = field(default_factory=list)    # in ms
+    times_once_full: list[float] = field(default_factory=list)
     failures: list[str] = field(default_factory=list)
     elections: int = 0
     usage: str = ""
@@ -146,6 +147,7 @@ class Neighbors:
                          for name in ("quiet", "greedy"))
         for tenant in (quiet, greedy):
             tenant.post("/db/execute", ["CREATE TABLE t(v)", "INSERT INTO t VALUES(1)"])
+        greedy.close()
         yield admin, quiet, greedy
         while len(self.all) > 1:
             self.all.pop().remove()
@@ -163,7 +165,10 @@ class Neighbors:
                     client.post(path, [QUIET[path]])
                 except STOPS as e:
                     run.failures.append(str(e))
-                run.times.append((time.monotonic() - due) * 1000)
+                took = (time.monotonic() - due) * 1000
+                run.times.append(took)
+                if due >= end - self.args.exhaust:
+                    run.times_once_full.append(took)
                 due += CLIENTS / PER_SECOND
 
         run, first_term, end = Run(), term(), float("inf")
@@ -193,10 +198,14 @@ class Neighbors:
     def next_to_exhauster(self, exhauster: Any) -> Run:
         row = table()[ReaderThreads.name if isinstance(exhauster, RunawayReads) else exhauster.name]
         with self._cluster(lengthening(exhauster.flags), exhauster.proxy_files) as (admin, quiet, greedy):
+            proxy = quiet.front
+            if not isinstance(exhauster, (RunawayReads, *PROXY_EXHAUSTERS)):    # the proxy would hold many of these in the node's place
+                greedy = Tenant(admin.node, greedy.name, greedy.token, greedy.tls)
+
             def counts() -> list[dict[str, int]]:
                 """Of each service that reports the resource."""
                 found = [admin.on(node).json("GET", "/status") for node in admin.nodes]
-                parts = [greedy.front.status(), *found, *(status["store"] for status in found)]
+                parts = [proxy.status(), *found, *(status["store"] for status in found)]
                 return [part["resources"][row.name] for part in parts if row.name in part.get("resources", {})]
 
             def usage() -> str:

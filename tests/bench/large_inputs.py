@@ -20,6 +20,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from access import harness
 from rqnode import HttpFailure, Node, exit_on_sigterm
+from rqproxy import Proxy
 from tenants.tenant import Tenant
 
 MIB = 1 << 20
@@ -145,9 +146,8 @@ def loop_ms(pid: int) -> float:
         return int(figures.read().split()[0]) / 1e6
 
 
-def stalls(node: Any, send: Send) -> tuple[list[float], str]:
+def stalls(node: Any, pids: list[int], send: Send) -> tuple[list[float], str]:
     """The longest of each service, and the beginning of the response."""
-    pids = [node.find(name)[0].pid for name in SERVICES]
     longest, before = [0.0] * len(pids), [loop_ms(pid) for pid in pids]
     with ThreadPoolExecutor(1) as pool, contextlib.closing(node.client(PATIENCE)) as probe:
         result = pool.submit(send, node)
@@ -165,18 +165,24 @@ def stalls(node: Any, send: Send) -> tuple[list[float], str]:
 def measure(args: argparse.Namespace, send: Send) -> tuple[list[float], str]:
     node = Node(args.rqd, args.dir, ["-auth", "users.json"])
     admin = harness.Caller(node, LOGIN["Authorization"])
+    proxy = Proxy(args.rqd, [node], args.dir)
+    front = proxy if args.proxy else node
     try:
         harness.write_users(node, harness.FILE_USERS)
         node.start()
         node.wait_ready()
         admin.json("PUT", "/access")
-        node.owner_token = admin.json("PUT", A, {"owner": "a"})["owner"]["token"]
+        front.owner_token = admin.json("PUT", A, {"owner": "a"})["owner"]["token"]
         admin.within("a").sql("CREATE TABLE t(v)")
-        return stalls(node, send)
+        pids = [node.find(name)[0].pid for name in SERVICES]
+        if args.proxy:
+            proxy.start()
+            proxy.wait_ready()
+        return stalls(front, pids + [proxy.root.pid] if args.proxy else pids, send)
     except (HttpFailure, OSError) as e:
         return [float("inf")] * len(SERVICES), str(e)
     finally:
-        node.kill_tree()
+        proxy.remove()
         node.remove()
 
 
@@ -185,15 +191,16 @@ def main() -> int:
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--only", action="append", help="inputs with this in their names")
+    parser.add_argument("--proxy", action="store_true", help="send them through rq-proxy")
     parser.add_argument("--target", type=float, default=100, metavar="MS")
     args = parser.parse_args()
     exit_on_sigterm()
-    print("%-32s %12s %12s %12s  response" % ("longest stall, ms", *SERVICES))
+    print("%-32s" % "longest stall, ms", *("%12s" % name for name in [*SERVICES, *["rq-proxy"] * args.proxy]), " response")
     worst = 0.0
     for name, make in INPUTS.items():
         if not args.only or any(word in name for word in args.only):
             longest, response = measure(args, make())
-            print("%-32s %12.0f %12.0f %12.0f  %s" % (name, *longest, response), flush=True)
+            print("%-32s" % name, *("%12.0f" % ms for ms in longest), "", response, flush=True)
             worst = max(worst, *longest)
     return int(worst > args.target)
 
