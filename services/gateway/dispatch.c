@@ -308,6 +308,8 @@ static void gather(exchange *ex, rq_bytes piece) {
         const uint64_t limit = ex->endpoint->body_bytes_max;
         if (limit != BODY_NONE && (ex->body.size + piece.size > limit || rq_buf_append_bytes(&ex->body, piece) < 0))
                 api_refuse(ex, 413, ERROR_REQUEST_TOO_LARGE, "request body too large");
+        else if (ex->endpoint->functions->gathered != NULL)
+                ex->endpoint->functions->gathered(ex, piece);
 }
 
 static void complete(exchange *ex) {

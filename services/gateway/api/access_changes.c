@@ -477,15 +477,10 @@ static void start(exchange *ex, const access_path *path, rq_bytes key) {
         }
 }
 
-static void take_body(exchange *ex, rq_bytes piece) {
+static void check_piece(exchange *ex, rq_bytes piece) {
         job *j = job_of(ex);
-        const uint64_t limit = ex->endpoint->body_bytes_max;
         ex->on_free = on_free;
-        if (ex->body.size + piece.size > limit || rq_buf_append_bytes(&ex->body, piece) < 0) {
-                api_refuse(ex, 413, ERROR_REQUEST_TOO_LARGE, "request body too large");
-                return;
-        }
-        if (limit <= PARSING_LOOP_BYTES_MAX) /* these have passwords, of which no copy may be left */
+        if (ex->endpoint->body_bytes_max <= PARSING_LOOP_BYTES_MAX) /* no copy of their passwords may be left */
                 return;
         if (j->upload == NULL && (j->upload = access_upload_new()) == NULL) {
                 api_refuse_busy(ex);
@@ -512,4 +507,4 @@ static void complete(exchange *ex) {
                 start(ex, &path, request->idempotency_key);
 }
 
-const endpoint_functions access_change_endpoint = { .body = take_body, .complete = complete };
+const endpoint_functions access_change_endpoint = { .gathered = check_piece, .complete = complete };

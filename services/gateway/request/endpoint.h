@@ -13,8 +13,8 @@ typedef struct endpoint_functions {
          * All other functions are NULL then. path: decoded. */
         void (*answer)(gateway *gw, http_conn *conn, rq_bytes path);
         void (*begin)(exchange *ex);                /* the headers are complete */
-        /* It must enforce the row's limit. NULL: the body is gathered in ex->body. */
-        void (*body)(exchange *ex, rq_bytes piece);
+        void (*body)(exchange *ex, rq_bytes piece); /* NULL: the body is gathered in ex->body, */
+        void (*gathered)(exchange *ex, rq_bytes piece); /* and this may refuse it early */
         void (*complete)(exchange *ex);             /* the body is complete, and what the row waits for has come */
         void (*drained)(exchange *ex);              /* little of the answer is queued. NULL: backend_give_credit() */
         void (*gone)(exchange *ex); /* the client is gone: frees the exchange. NULL: backend_on_gone() */

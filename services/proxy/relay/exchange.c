@@ -47,7 +47,7 @@ rq_err exchange_fields_keeping(const http_conn *conn, const char *name, rq_buf *
                 r = put_hosts(&http_conn_request(conn)->page, fields);
         /* Nodes of version 0.4 know only this header. They all refuse several names. */
         const rq_bytes names = exchange_namespace(conn);
-        if (r < 0 || names.size == 0)
+        if (r < 0 || http_conn_request(conn)->namespaces.size == 0) /* an empty name is sent, and refused */
                 return r;
         return rq_buf_printf(fields, "X-Namespace: %.*s\r\n", (int) names.size, (const char *) names.data);
 }
