@@ -208,12 +208,10 @@ rq_err hrana_put_cursor(rq_buf *out, hrana_encoding encoding, const char *baton,
         return encoding == HRANA_JSON ? rq_buf_append_text(out, "}\n") : wire_end(out, start);
 }
 
-rq_err hrana_put_entries(rq_buf *out, hrana_encoding encoding, rq_buf *take_lines) {
-        if (encoding == HRANA_JSON) {
-                *out = RQ_TAKE(*take_lines, (rq_buf) {0});
-                return RQ_OK;
-        }
-        const uint8_t *line = take_lines->data, *end = line + take_lines->size;
+rq_err hrana_put_entries(rq_buf *out, hrana_encoding encoding, rq_bytes lines) {
+        if (encoding == HRANA_JSON || lines.size == 0)
+                return rq_buf_append_bytes(out, lines);
+        const uint8_t *line = lines.data, *end = line + lines.size;
         rq_err r = RQ_OK;
         for (const uint8_t *behind; line < end && r >= 0; line = behind + 1) {
                 behind = memchr(line, '\n', (size_t) (end - line));

@@ -50,8 +50,8 @@ rq_err hrana_put_result(rq_buf *out, hrana_encoding encoding, hrana_kind kind, b
 rq_err hrana_put_end(rq_buf *out, hrana_encoding encoding, const char *baton, const char *base_url);
 
 /* A cursor's: the baton, then, in a buffer of their own, which is empty, its entries. take_lines: as hrana_run has
- * them; taken if they can be sent as they are. */
+ * them. */
 rq_err hrana_put_cursor(rq_buf *out, hrana_encoding encoding, const char *baton, const char *base_url);
-rq_err hrana_put_entries(rq_buf *out, hrana_encoding encoding, rq_buf *take_lines);
+rq_err hrana_put_entries(rq_buf *out, hrana_encoding encoding, rq_bytes lines);
 
 #endif

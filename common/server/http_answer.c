@@ -12,7 +12,10 @@ enum {
         HEAD_BYTES_MAX  = 512,       /* without the values of variable size; an idle connection keeps this much */
         ERROR_BYTES_MAX = 160,       /* of put_error() */
         LARGE_BYTES_MIN = 32 * 1024, /* a piece from which on it is worth a system call not to copy it */
+        LONG_BYTES_MIN  = 2 * HTTP_SLICE_BYTES, /* a whole body from which on it leaves in slices */
 };
+
+#define CHUNKED_END "Transfer-Encoding: chunked\r\n\r\n" /* of a head */
 
 static const char *reason_of(unsigned status) {
         switch (status) {
@@ -161,9 +164,20 @@ static void commit(http_conn *conn, const char *end) {
 
 static char *put_length(char *p, size_t size) { return put(put_decimal(put(p, "Content-Length: "), size), "\r\n\r\n"); }
 
+static void begin_long(http_conn *conn, const http_head *head, rq_buf *take_body);
+
 void http_answer(http_conn *conn, const http_head *head, rq_bytes first, rq_bytes second) {
         rq_assert(conn->answer == ANSWER_NONE);
-        if (encoding_wanted(conn, head, first.size + second.size) && encoding_begin(conn)) {
+        const bool is_compressed = encoding_wanted(conn, head, first.size + second.size);
+        if (is_compressed && first.size + second.size >= LONG_BYTES_MIN) {
+                RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+                if (rq_buf_append_bytes(&body, first) < 0 || rq_buf_append_bytes(&body, second) < 0)
+                        conn_lost(conn);
+                else
+                        begin_long(conn, head, &body);
+                return;
+        }
+        if (is_compressed && encoding_begin(conn)) {
                 if (encoding_put(conn, first, second, true, &first) < 0) {
                         conn_lost(conn);
                         return;
@@ -180,6 +194,14 @@ void http_answer(http_conn *conn, const http_head *head, rq_bytes first, rq_byte
                 p = head->is_relayed ? put(p, "\r\n") : put_length(p, size);
         commit(conn, p);
         conn_answered(conn);
+}
+
+void http_answer_take(http_conn *conn, const http_head *head, rq_buf *take_body) {
+        RQ_CLEANUP(rq_buf_done) rq_buf body = RQ_TAKE(*take_body, (rq_buf) {0});
+        if (body.size < LONG_BYTES_MIN || conn->no_body)
+                http_answer(conn, head, rq_buf_bytes(&body), (rq_bytes) {0});
+        else
+                begin_long(conn, head, &body);
 }
 
 void http_refuse_with(http_conn *conn, http_head head, const char *text) {
@@ -204,7 +226,7 @@ void http_answer_begin(http_conn *conn, const http_head *head) {
         if (p == NULL)
                 return;
         conn->answer = ANSWER_STREAMING;
-        commit(conn, put(p, conn->chunked ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n"));
+        commit(conn, put(p, conn->chunked ? CHUNKED_END : "\r\n"));
 }
 
 static char *put_chunk_size(char *p, size_t size) {
@@ -285,6 +307,52 @@ void http_answer_end(http_conn *conn, rq_bytes first, rq_bytes second) {
         }
         commit(conn, p);
         conn_answered(conn);
+}
+
+/* --- long bodies ------------------------------------------------------------ */
+
+/* The handlers are done with the request, and conn_queue_slice() does the rest. */
+static void begin_long(http_conn *conn, const http_head *head, rq_buf *take_body) {
+        rq_assert(conn->answer == ANSWER_NONE);
+        const bool is_compressed = encoding_wanted(conn, head, take_body->size) && encoding_begin(conn);
+        conn->close_after |= is_compressed && !conn->chunked;
+        char *p = put_head(conn, head, 0);
+        if (p == NULL)
+                return;
+        conn->answer = ANSWER_STREAMING;
+        conn->told = false;
+        conn->data = NULL;
+        conn->long_body = RQ_TAKE(*take_body, (rq_buf) {0});
+        conn->long_at = 0;
+        commit(conn, is_compressed ? put(p, conn->chunked ? CHUNKED_END : "\r\n") : put_length(p, conn->long_body.size));
+}
+
+/* Doesn't mark the connection as dirty, so that the loop looks at all sockets before the next slice. */
+void conn_queue_slice(http_conn *conn) {
+        const bool has_chunks = encoding_is_on(conn) && conn->chunked;
+        bool is_last;
+        do { /* the compressor may keep all that it gets */
+                const size_t left = conn->long_body.size - conn->long_at;
+                is_last = left <= HTTP_SLICE_BYTES;
+                rq_bytes slice = rq_bytes_of(conn->long_body.data + conn->long_at, is_last ? left : HTTP_SLICE_BYTES);
+                conn->long_at += slice.size;
+                if (encoding_is_on(conn) && encoding_put(conn, slice, (rq_bytes) {0}, is_last, &slice) < 0) {
+                        conn_lost(conn);
+                        return;
+                }
+                char *p = reserve_chunk(conn, slice.size);
+                if (p == NULL)
+                        return;
+                p = has_chunks ? put(put_chunk(conn, p, slice, (rq_bytes) {0}), is_last ? "0\r\n\r\n" : "")
+                               : put_bytes(p, slice);
+                conn->transport.out.size = (size_t) (p - (char *) conn->transport.out.data);
+        } while (!is_last && transport_queued(&conn->transport) == 0);
+        transport_want_write(&conn->transport);
+        if (is_last) {
+                rq_buf_done(&conn->long_body);
+                conn->long_at = 0;
+                conn_answered(conn);
+        }
 }
 
 void http_answer_cut(http_conn *conn) {

@@ -137,6 +137,8 @@ void http_conn_upgrade(http_conn *conn, rq_bytes head, const char *probe);
 
 /* A whole answer, in two parts (either may be empty). */
 void http_answer(http_conn *conn, const http_head *head, rq_bytes first, rq_bytes second);
+/* The same without a copy. A long body leaves in slices, between which the loop serves other connections. */
+void http_answer_take(http_conn *conn, const http_head *head, rq_buf *take_body);
 /* A refusal: text and a newline as text/plain, or an empty body for "". */
 void http_refuse(http_conn *conn, unsigned status, error_code error, const char *text);
 /* The same with further fields. */

@@ -176,8 +176,10 @@ const char *http_server_address(const http_server *server) { return server->addr
 void http_server_visit_buffers(const http_server *server, size_t least_bytes, http_buffer_visitor *visit, void *arg) {
         for (rq_list *node = server->conns.next; node != &server->conns; node = node->next) {
                 const http_conn *conn = RQ_LIST_ENTRY(node, http_conn, node);
-                if (conn->transport.out.size > least_bytes && (conn->answer != ANSWER_STREAMING || conn->probe != NULL))
-                        visit(arg, conn->owner, conn->transport.out.size);
+                const bool is_streamed = conn->answer == ANSWER_STREAMING && conn->probe == NULL;
+                const size_t size = is_streamed ? conn->long_body.size : conn->transport.out.size;
+                if (size > least_bytes)
+                        visit(arg, conn->owner, size);
         }
 }
 

@@ -28,6 +28,7 @@ enum {
         HTTP_HANDSHAKE_MS      = 10000,       /* of TLS */
         HTTP_PROBE_US          = 30000000,    /* proxies commonly close a WebSocket after 60 s of silence */
         HTTP_INFLATE_BYTES     = 512 * 1024,  /* how much of one compressed body is inflated in one turn of the loop */
+        HTTP_SLICE_BYTES       = 128 * 1024,  /* how much of a long answer is copied or compressed in one turn */
         HTTP_GZIP_BYTES_MIN    = 2048,        /* smaller answers aren't compressed */
         HTTP_DEFLATERS_MAX     = 64,          /* answers that are compressed at a time, with 270 KiB each */
         HTTP_TICK_MS           = 100,
@@ -99,6 +100,9 @@ struct http_conn {
         rq_buf warnings;         /* header fields for the response: http_conn_add_warning() */
         void *sent_note;         /* see http_conn_await_sent(); NULL: none */
         rq_buf watched;          /* see http_conn_watch(); empty: nobody watches */
+
+        rq_buf long_body;        /* an answer that leaves in slices; while it isn't empty, the transport isn't either */
+        size_t long_at;
 
         rq_buf pending;          /* bytes that were read and not parsed yet: pipelined requests */
         size_t pending_at;
@@ -186,6 +190,9 @@ bool conn_is_lingering(const http_conn *conn);      /* everything was said, and 
 /* http_answer.c. http_conn.c advances the state. */
 void conn_before_answer(http_conn *conn);
 void conn_answered(http_conn *conn);
+
+/* http_answer.c: moves the next slice of long_body to the transport. The connection may be lost afterwards. */
+void conn_queue_slice(http_conn *conn);
 
 /* http_budget.c; only with http_limits.budget. */
 void conn_update_charge(http_conn *conn);

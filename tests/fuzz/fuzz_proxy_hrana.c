@@ -23,7 +23,7 @@ static void take_response(rq_bytes body) {
         }
         rq_buf_done(&out);
         if (node_response_cursor(body, baton, &result) && rq_buf_append_bytes(&lines, result) >= 0 && lines.size > 0)
-                (void) hrana_put_entries(&out, HRANA_PROTOBUF, &lines);
+                (void) hrana_put_entries(&out, HRANA_PROTOBUF, rq_buf_bytes(&lines));
         (void) node_response_is_error(body);
         (void) socket_report_parse(body);
         rq_buf_done(&out);

@@ -12,6 +12,7 @@
 #include "json/json_writer.h"
 #include "messages/statement.h"
 #include "request/answers.h"
+#include "request/conversion.h"
 #include "session/cut.h"
 #include "session/named.h"
 #include "state/gateway.h"
@@ -30,6 +31,7 @@ typedef struct session_request {
         error_code code;         /* of that error, or of the refusal */
         unsigned status;         /* not 0: the request is refused as a whole */
         rq_buf refusal;
+        rq_buf document;         /* the response */
         uint64_t index;          /* of the last call */
         bool via_log;
 } session_request;
@@ -281,12 +283,26 @@ static rq_err put_document(exchange *ex, session_request *r, rq_buf *document) {
         return e < 0 ? e : backend_put_tail(ex, r->index, r->via_log, document);
 }
 
-static void respond(session_request *r) {
+/* e: of putting it together. */
+static void send_document(void *arg, rq_err e) {
+        session_request *r = arg;
         exchange *ex = r->work.client;
-        RQ_CLEANUP(rq_buf_done) rq_buf document = {0}, pretty = {0};
         char token[OPERATION_TOKEN_BYTES];
         const http_head head = { .status = 200, .error = r->code, .content_type = API_JSON, .served_by = true,
                                  .fields = operation_token(ex, ex->op->done_index, token) };
+        if (e < 0)
+                api_refuse(ex, 500, ERROR_OUTCOME_UNKNOWN, "out of memory: what the request did is not known");
+        else
+                api_respond_take(ex, &head, &r->document);
+}
+
+static rq_err indent(rq_buf *out, rq_bytes document, const void *how) {
+        (void) how;
+        return json_indent(out, document);
+}
+
+static void respond(session_request *r) {
+        exchange *ex = r->work.client;
         rq_err e = r->work.no_memory ? RQ_ENOMEM : RQ_OK;
         if (r->status != 0 && e >= 0 && rq_buf_append(&r->refusal, "", 1) >= 0) {
                 RQ_CLEANUP(rq_buf_done) rq_buf refusal = RQ_TAKE(r->refusal, (rq_buf) {0});
@@ -296,14 +312,15 @@ static void respond(session_request *r) {
                 return;
         }
         if (e >= 0)
-                e = put_document(ex, r, &document);
-        if (e >= 0 && r->pretty)
-                e = json_indent(&pretty, rq_buf_bytes(&document));
-        if (e < 0) {
-                api_refuse(ex, 500, ERROR_OUTCOME_UNKNOWN, "out of memory: what the request did is not known");
+                e = put_document(ex, r, &r->document);
+        if (e < 0 || !r->pretty) {
+                send_document(r, e);
                 return;
         }
-        api_respond(ex, &head, rq_buf_bytes(r->pretty ? &pretty : &document), (rq_bytes) {0});
+        rq_buf_done(&r->results);
+        r->results = RQ_TAKE(r->document, (rq_buf) {0});
+        conversion_run(ex, &(conversion) { .convert = indent, .in = &r->results, .out = &r->document,
+                                           .done = send_document, .arg = r });
 }
 
 static void on_database_checked(exchange *ex, const failure_answer *refusal) {
@@ -337,6 +354,7 @@ static void on_free(exchange *ex) {
         rq_buf_done(&r->results);
         rq_buf_done(&r->error);
         rq_buf_done(&r->refusal);
+        rq_buf_done(&r->document);
         free(r);
 }
 

@@ -130,11 +130,10 @@ static void respond(session_work *work) {
                            "out of memory: what the request did is not known");
                 return;
         }
-        RQ_CLEANUP(rq_buf_done) rq_buf response = RQ_TAKE(step->response, (rq_buf) {0});
         char token[OPERATION_TOKEN_BYTES];
         http_head head = step->head;
         head.fields = operation_token(work->client, work->client->op->done_index, token);
-        api_respond(work->client, &head, rq_buf_bytes(&response), (rq_bytes) {0});
+        api_respond_take(work->client, &head, &step->response);
 }
 
 /* The session is not ended: its transaction outlives the request. */

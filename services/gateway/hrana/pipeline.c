@@ -62,18 +62,24 @@ static bool goes_on(const hrana_run *run) {
         return follows;
 }
 
-static void on_done(hrana_run *run) {
-        exchange *ex = run->work.client;
+static rq_err put_result(rq_buf *out, rq_bytes answer, const void *how) {
+        const hrana_outcome *o = how;
+        return hrana_put_result(out, o->encoding, o->request.kind, o->failed, answer);
+}
+
+static void on_result_put(void *arg, rq_err r) {
+        exchange *ex = arg;
         pipeline *p = pipeline_of(ex);
         if (p->err >= 0)
-                p->err = hrana_put_result(&p->results, p->in.body.encoding, p->request.kind, run->failed,
-                                          rq_buf_bytes(&run->answer));
-        hrana_run_drop_answer(run);
-        p->closed |= p->request.kind == HRANA_CLOSE && !run->failed;
+                p->err = r;
+        hrana_run_drop_answer(&p->run);
+        p->closed |= p->request.kind == HRANA_CLOSE && !p->run.failed;
         p->again = true;
         if (!p->inside)
                 go_on(ex);
 }
+
+static void on_done(hrana_run *run) { pipeline_convert(run->work.client, put_result, on_result_put); }
 
 static void on_pause_over(hrana_run *run) { go_on(run->work.client); }
 

@@ -90,9 +90,17 @@ static const char *ttl_line(const identity *who, char line[static TTL_LINE_BYTES
         return line;
 }
 
-/* first, second: the answer, which is then taken from them. */
-static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_second) {
-        const pipeline *p = pipeline_of(ex);
+void pipeline_convert(exchange *ex, converter *convert, void (*done)(void *ex, rq_err r)) {
+        pipeline *p = pipeline_of(ex);
+        const hrana_outcome how = { .encoding = p->in.body.encoding, .request = p->request, .failed = p->run.failed };
+        conversion_run(ex, &(conversion) { .convert = convert, .how = &how, .how_bytes = sizeof how,
+                                           .in = &p->run.answer, .out = &p->results, .done = done, .arg = ex });
+}
+
+/* Sends the results. r: of putting them together. */
+static void answer(void *arg, rq_err r) {
+        exchange *ex = arg;
+        pipeline *p = pipeline_of(ex);
         char token[OPERATION_TOKEN_BYTES], report[SOCKET_REPORT_LINE_BYTES], ttl[TTL_LINE_BYTES],
              both[sizeof token + sizeof report + sizeof ttl];
         http_head head = { .status = 200,
@@ -116,33 +124,34 @@ static void answer(exchange *ex, rq_err r, rq_buf *take_first, rq_buf *take_seco
                              "OUTCOME_UNKNOWN", ERROR_OUTCOME_UNKNOWN);
                 return;
         }
-        RQ_CLEANUP(rq_buf_done) rq_buf first = RQ_TAKE(*take_first, (rq_buf) {0});
-        RQ_CLEANUP(rq_buf_done) rq_buf second = RQ_TAKE(*take_second, (rq_buf) {0});
-        api_respond(ex, &head, rq_buf_bytes(&first), rq_buf_bytes(&second));
+        api_respond_take(ex, &head, &p->results);
 }
 
 static void answer_results(exchange *ex) {
         pipeline *p = pipeline_of(ex);
-        rq_buf nothing = {0};
         stream_name name;
         rq_err r = p->err;
         if (r >= 0)
                 r = keep_stream(ex, p, &name);
         if (r >= 0)
                 r = hrana_put_end(&p->results, p->in.body.encoding, name.baton, name.base_url);
-        answer(ex, r, &p->results, &nothing);
+        answer(ex, r);
+}
+
+static rq_err put_entries(rq_buf *out, rq_bytes lines, const void *how) {
+        return hrana_put_entries(out, ((const hrana_outcome *) how)->encoding, lines);
 }
 
 static void answer_entries(exchange *ex) {
         pipeline *p = pipeline_of(ex);
-        RQ_CLEANUP(rq_buf_done) rq_buf entries = {0};
         stream_name name;
         rq_err r = keep_stream(ex, p, &name);
         if (r >= 0)
                 r = hrana_put_cursor(&p->results, p->in.body.encoding, name.baton, name.base_url);
         if (r >= 0)
-                r = hrana_put_entries(&entries, p->in.body.encoding, &p->run.answer);
-        answer(ex, r, &p->results, &entries);
+                pipeline_convert(ex, put_entries, answer);
+        else
+                answer(ex, r);
 }
 
 static void on_baton_checked(exchange *ex, const failure_answer *refusal) {
@@ -163,15 +172,20 @@ static void answer_stream(exchange *ex) {
                 database_check_hint(ex, on_baton_checked);
 }
 
+static rq_err put_single(rq_buf *out, rq_bytes result, const void *how) {
+        (void) how;
+        rq_err r = rq_buf_append_text(out, "{\"result\":");
+        if (r >= 0)
+                r = rq_buf_append_bytes(out, result);
+        return r < 0 ? r : rq_buf_append_text(out, "}");
+}
+
 /* Hrana 1: a single request, which has a stream of its own. */
 static void answer_single(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         hrana_run *run = &p->run;
         if (!run->failed || run->work.no_memory) {
-                rq_err r = rq_buf_append_text(&p->results, "{\"result\":");
-                if (r >= 0)
-                        r = rq_buf_append_text(&run->answer, "}");
-                answer(ex, r, &p->results, &run->answer);
+                pipeline_convert(ex, put_single, answer);
                 return;
         }
         RQ_CLEANUP(rq_buf_done) rq_buf error = RQ_TAKE(run->answer, (rq_buf) {0});
@@ -181,19 +195,21 @@ static void answer_single(exchange *ex) {
         api_respond(ex, &head, rq_buf_bytes(&error), (rq_bytes) {0});
 }
 
+static rq_err put_statements(rq_buf *out, rq_bytes entries, const void *how) {
+        return before_hrana_answer(out, entries, &((const hrana_outcome *) how)->request);
+}
+
 /* POST /, from before Hrana. */
 static void answer_statements(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         const hrana_run *run = &p->run;
-        rq_buf nothing = {0};
         if (phase_is_active(p->stream.session.phase))
                 hrana_refuse(ex, 400,
                              "a transaction ends with its request, and nothing of this one was kept: send COMMIT with "
                              "the other statements",
                              PROTOCOL_ERROR, run->has_written ? ERROR_OUTCOME_UNKNOWN : ERROR_INVALID_REQUEST);
         else
-                answer(ex, before_hrana_answer(&p->results, rq_buf_bytes(&run->answer), &p->request),
-                       &p->results, &nothing);
+                pipeline_convert(ex, put_statements, answer);
 }
 
 void pipeline_answer(exchange *ex) {

@@ -3,6 +3,7 @@
 #define RQ_GATEWAY_HRANA_PIPELINE_ANSWERS_H
 
 #include "cluster/operation.h"
+#include "request/conversion.h"
 
 /* The requests have run, or the run has stopped. Keeps the stream, unless it is closed. */
 void pipeline_answer(exchange *ex);
@@ -14,5 +15,8 @@ void hrana_refuse_invalid(exchange *ex, const char *text);
 void hrana_refuse_failed(exchange *ex, const failure_answer *refusal);
 /* For a failed call, whose outcome may be unknown. */
 void hrana_refuse_stopped(exchange *ex, unsigned status, const char *text, error_code error);
+
+/* Converts the run's answer, and appends it to the results. The converter gets a hrana_outcome. */
+void pipeline_convert(exchange *ex, converter *convert, void (*done)(void *ex, rq_err r));
 
 #endif

@@ -2,6 +2,7 @@
 #ifndef RQ_GATEWAY_HRANA_RUN_H
 #define RQ_GATEWAY_HRANA_RUN_H
 
+#include "hrana/http_body.h"
 #include "hrana/memory.h"
 #include "hrana/request.h"
 #include "hrana/stream.h"
@@ -70,5 +71,12 @@ void hrana_run_drop_answer(hrana_run *run);
 
 /* Gives back its memory; the stream is left as it is. While its client's exchange is there. */
 void hrana_run_done(hrana_run *run);
+
+/* What a converter (request/conversion.h) knows about a run's answer. */
+typedef struct hrana_outcome {
+        hrana_encoding encoding;
+        hrana_request request;
+        bool failed;
+} hrana_outcome;
 
 #endif

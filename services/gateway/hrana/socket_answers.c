@@ -42,16 +42,10 @@ void hrana_socket_respond(hrana_socket *s, const hrana_request *request, rq_byte
         hrana_socket_say(s, hrana_message_response(&message, s->encoding, request, answer), &message);
 }
 
-void hrana_socket_fail(hrana_socket *s, const hrana_request *request, rq_bytes error) {
-        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
-        hrana_socket_say(s, hrana_message_response_error(&message, s->encoding, request->id, error), &message);
-}
-
 void hrana_socket_refuse(hrana_socket *s, const hrana_request *request, const char *text) {
-        RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf error = {0}, message = {0};
         rq_err r = hrana_error_append_text(&error, rq_bytes_text(text), "HRANA_PROTO_ERROR", ERROR_INVALID_REQUEST);
         if (r >= 0)
-                hrana_socket_fail(s, request, rq_buf_bytes(&error));
-        else
-                hrana_socket_say(s, r, &error);
+                r = hrana_message_response_error(&message, s->encoding, request->id, rq_buf_bytes(&error));
+        hrana_socket_say(s, r, &message);
 }

@@ -47,7 +47,6 @@ void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message);
 
 /* Sends the outcome of a request. */
 void hrana_socket_respond(hrana_socket *s, const hrana_request *request, rq_bytes answer);
-void hrana_socket_fail(hrana_socket *s, const hrana_request *request, rq_bytes error);
 void hrana_socket_refuse(hrana_socket *s, const hrana_request *request, const char *text);
 
 #endif

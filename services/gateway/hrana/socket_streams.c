@@ -7,6 +7,7 @@
 #include "hrana/run.h"
 #include "hrana/sequel.h"
 #include "request/answers.h"
+#include "request/conversion.h"
 #include "request/shares.h"
 #include "request/tally.h"
 
@@ -33,6 +34,7 @@ typedef struct socket_stream {
         rq_buf entries;          /* of it, a line each */
         size_t entries_at;
         quota_hold unread;       /* their memory */
+        rq_buf message;          /* the response to the first request, while it is put together */
 } socket_stream;
 
 /* --- streams ------------------------------------------------------------------------------ */
@@ -84,6 +86,7 @@ static void free_stream(socket_stream *stream) {
                 drop_first(stream);
         hrana_stream_end(&stream->stream);
         set_entries(stream, (rq_buf) {0});
+        rq_buf_done(&stream->message);
         rq_list_remove(&stream->node);
         stream->socket->stream_count--;
         free(stream);
@@ -91,26 +94,24 @@ static void free_stream(socket_stream *stream) {
 
 static void go_on(socket_stream *stream);
 
-static void on_done(hrana_run *run) {
-        socket_stream *stream = RQ_LIST_ENTRY(run, socket_stream, run);
-        if (run->lock.named != NULL)
-                run->work.no_memory |= named_suspend_stream(&run->lock, &stream->stream.session) < 0;
-        named_unlock(&run->lock);
-        const hrana_request *request = &stream->first->request;
+static rq_err put_message(rq_buf *out, rq_bytes answer, const void *how) {
+        const hrana_outcome *o = how;
+        return o->failed ? hrana_message_response_error(out, o->encoding, o->request.id, answer)
+                         : hrana_message_response(out, o->encoding, &o->request, answer);
+}
+
+static void on_message_put(void *arg, rq_err r) {
+        socket_stream *stream = arg;
+        RQ_CLEANUP(rq_buf_done) rq_buf message = RQ_TAKE(stream->message, (rq_buf) {0});
+        hrana_run *run = &stream->run;
         gateway *gw = stream->socket->ex->gw;
         const uint64_t id = stream->socket->ex->id;
-        if (request->kind == HRANA_OPEN_CURSOR) {
-                stream->has_entries = !run->failed && !run->work.no_memory;
-                set_entries(stream, stream->has_entries ? RQ_TAKE(run->answer, (rq_buf) {0}) : (rq_buf) {0});
-        }
         response_release(gw, &run->work.share);
-        tally_settle(run->work.client);
         if (run->work.no_memory)
-                hrana_socket_refuse(stream->socket, request, "out of memory: what the request did is not known");
-        else if (run->failed)
-                hrana_socket_fail(stream->socket, request, rq_buf_bytes(&run->answer));
+                hrana_socket_refuse(stream->socket, &stream->first->request,
+                                    "out of memory: what the request did is not known");
         else
-                hrana_socket_respond(stream->socket, request, rq_buf_bytes(&run->answer));
+                hrana_socket_say(stream->socket, r, &message);
         if (exchange_find(&gw->exchanges, id) == NULL)
                 return; /* nothing could be sent, and all is gone */
         hrana_run_drop_answer(run);
@@ -118,6 +119,27 @@ static void on_done(hrana_run *run) {
         stream->again = true;
         if (!stream->inside)
                 go_on(stream);
+}
+
+static void on_done(hrana_run *run) {
+        socket_stream *stream = RQ_LIST_ENTRY(run, socket_stream, run);
+        if (run->lock.named != NULL)
+                run->work.no_memory |= named_suspend_stream(&run->lock, &stream->stream.session) < 0;
+        named_unlock(&run->lock);
+        const hrana_outcome how = { .encoding = stream->socket->encoding, .request = stream->first->request,
+                                    .failed = run->failed };
+        if (how.request.kind == HRANA_OPEN_CURSOR) {
+                stream->has_entries = !run->failed && !run->work.no_memory;
+                set_entries(stream, stream->has_entries ? RQ_TAKE(run->answer, (rq_buf) {0}) : (rq_buf) {0});
+        }
+        tally_settle(run->work.client);
+        if (run->work.no_memory)
+                on_message_put(stream, RQ_ENOMEM);
+        else
+                conversion_run(run->work.client,
+                               &(conversion) { .convert = put_message, .how = &how, .how_bytes = sizeof how,
+                                               .in = &run->answer, .out = &stream->message, .done = on_message_put,
+                                               .arg = stream });
 }
 
 /* --- cursors ------------------------------------------------------------------------------- */
@@ -371,7 +393,8 @@ void socket_streams_go_on(hrana_socket *s) {
                 socket_stream *stream = RQ_LIST_ENTRY(node, socket_stream, node);
                 next = node->next;
                 if (stream->first != NULL && !stream->inside && !stream->run.work.waiting &&
-                    stream->run.after_pause == NULL && !stream->run.lock.is_waiting)
+                    stream->run.after_pause == NULL && !stream->run.lock.is_waiting &&
+                    stream->run.work.client->parsing == NULL)
                         go_on(stream);
                 if (exchange_find(&gw->exchanges, id) == NULL)
                         return;

@@ -28,10 +28,10 @@ void api_on_sent(void *arg, void *note) {
         free(response);
 }
 
-/* NULL: out of memory. */
-static unsent_response *hold_response(const exchange *ex) {
+/* NULL: it is small, nothing can end it, or memory is short. */
+static unsent_response *hold_response(const exchange *ex, size_t size) {
         static const holding_kind kind = { .end = cut_unsent };
-        unsent_response *response = calloc(1, sizeof *response);
+        unsent_response *response = size >= HELD_BYTES_MIN && holding_can_end(ex) ? calloc(1, sizeof *response) : NULL;
         if (response != NULL) {
                 response->conn = ex->conn;
                 holding_take(&response->holding, &kind, ex);
@@ -48,10 +48,18 @@ static http_conn *end_exchange(exchange *ex, unsigned status) {
 }
 
 void api_respond(exchange *ex, const http_head *head, rq_bytes first, rq_bytes second) {
-        const bool is_large = first.size + second.size >= HELD_BYTES_MIN;
-        unsent_response *held = is_large && holding_can_end(ex) ? hold_response(ex) : NULL;
+        unsent_response *held = hold_response(ex, first.size + second.size);
         http_conn *conn = end_exchange(ex, head->status);
         http_answer(conn, head, first, second);
+        if (held != NULL)
+                http_conn_await_sent(conn, held);
+}
+
+void api_respond_take(exchange *ex, const http_head *head, rq_buf *take_body) {
+        rq_buf body = RQ_TAKE(*take_body, (rq_buf) {0}); /* it may lie in the exchange */
+        unsent_response *held = hold_response(ex, body.size);
+        http_conn *conn = end_exchange(ex, head->status);
+        http_answer_take(conn, head, &body);
         if (held != NULL)
                 http_conn_await_sent(conn, held);
 }
@@ -64,7 +72,7 @@ void api_answer_json(exchange *ex, rq_err built, rq_buf *take_document) {
         RQ_CLEANUP(rq_buf_done) rq_buf document = RQ_TAKE(*take_document, (rq_buf) {0});
         const http_head head = { .status = 200, .content_type = API_JSON };
         if (built >= 0)
-                api_respond(ex, &head, rq_buf_bytes(&document), (rq_bytes) {0});
+                api_respond_take(ex, &head, &document);
         else if (http_conn_request(ex->conn)->method & (METHOD_GET | METHOD_HEAD))
                 api_refuse_for_now(ex, ERROR_OVERLOADED, rq_err_text(built));
         else /* the work precedes the document */

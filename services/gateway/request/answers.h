@@ -12,6 +12,7 @@
 
 /* All of these free the exchange first: a body must not point into its buffers. */
 void api_respond(exchange *ex, const http_head *head, rq_bytes first, rq_bytes second);
+void api_respond_take(exchange *ex, const http_head *head, rq_buf *take_body); /* this body may be one of them */
 void api_answer_empty(exchange *ex, unsigned status); /* below 400 */
 /* built: the result of building the document. An error becomes a 503. */
 void api_answer_json(exchange *ex, rq_err built, rq_buf *take_document);

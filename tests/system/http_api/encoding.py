@@ -6,9 +6,11 @@ them so, whole and streamed.
 import argparse
 import gzip
 import http.client
+import itertools
 import json
 import os
 import random
+import socket
 import sys
 import threading
 
@@ -125,6 +127,38 @@ def answers(node, tally):
     check(not wrong, "100 at a time: %s" % wrong)
 
 
+def long_answers(node, tally):
+    """Responses that are complete before they leave are converted on a thread, and sent and compressed in slices."""
+    noise = random.Random(2).randbytes(400000).hex()
+    c = Connection(node)
+    c.ask("POST", "/db/execute", json.dumps(["CREATE TABLE long(v)", ["INSERT INTO long VALUES(?)", noise]]))
+    for sql, text in (("SELECT v FROM long", noise), ("SELECT hex(zeroblob(1500000))", "0" * 3000000)):
+        stmt = {"stmt": {"sql": sql}}
+        requests = {"/v2/pipeline": {"requests": [{"type": "execute", **stmt}, {"type": "close"}]}, "/v1/execute": stmt,
+                    "/v3/cursor": {"baton": None, "batch": {"steps": [stmt]}}, "/": {"statements": [sql]},
+                    "/db/request?session": [sql], "/db/request?session&pretty": [sql], "/db/tx": [sql]}
+        for path, headers in itertools.product(requests, ({}, TAKE)):
+            status, body, encoding = c.ask("POST", path, json.dumps(requests[path]), headers)
+            body = gzip.decompress(body) if encoding == "gzip" else body
+            documents = [json.loads(part) for part in (body.splitlines() if path == "/v3/cursor" else [body])]
+            tally.check(status == 200 and json.dumps(documents).count('"%s"' % text) == 1 and (encoding == "gzip") == bool(headers),
+                        "%s %s: %d, %s, %r" % (path, headers, status, encoding, body[:100]))
+    pipeline = json.dumps({"requests": [{"type": "execute", "stmt": {"sql": "SELECT v FROM long"}}, {"type": "close"}]})
+
+    def send(version, count):
+        sock = socket.create_connection((node.host, node.http_port), LONG)
+        sock.sendall(count * ("POST /v2/pipeline HTTP/%s\r\nHost: x\r\nAccept-Encoding: gzip\r\nContent-Length: %d\r\n\r\n%s" % (version, len(pipeline), pipeline)).encode())
+        return sock
+
+    with send("1.0", 1) as sock, sock.makefile("rb") as f:
+        tally.check(noise.encode() in gzip.decompress(f.read().partition(b"\r\n\r\n")[2]), "HTTP/1.0 has no chunks")
+    for _ in range(5):    # clients that leave before and during the response
+        send("1.1", 3).close()
+        with send("1.1", 3) as sock:
+            sock.recv(1)
+    tally.check(c.query('["SELECT 1"]')[0] == 200, "after clients have left")
+
+
 def main():
     here = os.path.dirname(os.path.abspath(__file__))
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
@@ -137,7 +171,7 @@ def main():
     try:
         node.start()
         node.wait_ready(60)
-        for group in (bodies, answers, bomb):
+        for group in (bodies, answers, long_answers, bomb):
             try:
                 group(node, tally)
             except (OSError, ValueError, http.client.HTTPException) as e:

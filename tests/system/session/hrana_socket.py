@@ -120,6 +120,15 @@ def streams(c, make=Socket, protocol=b"hrana3"):
     said = s.ask(close, fetch)
     c.check(said[0] == {"type": "close_cursor"} and "message" in said[1], "a closed cursor: %s" % said)
 
+    # Large results are converted on a thread, while the streams' next requests wait and the socket falls behind.
+    wide, expected = "SELECT v, printf('%.*c', 8000, 'x') FROM t", [[value(i), value("x" * 8000)] for i in range(300)]
+    said = s.ask(*({**execute(sql), "stream_id": i} for sql in (wide, wide, "SELECT 1") for i in (1, 2)))
+    c.check([a["result"]["rows"] for a in said] == [expected] * 4 + [[[value(1)]]] * 2, "large results of two streams")
+    s.ask({"type": "open_cursor", "cursor_id": 5, "batch": batch((wide, None))["batch"]})
+    parts = s.ask(*[{**fetch, "max_count": 1000}] * 8)
+    c.check([e["row"] for part in parts for e in part["entries"] if "row" in e] == expected and parts[-1]["done"] and not parts[0]["done"],
+            "a large cursor comes in parts: %s" % [len(part["entries"]) for part in parts])
+
 
 def frames(c):
     node = ready(c)
