@@ -17,8 +17,7 @@ enum {
         OWN_BYTES       = 16 * 1024, /* with the response's head */
         IDLE_MAX        = 512,       /* for each node */
         OPENING_MAX     = 16,        /* likewise, for tickets */
-        FEW_BUSY        = 16,        /* an owner that uses more connections… */
-        SPARE_COUNT     = 4,         /* …leaves so many idle, so that neighbors and probes need no handshake */
+        SPARE_COUNT     = 4,         /* an owner leaves one idle for each that it uses, up to so many */
         PROBE_BUSY      = 4,         /* with so many in use, one stays idle for the probes */
         NEW_US          = 1000 * 1000, /* for so long, a connection that was never used counts as new */
 };
@@ -192,8 +191,10 @@ static bool is_within_share(void *pool, fair_entry *entry) {
 static bool can_be_served(void *arg, fair_entry *entry) {
         upstream_pool *pool = arg;
         const upstream_ticket *ticket = ticket_of(entry);
-        if (pool->idle_count <= (pool->busy_count >= PROBE_BUSY) ||
-            (pool->idle_count <= SPARE_COUNT && quota_held(&pool->shares, ticket->owner) >= FEW_BUSY))
+        if (pool->idle_count <= (pool->busy_count >= PROBE_BUSY))
+                return false;
+        /* Its requests may be long ones, and its neighbors would then wait for handshakes. */
+        if (pool->idle_count <= SPARE_COUNT && pool->idle_count <= quota_held(&pool->shares, ticket->owner))
                 return false;
         if (ticket->needs_new &&
             (newest_idle(pool)->was_used || rq_clock_mono_us() - newest_idle(pool)->listed_us > NEW_US))

@@ -98,15 +98,16 @@ def long_requests_get_a_connection_each(c: cases.Case) -> None:
     proxy = rqproxy.started(c, ["https://" + node.address()], *CALM, "-ca-cert", ca)
     create(c, proxy, "busy", "calm")
     ask(proxy, "PUT", "/databases/busy/db/changes", None, LONG)
-    count = 2 * OPENING_MAX + 8
-    streams = [stalled(proxy, b"GET /databases/busy/db/changes HTTP/1.1\r\nHost: x\r\n\r\n") for _ in range(count)]
-    responses = [response_of(stream) for stream in streams]
-    c.check({response.status for response in responses} == {200}, "all streams begin")
-    before = pool(proxy)
-    c.check(before["connections"] >= count + SPARE_COUNT, "idle connections are left: %s" % before)
-    for _ in range(20):
-        index_of(insert(proxy, b"calm"))
-    c.check(pool(proxy)["connections_opened"] == before["connections_opened"], "the neighbor and the probes need no handshake: %s" % pool(proxy))
+    streams, responses = [], []
+    for count in (SPARE_COUNT + 2, 2 * OPENING_MAX + 8):
+        streams += [stalled(proxy, b"GET /databases/busy/db/changes HTTP/1.1\r\nHost: x\r\n\r\n") for _ in range(count - len(streams))]
+        responses += [response_of(stream) for stream in streams[len(responses):]]
+        c.check({response.status for response in responses} == {200}, "all streams begin")
+        before = pool(proxy)
+        c.check(before["connections"] >= count + SPARE_COUNT, "idle connections are left: %s" % before)
+        for _ in range(20):
+            index_of(insert(proxy, b"calm"))
+        c.check(pool(proxy)["connections_opened"] == before["connections_opened"], "the neighbor and the probes need no handshake: %s" % pool(proxy))
     for stream in (*responses, *streams):
         stream.close()
     stop_all(c)
