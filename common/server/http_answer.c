@@ -324,7 +324,8 @@ static void begin_long(http_conn *conn, const http_head *head, rq_buf *take_body
         conn->data = NULL;
         conn->long_body = RQ_TAKE(*take_body, (rq_buf) {0});
         conn->long_at = 0;
-        commit(conn, is_compressed ? put(p, conn->chunked ? CHUNKED_END : "\r\n") : put_length(p, conn->long_body.size));
+        commit(conn, is_compressed ? put(p, conn->chunked ? CHUNKED_END : "\r\n")
+                                   : put_length(p, conn->long_body.size));
 }
 
 /* Doesn't mark the connection as dirty, so that the loop looks at all sockets before the next slice. */

@@ -3,7 +3,7 @@
  * Any owner may take while the total stays within the limit, so one that is alone can use all of it. Above the limit
  * lies a reserve. An owner may draw on it as long as it then holds no more than what remains free: the first neighbor
  * can get half of the reserve, the next one half of the rest, and the last unit goes to an owner that has none. No
- * owner is granted more than the limit, and nothing is taken back. This is the dynamic threshold of Choudhury and
+ * owner is granted more than the limit, and nothing is evicted. This is the dynamic threshold of Choudhury and
  * Hahne (IEEE/ACM Transactions on Networking, 1998), applied to the reserve alone.
  *
  * A quota and its holds belong to one thread, or to one mutex. A quota must not move while anything is held. */

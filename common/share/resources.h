@@ -14,7 +14,7 @@ typedef struct resource {
         uint64_t limit;           /* 0: the flag or the process sets it */
         const char *flag;         /* NULL: none changes the limit */
         unsigned reserve_percent; /* of the limit; see resource_reserve() */
-        const char *refusal;      /* clients match released texts, so these never change */
+        const char *refusal;      /* released, and never changed; "": the database loses its own oldest entry instead */
         const char *remedy;
 } resource;
 
@@ -36,9 +36,9 @@ typedef struct resource {
         X(SESSION_URLS, "session_urls", "session URLs", false, 1000, NULL, 100,                                        \
           "this node has 1000 sessions: end some of them, or ask another node", "DELETE /session/NAME ends one")       \
         X(KEPT_STREAMS, "kept_streams", "libSQL streams with a transaction or stored SQL", false, 10000, NULL, 25,     \
-          "the stream has expired", "close streams that are no longer used")                                           \
+          "", "")                                                                                                      \
         X(STORED_SQL_BYTES, "stored_sql_bytes", "memory for stored SQL", true, 256 * RESOURCE_MIB, NULL, 25,           \
-          "the stream has expired", "close streams that are no longer used")                                           \
+          "", "")                                                                                                      \
         X(SOCKET_STREAMS, "socket_streams", "streams of WebSockets", false, 100000, NULL, 25,                          \
           "this stream is open already, or too many are", "close streams that are no longer used")                     \
         X(GROWING_BYTES, "growing_response_bytes", "memory for responses being assembled", true, 64 * RESOURCE_MIB,    \
@@ -65,9 +65,9 @@ typedef struct resource {
         X(TRANSACTIONS, "transactions", "open transactions", false, 0, "-max-transactions", 50,                        \
           "too many transactions are open (-max-transactions), try again", "commit or roll back idle ones")            \
         X(TEMPORARY_SESSIONS, "temporary_sessions", "sessions with temporary tables", false, 4096, NULL, 25,           \
-          "the temporary tables of this session are gone", "use fewer sessions")                                       \
+          "", "")                                                                                                      \
         X(TEMPORARY_BYTES, "temporary_table_bytes", "memory for temporary tables", true, 256 * RESOURCE_MIB, NULL, 25, \
-          "the temporary tables of this session are gone", "drop temporary tables after use")                          \
+          "", "")                                                                                                      \
         X(LARGE_RESULTS, "large_results", "large results of writes", false, 256, NULL, 25,                             \
           "too many large results are under way", "read responses promptly")                                           \
         X(LARGE_RESULT_BYTES, "large_result_bytes", "memory for results of writes", true, 64 * RESOURCE_MIB, NULL, 25, \
@@ -84,7 +84,6 @@ typedef struct resource {
           "nothing was done: too many connections to rq-proxy are in use, try again", "use fewer connections")         \
         X(PROXY_NODE_CONNECTIONS, "proxy_node_connections", "rq-proxy's connections to a node", false, 0, NULL, 25,    \
           "no connection to the node was free", "send fewer requests at once")                                         \
-        /* At these limits, a database loses its own least recently used entry, and nothing is refused. */             \
         X(PROXY_STREAMS, "proxy_streams", "rq-proxy's streams with stored SQL", false, 10000, NULL, 25, "", "")        \
         X(PROXY_STORED_SQL, "proxy_stored_sql", "rq-proxy's stored SQL", true, 64 * RESOURCE_MIB, NULL, 25, "", "")    \
         X(PROXY_ROUTES, "proxy_routes", "rq-proxy's routes to transactions, sessions and branches", false, 16384,      \

@@ -565,6 +565,7 @@ void backend_recheck(exchange *ex) {
 
 static void on_deadline(exchange *ex) {
         gateway *gw = ex->gw;
+        char text[QUOTA_REFUSAL_BYTES];
         if (ex->state == EX_STREAMING && ex->conn != NULL && http_conn_queued(ex->conn) > 0) {
                 /* The client is what is slow: its connection has a limit of its own. */
                 exchange_set_deadline(ex, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
@@ -582,7 +583,7 @@ static void on_deadline(exchange *ex) {
                         return;
                 }
                 finish_with(ex, FAILED_UNKNOWN, FAILED_TIMEOUT,
-                            ex->op->trip.link_lost ? "rq-consensus was restarted" : "timed out");
+                            ex->op->trip.link_lost ? "rq-consensus was restarted" : share_timeout(ex, text));
                 return;
         case EX_STREAMING:
                 backend_cancel(gw, ex->id);

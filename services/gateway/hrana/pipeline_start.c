@@ -14,7 +14,8 @@
 static void answer_expired(exchange *ex) {
         hrana_refuse(ex, 404,
                      "this stream is not open here (any more): its transaction has ended, and was kept only if its "
-                     "COMMIT was done. " ROUTING_HINT_WITH_URL,
+                     "COMMIT was done. " ROUTING_HINT_WITH_URL ". A database also loses its oldest streams above its "
+                     "share of kept_streams or stored_sql_bytes: close streams that are no longer used",
                      "STREAM_EXPIRED", ERROR_SESSION_EXPIRED);
 }
 

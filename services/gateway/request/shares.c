@@ -1,5 +1,7 @@
 #include "request/shares.h"
 
+#include <stdio.h>
+
 #include "request/answers.h"
 
 enum { BODY_FREE_BYTES = 64 * 1024 }; /* a body up to this size is not counted, and never refused */
@@ -32,4 +34,16 @@ const char *share_refusal(const exchange *ex, resource_id id, char text[static Q
 void share_refuse(exchange *ex, resource_id id) {
         char text[QUOTA_REFUSAL_BYTES];
         api_refuse_for_now(ex, ERROR_OVERLOADED, share_refusal(ex, id, text));
+}
+
+const char *share_timeout(const exchange *ex, char text[static QUOTA_REFUSAL_BYTES]) {
+        const resource *threads = &resource_table[RESOURCE_READER_THREADS];
+        const uint64_t reads = quota_held(&ex->gw->quotas[RESOURCE_READS], ex->params.database);
+        if (ex->params.database == DEFAULT_DATABASE || ex->holds.read.amount == 0 || reads == 1)
+                return "timed out";
+        (void) snprintf(text, QUOTA_REFUSAL_BYTES,
+                        "timed out (database %s has %llu reads in progress, which compete for its share of %s, %s; %s)",
+                        ex->database_name.text, (unsigned long long) reads, threads->what, threads->flag,
+                        threads->remedy);
+        return text;
 }

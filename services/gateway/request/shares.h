@@ -21,4 +21,7 @@ const char *share_refusal(const exchange *ex, resource_id id, char text[static Q
 /* Ends the request with that text, as api_refuse_for_now() does. */
 void share_refuse(exchange *ex, resource_id id);
 
+/* Why a request that the store has not answered is late: it may be waiting behind its database's other reads. */
+const char *share_timeout(const exchange *ex, char text[static QUOTA_REFUSAL_BYTES]);
+
 #endif

@@ -104,7 +104,9 @@ static void refuse_unbuffered(pipeline *p, rq_err r) {
 static void refuse_expired(pipeline *p) {
         fail(p, &(stream_failure) { 404, ERROR_SESSION_EXPIRED, "STREAM_EXPIRED",
                                     "this baton was used or has expired, or belongs to other credentials, another "
-                                    "URL or another rq-proxy process: open a new stream" });
+                                    "URL or another rq-proxy process: open a new stream. A database also loses its "
+                                    "oldest streams above its share of proxy_streams or proxy_stored_sql: close "
+                                    "streams that are no longer used" });
 }
 
 /* --- responses -------------------------------------------------------------------------- */

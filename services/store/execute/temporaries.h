@@ -21,7 +21,8 @@ enum {
 };
 #define TEMPORARIES_GONE_TEXT                                                                                          \
         "the temporary tables of this session are gone: one node has them, until its rq-store ends or nobody has "     \
-        "used them for 10 minutes. Begin a new session. " ROUTING_HINT
+        "used them for 10 minutes. Begin a new session. " ROUTING_HINT ". A database also loses its oldest above "     \
+        "temporary_sessions or temporary_table_bytes"
 
 typedef struct temporaries temporaries;
 

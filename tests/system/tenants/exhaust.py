@@ -10,7 +10,7 @@ import cases
 import rqproxy
 from access import harness
 from cluster_nodes import Refused, wait_for
-from tenants.exhausters import EVICTS, EXHAUSTERS, FORGETS, REFUSES, table
+from tenants.exhausters import EVICTS, EXHAUSTERS, FORGETS, REFUSES, WAITS, table
 from tenants.exhausters_proxy import PROXY_EXHAUSTERS
 from tenants.tenant import Tenant
 
@@ -56,11 +56,10 @@ def check_exhausted(c, admin, exhauster, row, greedy):
     if usage(admin, greedy.front, row) is not None:
         least = limit if exhauster.is_exact else limit - exhauster.unit
         wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, greedy.front, row)["used"] >= least)
-    if exhauster.beyond == REFUSES:
+    if exhauster.beyond in (REFUSES, WAITS):
         text = wait_for("a refusal", LONG, lambda: (text := refusal(exhauster.exceed, greedy)) and "(database " in text and text)
         c.check(all(part in text for part in (row.what, "database greedy ", row.remedy)), "the refusal names resource, database and remedy: " + text)
-    elif exhauster.beyond not in (EVICTS, FORGETS):
-        c.check("timed out" in (refusal(exhauster.exceed, greedy) or ""), "further work of that database waits")
+        c.check(exhauster.beyond == REFUSES or "timed out" in text, "further work of that database waits")
     return held
 
 
@@ -69,7 +68,7 @@ def check_eviction(c, exhauster, held, greedy, calm):
     c.check(refusal(held[0]) is None, "the neighbor evicts nothing")
     newest = exhauster.fill(greedy, (len(held) + 2) * exhauster.unit)[-1]
     c.check(refusal(neighbors) is None, "the neighbor keeps what it holds")
-    c.check(refusal(held[1]) is not None and refusal(newest) is None, "the database loses its own oldest")
+    c.check(exhauster.name in (refusal(held[1]) or "") and refusal(newest) is None, "the database loses its own oldest, and is told why")
 
 
 def check_forgetting(c, admin, exhauster, row, greedy, calm):
