@@ -19,7 +19,8 @@ enum {
         OPENING_MAX     = 16,        /* likewise, for tickets */
         SPARE_COUNT     = 4,         /* an owner leaves one idle for each that it uses, up to so many */
         PROBE_BUSY      = 4,         /* with so many in use, one stays idle for the probes */
-        NEW_US          = 1000 * 1000, /* for so long, a connection that was never used counts as new */
+        CHOICES_MAX     = 32,        /* of the newest idle connections */
+        RECENT_US       = 1000 * 1000, /* for so long, an idle connection counts as new, or as its last owner's */
 };
 enum { HANDSHAKE_OF_PROXY, HANDSHAKE_OF_TICKETS }; /* owners */
 
@@ -31,6 +32,7 @@ struct upstream {
         rq_list entry;                     /* in the pool's idle or opening list */
         uint64_t listed_us;
         quota_hold share;
+        uint64_t owner;                    /* of the last ticket */
         const upstream_handlers *handlers; /* NULL: listed, or closed from a handler */
         void *arg;
         rq_buf lines;
@@ -188,18 +190,32 @@ static bool is_within_share(void *pool, fair_entry *entry) {
         return quota_allows(&((upstream_pool *) pool)->shares, ticket_of(entry)->owner, 1);
 }
 
-static bool can_be_served(void *arg, fair_entry *entry) {
-        upstream_pool *pool = arg;
-        const upstream_ticket *ticket = ticket_of(entry);
+/* The idle connection for a ticket; NULL: it has to wait. The requests of an owner that uses connections already may
+ * be long ones, so it leaves its neighbors what they need to avoid handshakes: a few, and those they have just used. */
+static upstream *choose(const upstream_pool *pool, const upstream_ticket *ticket) {
         if (pool->idle_count <= (pool->busy_count >= PROBE_BUSY))
-                return false;
-        /* Its requests may be long ones, and its neighbors would then wait for handshakes. */
-        if (pool->idle_count <= SPARE_COUNT && pool->idle_count <= quota_held(&pool->shares, ticket->owner))
-                return false;
-        if (ticket->needs_new &&
-            (newest_idle(pool)->was_used || rq_clock_mono_us() - newest_idle(pool)->listed_us > NEW_US))
-                return false;
-        return is_within_share(pool, entry);
+                return NULL;
+        upstream *newest = newest_idle(pool), *other = NULL;
+        if (!ticket->needs_new && newest->was_used && newest->owner == ticket->owner)
+                return newest;
+        const uint64_t now_us = rq_clock_mono_us(), held = quota_held(&pool->shares, ticket->owner);
+        const bool leaves_enough = pool->idle_count > (held < SPARE_COUNT ? held : SPARE_COUNT);
+        if (ticket->needs_new)
+                return leaves_enough && !newest->was_used && now_us - newest->listed_us <= RECENT_US ? newest : NULL;
+        int count = 0;
+        for (rq_list *at = pool->idle.prev; at != &pool->idle && count++ < CHOICES_MAX; at = at->prev) {
+                upstream *u = RQ_LIST_ENTRY(at, upstream, entry);
+                if (u->was_used && u->owner == ticket->owner)
+                        return u;
+                if (other == NULL &&
+                    (held == 0 || !u->was_used || now_us - u->listed_us > RECENT_US || count == CHOICES_MAX))
+                        other = u;
+        }
+        return leaves_enough ? other : NULL;
+}
+
+static bool can_be_served(void *pool, fair_entry *entry) {
+        return choose(pool, ticket_of(entry)) != NULL && is_within_share(pool, entry);
 }
 
 /* One ticket per failure: the others may still get a connection that is in use, or leave when a probe fails. */
@@ -396,7 +412,7 @@ rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const
         upstream *u = NULL;
         rq_assert(request->ticket == NULL || pool->idle_count > 0);
         if (pool->idle_count > 0) {
-                u = newest_idle(pool);
+                u = (request->ticket != NULL ? choose(pool, request->ticket) : NULL) ?: newest_idle(pool);
                 unlist(u);
                 u->is_reused = true;
         } else {
@@ -418,8 +434,10 @@ rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const
         u->was_sent = u->has_head = u->has_end = false;
         u->was_used = true;
         pool->busy_count++;
-        if (request->ticket != NULL)
-                quota_charge(&pool->shares, &u->share, request->ticket->owner, 1);
+        if (request->ticket != NULL) {
+                u->owner = request->ticket->owner;
+                quota_charge(&pool->shares, &u->share, u->owner, 1);
+        }
         flush(u);
         *ret_upstream = u;
         return RQ_OK;
