@@ -159,11 +159,9 @@ rq_err hrana_message_response(rq_buf *out, hrana_encoding encoding, const hrana_
         return r < 0 ? r : wire_end(out, start);
 }
 
-enum { FETCHED_BYTES_MAX = 512 * 1024 }; /* Hrana allows fewer entries than the client has asked for */
-
 static rq_err put_entries(rq_buf *out, hrana_encoding encoding, uint32_t count, rq_bytes lines, size_t *at) {
         rq_err r = RQ_OK;
-        for (uint32_t i = 0; i < count && *at < lines.size && out->size < FETCHED_BYTES_MAX && r >= 0; i++) {
+        for (uint32_t i = 0; i < count && *at < lines.size && out->size < HRANA_FETCH_BYTES && r >= 0; i++) {
                 const uint8_t *line = lines.data + *at, *end = memchr(line, '\n', lines.size - *at);
                 const rq_bytes entry = rq_bytes_of(line, (size_t) (end - line));
                 if (encoding == HRANA_JSON)

@@ -35,6 +35,8 @@ rq_err hrana_message_response_error(rq_buf *out, hrana_encoding encoding, int32_
 /* answer: as hrana_run has it. */
 rq_err hrana_message_response(rq_buf *out, hrana_encoding encoding, const hrana_request *request, rq_bytes answer);
 
+enum { HRANA_FETCH_BYTES = 512 * 1024 }; /* a fetch ends after the entry that exceeds this, as the protocol allows */
+
 /* To HRANA_FETCH_CURSOR: at most so many of the lines at *at, which is advanced. */
 rq_err hrana_message_entries(rq_buf *out, hrana_encoding encoding, const hrana_request *request, rq_bytes lines,
                              size_t *at);

@@ -2,8 +2,10 @@
 
 import json
 import os
+import re
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import machines
 from machines import HERE, Failure, Load, run
@@ -72,6 +74,23 @@ def services_restarted(nodes, client, tally):
         if service == "rq-consensus":
             tally.check(leader_of(nodes) is not leader, "restart of the leader: leadership was not handed over")
         report(load, nodes, tally, "leader's %s restarted" % service)
+
+
+def runaway_reads(nodes, client, tally):
+    """They last longer than WatchdogSec=, and must leave the CPU to consensus and the loops."""
+    def state():
+        return re.search(r"term \d+", leader.show("rq-consensus", "StatusText"))[0], [leader.show(s, "MainPID") for s in SERVICES.split()]
+
+    def read(_):
+        endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n"
+        return leader.client(120).request("POST", "/db/query?level=none&timeout=20s", json.dumps([endless])).status
+
+    leader = wait_leader(nodes)
+    before, load = state(), Load(nodes, client, writers=1, readers=1).start()
+    with ThreadPoolExecutor(200) as pool:
+        tally.check(set(pool.map(read, range(200))) == {504}, "runaway reads: not all have timed out")
+    report(load, nodes, tally, "200 runaway reads at the leader")
+    tally.check(state() == before, "runaway reads: an election or a restart: %s, then %s" % (before, state()))
 
 
 def machine_killed(nodes, client, tally):
@@ -181,7 +200,7 @@ def test(tree, work, packages, tally):
         for number, machine in enumerate(nodes, 1):
             configure(machine, number)
         new = max(n for n in os.listdir(packages) if n.endswith(".deb"))
-        for step, *arguments in ((forms,), (machine_killed,), (upgraded, new), (services_restarted,), (rebuilt,), (with_a_witness,), (majority_lost,)):
+        for step, *arguments in ((forms,), (runaway_reads,), (machine_killed,), (upgraded, new), (services_restarted,), (rebuilt,), (with_a_witness,), (majority_lost,)):
             begin = time.monotonic()
             step(nodes, client, tally, *arguments)
             print("   %s: %.1f s" % (step.__name__, time.monotonic() - begin), flush=True)

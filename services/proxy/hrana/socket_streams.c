@@ -7,8 +7,6 @@
 #include "hrana/relayed.h"
 #include "hrana/socket_watch.h"
 
-enum { FETCH_BYTES = 4 * 1024 * 1024 }; /* a fetch ends after the entry that exceeds this */
-
 typedef struct waiting_request {
         struct waiting_request *next;
         hrana_request request; /* without its statements */
@@ -118,21 +116,18 @@ static void send_first(socket_stream *stream) {
                 socket_end_overloaded(stream->socket, "rq-proxy could not buffer a request");
 }
 
-/* The protocol allows fewer entries than the client asks for. */
-static void fetch_entries(socket_stream *stream, hrana_request request) {
+static void fetch_entries(socket_stream *stream, const hrana_request *request) {
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
         client_socket *s = stream->socket;
         const rq_bytes all = spool_bytes(&stream->entries);
-        size_t end = stream->entries_at;
-        uint32_t count = 0;
-        for (; count < request.entries_max && end < all.size && end - stream->entries_at < FETCH_BYTES; count++)
-                end = (size_t) ((const uint8_t *) memchr(all.data + end, '\n', all.size - end) - all.data) + 1;
+        size_t end = stream->entries_at + HRANA_FETCH_BYTES;
+        end = end >= all.size ? all.size
+                              : (size_t) ((const uint8_t *) memchr(all.data + end, '\n', all.size - end) - all.data) + 1;
         if (!quota_allows(&s->hrana->proxy->buffers.memory.quota, s->scope.account, end - stream->entries_at)) {
                 socket_end_overloaded(s, "rq-proxy has no memory for the entries of a cursor");
                 return;
         }
-        request.entries_max = count;
-        socket_send(s, hrana_message_entries(&message, s->encoding, &request, all, &stream->entries_at), &message);
+        socket_send(s, hrana_message_entries(&message, s->encoding, request, all, &stream->entries_at), &message);
 }
 
 static void respond_for_cursor(socket_stream *stream, const hrana_request *request) {
@@ -141,7 +136,7 @@ static void respond_for_cursor(socket_stream *stream, const hrana_request *reque
                 drop_entries(stream);
                 socket_respond(s, request, (rq_bytes) {0});
         } else if (stream->has_entries) {
-                fetch_entries(stream, *request);
+                fetch_entries(stream, request);
         } else {
                 socket_refuse(s, request, "there is no such cursor");
         }
