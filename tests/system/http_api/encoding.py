@@ -139,9 +139,10 @@ def long_answers(node, tally):
                     "/db/request?session": [sql], "/db/request?session&pretty": [sql], "/db/tx": [sql]}
         for path, headers in itertools.product(requests, ({}, TAKE)):
             status, body, encoding = c.ask("POST", path, json.dumps(requests[path]), headers)
+            is_compressed = bool(headers) and proxy_form.either(True, path in ("/v1/execute", "/"))
             body = gzip.decompress(body) if encoding == "gzip" else body
             documents = [json.loads(part) for part in (body.splitlines() if path == "/v3/cursor" else [body])]
-            tally.check(status == 200 and json.dumps(documents).count('"%s"' % text) == 1 and (encoding == "gzip") == bool(headers),
+            tally.check(status == 200 and json.dumps(documents).count('"%s"' % text) == 1 and (encoding == "gzip") == is_compressed,
                         "%s %s: %d, %s, %r" % (path, headers, status, encoding, body[:100]))
     pipeline = json.dumps({"requests": [{"type": "execute", "stmt": {"sql": "SELECT v FROM long"}}, {"type": "close"}]})
 
@@ -151,7 +152,8 @@ def long_answers(node, tally):
         return sock
 
     with send("1.0", 1) as sock, sock.makefile("rb") as f:
-        tally.check(noise.encode() in gzip.decompress(f.read().partition(b"\r\n\r\n")[2]), "HTTP/1.0 has no chunks")
+        body = f.read().partition(b"\r\n\r\n")[2]
+    tally.check(noise.encode() in proxy_form.either(gzip.decompress, bytes)(body), "HTTP/1.0 has no chunks")
     for _ in range(5):    # clients that leave before and during the response
         send("1.1", 3).close()
         with send("1.1", 3) as sock:
