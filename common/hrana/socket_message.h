@@ -11,6 +11,10 @@ enum {
         HRANA_SOCKET_QUEUED_BYTES_MAX = 1024 * 1024, /* of unread responses; then no other request starts */
 };
 
+#define HRANA_STREAM_IS_OPEN_TEXT "this stream is open already, or too many are"
+#define HRANA_STREAMS_MAX_TEXT                                                                                         \
+        HRANA_STREAM_IS_OPEN_TEXT " (limit 1000 streams per WebSocket; close streams that are no longer used)"
+
 /* The best subprotocol in a Sec-WebSocket-Protocol header; NULL: none is Hrana. */
 const char *hrana_socket_protocol(rq_bytes offered);
 hrana_encoding hrana_socket_encoding(const char *protocol);

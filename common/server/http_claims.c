@@ -13,6 +13,7 @@ enum {
         /* Beyond the budget, connections are accepted only to find out whose they are. */
         REFUSALS_BYTES = 2 * 1024 * 1024,
         REFUSALS_COUNT = 64,
+        EXTRA_MAX      = 4,                /* of one owner */
 };
 
 static bool is_claimed(const http_conn *conn) { return conn->claim.amount > 0; }
@@ -139,6 +140,13 @@ static bool take_claim(http_conn *conn, uint64_t owner) {
         return true;
 }
 
+static void set_owner(http_conn *conn, uint64_t owner) {
+        quota_release(&conn->address_hold);
+        rq_list_remove(&conn->unclaimed_node);
+        conn->owner = owner;
+        conn_charge(conn);
+}
+
 const quota *http_conn_claim(http_conn *conn, uint64_t owner) {
         const client_budget *budget = conn->server->limits.budget;
         if ((conn->owner == owner && is_claimed(conn)) || conn->state == CONN_DEAD)
@@ -147,9 +155,23 @@ const quota *http_conn_claim(http_conn *conn, uint64_t owner) {
                 return &budget->quota;
         if (!take_claim(conn, owner))
                 return conn->server->limits.connections;
-        quota_release(&conn->address_hold);
-        rq_list_remove(&conn->unclaimed_node);
-        conn->owner = owner;
-        conn_charge(conn);
+        set_owner(conn, owner);
         return NULL;
+}
+
+bool http_conn_claim_extra(http_conn *conn, uint64_t owner) {
+        quota *claims = conn->server->limits.connections;
+        const uint64_t extra = quota_owner_of(rq_bytes_of(&owner, sizeof owner));
+        if (quota_held(claims, extra) >= EXTRA_MAX)
+                return false;
+        quota_charge(claims, &conn->claim, extra, 1);
+        set_owner(conn, extra);
+        conn->refused_owner = owner;
+        conn->is_extra = conn->close_after = true;
+        return true;
+}
+
+const quota *http_conn_claim_again(http_conn *conn, uint64_t *ret_owner) {
+        *ret_owner = conn->refused_owner;
+        return conn->is_extra ? http_conn_claim(conn, conn->refused_owner) : NULL;
 }

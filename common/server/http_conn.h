@@ -102,6 +102,11 @@ void http_peer_of(const char *address, http_peer *ret_peer);
  * connection. Returns NULL, or the quota that has no space for it: nothing has changed then, and the caller refuses the
  * request and closes the connection. */
 const quota *http_conn_claim(http_conn *conn, uint64_t owner);
+/* After a refused claim, for a request that may end what the owner holds: counts the connection as one of a few extra
+ * ones, and closes it after the response. False: those are in use too. */
+bool http_conn_claim_extra(http_conn *conn, uint64_t owner);
+/* For an extra connection whose request ends nothing after all: repeats the claim. Otherwise returns NULL. */
+const quota *http_conn_claim_again(http_conn *conn, uint64_t *ret_owner);
 /* Owners for quota.h: that of the last claim, or else the address; and the client's address. */
 uint64_t http_conn_owner(const http_conn *conn);
 uint64_t http_conn_address(const http_conn *conn);

@@ -108,6 +108,7 @@ struct http_conn {
         size_t pending_at;
 
         uint64_t owner, accepted_ns;
+        uint64_t refused_owner;  /* if is_extra */
         quota_hold claim, address_hold; /* a live connection has one of them */
         rq_list unclaimed_node;
 
@@ -116,6 +117,7 @@ struct http_conn {
         bool has_overdrawn;      /* it has grown while that was exhausted */
 
         bool is_dirty, is_idle;
+        bool is_extra;           /* see http_conn_claim_extra() */
         bool expects_continue;   /* the client waits for "100 Continue", and hasn't been told yet */
         bool told;               /* handlers know of the request */
         bool keep_alive, close_after, linger_after, chunked, no_body;

@@ -123,6 +123,11 @@ uint64_t quota_owner_of(rq_bytes name) {
         return rq_keyed_hash(&(rq_hash_key) {0}, name).low | UINT64_C(1) << 63;
 }
 
+bool quota_is_neighbor(const quota *q, uint64_t owner) {
+        const uint64_t held = quota_held(q, owner);
+        return held <= q->reserve && q->used - held > held && q->used - held > q->limit / 2;
+}
+
 const char *quota_refusal(const quota *q, uint64_t owner, rq_bytes database, char text[static QUOTA_REFUSAL_BYTES]) {
         const resource *r = &resource_table[q->resource];
         const bool in_mib = r->is_bytes && q->limit >= RESOURCE_MIB;
@@ -132,10 +137,13 @@ const char *quota_refusal(const quota *q, uint64_t owner, rq_bytes database, cha
         }
         if (database.size == 0)
                 database = rq_bytes_text("default");
-        (void) snprintf(text, QUOTA_REFUSAL_BYTES,
-                        "%s (database %.*s has used up its share of %s, limit %" PRIu64 "%s%s%s; %s)", r->refusal,
-                        (int) database.size, (const char *) database.data, r->what,
+        const bool is_neighbor = quota_is_neighbor(q, owner);
+        (void) snprintf(text, QUOTA_REFUSAL_BYTES, "%s (database %.*s %s %s, limit %" PRIu64 "%s%s%s; %s)", r->refusal,
+                        (int) database.size, (const char *) database.data,
+                        is_neighbor ? "has only a reserve while other clients use up" : "has used up its share of",
+                        r->what,
                         in_mib ? q->limit / RESOURCE_MIB : q->limit, in_mib ? " MiB" : r->is_bytes ? " bytes" : "",
-                        r->flag != NULL ? ", " : "", r->flag != NULL ? r->flag : "", r->remedy);
+                        r->flag != NULL ? ", " : "", r->flag != NULL ? r->flag : "",
+                        is_neighbor ? "try again later, or tell the operator" : r->remedy);
         return text;
 }

@@ -71,6 +71,9 @@ uint64_t quota_largest(const quota *q, uint64_t *ret_owner);
 /* The owner for a name or an address, which differs from the numbers of databases. */
 uint64_t quota_owner_of(rq_bytes name);
 
+/* Whether others hold most of the resource, so that a refusal is not this owner's fault. */
+bool quota_is_neighbor(const quota *q, uint64_t owner);
+
 enum { QUOTA_REFUSAL_BYTES = 384 };
 
 /* Why the owner was refused, with the resource, the database and the remedy. database: its name; empty for the default

@@ -6,7 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A refusal reads "REFUSAL (database NAME has used up its share of WHAT, limit N, FLAG; REMEDY)". */
+/* A refusal reads "REFUSAL (database NAME has used up its share of WHAT, limit N, FLAG; REMEDY)", or
+ * blames other clients if they hold most of it. */
 typedef struct resource {
         const char *name;         /* in /status, and in the tests */
         const char *what;
@@ -29,6 +30,8 @@ typedef struct resource {
           RESOURCE_BUSY_TEXT, "send fewer at once")                                                                    \
         X(CONNECTIONS, "connections", "client connections", false, 0, "-max-connections", 25,                          \
           "too many connections are in use, nothing was done, try again", "use fewer connections")                     \
+        X(ENDING_REQUESTS, "ending_requests", "extra requests that end transactions", false, 64, NULL, 100,            \
+          RESOURCE_BUSY_TEXT, "send fewer at once")                                                                    \
         X(BODY_BYTES, "body_bytes", "memory for request bodies", true, 512 * RESOURCE_MIB, NULL, 50,                   \
           RESOURCE_BUSY_TEXT, "send fewer large requests at once")                                                     \
         X(READS, "reads", "reads in progress", false, 16384, NULL, 20,                                                 \

@@ -6,6 +6,7 @@
 #include "api/changes.h"
 #include "api/database_request.h"
 #include "api/drain.h"
+#include "api/ending.h"
 #include "api/endpoints.h"
 #include "api/hrana_socket.h"
 #include "api/misplaced_name.h"
@@ -27,7 +28,6 @@
 #include "request/answers.h"
 #include "request/audit.h"
 #include "request/permit.h"
-#include "request/tally.h"
 #include "request/warnings.h"
 #include "session/named.h"
 
@@ -108,18 +108,6 @@ static void refuse_inflight(gateway *gw, http_conn *conn) {
         refuse_for_now(conn, ERROR_OVERLOADED, FAILURE_BUSY_TEXT);
 }
 
-/* closes: what is left of its body is not waited for. */
-static void end_without_slot(exchange *ex, bool closes) {
-        const http_head head = { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1, .close = closes };
-        char text[QUOTA_REFUSAL_BYTES];
-        http_conn *conn = ex->conn;
-        (void) share_refusal(ex, RESOURCE_REQUESTS, text);
-        ex->gw->metrics.gateway.requests_refused_inflight++;
-        tally_failure(ex);
-        exchange_free(ex);
-        http_refuse_with(conn, head, text);
-}
-
 /* Bodies that drip must not keep other requests of their database out: the one that began first is given up. */
 static bool make_room(const exchange *newer) {
         gateway *gw = newer->gw;
@@ -129,7 +117,7 @@ static bool make_room(const exchange *newer) {
                         return false;
                 if (ex->params.database == newer->params.database) {
                         gw->metrics.server.slow_clients++;
-                        end_without_slot(ex, true);
+                        ending_refuse(ex, RESOURCE_REQUESTS, true);
                         return true;
                 }
         }
@@ -170,7 +158,7 @@ static bool hold_connection(exchange *ex) {
 static bool new_exchange(gateway *gw, http_conn *conn, const endpoint *e, const params *p, rq_bytes target,
                          exchange **ret_exchange) {
         const http_request *request = http_conn_request(conn);
-        if (drain_refuses(gw, request, e) && !named_goes_on(gw, p->named)) {
+        if (drain_refuses(gw, request, e) && !named_transaction(gw, p->named, NULL)) {
                 if (e->functions == &changes_endpoint && changes_wants_events(request, p)) {
                         changes_send_back(conn, ERROR_STOPPING);
                         return false;
@@ -218,18 +206,17 @@ static bool enter_database(exchange *ex, failure_answer *ret_refusal) {
         return ex->identity == NULL || permit_enter_database(ex, database_request_name(ex), ret_refusal);
 }
 
-/* False: the request was refused. One about the node is served in any case, and a WebSocket is claimed by its hello. */
-static bool claim_connection(exchange *ex) {
-        char text[QUOTA_REFUSAL_BYTES];
-        http_conn *conn = ex->conn;
-        if (hrana_socket_is_offered(http_conn_request(conn)) || http_conn_claim(conn, ex->params.database) == NULL ||
-            endpoint_scope_of(ex->endpoint) == SCOPE_NODE)
-                return true;
-        (void) share_refusal(ex, RESOURCE_CONNECTIONS, text);
-        exchange_free(ex);
-        http_refuse_with(conn, (http_head) { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1,
-                                             .close = true }, text);
-        return false;
+/* A request about the node is served in any case, and a WebSocket is claimed by its hello. */
+static bool claim_connection(const exchange *ex) {
+        return hrana_socket_is_offered(http_conn_request(ex->conn)) ||
+               http_conn_claim(ex->conn, ex->params.database) == NULL || endpoint_scope_of(ex->endpoint) == SCOPE_NODE;
+}
+
+/* False: the request was refused. */
+static bool take_shares(exchange *ex) {
+        if (!claim_connection(ex))
+                return ending_admit(ex, RESOURCE_CONNECTIONS);
+        return take_slot(ex) || ending_admit(ex, RESOURCE_REQUESTS);
 }
 
 static void begin_endpoint(exchange *ex) {
@@ -239,12 +226,8 @@ static void begin_endpoint(exchange *ex) {
                 return;
         }
         ex->tally.requests = ex->rule.kind == RULE_DATABASE;
-        if (!claim_connection(ex))
+        if (!take_shares(ex))
                 return;
-        if (!take_slot(ex)) {
-                end_without_slot(ex, false);
-                return;
-        }
         ex->has_begun = true;
         param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);

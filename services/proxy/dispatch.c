@@ -6,6 +6,7 @@
 #include "hrana/socket_message.h"
 #include "relay/changes.h"
 #include "relay/forward.h"
+#include "relay/sessions.h"
 #include "relay/status.h"
 
 static bool is_probe(const http_conn *conn) {
@@ -45,9 +46,11 @@ static bool claim_connection(proxy *p, http_conn *conn, const traffic *t) {
         if (p->config->database[0] == '\0' && database != 0 && !traffic_is_default_database(database))
                 http_server_share(p->http);
         const quota *full = http_conn_claim(conn, owner);
-        if (full != NULL)
-                exchange_refuse_over_share(p, conn, full, owner);
-        return full == NULL;
+        if (full == NULL || (sessions_may_end(t) && http_conn_request(conn)->content_length <= BUDGET_TINY_BYTES &&
+                             http_conn_claim_extra(conn, owner)))
+                return true;
+        exchange_refuse_over_share(p, conn, full, owner);
+        return false;
 }
 
 static void on_headers(void *arg, http_conn *conn) {

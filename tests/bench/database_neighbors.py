@@ -45,7 +45,8 @@ class RunawayFunctions(RunawayReads):
         tenant.begin("POST", "/db/query?timeout=10m", ["SELECT trim(printf('%.*c', 500000, 'a'), printf('%.*c', 100000, 'b') || 'a')"])
 
 
-RESOURCES = {kind.name: kind for kind in (RunawayReads, RunawayFunctions, *EXHAUSTERS, *PROXY_EXHAUSTERS)}
+RESOURCES = {kind.name: kind for kind in (RunawayReads, RunawayFunctions, *EXHAUSTERS, *PROXY_EXHAUSTERS)
+             if kind.name != "ending_requests"}    # it is used only once "requests" is exhausted
 
 
 class WithTls:

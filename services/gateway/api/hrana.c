@@ -1,6 +1,7 @@
 /* /v2, /v3, /v3-protobuf, their /pipeline and /cursor, /v1/execute and /v1/batch: libSQL's protocol Hrana over HTTP,
  * for its clients and what is built on them. POST / and /version: what its server had before that. This file receives
  * a body, and finds its database and session. The rest is in hrana/pipeline*.c. */
+#include "api/ending.h"
 #include "base/cleanup.h"
 #include "cluster/database_names.h"
 #include "hrana/look_ahead.h"
@@ -92,6 +93,16 @@ static void settle_database(exchange *ex) {
                 on_settled(ex, NULL);
 }
 
+static bool only_ends(const hrana_request *request, void *stream) { return hrana_request_only_ends(stream, request); }
+
+static bool confirm_ending(exchange *ex) {
+        pipeline *p = pipeline_of(ex);
+        const rq_bytes baton = p->in.body.baton;
+        rq_uuid id;
+        return ending_confirm(ex, baton.size + ex->params.named.size > 0 && pipeline_visit(p, only_ends, &p->stream),
+                              hrana_transaction_of(ex, baton, &id) ? &id : NULL);
+}
+
 /* --- endpoints ------------------------------------------------------------------------ */
 
 static void begin(exchange *ex) {
@@ -127,7 +138,8 @@ static void take_input(exchange *ex) {
         } else {
                 if (p->in.form == FORM_SINGLE || p->in.form == FORM_STATEMENTS)
                         p->in.body.baton = (rq_bytes) {0};
-                settle_database(ex);
+                if (!ending_is_unconfirmed(ex) || confirm_ending(ex))
+                        settle_database(ex);
         }
 }
 

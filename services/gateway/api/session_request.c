@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "api/ending.h"
 #include "api/sql_body.h"
 #include "base/cleanup.h"
 #include "cluster/backend_results.h"
@@ -415,8 +416,16 @@ static void enter(exchange *ex, session_request *r) {
         }
 }
 
+static bool confirm_ending(exchange *ex) {
+        rq_uuid id;
+        return ending_confirm(ex, holds_for_all(rq_buf_bytes(&ex->op->statements), sql_ends_transaction),
+                              hrana_transaction_of(ex, ex->params.session, &id) ? &id : NULL);
+}
+
 void session_request_start(exchange *ex, bool as_query) {
         static const session_protocol protocol = { .put = put, .on_result = on_result, .resume = resume };
+        if (ending_is_unconfirmed(ex) && !confirm_ending(ex))
+                return;
         session_request *r = calloc(1, sizeof *r);
         if (r == NULL) {
                 api_refuse_busy(ex);

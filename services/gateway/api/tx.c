@@ -10,6 +10,7 @@
  * passes the result on as it is (docs/decisions/0090). */
 #include <stdlib.h>
 
+#include "api/ending.h"
 #include "api/sql_body.h"
 #include "base/cleanup.h"
 #include "base/hex.h"
@@ -192,6 +193,8 @@ static void complete(exchange *ex) {
         json_body_result body = { .problem = "" };
         const bool begins = request->command == ON_BEGIN;
         if (has_statements(request) && !(begins && request->body.bytes == 0) && !sql_body_end(ex, &body))
+                return;
+        if (ending_is_unconfirmed(ex) && !ending_confirm(ex, !has_statements(request), &request->id))
                 return;
         tally_statements(ex, body.statement_count);
         const bool writes = sql_begins_to_write(mode_of(&ex->params)) ||

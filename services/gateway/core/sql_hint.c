@@ -257,6 +257,12 @@ bool sql_only_reads(rq_bytes sql) {
         return true;
 }
 
+bool sql_ends_transaction(rq_bytes sql) {
+        rq_bytes name;
+        const sql_move move = sql_move_of(sql, &name);
+        return move == SQL_COMMIT || move == SQL_ROLLBACK;
+}
+
 bool sql_only_changes_rows(rq_bytes sql) {
         rq_bytes rest = skip_nothing(sql);
         const rq_bytes word = take_word(&rest);

@@ -53,6 +53,8 @@ typedef enum sql_move { SQL_STAYS, SQL_BEGIN, SQL_COMMIT, SQL_ROLLBACK, SQL_SAVE
 
 /* ret_name: the savepoint's, in its quotes if it has some; else empty. */
 sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name);
+/* Whether the text is one COMMIT or ROLLBACK. */
+bool sql_ends_transaction(rq_bytes sql);
 
 /* The first tables that statements insert into, and how many rows they list. {0} is empty. */
 typedef struct insert_plan {

@@ -23,6 +23,11 @@ static bool is_more_than_read(const hrana_stream *s, const hrana_statement *stat
         return !is_known(s, statement, &sql) || !sql_only_reads(sql);
 }
 
+static bool is_more_than_end(const hrana_stream *s, const hrana_statement *statement) {
+        rq_bytes sql;
+        return !is_known(s, statement, &sql) || !sql_ends_transaction(sql);
+}
+
 static bool lacks_text(const hrana_stream *s, const hrana_statement *statement) {
         rq_bytes sql;
         return !hrana_stream_sql(s, &statement->sql, &sql);
@@ -51,6 +56,10 @@ bool hrana_request_writes(const hrana_stream *s, const hrana_request *request) {
 
 bool hrana_request_only_reads(const hrana_stream *s, const hrana_request *request) {
         return !any(s, request, is_more_than_read);
+}
+
+bool hrana_request_only_ends(const hrana_stream *s, const hrana_request *request) {
+        return request->kind != HRANA_DESCRIBE && !any(s, request, is_more_than_end);
 }
 
 bool hrana_request_lacks_text(const hrana_stream *s, const hrana_request *request) {

@@ -12,6 +12,8 @@ bool hrana_request_writes(const hrana_stream *s, const hrana_request *request);
 bool hrana_request_lacks_text(const hrana_stream *s, const hrana_request *request);
 /* Whether all of its statements are certain to be reads. */
 bool hrana_request_only_reads(const hrana_stream *s, const hrana_request *request);
+/* Whether it has no statement but COMMIT and ROLLBACK. */
+bool hrana_request_only_ends(const hrana_stream *s, const hrana_request *request);
 
 /* Whether such a statement may come from this step of the request on, or in a later request. */
 bool hrana_is_followed(const hrana_run *run, uint32_t step);

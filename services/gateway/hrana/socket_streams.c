@@ -250,7 +250,11 @@ static void open_stream(hrana_socket *s, const hrana_request *request) {
                 hrana_socket_refuse(s, request, DRAIN_TEXT);
                 return;
         }
-        socket_stream *stream = s->stream_count < HRANA_SOCKET_STREAMS_MAX ? calloc(1, sizeof *stream) : NULL;
+        if (s->stream_count >= HRANA_SOCKET_STREAMS_MAX) {
+                hrana_socket_refuse(s, request, HRANA_STREAMS_MAX_TEXT);
+                return;
+        }
+        socket_stream *stream = calloc(1, sizeof *stream);
         char text[QUOTA_REFUSAL_BYTES];
         quota_hold slot = {0};
         exchange *client = NULL;
@@ -260,7 +264,7 @@ static void open_stream(hrana_socket *s, const hrana_request *request) {
                 free(stream);
                 quota_release(&slot);
                 hrana_socket_refuse(s, request, is_crowded ? share_refusal(s->ex, RESOURCE_SOCKET_STREAMS, text)
-                                                           : resource_table[RESOURCE_SOCKET_STREAMS].refusal);
+                                                           : HRANA_STREAM_IS_OPEN_TEXT);
                 return;
         }
         client->holds.slot = slot;

@@ -8,6 +8,7 @@
 #include "request/holding.h"
 #include "request/shares.h"
 #include "server/fields.h"
+#include "session/named.h"
 #include "state/gateway.h"
 
 /* Its baton has this name in hex digits. Guessing one is as hard as guessing a key. A transaction's is its id, and
@@ -171,6 +172,12 @@ static bool read_transaction(const exchange *client, rq_bytes baton, rq_uuid *re
                 return false;
         *ret_id = session_id_for(client, shown);
         return true;
+}
+
+bool hrana_transaction_of(const exchange *client, rq_bytes baton, rq_uuid *ret_id) {
+        if (client->params.named.size > 0)
+                return named_transaction(client->gw, client->params.named, ret_id);
+        return read_transaction(client, baton, ret_id);
 }
 
 /* NULL: no request with a baton of this transaction can be superseded. */

@@ -30,6 +30,9 @@ hrana_streams *hrana_streams_free(hrana_streams *streams); /* accepts NULL, retu
 
 static inline bool hrana_baton_has_transaction(rq_bytes baton) { return baton.size > 0 && baton.data[0] == 't'; }
 
+/* The transaction that a client's request continues: that of its session URL, or else of its baton. False: none. */
+bool hrana_transaction_of(const exchange *client, rq_bytes baton, rq_uuid *ret_id);
+
 /* A request in progress that came with the baton of a transaction. If another request brings a baton of the same
  * transaction, the client has given up on the first one: it is rolling back, or sending the request again. The first
  * one must not go on to take the write lock, since nobody would get its new baton. */

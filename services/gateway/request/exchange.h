@@ -72,6 +72,7 @@ struct exchange {
                 quota_hold slot;   /* as a request, a reader of changes or a WebSocket's stream */
                 quota_hold body, read;
         } holds;
+        const quota *exceeded;     /* api/ending.h; NULL: it is within its shares, or confirmed */
         rq_buf location;           /* the target as sent, if the client asked to be redirected */
 
         uint64_t started_ns;       /* monotonic */

@@ -235,8 +235,10 @@ named_session *named_find_for(const exchange *ex, rq_bytes name, named_refusal *
 
 bool named_in_transaction(const named_session *n) { return phase_is_active(n->session.phase); }
 
-bool named_goes_on(const gateway *gw, rq_bytes text) {
+bool named_transaction(const gateway *gw, rq_bytes text, rq_uuid *ret_id) {
         const named_session *n = find_any(gw, text);
+        if (n != NULL && ret_id != NULL)
+                *ret_id = n->session.transaction;
         return n != NULL && named_in_transaction(n);
 }
 

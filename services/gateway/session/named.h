@@ -45,8 +45,8 @@ named_session *named_find(const exchange *ex, rq_bytes name, rq_hash128 owner, n
 /* The same for the user of an HTTP request. */
 named_session *named_find_for(const exchange *ex, rq_bytes name, named_refusal *ret_refusal);
 bool named_in_transaction(const named_session *n);
-/* Whether the one of this name has a transaction open, which a drained node lets end. */
-bool named_goes_on(const gateway *gw, rq_bytes name);
+/* Whether the one of this name has a transaction open. ret_id may be NULL. */
+bool named_transaction(const gateway *gw, rq_bytes name, rq_uuid *ret_id);
 /* Whether it has temporary objects or an open transaction, which only its own statements can see. */
 bool named_has_private_state(const named_session *n);
 

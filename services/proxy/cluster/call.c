@@ -32,8 +32,11 @@ static void note_problem(call *c, rq_bytes problem) {
         const rq_bytes message = json_peek_member(problem, "message"); /* of a Hrana error */
         problem = message.size > 0 ? message : field_take(&problem, '\n');
         rq_freep(&c->last_problem);
-        if (asprintf(&c->last_problem, "%s: %.*s", node_of(c)->url.text, problem.size > 300 ? 300 : (int) problem.size,
-                     problem.size > 0 ? (const char *) problem.data : "") < 0)
+        if (refusal_is_of_share(problem))
+                c->last_problem = strndup((const char *) problem.data, problem.size);
+        else if (asprintf(&c->last_problem, "%s: %.*s", node_of(c)->url.text,
+                          problem.size > 300 ? 300 : (int) problem.size,
+                          problem.size > 0 ? (const char *) problem.data : "") < 0)
                 c->last_problem = NULL;
         rq_log_debug("Attempt %u failed: %s", c->attempts, c->last_problem != NULL ? c->last_problem : "");
 }
@@ -50,7 +53,10 @@ static void conclude(call *c, rq_bytes problem) {
                 return;
         }
         note_problem(c, problem);
-        node_suspect(node_of(c));
+        if (result->error != ERROR_OVERLOADED) { /* which may concern only this database */
+                c->was_interrupted = true;
+                node_suspect(node_of(c));
+        }
         c->last = *result;
         call_enter(c, CALL_NEEDS_NODE);
         call_drop_response(c);
@@ -234,11 +240,16 @@ static void on_turn(upstream_ticket *ticket, const upstream_failure *failure) {
                 lose(c, false, rq_err_text(r));
 }
 
-/* A request for state on a node may be the commit that all other requests of its database wait for, so it is not
- * counted with them. */
+/* All other requests of a database may be waiting for its open transaction, and other transactions for its commit. So
+ * each of the three has its own share of connections. */
+static uint64_t ticket_owner(const call_request *request) {
+        if (request->is_ending)
+                return quota_owner_of(rq_bytes_of(&request->owner, sizeof request->owner));
+        return request->node != NODE_ANY && !request->is_queued ? ~request->owner : request->owner;
+}
+
 static rq_err ask_for_connection(call *c, node *n) {
-        const bool continues = c->request.node != NODE_ANY && !c->request.is_queued;
-        c->ticket = (upstream_ticket) { .owner = continues ? ~c->request.owner : c->request.owner, .on_turn = on_turn,
+        c->ticket = (upstream_ticket) { .owner = ticket_owner(&c->request), .on_turn = on_turn,
                                         .needs_new = c->request.flow == CALL_UPLOAD };
         call_enter(c, CALL_NEEDS_CONNECTION);
         const rq_err r = upstream_ticket_ask(&c->ticket, &n->pool) ? send_to(c, n) : RQ_OK;
@@ -253,8 +264,9 @@ static int try_send(call *c, uint64_t now_us) {
         if (now_us < c->paused_until_us && c->paused_at_changes == all->changes)
                 return ROSTER_WAIT;
         const slot_set excluded = c->retry.tried | c->retry.refused;
-        /* A broken connection is no reason to leave the preferred node: a commit would fail at any other. */
-        bool insists = c->request.pinned || c->last.end != ATTEMPT_RESPONDED;
+        /* A broken connection or overload is no reason to leave the preferred node: a commit fails at any other. */
+        bool insists = c->request.pinned || c->last.end != ATTEMPT_RESPONDED ||
+                       (c->last.error == ERROR_OVERLOADED && !c->request.needs_slot);
         if (c->request.is_queued) {
                 c->request.node = c->p->calls->queue_node;
                 insists = c->last.error != ERROR_STOPPING && c->retry.refused == 0;
@@ -319,9 +331,14 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
 static void end_wait_for_connection(call *c) {
         char text[REFUSAL_BYTES];
         const quota *shares = &node_of(c)->pool.shares;
-        abandon(c, quota_allows(shares, c->ticket.owner, 1)
-                           ? "no connection to the node could be opened in time"
-                           : call_refusal(c, resource_table[shares->resource].refusal, shares, c->ticket.owner, text));
+        if (quota_allows(shares, c->ticket.owner, 1)) {
+                abandon(c, "no connection to the node could be opened in time");
+                return;
+        }
+        upstream_ticket_cancel(&c->ticket);
+        c->result = (attempt_result) { .end = ATTEMPT_NOT_SENT, .error = ERROR_OVERLOADED };
+        conclude(c, rq_bytes_text(call_refusal(c, resource_table[shares->resource].refusal, shares, c->ticket.owner,
+                                               text)));
 }
 
 static void review(call *c, uint64_t now_us) {
@@ -435,7 +452,8 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
                 .body = { .budget = &p->buffers, .owner = request->owner },
                 .retry = { .mode = request->mode, .is_bound = request->pinned && request->node != NODE_ANY,
                            .searches = request->searches, .is_stream = request->flow == CALL_CHANGES,
-                           .needs_slot = request->needs_slot, .only_reads = request->only_reads },
+                           .needs_slot = request->needs_slot, .only_reads = request->only_reads,
+                           .is_ending = request->is_ending },
                 .request_body = request->flow == CALL_UPLOAD ? BODY_ARRIVING : BODY_COMPLETE,
                 .overflow = { .budget = &p->buffers, .owner = request->owner }, .started_us = now_us,
                 .deadline_us = now_us + (timeout_us < TIMEOUT_MAX_US ? timeout_us : TIMEOUT_MAX_US),

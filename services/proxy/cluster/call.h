@@ -27,7 +27,7 @@ typedef struct call_request {
         uint64_t timeout_us;  /* no attempt starts after this time; 0: the proxy's -timeout */
         bool has_no_position; /* the endpoint takes no min_index */
         bool searches;        /* it refers to state on a node that is not known, so 404 leads to the next node */
-        bool needs_slot, only_reads; /* see `retry` */
+        bool needs_slot, only_reads, is_ending; /* see `retry` */
         bool is_queued;       /* goes to the node that got the last such request, which keeps them in order */
         bool ends_transaction_if_lost; /* the caller then rolls back, so the outcome is known */
         bool is_patient;      /* once sent, it has no time limit. With RETRY_ONCE it outlasts failed probes, too */
@@ -48,7 +48,7 @@ typedef struct call_response {
         const char *problem;
         node_id node;         /* that responded, or was tried last */
         uint64_t owner;       /* the request's, or its database if the node has accepted its credentials */
-        unsigned attempts;
+        bool was_interrupted; /* an earlier attempt has failed, for another reason than overload */
         unsigned status;
         error_code error;     /* X-Rq-Error */
         rq_bytes fields;      /* header lines, without hop-by-hop fields; Content-Length only for HEAD */

@@ -70,7 +70,7 @@ const char *call_refusal(const call *c, const char *start, const quota *q, uint6
 }
 
 call_response call_response_of(call *c) {
-        return (call_response) { .node = c->node, .attempts = c->attempts, .status = c->result.status,
+        return (call_response) { .node = c->node, .was_interrupted = c->was_interrupted, .status = c->result.status,
                                  .error = c->result.error, .fields = rq_buf_bytes(&c->fields),
                                  .body = spool_bytes(&c->body), .problem = "",
                                  .owner = c->is_accepted ? c->database : c->request.owner };
@@ -99,7 +99,7 @@ void call_give_up(call *c, const char *why) {
         if (c->last_problem != NULL)
                 (void) snprintf(problem + size, sizeof problem - (size_t) size, "; last error: %.500s",
                                 c->last_problem);
-        else if (worst != NULL)
+        else if (worst != NULL && !refusal_is_of_share(rq_bytes_text(why)))
                 (void) snprintf(problem + size, sizeof problem - (size_t) size, "; %.200s: %s", worst->url.text,
                                 worst->problem);
         const bool is_settled = c->request.ends_transaction_if_lost;
@@ -108,6 +108,5 @@ void call_give_up(call *c, const char *why) {
                       is_settled ? problem + strlen(outcome) : problem);
         call_finish(c, &(call_response) { .failure = is_uncertain ? ERROR_OUTCOME_UNKNOWN
                                                      : is_exact   ? c->last.error : ERROR_UNAVAILABLE,
-                                          .problem = problem, .node = c->node, .attempts = c->attempts,
-                                          .owner = c->request.owner });
+                                          .problem = problem, .node = c->node, .owner = c->request.owner });
 }

@@ -61,6 +61,7 @@ struct call {
         uint64_t paused_until_us, paused_at_changes;
         attempt_result last;
         char *last_problem;
+        bool was_interrupted;
 
         /* The attempt in progress, or the last one. */
         upstream_ticket ticket;

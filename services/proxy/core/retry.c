@@ -16,7 +16,8 @@ static bool is_transient(const retry *r, const attempt_result *a) {
         if (a->error == ERROR_WRONG_EPOCH)
                 return a->status == 409 && a->has_own_epoch;
         if (!is_repeatable(r))
-                return r->mode == RETRY_ONCE && a->status == 503 && a->error == ERROR_STOPPING && !r->is_bound;
+                return r->mode == RETRY_ONCE && a->status == 503 &&
+                       (a->error == ERROR_STOPPING ? !r->is_bound : a->error == ERROR_OVERLOADED && r->is_ending);
         if (a->error == ERROR_NONE)
                 return a->status == 503;
         return (a->status == 503 || r->is_stream) && error_code_effect(a->error) == EFFECT_RETRY &&

@@ -34,6 +34,7 @@ typedef struct pipeline {
         spool body;
         stream_position position;
         hrana_texts texts;
+        bool had_texts;      /* the baton names stored SQL */
         bool texts_expired;  /* the baton names stored SQL that is gone */
         bool lacks_text;     /* a statement needs SQL that is not stored */
         bool is_closed;
@@ -297,8 +298,14 @@ static bool open_stream(pipeline *p, rq_bytes baton) {
         if (!baton_open(&h->key, scope_owner(&p->scope, &h->key), baton, &p->position, &name))
                 return false;
         idle_transactions_remove(h, &p->position);
+        p->had_texts = name != 0;
         p->texts_expired = name != 0 && !kept_texts_take(&h->kept, name, rq_clock_mono_us(), &p->texts);
         return !p->texts_expired || http_conn_request(p->conn)->idempotency_key.size > 0;
+}
+
+static bool may_end(const pipeline *p) {
+        return p->effect != REQUEST_MAY_WRITE && (p->effect == REQUEST_MAY_COMMIT || p->is_closed) &&
+               (p->position.baton[0] != '\0' || p->scope.is_session_url);
 }
 
 static void send_stream(pipeline *p, workspace *w, hrana_body *body) {
@@ -316,6 +323,11 @@ static void send_stream(pipeline *p, workspace *w, hrana_body *body) {
         spool_done(&p->body);
         if (r >= 0)
                 r = charge(p);
+        /* A refusal would lose the stored SQL. */
+        if (!may_end(p) && !p->had_texts && !exchange_keeps_connection(p->hrana->proxy, p->conn)) {
+                free_pipeline(p);
+                return;
+        }
         if (!p->is_closed) /* a transaction whose new baton nobody gets would keep the write lock */
                 http_conn_detect_close(p->conn);
         if (r >= 0 && problem[0] == '\0' && !p->lacks_text)

@@ -41,7 +41,10 @@ void socket_end_overloaded(client_socket *s, const char *why) {
         char name[TRAFFIC_NAME_BYTES], text[REFUSAL_BYTES];
         traffic_database_name(rq_buf_bytes(&s->scope.prefix),
                               header_value(rq_buf_bytes(&s->scope.fields), "x-namespace"), name);
-        (void) snprintf(text, sizeof text, "%s (database %s has used up its share of memory; send less)", why, name);
+        (void) snprintf(text, sizeof text, "%s (database %s %s)", why, name,
+                        quota_is_neighbor(&s->hrana->proxy->buffers.memory.quota, s->scope.account)
+                                ? "has only a reserve while others use up the memory"
+                                : "has used up its share of memory; send less");
         socket_end(s, WEBSOCKET_TRY_LATER, strcmp(name, DEFAULT_DATABASE_NAME) == 0 ? why : text);
 }
 

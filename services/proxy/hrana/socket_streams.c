@@ -261,7 +261,8 @@ static void open_stream(client_socket *s, const hrana_request *request) {
         const bool may = s->stream_count < HRANA_SOCKET_STREAMS_MAX && find_stream(s, request->stream) == NULL;
         socket_stream *stream = may ? malloc(sizeof *stream) : NULL;
         if (stream == NULL) {
-                socket_refuse(s, request, "this stream is open already, or too many are");
+                socket_refuse(s, request, s->stream_count < HRANA_SOCKET_STREAMS_MAX ? HRANA_STREAM_IS_OPEN_TEXT
+                                                                                     : HRANA_STREAMS_MAX_TEXT);
                 return;
         }
         *stream = (socket_stream) {

@@ -38,6 +38,11 @@ static rq_err put_target(rq_buf *target, const stream_scope *scope, bool is_curs
         return r < 0 ? r : rq_buf_append_bytes(target, rq_buf_bytes(&scope->query));
 }
 
+static bool only_closes(rq_bytes members) {
+        const size_t size = strlen(STREAM_CLOSE_MEMBERS);
+        return members.size >= size && memcmp(members.data, STREAM_CLOSE_MEMBERS, size) == 0;
+}
+
 /* Any request of a transaction may contain its COMMIT, so all of them have a key. Another node then finds the outcome
  * in the log. Changes to temporary tables are not in the log, and a retry on the same node would repeat them. */
 static void choose_route(const stream_call *c, call_request *request) {
@@ -60,7 +65,8 @@ static void count_if_lost(stream_call *c, const call_response *response, const s
         if (response == NULL ? failure->error != ERROR_OUTCOME_UNKNOWN
                              : response->body.size > 0 &&
                                        memmem(response->body.data, response->body.size, text, strlen(text)) != NULL)
-                sessions_count_lost(c->hrana->proxy, c->scope->account, key);
+                sessions_count_lost(c->hrana->proxy, c->scope->account, rq_buf_bytes(&c->scope->prefix),
+                                    rq_buf_bytes(&c->scope->fields), key);
 }
 
 /* response: NULL if there is a failure. */
@@ -126,6 +132,7 @@ rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cu
                                  .spool = &c->body, .owner = c->scope->account };
         const bool may_be_open = baton_has_transaction(from->baton) || c->scope->is_session_url;
         request.only_reads = effect == REQUEST_READS || (effect == REQUEST_MAY_COMMIT && !may_be_open);
+        request.is_ending = may_be_open && (effect == REQUEST_MAY_COMMIT || only_closes(members));
         choose_route(c, &request);
         if (r >= 0)
                 r = call_start(p, &request, &handlers, c, &c->call);
@@ -155,7 +162,7 @@ void stream_call_discard(hrana_proxy *h, const stream_scope *scope, const stream
         const call_request request = {
                 .method = "POST", .target = rq_buf_bytes(&target), .fields = rq_buf_bytes(&fields),
                 .body = spool_bytes(&body), .mode = RETRY_ONCE, .node = position->node, .pinned = true,
-                .timeout_us = DISCARD_TIMEOUT_US, .owner = scope->account,
+                .timeout_us = DISCARD_TIMEOUT_US, .owner = scope->account, .is_ending = true,
         };
         (void) call_start(h->proxy, &request, NULL, NULL, &c);
 }

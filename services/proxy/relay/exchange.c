@@ -208,6 +208,16 @@ void exchange_refuse_over_share(proxy *p, http_conn *conn, const quota *q, uint6
         respond_overloaded(conn, refusal_text(start, q, owner, t.target, exchange_namespace(conn), text));
 }
 
+bool exchange_keeps_connection(proxy *p, http_conn *conn) {
+        uint64_t owner;
+        const quota *full = http_conn_claim_again(conn, &owner);
+        if (full == NULL)
+                return true;
+        http_conn_set_data(conn, NULL);
+        exchange_refuse_over_share(p, conn, full, owner);
+        return false;
+}
+
 void exchange_refuse(proxy *p, http_conn *conn, rq_err r) {
         char text[256];
         if (r == RQ_EFULL) {

@@ -49,4 +49,8 @@ void exchange_refuse(proxy *p, http_conn *conn, rq_err r);
 /* Refuses a request with 503, because its owner has used up its share. */
 void exchange_refuse_over_share(proxy *p, http_conn *conn, const quota *q, uint64_t owner);
 
+/* For a complete request that ends nothing, although sessions_may_end() has let it in on an extra connection.
+ * False: it was refused, and detached. */
+bool exchange_keeps_connection(proxy *p, http_conn *conn);
+
 #endif

@@ -151,6 +151,11 @@ static void on_complete(exchange *ex) {
                 return;
         }
         f->request.body = spool_bytes(&f->body);
+        f->request.is_ending = sessions_ends(&f->traffic, &f->request);
+        if (!f->request.is_ending && !exchange_keeps_connection(f->p, f->conn)) {
+                destroy(f);
+                return;
+        }
         if (sessions_route(f->p, &f->traffic, &f->request)) {
                 start(f);
                 return;

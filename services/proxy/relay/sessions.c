@@ -1,7 +1,9 @@
 #include "relay/sessions.h"
 
+#include "core/header_lines.h"
 #include "core/json_peek.h"
 #include "core/query.h"
+#include "core/sql_effect.h"
 #include "hrana/lost_transaction.h"
 
 #define JSON "application/json; charset=utf-8"
@@ -13,6 +15,31 @@ node_id sessions_node(proxy *p, rq_bytes prefix) {
 bool sessions_read_response(const traffic *t) {
         return t->has_session || t->kind == TRAFFIC_TX_BEGIN || t->kind == TRAFFIC_SESSION_NEW ||
                t->kind == TRAFFIC_BRANCH_NEW || t->state == STATE_TRANSACTION;
+}
+
+bool sessions_may_end(const traffic *t) {
+        return t->kind == TRAFFIC_HRANA_PIPELINE ||
+               (t->kind != TRAFFIC_HRANA_SOCKET && t->kind != TRAFFIC_HRANA_CURSOR && t->kind != TRAFFIC_CHANGES &&
+                t->kind != TRAFFIC_UPLOAD && t->state != STATE_NONE);
+}
+
+/* Whether the body is a COMMIT or a ROLLBACK, as text or in JSON. A wrong guess affects only its admission. */
+static bool is_end_of_transaction(rq_bytes body) {
+        enum { BYTES_MAX = 64 };
+        if (body.size > BYTES_MAX)
+                return false;
+        while (body.size > 0 && strchr("[\" \r\n", body.data[0]) != NULL)
+                body = rq_bytes_of(body.data + 1, body.size - 1);
+        while (body.size > 0 && strchr("]\" \r\n", body.data[body.size - 1]) != NULL)
+                body.size--;
+        return sql_writes_nothing(body, false) && !sql_writes_nothing(body, true);
+}
+
+bool sessions_ends(const traffic *t, const call_request *request) {
+        if (t->state == STATE_NONE)
+                return false;
+        return t->kind == TRAFFIC_TX_COMMIT || strcmp(request->method, "DELETE") == 0 ||
+               is_end_of_transaction(request->body);
 }
 
 bool sessions_route(proxy *p, const traffic *t, call_request *request) {
@@ -39,20 +66,23 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request) {
         return true;
 }
 
-static void count_lost(proxy *p) {
+static void count_lost(proxy *p, rq_bytes target, rq_bytes fields) {
+        char name[TRAFFIC_NAME_BYTES];
+        traffic_database_name(target, header_value(fields, "x-namespace"), name);
         p->counters.transactions_lost++;
-        rq_log_notice("A transaction was lost with the connection to its node, and was not committed");
+        rq_log_notice("A transaction was lost with the connection to its node, and was not committed (database %s)",
+                      name);
 }
 
 /* Each statement of a lost transaction fails, so the transaction is remembered, under a key that no request has. */
-void sessions_count_lost(proxy *p, uint64_t owner, uint64_t state_key) {
+void sessions_count_lost(proxy *p, uint64_t owner, rq_bytes target, rq_bytes fields, uint64_t state_key) {
         const uint64_t key = traffic_state_key(STATE_NONE, rq_bytes_of(&state_key, sizeof state_key));
         affinity_mark mark;
         (void) affinity_get(&p->owners, key, &mark);
         if (mark == AFFINITY_LOST)
                 return;
         (void) affinity_put(&p->owners, owner, key, NODE_ANY, AFFINITY_LOST);
-        count_lost(p);
+        count_lost(p, target, fields);
 }
 
 static bool reports_loss(const call_response *response) {
@@ -99,6 +129,10 @@ static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
         rq_bytes query;
         call *c;
         query_split(t->target, &request.target, &query);
+        while (t->kind == TRAFFIC_TX_COMMIT && request.target.size > 0 &&
+               request.target.data[--request.target.size] != '/')
+                ;
+        request.pinned = request.is_ending = true;
         request.method = "DELETE";
         request.body = (rq_bytes) {0};
         request.mode = RETRY_READ;
@@ -111,23 +145,25 @@ bool sessions_learn(proxy *p, const traffic *t, const call_request *request, con
             (t->state != STATE_NONE || sessions_read_response(t)))
                 learn_from_success(p, t, response);
         if (t->state == STATE_SESSION_TRANSACTION && reports_loss(response))
-                sessions_count_lost(p, response->owner, t->state_key);
+                sessions_count_lost(p, response->owner, t->target, request->fields, t->state_key);
         if (t->state != STATE_TRANSACTION)
                 return false;
         if (t->kind == TRAFFIC_TX_COMMIT) {
                 /* Another node has settled it. */
-                const bool has_moved = response->node != request->node || response->attempts > 1;
+                const bool has_moved = response->node != request->node || response->was_interrupted;
                 const bool is_lost = request->node != NODE_ANY && has_moved && response->failure == ERROR_NONE &&
                                      response->status == 404 && response->error == ERROR_NOT_COMMITTED;
                 if (is_lost)
-                        count_lost(p);
+                        count_lost(p, t->target, request->fields);
+                if (is_lost && response->node != request->node)
+                        roll_back(p, t, request);
                 return is_lost;
         }
-        if (response->failure == ERROR_NONE || affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY ||
-            mark != AFFINITY_OPEN)
+        if (response->failure == ERROR_NONE || response->failure == ERROR_OVERLOADED ||
+            affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY || mark != AFFINITY_OPEN)
                 return false;
         (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_LOST);
-        count_lost(p);
+        count_lost(p, t->target, request->fields);
         roll_back(p, t, request);
         return true;
 }

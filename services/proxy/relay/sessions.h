@@ -10,6 +10,11 @@ node_id sessions_node(proxy *p, rq_bytes prefix);
 /* Whether sessions_learn() needs the response's body, which must then not be compressed. */
 bool sessions_read_response(const traffic *t);
 
+/* Whether a request may end a transaction, a session or a branch, by its head; whether it does, by its body too.
+ * The second is not for libSQL's protocol. */
+bool sessions_may_end(const traffic *t);
+bool sessions_ends(const traffic *t, const call_request *request);
+
 /* Adjusts the node and the mode of a request. False: its transaction is lost; use sessions_respond_lost(). */
 bool sessions_route(proxy *p, const traffic *t, call_request *request);
 
@@ -18,7 +23,7 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request);
 bool sessions_learn(proxy *p, const traffic *t, const call_request *request, const call_response *response);
 
 /* Counts and logs the loss of the transaction of a session token or a baton, once. */
-void sessions_count_lost(proxy *p, uint64_t owner, uint64_t state_key);
+void sessions_count_lost(proxy *p, uint64_t owner, rq_bytes target, rq_bytes fields, uint64_t state_key);
 
 void sessions_respond_lost(http_conn *conn, const traffic *t);
 

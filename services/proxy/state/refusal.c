@@ -13,3 +13,8 @@ const char *refusal_text(const char *start, const quota *q, uint64_t owner, rq_b
         (void) snprintf(text, REFUSAL_BYTES, "%s%s", start, whole + strlen(resource_table[q->resource].refusal));
         return text;
 }
+
+bool refusal_is_of_share(rq_bytes text) {
+        static const char mark[] = " (database ";
+        return text.size > 0 && memmem(text.data, text.size, mark, strlen(mark)) != NULL;
+}

@@ -12,4 +12,7 @@ enum { REFUSAL_BYTES = 160 + QUOTA_REFUSAL_BYTES };
 const char *refusal_text(const char *start, const quota *q, uint64_t owner, rq_bytes target, rq_bytes namespace,
                          char text[static REFUSAL_BYTES]);
 
+/* Whether a text has such a refusal, of a node or of the proxy. It is meant for a tenant, so no node's URL is added. */
+bool refusal_is_of_share(rq_bytes text);
+
 #endif

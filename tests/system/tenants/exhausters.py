@@ -9,7 +9,7 @@ import os
 import re
 from dataclasses import dataclass
 
-from cluster_nodes import Refused
+from cluster_nodes import Refused, wait_for
 from tenants.tenant import ENDLESS, MIB, numbers, rows_of
 
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../common/share/resources.h")
@@ -96,6 +96,30 @@ class Connections(Exhauster):
 
     def take(self, tenant):
         tenant.websocket()
+
+
+class EndingRequests(Requests):
+    """Commits that wait for their session, which runs a read."""
+    name, flags = "ending_requests", ("-max-inflight", "1")
+
+    def __init__(self):
+        self.sessions = {}
+
+    def prepare(self, admin, tenant):
+        self.sessions[tenant.name] = "/session/" + tenant.post("/session")["session"] + "/db/request?"
+
+    def take(self, tenant):
+        tenant.begin("POST", self.sessions[tenant.name] + NEVER, ["COMMIT"])
+
+    def fill(self, tenant, limit):
+        def is_at_limit():
+            tenant.begin("POST", self.sessions[tenant.name] + NEVER, ["SELECT 1"])
+            return tenant.request("POST", "/db/query", ["SELECT 1"]).status == 503
+        wait_for("the request limit", 60, is_at_limit)
+        return super().fill(tenant, limit)
+
+    def use(self, tenant):
+        tenant.pipeline(CLOSE, baton=tenant.pipeline(execute("BEGIN"))["baton"])
 
 
 class BodyBytes(Exhauster):
@@ -335,6 +359,6 @@ class Branches(Exhauster):
         tenant.post("/db/branches")
 
 
-EXHAUSTERS = (Requests, Connections, BodyBytes, Reads, SessionUrls, KeptStreams, StoredSqlBytes, SocketStreams, GrowingResponseBytes, UnsentResponseBytes,
+EXHAUSTERS = (Requests, Connections, EndingRequests, BodyBytes, Reads, SessionUrls, KeptStreams, StoredSqlBytes, SocketStreams, GrowingResponseBytes, UnsentResponseBytes,
               QueuedWriteBytes, Loads, ChangeReaders, PendingWrites, PendingWriteBytes, ReaderThreads, ReadMemoryBytes, Transactions,
               TemporarySessions, TemporaryTableBytes, LargeResults, LargeResultBytes, PastReads, Branches)

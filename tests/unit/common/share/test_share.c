@@ -78,6 +78,10 @@ static void test_refusals(void **state) {
         assert_string_equal(quota_refusal(&q, 0, (rq_bytes) {0}, text),
                             RESOURCE_BUSY_TEXT " (database default has used up its share of concurrent requests, "
                                                "limit 2, -max-inflight; send fewer at once)");
+        assert_string_equal(quota_refusal(&q, 1, rq_bytes_text("calm"), text),
+                            RESOURCE_BUSY_TEXT " (database calm has only a reserve while other clients use up "
+                                               "concurrent requests, limit 2, -max-inflight; try again later, or tell "
+                                               "the operator)");
         quota_release(&own);
         quota_release(&neighbor);
         quota_done(&q);
