@@ -8,6 +8,9 @@ endif()
 add_library(rq_share STATIC share/fair_queue.c share/global_quota.c share/quota.c share/resources.c)
 target_link_libraries(rq_share PUBLIC rq_base PRIVATE Threads::Threads)
 
+add_library(rq_share_report STATIC share/report.c)
+target_link_libraries(rq_share_report PUBLIC rq_share PkgConfig::JANSSON)
+
 add_library(rq_folder STATIC folder/aside.c)
 target_link_libraries(rq_folder PUBLIC rq_base)
 

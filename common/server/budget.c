@@ -15,8 +15,14 @@ bool budget_allows(const client_budget *b, uint64_t owner, size_t more_bytes, si
                (quota_held(q, owner) + more_bytes <= q->reserve / 2 && quota_allows(q, owner, more_bytes));
 }
 
+bool budget_admits(client_budget *b, uint64_t owner, size_t more_bytes, size_t size) {
+        const bool allows = budget_allows(b, owner, more_bytes, size);
+        b->quota.refusals += !allows;
+        return allows;
+}
+
 bool budget_take(client_budget *b, quota_hold *hold, uint64_t owner, size_t size) {
-        if (size > hold->amount && !budget_allows(b, owner, size - hold->amount, size))
+        if (size > hold->amount && !budget_admits(b, owner, size - hold->amount, size))
                 return false;
         budget_charge(b, hold, owner, size);
         return true;

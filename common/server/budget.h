@@ -19,6 +19,8 @@ typedef struct client_budget {
 
 /* Whether an owner may take more_bytes for something of this size. */
 bool budget_allows(const client_budget *b, uint64_t owner, size_t more_bytes, size_t size);
+/* The same for a caller that refuses a request otherwise, which is counted. */
+bool budget_admits(client_budget *b, uint64_t owner, size_t more_bytes, size_t size);
 
 /* Sets a hold. False: the budget does not allow it, and nothing changed. A hold may always shrink. */
 bool budget_take(client_budget *b, quota_hold *hold, uint64_t owner, size_t size);

@@ -48,6 +48,11 @@ quota_usage global_quota_usage(resource_id id) {
         return usage;
 }
 
+void global_quota_summarize(resource_id id, quota_summary *ret_summary) {
+        quota_summarize(lock(id), ret_summary);
+        unlock();
+}
+
 const char *global_quota_refusal(resource_id id, uint64_t owner, const char *database) {
         static _Thread_local char text[QUOTA_REFUSAL_BYTES];
         (void) quota_refusal(lock(id), owner, rq_bytes_text(owner == 0 ? "" : database), text);

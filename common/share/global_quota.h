@@ -14,6 +14,7 @@ void global_quota_release(quota_hold *hold);
 
 typedef struct quota_usage { uint64_t limit, reserve, used; } quota_usage;
 quota_usage global_quota_usage(resource_id id);
+void global_quota_summarize(resource_id id, quota_summary *ret_summary);
 
 /* database: its name, or QUOTA_UNNAMED. The text is valid until this thread's next call. */
 const char *global_quota_refusal(resource_id id, uint64_t owner, const char *database);

@@ -118,6 +118,22 @@ uint64_t quota_largest(const quota *q, uint64_t *ret_owner) {
         return most;
 }
 
+void quota_summarize(const quota *q, quota_summary *ret_summary) {
+        quota_summary s = { .resource = q->resource, .limit = q->limit, .reserve = q->reserve, .used = q->used,
+                            .refusals = q->refusals };
+        const quota_account *a;
+        for (size_t cursor = 0; (a = rq_table_next(&q->accounts, &cursor, NULL)) != NULL;) {
+                if (a->held <= s.holders[QUOTA_HOLDERS_MAX - 1].held)
+                        continue;
+                s.holder_count += s.holder_count < QUOTA_HOLDERS_MAX;
+                size_t at = s.holder_count - 1;
+                for (; at > 0 && s.holders[at - 1].held < a->held; at--)
+                        s.holders[at] = s.holders[at - 1];
+                s.holders[at] = (quota_holder) { a->owner, a->held };
+        }
+        *ret_summary = s;
+}
+
 uint64_t quota_owner_of(rq_bytes name) {
         /* The key needn't be secret: to be charged as another owner, a client would need a second preimage. */
         return rq_keyed_hash(&(rq_hash_key) {0}, name).low | UINT64_C(1) << 63;

@@ -26,7 +26,7 @@ struct quota {
         resource_id resource;
         uint64_t limit, reserve;
         uint64_t used;           /* by all owners */
-        uint64_t refusals;       /* by quota_take() */
+        uint64_t refusals;       /* by quota_take(); a caller that refuses after quota_allows() adds its own */
 
         /* Private. */
         uint64_t counted;        /* without what quota_charge() gave an owner above the limit */
@@ -67,6 +67,20 @@ static inline void quota_release(quota_hold *hold) {
 
 /* What the largest holder has; 0: nothing is held, and *ret_owner is unchanged. */
 uint64_t quota_largest(const quota *q, uint64_t *ret_owner);
+
+enum { QUOTA_HOLDERS_MAX = 5 };
+
+typedef struct quota_holder { uint64_t owner, held; } quota_holder;
+
+typedef struct quota_summary {
+        resource_id resource;
+        uint64_t limit, reserve, used, refusals;
+        quota_holder holders[QUOTA_HOLDERS_MAX]; /* the largest first */
+        size_t holder_count;
+} quota_summary;
+
+/* For a status (report.h). Visits every owner. */
+void quota_summarize(const quota *q, quota_summary *ret_summary);
 
 /* The owner for a name or an address, which differs from the numbers of databases. */
 uint64_t quota_owner_of(rq_bytes name);

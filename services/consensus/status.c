@@ -32,6 +32,7 @@
 #include "node/origin.h"
 #include "node/safety.h"
 #include "probes.h"
+#include "share/report.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
 #include "storage.h"
@@ -570,6 +571,15 @@ static rq_err append_document(const consensus *c, json_t *document, rq_buf *ret_
         return r;
 }
 
+static json_t *resources_object(const consensus *c) {
+        quota_summary writes, bytes;
+        json_t *o = json_object();
+        driver_summarize_shares(c->driver, &writes, &bytes);
+        share_report_add(o, &writes);
+        share_report_add(o, &bytes);
+        return o;
+}
+
 rq_err status_document(consensus *c, const consensus_probe *probe, rq_buf *ret_document) {
         json_t *document = json_object();
         (void) json_object_set_new(document, "raft", raft_object(c));
@@ -577,6 +587,7 @@ rq_err status_document(consensus *c, const consensus_probe *probe, rq_buf *ret_d
         (void) json_object_set_new(document, "counters", counters_object(c));
         (void) json_object_set_new(document, "cluster", cluster_object(c));
         (void) json_object_set_new(document, "comparison", comparison_describe(c));
+        (void) json_object_set_new(document, "resources", resources_object(c));
         return append_document(c, document, ret_document);
 }
 

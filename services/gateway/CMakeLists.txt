@@ -11,7 +11,7 @@ add_library(rq_gateway_parts STATIC ${folders} ${CMAKE_CURRENT_BINARY_DIR}/conso
 target_link_libraries(rq_gateway_parts PUBLIC rq_server rq_hrana rq_users rq_tls PkgConfig::OPENSSL PkgConfig::ZLIB PkgConfig::ZSTD)
 target_include_directories(rq_gateway_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_gateway_parts PUBLIC rq_base rq_json rq_gzip rq_loop rq_ipc rq_log rq_config rq_database rq_proto rq_service
-                      PkgConfig::JANSSON PkgConfig::ZLIB m)
+                      rq_share_report PkgConfig::JANSSON PkgConfig::ZLIB m)
 
 add_executable(rq-gateway main.c)
 target_link_libraries(rq-gateway PRIVATE rq_gateway_parts)

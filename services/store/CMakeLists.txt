@@ -6,7 +6,7 @@ file(GLOB rooms CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
 add_library(rq_store_parts STATIC ${rooms} databases.c dispatch.c service.c watchdog.c)
 target_include_directories(rq_store_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_store_parts PUBLIC rq_archive rq_base rq_config rq_database rq_folder rq_ipc rq_log rq_loop rq_proto rq_service rq_share rq_sqlite Threads::Threads m
-                                     PRIVATE rq_json rq_users PkgConfig::JANSSON PkgConfig::ZLIB PkgConfig::ZSTD)
+                                     PRIVATE rq_json rq_share_report rq_users PkgConfig::JANSSON PkgConfig::ZLIB PkgConfig::ZSTD)
 # Distances of vectors are the same on every CPU, also where the compiler knows a fused multiply-add.
 set_source_files_properties(core/vector.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
 

@@ -187,6 +187,10 @@ static rq_err take_share(driver *d, proposal *own, rq_bytes body) {
         return RQ_EFULL;
 }
 
+void driver_summarize_shares(const driver *d, quota_summary *ret_writes, quota_summary *ret_bytes) {
+        proposals_summarize_shares(d->proposals, ret_writes, ret_bytes);
+}
+
 const char *driver_why_full(const driver *d) { return d->refusal[0] != '\0' ? d->refusal : RESOURCE_LOG_TEXT; }
 
 rq_err driver_propose(driver *d, const driver_proposal *proposed, rq_bytes body) {

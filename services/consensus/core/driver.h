@@ -16,6 +16,7 @@
 #include "left_out.h"
 #include "raft/raft.h"
 #include "record.h"
+#include "share/quota.h"
 
 enum {
         DRIVER_PENDING_COUNT_MAX = 20000,            /* proposals that aren't applied yet; the same number of reads */
@@ -104,6 +105,7 @@ bool driver_takes(uint8_t kind);
 rq_err driver_propose(driver *d, const driver_proposal *proposal, rq_bytes body);
 /* The text for the last RQ_EFULL of driver_propose() or driver_read(), until the next call. */
 const char *driver_why_full(const driver *d);
+void driver_summarize_shares(const driver *d, quota_summary *ret_writes, quota_summary *ret_bytes);
 
 typedef enum driver_read_level {
         DRIVER_READ_WEAK,

@@ -104,6 +104,11 @@ rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal
         return RQ_OK;
 }
 
+void proposals_summarize_shares(const proposals *p, quota_summary *ret_writes, quota_summary *ret_bytes) {
+        quota_summarize(&p->writes, ret_writes);
+        quota_summarize(&p->write_bytes, ret_bytes);
+}
+
 const quota *proposals_take_share(proposals *p, proposal *which, uint32_t bytes) {
         if (!quota_take(&p->writes, &which->slot, which->database, 1))
                 return &p->writes;

@@ -89,6 +89,8 @@ rq_err proposals_add(proposals *p, const proposal *what, uint64_t seed, proposal
  * Returns NULL, or the quota that refuses it; the caller then cancels it. */
 const quota *proposals_take_share(proposals *p, proposal *which, uint32_t bytes);
 
+void proposals_summarize_shares(const proposals *p, quota_summary *ret_writes, quota_summary *ret_bytes);
+
 /* Takes a proposal back. Nothing has happened, and the caller says so itself. */
 void proposals_cancel(proposals *p, proposal *which);
 

@@ -21,7 +21,9 @@
 #include "server/fields.h"
 #include "json/run_file.h"
 #include "request/endpoint.h"
+#include "request/permit.h"
 #include "session/response_budget.h"
+#include "share/report.h"
 
 #define NO_ANSWER "no answer from the service"
 
@@ -102,17 +104,25 @@ static void add_http(json_t *root, const gateway *gw) {
         set_number(http, "body_bytes_max", gw->config->max_body_bytes);
 }
 
-/* The gateway's rows of share/resources.h. The store's document has its own. */
-static void add_resources(json_t *root, const gateway *gw) {
-        json_t *all = add_object(root, "resources");
-        response_budget_measure(gw);
+/* A holder without a name is a client whose database isn't known yet, or a dropped database. */
+static bool name_holder(const void *client, uint64_t owner, const char **ret_name) {
+        const exchange *ex = client;
+        const database_usage *d = usage_of(&ex->gw->usage, owner);
+        *ret_name = d != NULL ? d->name.text : NULL;
+        return permit_sees_database(ex, d);
+}
+
+/* The gateway's rows of share/resources.h. Those of the other services are in `store` already. */
+static void add_resources(json_t *root, const exchange *ex) {
+        json_t *own = add_object(root, "resources");
+        response_budget_measure(ex->gw);
         for (resource_id id = 0; id <= RESOURCE_LAST_OF_GATEWAY; id++) {
-                const quota *q = &gw->quotas[id];
-                json_t *one = add_object(all, resource_table[id].name);
-                set_number(one, "limit", q->limit);
-                set_number(one, "reserve", q->reserve);
-                set_number(one, "used", q->used);
+                quota_summary summary;
+                quota_summarize(&ex->gw->quotas[id], &summary);
+                share_report_add(own, &summary);
         }
+        share_report_name_holders(own, name_holder, ex);
+        share_report_name_holders(json_object_get(json_object_get(root, "store"), "resources"), name_holder, ex);
 }
 
 static void add_node(json_t *root, const gateway *gw) {
@@ -290,9 +300,9 @@ static void respond(exchange *ex) {
         add_http(root, ex->gw);
         add_node(root, ex->gw);
         add_os(root);
-        add_resources(root, ex->gw);
         add_services(root, ex->gw);
         add_store(root, ex);
+        add_resources(root, ex);
         add_backups(root, ex);
         add_file(root, "disco", ex->gw->config->discovers, ex->gw, "discovery.json");
         add_file(root, "cdc", ex->gw->config->sends_changes, ex->gw, "cdc.json");

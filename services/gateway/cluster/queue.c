@@ -193,10 +193,12 @@ static bool share_has_room(const exchange *ex) {
 
 static void answer_no_room(exchange *ex) {
         ex->gw->metrics.queue.refused++;
-        if (share_has_room(ex))
+        if (share_has_room(ex)) {
                 api_refuse_for_now(ex, ERROR_OVERLOADED, resource_table[RESOURCE_QUEUED_BYTES].refusal);
-        else
-                share_refuse(ex, RESOURCE_QUEUED_BYTES);
+                return;
+        }
+        ex->gw->quotas[RESOURCE_QUEUED_BYTES].refusals++;
+        share_refuse(ex, RESOURCE_QUEUED_BYTES);
 }
 
 static void answer_no_leader(exchange *ex) {

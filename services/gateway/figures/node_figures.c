@@ -10,6 +10,7 @@
 #include "cluster/queue.h"
 #include "json/json_figures.h"
 #include "json/run_file.h"
+#include "request/permit.h"
 
 typedef enum source {
         OWN,        /* of struct metrics: at is the place */
@@ -369,18 +370,6 @@ static void put_statements(const metrics *m, figure_writer *w) {
 
 /* --- by database -------------------------------------------------------------- */
 
-/* A tenant with the permission status must not learn the names of other databases. */
-static bool may_see(const exchange *ex, const database_usage *d) {
-        if (ex->identity != NULL) {
-                const database_rights *r = identity_rights(ex->identity, d->number, d->name.text);
-                return r != NULL && (r->now.database & PRIVILEGE_SELECT) != 0;
-        }
-        const access_copy *copy = &ex->gw->access_copy;
-        return ex->conn == NULL || ex->user.size > 0 ||
-               (!copy->is_enabled && !copy->is_damaged &&
-                rq_permissions_cover(access_everybody(ex->gw->access), RQ_MAY_QUERY));
-}
-
 static double count_at(const usage_counts *counts, size_t at, double scale) {
         return (double) *(const uint64_t *) (const void *) ((const char *) counts + at) * scale;
 }
@@ -399,7 +388,7 @@ static void put_databases(const exchange *ex, figure_writer *w) {
         const size_t count = usage_rank(usage, rq_clock_mono_us(), listed);
         size_t visible = 0;
         for (size_t i = 0; i < count; i++)
-                if (may_see(ex, listed[i]))
+                if (permit_sees_database(ex, listed[i]))
                         listed[visible++] = listed[i];
         for (size_t k = 0; k < sizeof figures / sizeof figures[0] && visible > 0; k++) {
                 w->name(w, figures[k].name, FIGURE_COUNTER, figures[k].help);

@@ -119,3 +119,16 @@ bool permit_enter_database(exchange *ex, const char *name, failure_answer *ret_r
         ex->may_write = ex->rights->may_write;
         return permit_check(ex, rq_clock_mono_us(), ret_refusal);
 }
+
+bool permit_sees_database(const exchange *ex, const database_usage *d) {
+        if (ex->identity != NULL && d == NULL)
+                return (ex->identity->may & RQ_MAY_ALL) != 0;
+        if (ex->identity != NULL) {
+                const database_rights *r = identity_rights(ex->identity, d->number, d->name.text);
+                return r != NULL && (r->now.database & PRIVILEGE_SELECT) != 0;
+        }
+        const access_copy *copy = &ex->gw->access_copy;
+        return ex->conn == NULL || ex->user.size > 0 ||
+               (!copy->is_enabled && !copy->is_damaged &&
+                rq_permissions_cover(access_everybody(ex->gw->access), RQ_MAY_QUERY));
+}

@@ -28,6 +28,9 @@ static inline rq_bytes permit_rights(const exchange *ex) {
         return ex->rights != NULL ? rq_buf_bytes(&ex->rights->encoded) : (rq_bytes) {0};
 }
 
+/* Whether a client with the permission status may see this database's name and load. d: NULL for all databases. */
+bool permit_sees_database(const exchange *ex, const database_usage *d);
+
 /* A 403 that names the user and what it lacks, such as "the privilege select on the table t". */
 failure_answer permit_deny(const identity *who, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

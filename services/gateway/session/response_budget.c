@@ -174,10 +174,13 @@ bool response_budget_is_overdrawn(const exchange *call) {
 const char *response_budget_refusal(const exchange *call, char text[static QUOTA_REFUSAL_BYTES]) {
         const response_budget *b = call->gw->responses;
         const uint64_t database = call->params.database;
-        if (!quota_allows(b->unsent, database, 1))
-                return share_refusal(call, RESOURCE_UNSENT_BYTES, text);
-        return quota_allows(b->growing, database, 1) ? RESOURCE_RESPONSES_TEXT /* its WebSocket is behind */
-                                                     : share_refusal(call, RESOURCE_GROWING_BYTES, text);
+        quota *full = !quota_allows(b->unsent, database, 1)    ? b->unsent
+                      : !quota_allows(b->growing, database, 1) ? b->growing
+                                                               : NULL;
+        if (full == NULL) /* its WebSocket is behind */
+                return RESOURCE_RESPONSES_TEXT;
+        full->refusals++;
+        return share_refusal(call, full->resource, text);
 }
 
 rq_err response_budget_init(gateway *gw) {

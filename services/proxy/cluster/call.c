@@ -96,11 +96,22 @@ static void on_failed(void *arg, const upstream_failure *failure) {
         lose(c, failure->was_sent, failure->problem);
 }
 
+/* A fork's path names its source, so the new database is learned from its first own request. */
+static void accept_credentials(call *c) {
+        char name[TRAFFIC_NAME_BYTES] = "";
+        if (c->database != 0)
+                traffic_database_name(c->request.target, header_value(c->request.fields, "x-namespace"), name);
+        if (c->database != 0 && traffic_state_key(STATE_NONE, rq_bytes_text(name)) != c->database)
+                return;
+        tenants_accept(&c->p->tenants, c->database, header_value(c->request.fields, "authorization"));
+        tenants_set_name(&c->p->tenants, c->database, name);
+}
+
 /* Only requests for data, and POST requests, are sure to need credentials and an existing database. */
 static void note_credentials(call *c, unsigned status) {
         c->is_accepted = status == 200 && (!c->request.has_no_position || strcmp(c->request.method, "POST") == 0);
         if (c->is_accepted && c->request.owner != c->database)
-                tenants_accept(&c->p->tenants, c->database, header_value(c->request.fields, "authorization"));
+                accept_credentials(c);
         else if (status == 401)
                 tenants_refuse(&c->p->tenants, c->database, header_value(c->request.fields, "authorization"));
 }
@@ -330,11 +341,12 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
 
 static void end_wait_for_connection(call *c) {
         char text[REFUSAL_BYTES];
-        const quota *shares = &node_of(c)->pool.shares;
+        quota *shares = &node_of(c)->pool.shares;
         if (quota_allows(shares, c->ticket.owner, 1)) {
                 abandon(c, "no connection to the node could be opened in time");
                 return;
         }
+        shares->refusals++;
         upstream_ticket_cancel(&c->ticket);
         c->result = (attempt_result) { .end = ATTEMPT_NOT_SENT, .error = ERROR_OVERLOADED };
         conclude(c, rq_bytes_text(call_refusal(c, resource_table[shares->resource].refusal, shares, c->ticket.owner,
@@ -442,7 +454,7 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
                      own_bytes = sizeof(call) + head_bytes + (handlers == NULL ? request->body.size : 0),
                      body_bytes = request->flow == CALL_UPLOAD ? SIZE_MAX : request->body.size,
                      more_bytes = own_bytes + upstream_memory(p->config->nodes[0].is_tls, head_bytes, body_bytes);
-        if (!budget_allows(&p->buffers.memory, request->owner, more_bytes, own_bytes))
+        if (!budget_admits(&p->buffers.memory, request->owner, more_bytes, own_bytes))
                 return RQ_EFULL;
         call *c = malloc(own_bytes);
         if (c == NULL)

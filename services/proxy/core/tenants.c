@@ -1,10 +1,14 @@
 #include "core/tenants.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+
+#include "core/traffic.h"
 
 typedef struct tenant {
         uint64_t credentials[TENANT_CREDENTIALS_MAX]; /* hashes; 0: unused */
         size_t next;
+        char name[TRAFFIC_NAME_BYTES];
 } tenant;
 
 void tenants_done(tenants *t) {
@@ -67,4 +71,15 @@ void tenants_refuse(tenants *t, uint64_t database, rq_bytes authorization) {
         uint64_t *found = find(t, database, hash_of(t, authorization));
         if (found != NULL)
                 *found = 0;
+}
+
+void tenants_set_name(tenants *t, uint64_t database, const char *name) {
+        tenant *known = rq_table_get(&t->known, database);
+        if (known != NULL)
+                (void) snprintf(known->name, sizeof known->name, "%s", name);
+}
+
+const char *tenants_name(const tenants *t, uint64_t owner) {
+        const tenant *known = rq_table_get(&t->known, owner);
+        return known != NULL && known->name[0] != '\0' ? known->name : NULL;
 }

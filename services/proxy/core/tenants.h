@@ -31,4 +31,9 @@ uint64_t tenants_owner(tenants *t, uint64_t database, rq_bytes authorization, ui
 void tenants_accept(tenants *t, uint64_t database, rq_bytes authorization);
 void tenants_refuse(tenants *t, uint64_t database, rq_bytes authorization);
 
+/* For the status. Does nothing unless the database was accepted. */
+void tenants_set_name(tenants *t, uint64_t database, const char *name);
+/* NULL: the owner is an address, or its name isn't known. */
+const char *tenants_name(const tenants *t, uint64_t owner);
+
 #endif

@@ -187,11 +187,11 @@ void exchange_pass_piece(http_conn *conn, call *c, rq_bytes piece) {
         http_answer_piece(conn, piece);
 }
 
-rq_err exchange_admit(const proxy *p, const http_conn *conn) {
+rq_err exchange_admit(proxy *p, const http_conn *conn) {
         const uint64_t size = http_conn_request(conn)->content_length;
         if (size > SPOOL_BYTES_MAX)
                 return RQ_ETOOBIG;
-        return budget_allows(&p->buffers.memory, http_conn_owner(conn), size + 1, size + 1) ? RQ_OK : RQ_EFULL;
+        return budget_admits(&p->buffers.memory, http_conn_owner(conn), size + 1, size + 1) ? RQ_OK : RQ_EFULL;
 }
 
 static void respond_overloaded(http_conn *conn, const char *text) {

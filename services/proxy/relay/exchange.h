@@ -42,7 +42,7 @@ bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, 
 void exchange_pass_piece(http_conn *conn, call *c, rq_bytes piece);
 
 /* Checks, before its body is read, whether a request can be buffered now. Errors: RQ_ETOOBIG, RQ_EFULL. */
-rq_err exchange_admit(const proxy *p, const http_conn *conn);
+rq_err exchange_admit(proxy *p, const http_conn *conn);
 
 /* Refuses a request that could not be buffered or started: 413 for RQ_ETOOBIG, otherwise 503. */
 void exchange_refuse(proxy *p, http_conn *conn, rq_err r);

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/hex.h"
 #include "cluster/members.h"
+#include "share/report.h"
 
 static json_t *number(uint64_t n) { return json_integer((json_int_t) n); }
 
@@ -30,10 +31,14 @@ static json_t *node_object(const node *n) {
 }
 
 static void add_resource(json_t *all, const quota *q) {
-        uint64_t owner;
-        (void) json_object_set_new(all, resource_table[q->resource].name,
-                                   json_pack("{so so so so}", "limit", number(q->limit), "reserve", number(q->reserve),
-                                             "used", number(q->used), "largest", number(quota_largest(q, &owner))));
+        quota_summary summary;
+        quota_summarize(q, &summary);
+        share_report_add(all, &summary);
+}
+
+static bool name_holder(const void *known, uint64_t owner, const char **ret_name) {
+        *ret_name = tenants_name(known, owner);
+        return true;
 }
 
 /* Of the nodes' pools, the one that is used most. */
@@ -52,6 +57,7 @@ static json_t *resources_of(const proxy *p) {
         add_resource(all, &p->owners.live.shares);
         for (size_t i = 0; i < sizeof p->hrana_quotas / sizeof p->hrana_quotas[0]; i++)
                 add_resource(all, p->hrana_quotas[i]);
+        share_report_name_holders(all, name_holder, &p->tenants);
         return all;
 }
 

@@ -56,7 +56,7 @@ rq_err spool_append(spool *s, rq_bytes bytes) {
         if (bytes.size > SPOOL_BYTES_MAX - s->size)
                 return RQ_ETOOBIG;
         const size_t size = s->size + bytes.size;
-        if (size > s->hold.amount && !budget_allows(&s->budget->memory, s->owner, size - s->hold.amount, size))
+        if (size > s->hold.amount && !budget_admits(&s->budget->memory, s->owner, size - s->hold.amount, size))
                 return RQ_EFULL;
         rq_err r = s->map == NULL && size > SPOOL_MEMORY_BYTES_MAX ? move_to_file(s) : RQ_OK;
         if (r >= 0)

@@ -19,6 +19,7 @@
 #include "replication/horizon.h"
 #include "replication/size_limits.h"
 #include "share/global_quota.h"
+#include "share/report.h"
 #include "snapshots/snapshots.h"
 #include "sqlite/cache_budget.h"
 #include "sqlite/connection.h"
@@ -239,10 +240,9 @@ static json_t *queues(const store *s, const reads_stats *reading, const database
 static json_t *resources(void) {
         json_t *o = json_object();
         for (resource_id id = RESOURCE_FIRST_OF_STORE; id <= RESOURCE_LAST_OF_STORE; id++) {
-                const quota_usage usage = global_quota_usage(id);
-                const figure list[] = { { "limit", usage.limit }, { "reserve", usage.reserve },
-                                        { "used", usage.used } };
-                (void) json_object_set_new(o, resource_table[id].name, figures(list, sizeof list / sizeof list[0]));
+                quota_summary summary;
+                global_quota_summarize(id, &summary);
+                share_report_add(o, &summary);
         }
         return o;
 }

@@ -15,6 +15,7 @@ from tenants.exhausters_proxy import PROXY_EXHAUSTERS
 from tenants.tenant import Tenant
 
 LONG = 120
+USERS = [harness.FILE_USERS[0], {"username": "*", "perms": ["ready"]}]    # without status, so that its client is known
 KINDS = EXHAUSTERS + PROXY_EXHAUSTERS
 
 
@@ -34,11 +35,10 @@ def new_tenant(admin, name, front=None):
 
 
 def usage(admin, front, row):
-    """None: the status doesn't have it."""
     if front is not admin.node:
         return front.status()["resources"][row.name]
     status = admin.json("GET", "/status")
-    return {**status["resources"], **status["store"]["resources"]}.get(row.name)
+    return {**status["resources"], **status["store"]["resources"]}[row.name]
 
 
 def refusal(action, *arguments):
@@ -53,13 +53,14 @@ def check_exhausted(c, admin, exhauster, row, greedy):
     """Returns what fill() has returned."""
     limit = row.limit or usage(admin, greedy.front, row)["limit"]
     held = exhauster.fill(greedy, limit)
-    if usage(admin, greedy.front, row) is not None:
-        least = limit if exhauster.is_exact else limit - exhauster.unit
-        wait_for("a database that is alone has the whole limit", LONG, lambda: usage(admin, greedy.front, row)["used"] >= least)
+    least = limit if exhauster.is_exact else limit - exhauster.unit
+    found = wait_for("a database that is alone has the whole limit", LONG, lambda: (found := usage(admin, greedy.front, row))["used"] >= least and found)
+    c.check(found["holders"][0]["database"] == "greedy", f"the status names the holder: {found}")
     if exhauster.beyond in (REFUSES, WAITS):
         text = wait_for("a refusal", LONG, lambda: (text := refusal(exhauster.exceed, greedy)) and "(database " in text and text)
         c.check(all(part in text for part in (row.what, "database greedy ", row.remedy)), "the refusal names resource, database and remedy: " + text)
         c.check(exhauster.beyond == REFUSES or "timed out" in text, "further work of that database waits")
+        c.check(exhauster.beyond == WAITS or usage(admin, greedy.front, row)["refusals"] > 0, "the status counts the refusal")
     return held
 
 
@@ -75,11 +76,11 @@ def check_forgetting(c, admin, exhauster, row, greedy, calm):
     exhauster.take(calm)
     exhauster.fill(greedy, 3 * exhauster.unit)
     found = usage(admin, greedy.front, row)
-    c.check(found["largest"] == found["limit"] == found["used"] - exhauster.unit, f"the database replaces its own, and the neighbor keeps one: {found}")
+    c.check([h["used"] for h in found["holders"]] == [found["limit"], exhauster.unit], f"the database replaces its own, and the neighbor keeps one: {found}")
 
 
 def exhaust(c, exhauster, row):
-    admin = harness.started(c, flags=exhauster.flags)
+    admin = harness.started(c, flags=exhauster.flags, users=USERS)
     front = new_proxy(c, admin, exhauster.proxy_files) if isinstance(exhauster, PROXY_EXHAUSTERS) else None
     greedy, calm = (new_tenant(admin, name, front) for name in ("greedy", "calm"))
     try:
@@ -93,7 +94,7 @@ def exhaust(c, exhauster, row):
         else:
             c.check((text := refusal(exhauster.use, calm)) is None, f"the neighbor is refused: {text}")
         c.check((text := refusal(calm.post, "/db/request", ["UPDATE t SET v = 2", "SELECT v FROM t"])) is None, f"the neighbor's write fails: {text}")
-        if front is None and usage(admin, admin.node, row) is not None and exhauster.after_drop is not None:
+        if front is None and exhauster.after_drop is not None:
             for tenant in (greedy, calm):
                 admin.json("DELETE", tenant.base)
             wait_for("a drop frees everything, while the clients stay", LONG, lambda: usage(admin, admin.node, row)["used"] <= exhauster.after_drop)

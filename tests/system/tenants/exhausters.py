@@ -242,6 +242,7 @@ class ChangeReaders(Exhauster):
 class PendingWrites(Reads):
     """They wait behind a write that runs until its step budget is used up."""
     name, unit, is_costly = "pending_writes", 50, True
+    after_drop = None    # a write in the log is never interrupted
     flags = ("-write-step-budget", str(10 ** 12))
     params, sql = "timeout=10m", "UPDATE t SET v = v"
 
@@ -258,7 +259,7 @@ class PendingWrites(Reads):
 
 
 class PendingWriteBytes(PendingWrites):
-    name, unit = "pending_write_bytes", MIB
+    name, unit, is_exact = "pending_write_bytes", MIB, False
     sql = "UPDATE t SET v = v".ljust(unit - 1024)
 
     def take(self, tenant):

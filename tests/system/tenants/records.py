@@ -250,11 +250,34 @@ def metrics_name_no_database_to_the_public(c: cases.Case) -> None:
     admin.within("shop").rows("SELECT 1")
     response = admin.using(None).request("GET", "/metrics")
     c.check(response.status == 200 and b"shop" not in response.body, '"*" has status')
+    admin.within("shop").json("POST", "/session")
+    c.check(b"shop" not in admin.using(None).request("GET", "/status").body, "the status names a holder")
+
+
+def holders(who: Caller) -> dict[str, list[tuple[str, int]]]:
+    """Of one resource of the gateway, and one of the store."""
+    status = who.json("GET", "/status")
+    found = {**status["resources"], **status["store"]["resources"]}
+    return {name: [(h["database"], h["used"]) for h in found[name]["holders"]] for name in ("session_urls", "branches")}
+
+
+def resources_name_their_holders(c: cases.Case) -> None:
+    admin = started(c, users=[FILE_USERS[0], {"username": "*", "perms": ["ready"]}])
+    owners = [tenant(admin, f"d{count}", permissions=["status"]) for count in range(1, 7)]
+    for count, who in enumerate(owners, 1):
+        for _ in range(count):
+            who.json("POST", "/session")
+    for who in (owners[0], owners[0], owners[5]):
+        who.json("POST", "/db/branches")
+    found = holders(admin)
+    c.check(found == {"session_urls": [(f"d{n}", n) for n in (6, 5, 4, 3, 2)], "branches": [("d1", 2), ("d6", 1)]}, f"the operator sees {found}")
+    for who in (owners[5], admin.using(owners[5].authorization)):
+        c.check((found := holders(who)) == {"session_urls": [("d6", 6)], "branches": [("d6", 1)]}, f"a tenant sees {found}")
 
 
 TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
          requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_count_refusals_for_overload,
-         metrics_name_no_database_to_the_public]
+         metrics_name_no_database_to_the_public, resources_name_their_holders]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

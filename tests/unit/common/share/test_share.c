@@ -66,6 +66,27 @@ static void test_an_overdraft_costs_neighbors_nothing(void **state) {
         quota_done(&q);
 }
 
+static void test_a_summary_has_the_largest_holders(void **state) {
+        quota_hold holds[20] = {0}, refused = {0};
+        quota_summary s;
+        quota q;
+        (void) state;
+        quota_init(&q, RESOURCE_REQUESTS, 1000);
+        for (uint64_t i = 0; i < 20; i++)
+                quota_charge(&q, &holds[i], i * 7 % 20, i * 7 % 20 + 1);
+        assert_false(quota_take(&q, &refused, 3, 1001));
+        quota_summarize(&q, &s);
+        assert_true(s.used == 210 && s.refusals == 1 && s.holder_count == QUOTA_HOLDERS_MAX);
+        for (uint64_t i = 0; i < QUOTA_HOLDERS_MAX; i++)
+                assert_true(s.holders[i].owner == 19 - i && s.holders[i].held == 20 - i);
+        for (size_t i = 1; i < 20; i++)
+                quota_release(&holds[i]);
+        quota_summarize(&q, &s);
+        assert_true(s.holder_count == 1 && s.holders[0].owner == 0); /* not the most recent one, which is empty */
+        quota_release(&holds[0]);
+        quota_done(&q);
+}
+
 static void test_refusals(void **state) {
         char text[QUOTA_REFUSAL_BYTES];
         quota_hold own = {0}, neighbor = {0};
@@ -210,6 +231,7 @@ int main(void) {
                 cmocka_unit_test(test_neighbors_halve_the_reserve),
                 cmocka_unit_test(test_a_limit_of_one_has_a_reserve),
                 cmocka_unit_test(test_an_overdraft_costs_neighbors_nothing),
+                cmocka_unit_test(test_a_summary_has_the_largest_holders),
                 cmocka_unit_test(test_refusals),
                 cmocka_unit_test(test_random_holds),
                 cmocka_unit_test(test_random_queue),
