@@ -1525,6 +1525,22 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
   /db/branches:
+    get:
+      operationId: listBranches
+      summary: List the client's branches at this node
+      security: [{basic: [branch]}, {token: [branch]}]
+      responses:
+        '200':
+          description: The member branches has the id, user, age and idle time of each
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '404': {description: There is no such database}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '501': {description: rq-store is of an older version}
+        '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: makeBranch
       summary: Make a copy to write to, at this node

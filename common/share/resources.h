@@ -37,7 +37,8 @@ typedef struct resource {
         X(READS, "reads", "reads in progress", false, 16384, NULL, 20,                                                 \
           "too many reads are under way", "send fewer at once")                                                        \
         X(SESSION_URLS, "session_urls", "session URLs", false, 1000, NULL, 100,                                        \
-          "this node has 1000 sessions: end some of them, or ask another node", "DELETE /session/NAME ends one")       \
+          "this node has 1000 sessions: end some of them, or ask another node",                                        \
+          "DELETE /session/NAME ends one, and so do 10 idle minutes")                                                  \
         X(KEPT_STREAMS, "kept_streams", "libSQL streams with a transaction or stored SQL", false, 10000, NULL, 25,     \
           "", "")                                                                                                      \
         X(STORED_SQL_BYTES, "stored_sql_bytes", "memory for stored SQL", true, 256 * RESOURCE_MIB, NULL, 25,           \
@@ -78,7 +79,7 @@ typedef struct resource {
         X(PAST_READS, "past_reads", "as_of reads", false, 32, NULL, 100,                                               \
           "32 past states are being read already", "send fewer at once")                                               \
         X(BRANCHES, "branches", "branches", false, 16, NULL, 100,                                                      \
-          "this node has 16 branches: delete one", "DELETE /db/branches/ID ends one")                                  \
+          "this node has 16 branches: delete one", "GET /db/branches lists yours, DELETE /db/branches/ID ends one")    \
         /* rq-proxy */                                                                                                 \
         X(PROXY_MEMORY, "proxy_memory", "rq-proxy's memory", true, 256 * RESOURCE_MIB, NULL, 12,                       \
           "nothing was done: rq-proxy cannot buffer the request: other requests are using its 256 MiB of memory, "     \

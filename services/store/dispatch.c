@@ -187,7 +187,9 @@ static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
         Rq__StatusGet *m = rq__status_get__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        char *json = m->statements ? statistics_json(s, m) : status_json(s, m->figures, m->database);
+        char *json = m->statements ? statistics_json(s, m)
+                     : m->branches ? status_branches_json(s, m->database)
+                                   : status_json(s, m->figures, m->database);
         rq__status_get__free_unpacked(m, NULL);
         if (json == NULL)
                 return RQ_ENOMEM;

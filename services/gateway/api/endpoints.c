@@ -35,6 +35,7 @@
 #define STORE     (DOCUMENT_OF_STORE)
 #define COSTS     (DOCUMENT_OF_STORE | DOCUMENT_STATEMENTS)
 #define RESET     (COSTS | DOCUMENT_FORGET)
+#define BRANCHES  (DOCUMENT_OF_STORE | DOCUMENT_BRANCHES)
 #define SERVICES  (DOCUMENT_OF_CONSENSUS | DOCUMENT_OF_STORE | DOCUMENT_OF_BACKUP)
 #define FIGURES   (DOCUMENTS_FOR_FIGURES)
 #define MEMBERS   (DOCUMENT_OF_CONSENSUS | DOCUMENT_PROBE)
@@ -72,6 +73,8 @@
             MAY(ALL),                    DB(P(SCHEMA)),           TEXT, 4096,      NOTHING)         \
         ROW(branch,                  "/db/branches",          EXACT,  POST,                         \
             MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(branch_list,             "/db/branches",          EXACT,  GET,                          \
+            MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, BRANCHES)        \
         ROW(branch_changes,          "/db/branches/",         PREFIX, GET,                          \
             MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(branch_apply,            "/db/branches/",         PREFIX, POST,                         \
@@ -286,7 +289,7 @@ static const struct {
         SCOPE(embedded_export, NODE),     SCOPE(database_list, CATALOG),
         SCOPE(database_show, CATALOG),    SCOPE(database_change, CATALOG),
         SCOPE(namespaces, CATALOG),       SCOPE(access_me, NODE),
-        SCOPE(concurrent, DATABASE),
+        SCOPE(concurrent, DATABASE),      SCOPE(branch_list, DATABASE),
 #undef SCOPE
 };
 

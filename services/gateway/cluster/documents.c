@@ -66,6 +66,7 @@ void documents_ask(exchange *ex, unsigned whose, void (*then)(exchange *ex)) {
                 ex->op->documents.asked |= DOCUMENT_OF_CONSENSUS;
         of_store.statements = (whose & DOCUMENT_STATEMENTS) != 0;
         of_store.forget = (whose & DOCUMENT_FORGET) != 0;
+        of_store.branches = (whose & DOCUMENT_BRANCHES) != 0;
         of_store.database = ex->params.database;
         const ipc_link *store = ipc_connector_link(gw->store);
         const bool understands = of_store.database == 0 || !of_store.statements ||

@@ -17,6 +17,7 @@ enum {
         DOCUMENT_STATEMENTS   = 1 << 4,
         DOCUMENT_FORGET       = 1 << 5,
         DOCUMENT_FIGURES      = 1 << 6, /* only what node_figures.c reads of them: it is asked for every few seconds */
+        DOCUMENT_BRANCHES     = 1 << 7, /* with DOCUMENT_OF_STORE: instead, the database's branches */
         DOCUMENTS_FOR_FIGURES = DOCUMENT_OF_CONSENSUS | DOCUMENT_OF_STORE | DOCUMENT_OF_BACKUP | DOCUMENT_FIGURES,
 };
 

@@ -1,6 +1,7 @@
 #include "branches/branches.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -22,10 +23,11 @@ enum {
 typedef struct slot {
         uint8_t id[ID_BYTES];
         owner owner;
+        char user[RIGHTS_NAME_BYTES_MAX + 1]; /* who made it; empty: an anonymous client */
         branch *branch;        /* NULL: it has ended, */
         const char *why_ended; /* for this reason; NULL: the slot was never used */
         quota_hold share;      /* while it has a branch */
-        uint64_t used_us;
+        uint64_t made_us, used_us;
         uint32_t waiters;
         bool taken;
 } slot;
@@ -97,7 +99,10 @@ static branch *end(branches *all, slot *s, const char *why) {
 
 /* --- the interface ---------------------------------------------------------------------------- */
 
-rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_branch, const char **ret_problem) {
+rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, rq_bytes file_user, branch *take_branch,
+                    const char **ret_problem) {
+        const rq_bytes user = asker.size > 0 ? access_subject_name(rights_decode(asker).user) : file_user;
+        const uint64_t now_us = rq_clock_mono_us();
         rq_err r = id.size == ID_BYTES ? RQ_OK : RQ_EINVAL;
         (void) pthread_mutex_lock(&all->mutex);
         if (r >= 0 && find(all, id) == NULL) {
@@ -106,7 +111,9 @@ rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_bra
                 r = s != NULL && global_quota_take(RESOURCE_BRANCHES, &share, all->database, 1) ? RQ_OK : RQ_EFULL;
                 if (r >= 0) {
                         *s = (slot) { .branch = RQ_TAKE(take_branch, NULL), .share = share,
-                                      .used_us = rq_clock_mono_us() };
+                                      .made_us = now_us, .used_us = now_us };
+                        (void) snprintf(s->user, sizeof s->user, "%.*s", (int) user.size,
+                                        user.size > 0 ? (const char *) user.data : "");
                         memcpy(s->id, id.data, ID_BYTES);
                         owner_set(&s->owner, asker);
                         all->count++;
@@ -194,4 +201,33 @@ uint32_t branches_count(branches *all) {
         const uint32_t count = all->count;
         (void) pthread_mutex_unlock(&all->mutex);
         return count;
+}
+
+static int by_age(const void *a, const void *b) {
+        const slot *x = *(const slot *const *) a, *y = *(const slot *const *) b;
+        return (x->made_us > y->made_us) - (x->made_us < y->made_us);
+}
+
+static json_t *describe(const slot *s, uint64_t now_us) {
+        json_t *subject = s->owner.size > 0 ? json_stringn((const char *) s->owner.name, s->owner.size) : NULL;
+        return json_pack("{s:s#, s:o?, s:I, s:I, s:o*}", "branch", s->id, (int) ID_BYTES,
+                         "user", s->user[0] != '\0' ? json_string(s->user) : NULL,
+                         "age_seconds", (json_int_t) ((now_us - s->made_us) / 1000000),
+                         "idle_seconds", (json_int_t) (s->taken ? 0 : (now_us - s->used_us) / 1000000),
+                         "subject", subject);
+}
+
+json_t *branches_json(branches *all) {
+        const slot *live[SLOTS];
+        size_t count = 0;
+        json_t *list = json_array();
+        (void) pthread_mutex_lock(&all->mutex);
+        for (const slot *s = all->slots; s < all->slots + SLOTS; s++)
+                if (s->branch != NULL)
+                        live[count++] = s;
+        qsort(live, count, sizeof(const slot *), by_age);
+        for (size_t i = 0; i < count; i++)
+                (void) json_array_append_new(list, describe(live[i], rq_clock_mono_us()));
+        (void) pthread_mutex_unlock(&all->mutex);
+        return list;
 }

@@ -4,6 +4,8 @@
 #ifndef RQ_STORE_BRANCHES_H
 #define RQ_STORE_BRANCHES_H
 
+#include <jansson.h>
+
 #include "branches/branch.h"
 #include "catalog.h"
 
@@ -13,8 +15,10 @@ rq_err branches_new(uint64_t database, branches **ret_branches);
 branches *branches_free(branches *all); /* no branch may be taken */
 
 /* Takes the branch, also if it fails. One that has this id already stays: its answer was lost on the way.
+ * file_user: Principal.user, which only appears in the list.
  * Errors, with a text as of global_quota_refusal(): RQ_EFULL, RQ_EINVAL. */
-rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, branch *take_branch, const char **ret_problem);
+rq_err branches_add(branches *all, rq_bytes id, rq_bytes asker, rq_bytes file_user, branch *take_branch,
+                    const char **ret_problem);
 
 /* Waits until the branch is free, and takes it until branches_give_back(). Errors, with a static text: RQ_ENOENT,
  * RQ_EFULL (too many wait for it), RQ_EAGAIN (*stop was set). */
@@ -33,5 +37,9 @@ change_log *branches_hold_changes(branches *all, rq_bytes id, rq_bytes asker, ui
 void branches_tend(branches *all, const database_catalog *catalog, uint64_t database);
 
 uint32_t branches_count(branches *all);
+
+/* An array with `branch`, `user`, `age_seconds` and `idle_seconds` of each, the oldest first. That of a user of the
+ * catalog also has its `subject` (proto/access.h). NULL: out of memory. */
+json_t *branches_json(branches *all);
 
 #endif

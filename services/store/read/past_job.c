@@ -80,7 +80,7 @@ static rq_err make_branch(const database *d, past_job *job) {
         if (r < 0)
                 return say(job, RQ_EIO, "cannot create a branch: ", rq_err_text(r));
         past_rest(past_db_past(db));
-        r = branches_add(d->branches, id_of(job), request_rights(job->query), b, &problem);
+        r = branches_add(d->branches, id_of(job), request_rights(job->query), request_user(job->query), b, &problem);
         if (r < 0)
                 return say(job, r, "", problem);
         (void) snprintf(json, sizeof json, "{\"branch\":\"%.*s\",\"as_of\":{\"index\":%" PRIu64 ",\"time\":\"%s\"%s}",

@@ -540,3 +540,14 @@ char *status_json(store *s, bool only_figures, uint64_t named_number) {
         json_decref(o);
         return json;
 }
+
+/* A database with branches stays open, so one that isn't running has none. */
+char *status_branches_json(store *s, uint64_t database_number) {
+        database_use use = {0};
+        database *d = database_number == DEFAULT_DATABASE                     ? s->db
+                      : registry_use(s->registry, database_number, &use) >= 0 ? registry_enter(&use)
+                                                                              : NULL;
+        json_auto_t *o = json_pack("{s:o}", "branches", d != NULL ? branches_json(d->branches) : json_array());
+        registry_release(&use);
+        return json_dumps(o, JSON_COMPACT);
+}

@@ -9,4 +9,7 @@
  * named_database has the same sections for that one. */
 char *status_json(store *s, bool only_figures, uint64_t named_number);
 
+/* {"branches":[...]}, as branches_json() has it; freed by the caller; NULL: out of memory. */
+char *status_branches_json(store *s, uint64_t database_number);
+
 #endif

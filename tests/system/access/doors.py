@@ -37,7 +37,7 @@ DOORS = [
     ("foreign_keys", "GET", "/db/foreign-keys", None, GRANT), ("foreign_keys_switch", "PUT", "/db/foreign-keys", None, "schema"),
     ("foreign_keys_check", "GET", "/db/foreign-keys/check", None, "select"), ("concurrent", "DELETE", "/db/concurrent", None, "schema"),
     ("branch", "POST", "/db/branches", None, "branch"), ("branch", "POST", "/db/branches?as_of=-1s", None, "past branch"),
-    ("branch_changes", "GET", f"/db/branches/{ID}/changes", None, "branch"),
+    ("branch_list", "GET", "/db/branches", None, "branch"), ("branch_changes", "GET", f"/db/branches/{ID}/changes", None, "branch"),
     ("branch_apply", "POST", f"/db/branches/{ID}/apply", None, "branch load"), ("branch_end", "DELETE", "/db/branches/" + ID, None, "branch"),
     ("undo_look", "GET", "/db/undo?from=1", None, "past"), ("undo", "POST", "/db/undo?from=999999", None, "past load"),
     ("sql", "POST", "/db/sql", READ, ANYBODY),
@@ -350,6 +350,8 @@ def ownership(c, through_proxy=False):
                                  ("DELETE", "/db/branches/" + branch, None)):
         response = bob.request(method, target, body)
         c.check(response.status == 404, f"{method} {target} of another user: {response.status} {response.body}")
+    found = [[b["branch"] for b in who.json("GET", "/db/branches")["branches"]] for who in (bob, again)]
+    c.check(found == [[], [branch]], f"the lists of another user and of its own: {found}")
     c.check(bob.request("POST", f"/db/branches/{branch}/apply").status == 404, "another user applies a branch")
     c.check(b"draft" in again.request("GET", f"/db/branches/{branch}/changes").body, "the changes of a branch, for its user")
     again.json("POST", f"/db/branches/{branch}/apply")

@@ -275,9 +275,27 @@ def resources_name_their_holders(c: cases.Case) -> None:
         c.check((found := holders(who)) == {"session_urls": [("d6", 6)], "branches": [("d6", 1)]}, f"a tenant sees {found}")
 
 
+def branches_can_be_listed(c: cases.Case) -> None:
+    admin = started(c, users=[*FILE_USERS, *({"username": name, "password": "p", "perms": ["branch"]} for name in ("filed", "shop"))])
+    shop, blog = tenant(admin, "shop"), tenant(admin, "blog")
+    filed, namesake = (admin.using(basic(name, "p")).within("shop") for name in ("filed", "shop"))
+
+    def listed_for(who: Caller) -> list[tuple[str, str]]:
+        return [(b["user"], b["branch"]) for b in who.json("GET", "/db/branches")["branches"]]
+
+    made = [(name, who.json("POST", "/db/branches")["branch"]) for name, who in [("filed", filed)] + [("shop", shop)] * 15]
+    c.check(b"GET /db/branches" in shop.request("POST", "/db/branches").body, "the refusal names the list")
+    found = [listed_for(who) for who in (admin.within("shop"), filed, shop, namesake, blog, admin)]
+    c.check(found == [made, made[:1], made[1:], [], [], []], f"the lists: {found}")
+    c.check(set(shop.json("GET", "/db/branches")["branches"][0]) == {"branch", "user", "age_seconds", "idle_seconds"}, "the fields")
+    shop.json("DELETE", "/db/branches/" + listed_for(shop)[0][1])
+    made.append(("shop", shop.json("POST", "/db/branches")["branch"]))
+    c.check(listed_for(shop) == made[2:], "the remedy works")
+
+
 TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
          requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_count_refusals_for_overload,
-         metrics_name_no_database_to_the_public, resources_name_their_holders]
+         metrics_name_no_database_to_the_public, resources_name_their_holders, branches_can_be_listed]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
