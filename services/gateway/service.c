@@ -174,7 +174,7 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
                 r = RQ_ENOMEM;
         if (r >= 0)
                 r = rq_timer_init(&gw->recheck_timer, loop, recheck_all, gw);
-        if (r >= 0 && (gw->denials = denial_quota_new(loop)) == NULL)
+        if (r >= 0 && (gw->denials = denial_quota_new(loop, DENIALS_OF_USERS)) == NULL)
                 r = RQ_ENOMEM;
         if (r >= 0 && (gw->names = database_names_new()) == NULL)
                 r = RQ_ENOMEM;

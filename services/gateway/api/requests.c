@@ -89,7 +89,8 @@ static json_t *describe(const exchange *ex, uint64_t now_ns) {
         (void) json_object_set_new(o, "writes", json_boolean(worker->op->way == WAY_PROPOSE));
         (void) json_object_set_new(o, "statements", json_integer((json_int_t) ex->tally.statements));
         /* While the body comes, its last statement has no length yet. */
-        if (worker->state != EX_RECEIVING && statements_next(rq_buf_bytes(&worker->op->statements), &at, &sql))
+        if (worker->state != EX_RECEIVING && !worker->op->has_own_sql &&
+            statements_next(rq_buf_bytes(&worker->op->statements), &at, &sql))
                 put_text(o, "sql", sql);
         return o;
 }

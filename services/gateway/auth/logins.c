@@ -36,7 +36,7 @@ struct logins {
         password_thread *thread; /* NULL: no hash was ever checked */
         check checks[PASSWORD_JOBS_MAX];
         uint64_t last_check;
-        rq_log_limit wrong_log, slow_log;
+        denial_quota *failures;  /* by address */
         denial_quota *denials;   /* of the file's users */
 };
 
@@ -47,15 +47,16 @@ logins *logins_new(rq_loop *loop, const rq_hash_key *key, metrics *counters) {
         all->loop = loop;
         all->key = key;
         all->metrics = counters;
-        all->wrong_log = all->slow_log = (rq_log_limit) { .interval_ms = 1000, .burst = 5 };
-        all->denials = denial_quota_new(loop);
-        return all->denials != NULL ? all : logins_free(all);
+        all->failures = denial_quota_new(loop, DENIALS_OF_LOGINS);
+        all->denials = denial_quota_new(loop, DENIALS_OF_USERS);
+        return all->failures != NULL && all->denials != NULL ? all : logins_free(all);
 }
 
 logins *logins_free(logins *all) {
         if (all == NULL)
                 return NULL;
         (void) password_thread_free(all->thread);
+        (void) denial_quota_free(all->failures);
         (void) denial_quota_free(all->denials);
         for (size_t i = 0; i < PASSWORD_JOBS_MAX; i++)
                 free(all->checks[i].stored);
@@ -85,7 +86,7 @@ static const char *address_of(const char *peer, char text[static HTTP_PEER_BYTES
         return text;
 }
 
-static void log_refused(logins *all, rq_log_limit *limit, const login *l, const char *what) {
+static void log_refused(logins *all, const login *l, const char *what) {
         char name[LOGIN_SHOWN_BYTES], user[LOGIN_SHOWN_BYTES + 16], client[HTTP_PEER_BYTES + 16],
                 address[HTTP_PEER_BYTES];
         const char *fields[] = {
@@ -93,11 +94,10 @@ static void log_refused(logins *all, rq_log_limit *limit, const login *l, const 
                 rq_log_field_text(user, sizeof user, RQ_FIELD_USER, login_show_name(l->name, name)),
                 rq_log_field_text(client, sizeof client, RQ_FIELD_CLIENT, address_of(l->peer, address)), NULL,
         };
-        uint32_t suppressed;
         all->metrics->http.auth_fail++;
-        if (rq_log_allowed(limit, &suppressed))
-                rq_log_write(LOG_WARNING, fields, "%s: \"%s\" from %s (%u more not shown)", what, name, l->peer,
-                             suppressed);
+        if (rq_log_is_shown(LOG_WARNING) &&
+            denial_quota_take(all->failures, rq_bytes_of(&l->keys[1], sizeof l->keys[1]), address, "other addresses"))
+                rq_log_always(LOG_WARNING, fields, "%s: \"%s\" from %s", what, name, l->peer);
 }
 
 static void count_keys(logins *all, login *l, const http_peer *peer) {
@@ -158,7 +158,7 @@ bool login_begin(logins *all, const login *l, access_answer *ret_answer) {
         const uint32_t wait_ms = take_attempt(all, l);
         if (wait_ms == 0)
                 return true;
-        log_refused(all, &all->slow_log, l, "Too many wrong passwords, to be slowed");
+        log_refused(all, l, "Too many wrong passwords, to be slowed");
         *ret_answer = (access_answer) { .verdict = ACCESS_SLOWED, .wait_s = wait_ms / 1000 + 1 };
         return false;
 }
@@ -172,7 +172,7 @@ void login_succeed(logins *all, const login *l) {
 void login_refuse(logins *all, const login *l, bool is_lasting, const char *why) {
         if (is_lasting)
                 access_cache_put(&all->wrong, l->shown, (access_owner) {0});
-        log_refused(all, &all->wrong_log, l, why);
+        log_refused(all, l, why);
 }
 
 void login_fail(logins *all, const login *l, bool is_lasting) {
@@ -183,7 +183,7 @@ void logins_log_denial(logins *all, const char *name, const http_peer *peer, con
                        const char *text) {
         char address[HTTP_PEER_BYTES];
         rq_log_fields fields;
-        if (!denial_quota_take(all->denials, name, name))
+        if (!denial_quota_take(all->denials, rq_bytes_text(name), name, name))
                 return;
         rq_log_fields_begin(&fields, RQ_MSG_ACCESS_DENIED);
         rq_log_fields_text(&fields, RQ_FIELD_USER, rq_bytes_text(name));

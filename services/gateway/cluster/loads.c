@@ -71,6 +71,7 @@ struct load {
         rq_buf data, flying;  /* not sent yet; sent */
         uint64_t database;
         load_limit limit;
+        audit_load *audit;    /* NULL unless it is the SQL of an audited role */
         uint64_t group, bytes;
         uint64_t expected;    /* of all pieces, as far as the first one can tell; 0: not known */
         uint32_t number, crc;
@@ -112,6 +113,7 @@ static void load_free(load *l) {
         rq_buf_done(&l->key);
         rq_buf_done(&l->known);
         load_limit_done(&l->limit);
+        l->audit = audit_load_free(l->audit);
         free(l);
 }
 
@@ -516,9 +518,22 @@ static bool fits_limit(load *l) {
         return false;
 }
 
+/* Journals the next chunk's statements, if they are an audited role's. False: the load has failed. */
+static bool audit_chunk(load *l) {
+        const identity *who = l->client->identity;
+        if (l->number == 0 && who != NULL && who->is_audited && l->table == NULL && l->feed == NULL &&
+            kind_of(l) == LOAD_TEXT && (l->audit = audit_load_new(l->client)) == NULL) {
+                fail_busy(l, "out of memory, nothing was loaded");
+                return false;
+        }
+        if (l->audit != NULL)
+                audit_load_take(l->audit, rq_buf_bytes(&l->data), l->gathered);
+        return true;
+}
+
 static void send_next(load *l) {
         l->expected = l->number == 0 ? expected_bytes(l) : 0;
-        if (l->limit.limit_bytes != 0 && !fits_limit(l))
+        if ((l->limit.limit_bytes != 0 && !fits_limit(l)) || !audit_chunk(l))
                 return;
         l->last_sent = next_is_last(l);
         rq_buf empty = RQ_TAKE(l->flying, (rq_buf) {0});

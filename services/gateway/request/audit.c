@@ -1,13 +1,17 @@
 #include "request/audit.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 #include "auth/denial_quota.h"
+#include "base/rng.h"
 #include "base/sql_shape.h"
 #include "base/sql_split.h"
 #include "core/basic_auth.h"
+#include "load/load_outline.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "log/log_record.h"
@@ -17,6 +21,8 @@
 enum {
         TEXT_BYTES_SHOWN   = 200,  /* of a path, a parameter or a body */
         SINGLE_RECORDS_MAX = 1000, /* of a request; then its statements share records */
+        LOAD_RECORDS_MAX   = 10000,
+        LOAD_SHAPES_MAX    = 4096, /* that a load remembers; then it forgets all */
         ADMINISTERS = RQ_MAY_ALL | RQ_MAY_REMOVE | RQ_MAY_LOAD | RQ_MAY_SNAPSHOT | RQ_MAY_LEADER_OPS |
                       RQ_MAY_PROMOTE | RQ_MAY_DEMOTE | RQ_MAY_ACCESS,
 };
@@ -239,7 +245,7 @@ static void log_denial(gateway *gw, const identity *who, const http_conn *conn, 
         char shown[FAILURE_TEXT_BYTES] = "", origin[ORIGIN_BYTES];
         actor a = { .database = there != NULL ? there->name : target->database };
         rq_log_fields fields;
-        if (!denial_quota_take(gw->denials, who->label, who->name))
+        if (!denial_quota_take(gw->denials, rq_bytes_text(who->label), who->label, who->name))
                 return;
         name_user(&a, who);
         begin_fields(&fields, RQ_MSG_ACCESS_DENIED, &a, conn);
@@ -331,12 +337,17 @@ typedef struct script {
         bool continues;                  /* the text begins within a statement */
 } script;
 
+static void set_statement_field(script *s) {
+        s->fields.count = s->field_count;
+        s->fields.used = s->field_bytes;
+        s->fields.list[s->field_count] = NULL;
+        rq_log_fields_text(&s->fields, RQ_FIELD_STATEMENT, rq_bytes_of(s->text, s->size));
+}
+
 static void flush(script *s) {
         if (s->size == 0)
                 return;
-        s->fields.count = s->field_count;
-        s->fields.used = s->field_bytes;
-        rq_log_fields_text(&s->fields, RQ_FIELD_STATEMENT, rq_bytes_of(s->text, s->size));
+        set_statement_field(s);
         rq_log_always(LOG_NOTICE, s->fields.list, "Statement of %s%s: %.*s", s->origin,
                       s->continues ? ", continued" : "", (int) s->size, s->text);
         s->size = 0;
@@ -372,22 +383,27 @@ static void put_origin(script *s, const char *before, rq_bytes text) {
         put(s->origin, sizeof s->origin, start_of(text, TEXT_BYTES_SHOWN / 2));
 }
 
-void audit_statements(const exchange *ex, rq_bytes run) {
+/* s: zeroed. It must not move afterwards. */
+static void begin_script(script *s, const exchange *ex) {
         const exchange *client = client_of(ex);
         const http_conn *conn = client != NULL ? client->conn : NULL;
         actor a = { .database = ex->rights->name };
+        name_user(&a, ex->identity);
+        begin_fields(&s->fields, RQ_MSG_STATEMENT_AUDITED, &a, conn);
+        rq_log_fields_number(&s->fields, RQ_FIELD_DATABASE_ID, ex->rights->number);
+        s->field_count = s->fields.count;
+        s->field_bytes = s->fields.used;
+        (void) origin_of(ex->identity, conn, a.database.text, s->origin);
+        if (client != NULL) {
+                put_origin(s, ", branch ", client->params.branch);
+                put_origin(s, ", as of ", client->params.as_of);
+        }
+}
+
+void audit_statements(const exchange *ex, rq_bytes run) {
         script s = {0};
         rq_bytes sql;
-        name_user(&a, ex->identity);
-        begin_fields(&s.fields, RQ_MSG_STATEMENT_AUDITED, &a, conn);
-        rq_log_fields_number(&s.fields, RQ_FIELD_DATABASE_ID, ex->rights->number);
-        s.field_count = s.fields.count;
-        s.field_bytes = s.fields.used;
-        (void) origin_of(ex->identity, conn, a.database.text, s.origin);
-        if (client != NULL) {
-                put_origin(&s, ", branch ", client->params.branch);
-                put_origin(&s, ", as of ", client->params.as_of);
-        }
+        begin_script(&s, ex);
         for (size_t at = 0; statements_next(run, &at, &sql);) {
                 size_t size;
                 bool is_open;
@@ -397,4 +413,70 @@ void audit_statements(const exchange *ex, rq_bytes run) {
                 }
         }
         flush(&s);
+}
+
+/* --- loads ------------------------------------------------------------------------------ */
+
+struct audit_load {
+        script script;
+        load_outline outline;
+        rq_hash_key key;
+        rq_table logged;                        /* hashes of shapes */
+        uint64_t statements, repeated, omitted; /* omitted: also in part */
+};
+
+static uint64_t hash_of_shape(const audit_load *l, rq_bytes sql) {
+        char part[SQL_SHAPE_BYTES_MAX];
+        sql_shape_cursor cursor = {0};
+        uint64_t hash = 0;
+        while (sql_shape_next(sql, &cursor, part))
+                hash = hash * 31 + rq_keyed_hash(&l->key, rq_bytes_text(part)).low;
+        return hash;
+}
+
+static void on_load_statement(void *arg, rq_bytes outline, bool is_cut) {
+        audit_load *l = arg;
+        const uint64_t hash = hash_of_shape(l, outline);
+        const bool is_repeated = rq_table_get(&l->logged, hash) != NULL,
+                   is_beyond = !is_repeated && l->script.record_count >= LOAD_RECORDS_MAX;
+        l->statements++;
+        l->repeated += is_repeated && !is_cut;
+        l->omitted += is_beyond || is_cut;
+        if (is_repeated || is_beyond)
+                return;
+        if (l->logged.count == LOAD_SHAPES_MAX) {
+                rq_table_done(&l->logged);
+                l->logged = (rq_table) {0};
+        }
+        (void) rq_table_put(&l->logged, hash, l); /* else it is logged again */
+        add_statement(&l->script, outline);
+}
+
+audit_load *audit_load_new(const exchange *client) {
+        audit_load *l = calloc(1, sizeof *l);
+        if (l == NULL)
+                return NULL;
+        l->outline.on_statement = on_load_statement;
+        l->outline.arg = l;
+        rq_random_bytes(&l->key, sizeof l->key);
+        begin_script(&l->script, client);
+        put_origin(&l->script, ", in ", rq_bytes_text("a load"));
+        return l;
+}
+
+void audit_load_take(audit_load *l, rq_bytes chunk, bool is_last) {
+        load_outline_take(&l->outline, chunk, is_last);
+        flush(&l->script);
+}
+
+audit_load *audit_load_free(audit_load *l) {
+        if (l == NULL)
+                return NULL;
+        set_statement_field(&l->script);
+        rq_log_always(LOG_NOTICE, l->script.fields.list,
+                      "Statements of %s: %" PRIu64 " sent, %" PRIu64 " repeated, %" PRIu64 " omitted or truncated",
+                      l->script.origin, l->statements, l->repeated, l->omitted);
+        rq_table_done(&l->logged);
+        free(l);
+        return NULL;
 }

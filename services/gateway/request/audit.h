@@ -43,4 +43,11 @@ void audit_denied_statements(const exchange *ex, rq_bytes result);
 /* Journals all statements of a run (messages/statement.h) without their values. The exchange has rights. */
 void audit_statements(const exchange *ex, rq_bytes run);
 
+/* Journals the SQL of a load as it is sent: each distinct statement once, up to a limit. */
+typedef struct audit_load audit_load;
+audit_load *audit_load_new(const exchange *client); /* which has rights. NULL: out of memory */
+void audit_load_take(audit_load *l, rq_bytes chunk, bool is_last);
+/* Logs how many statements there were. Accepts NULL, returns it. */
+audit_load *audit_load_free(audit_load *l);
+
 #endif

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The operator sees who does what: requests, statistics, metrics and audit records name the database and the user."""
 
+import contextlib
 import json
 import os
 import re
@@ -13,6 +14,7 @@ import cases
 from access import streams
 from access.harness import FILE_USERS, Caller, basic, grant, started, tool
 from cluster_nodes import wait_for
+from rqnode import Client
 from session.hrana import execute
 
 OWNER = "schema,past,branch,backup,load"
@@ -110,6 +112,41 @@ def every_audited_statement_is_logged(c: cases.Case) -> None:
     c.check("hidden" not in admin.node.log(), "the log has a value")
 
 
+def a_load_is_audited(c: cases.Case) -> None:
+    admin = started(c)
+    shop, blog = tenant(admin, "shop", audit=True), tenant(admin, "blog")
+    rows = "".join(f"INSERT INTO u VALUES({i if i % 2 else 'NULL'},'hidden;{' ' * 1000}');\n" for i in range(1500))    # two chunks
+    dump = f"CREATE TABLE u(a, b);{rows}UPDATE u SET b = \"hidden\" WHERE a = 1; UPDATE u SET b = 'hidden' WHERE a = 3; /* hidden{' ' * 100000} */ DROP TABLE t".encode()
+    for who in (blog, shop):
+        who.request("POST", "/db/load", dump)
+    origin = ("of shop (token", "in the database shop, in a load: ", "RQ_DATABASE=shop ")
+    records(admin, *origin, "1504 sent, 1500 repeated, 0 omitted")
+    found = [line.partition("a load: ")[2].partition(" RQ_CLIENT")[0] for line in records(admin, "Statement of")]
+    c.check(found == ["CREATE TABLE u(a, b);", "INSERT INTO u VALUES(...);", "UPDATE u SET b = ? WHERE a = ?;", "DROP TABLE t"], f"the records: {found}")
+    c.check("hidden" not in admin.node.log(), "the log has a value")
+
+
+def the_records_of_a_load_are_bounded(c: cases.Case) -> None:
+    admin = started(c)
+    shop = tenant(admin, "shop", audit=True)
+    shop.request("POST", "/db/load", "".join(f"SELECT 1 AS {'a' * 600}{i};" for i in range(10500)).encode())
+    omitted = int(re.search(r"(\d+) omitted", records(admin, "in a load: 10500 sent, 0 repeated")[0])[1])
+    c.check(0 < omitted == 10500 - len(records(admin, "Statement of")), f"{omitted} are omitted")
+
+
+def a_flood_of_wrong_logins_hides_no_other(c: cases.Case) -> None:
+    admin = started(c)
+    for source, name, count in (("127.0.0.2", "loud", 100), ("127.0.0.3", "calm", 1)):
+        with contextlib.closing(Client(admin.node.http_port, source=source)) as client:
+            for _ in range(count):
+                client.request("GET", "/requests", None, {"Authorization": basic(name, "wrong")})
+    records(admin, '"calm" from 127.0.0.3')
+    admin.node.stop()
+    logged = len(records(admin, '"loud" from 127.0.0.2'))
+    suppressed = sum(int(n) for n in re.findall(r"Suppressed (\d+) further failed logins from 127.0.0.2", admin.node.log()))
+    c.check(logged + suppressed == 100 and suppressed > 0, f"{logged} records, and {suppressed} suppressed")
+
+
 def records_say_what_was_acted_on(c: cases.Case) -> None:
     admin = started(c, users=[*FILE_USERS, {"username": "filed", "password": "p", "perms": ["query"]}])
     shop = tenant(admin, "shop", audit=True)
@@ -178,7 +215,9 @@ def requests_name_their_tenant(c: cases.Case) -> None:
     listed(admin, socket=entry["id"], sql=ENDLESS)
     c.check(admin.request("DELETE", "/requests/" + entry["id"]).status == 200, "a WebSocket can be closed")
     c.check(streams.close_of(socket) == (1000, "an administrator has closed this connection"), "its client is told")
-    c.check(admin.request("DELETE", "/requests/" + listed(admin, path="/db/changes", **who)["id"]).status == 200, "a change stream can be ended")
+    entry = listed(admin, path="/db/changes", **who)
+    c.check("sql" not in entry, f"a change stream shows a statement that its client didn't send: {entry}")
+    c.check(admin.request("DELETE", "/requests/" + entry["id"]).status == 200, "a change stream can be ended")
     c.check([line.get("code") for line in feed.rest()] == ["CANCELED"], "its client is told")
     shop.sql("INSERT INTO t VALUES(1)")
     c.check(shop.rows("SELECT x FROM t") == [(1,)], "the socket's transaction is rolled back")
@@ -295,7 +334,8 @@ def branches_can_be_listed(c: cases.Case) -> None:
 
 TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
          requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_count_refusals_for_overload,
-         metrics_name_no_database_to_the_public, resources_name_their_holders, branches_can_be_listed]
+         metrics_name_no_database_to_the_public, resources_name_their_holders, branches_can_be_listed, a_load_is_audited,
+         the_records_of_a_load_are_bounded, a_flood_of_wrong_logins_hides_no_other]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

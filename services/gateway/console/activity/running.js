@@ -8,7 +8,7 @@ import { openSql } from "../sql/page.js";
 import { showPlan } from "../sql/plan.js";
 
 const SHORTEST_S = 0.2; // what is shorter would only flicker
-const TRANSFERS = ["/db/load", "/boot", "/db/backup", "/dump", "/backup", "/db/undo", "/db/branches/"]; // these have no statement
+const TRANSFERS = ["/db/load", "/boot", "/db/backup", "/dump", "/backup", "/db/undo", "/db/branches/", "/db/changes"]; // these have no statement
 const NOTHING = `Nothing has been running for more than ${SHORTEST_S} s.`;
 
 export class Running {
