@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "access_items.h"
+#include "base/keyed_hash.h"
 
 enum { ID_DIGITS = 16 };
 
@@ -148,6 +149,13 @@ static uint64_t revoked_index_of(const Rq__AccessCatalog *c, rq_bytes subject) {
         return user != NULL && is_id(id, user->id) ? user->revoked_index : UINT64_MAX;
 }
 
+bool access_subject_is_key(rq_bytes subject) {
+        const size_t kind_at = access_subject_name(subject).size + 1;
+        return kind_at < subject.size && subject.data[kind_at] == 'k';
+}
+
+uint64_t access_jti_hash(rq_bytes jti) { return rq_keyed_hash(&(rq_hash_key) {0}, jti).low; }
+
 bool access_has_subject(const Rq__AccessCatalog *c, rq_bytes subject) {
         return revoked_index_of(c, subject) != UINT64_MAX;
 }
@@ -156,7 +164,7 @@ __attribute__((noinline)) static bool has_lost_a_right(const Rq__AccessCatalog *
         const rights r = rights_decode(encoded);
         if (revoked_index_of(c, r.user) > r.catalog_index)
                 return true;
-        if (r.token.size == 0 || r.user.data[access_subject_name(r.user).size + 1] == 'k')
+        if (r.token.size == 0 || access_subject_is_key(r.user))
                 return false;
         const Rq__AccessToken *token = access_find_token(c, r.token);
         return token == NULL || token->index > r.catalog_index;

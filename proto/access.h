@@ -44,6 +44,10 @@ bool access_list_has(char *const *list, size_t count, rq_bytes text);
  * hash of their claim sub. Both return ret_subject as bytes. */
 rq_bytes access_user_subject(const Rq__AccessUser *user, char ret_subject[static ACCESS_SUBJECT_BYTES]);
 rq_bytes access_key_subject(const Rq__AccessKey *key, uint64_t holder, char ret_subject[static ACCESS_SUBJECT_BYTES]);
+/* Whether a subject is that of a JWT key. */
+bool access_subject_is_key(rq_bytes subject);
+/* Stands for a JWT's claim jti, which may be too long for rights_source.token. Hexadecimal digits there. */
+uint64_t access_jti_hash(rq_bytes jti);
 /* The name of the user or key in a subject. */
 rq_bytes access_subject_name(rq_bytes subject);
 

@@ -53,7 +53,8 @@ typedef struct table_grant {
 } table_grant;
 
 typedef struct rights_source {
-        rq_bytes user, token;   /* token: its id, never its secret; empty: a password was used */
+        /* token: its id, never its secret, or access_jti_hash() of a JWT. Empty: a password, or a JWT without jti. */
+        rq_bytes user, token;
         uint64_t catalog_index; /* of the catalog that the rights were computed from */
         unsigned database;      /* privileges */
         table_grant *tables;    /* in any order, and a name may repeat */

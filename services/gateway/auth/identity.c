@@ -1,5 +1,6 @@
 #include "auth/identity.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -208,6 +209,11 @@ static rq_err encode_rights(identity *who, const database_rights *r, rq_buf *out
         const roles found = find_roles(who);
         const unsigned allowed = allowed_by_claims(who, r);
         rights_source source = { .user = rq_bytes_text(who->subject), .token = rq_bytes_text(who->token.id) };
+        char jti[2 * sizeof(uint64_t) + 1];
+        if (who->claims.jti[0] != '\0') {
+                (void) snprintf(jti, sizeof jti, "%016" PRIx64, access_jti_hash(rq_bytes_text(who->claims.jti)));
+                source.token = rq_bytes_text(jti);
+        }
         const rq_err e = access_collect_rights(who->all->copy->catalog, found.names, found.count, r->number, &tables,
                                                &source);
         if (e < 0)

@@ -1,13 +1,13 @@
 #include "execute/temporaries.h"
 
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/rng.h"
-#include "core/owner.h"
+#include "execute/last_credential.h"
 #include "share/global_quota.h"
 
 typedef struct kept {
@@ -15,7 +15,7 @@ typedef struct kept {
         uint64_t id, version, used_us, database;
         quota_hold slot, memory;
         owner owner;
-        char token[ACCESS_NAME_BYTES_MAX + 1]; /* the id of the one that has used them last; empty: none did */
+        last_credential credential;
         rq_buf image;
 } kept;
 
@@ -96,10 +96,8 @@ static uint64_t new_number(void) {
 }
 
 static void note_user(kept *k, rq_bytes asker) {
-        const rq_bytes token = rights_decode(asker).token;
         owner_set(&k->owner, asker);
-        (void) snprintf(k->token, sizeof k->token, "%.*s", (int) token.size,
-                        token.size > 0 ? (const char *) token.data : "");
+        last_credential_set(&k->credential, asker);
 }
 
 uint64_t temporaries_add(temporaries *t, uint64_t database, rq_bytes asker, uint64_t *ret_version) {
@@ -170,23 +168,15 @@ rq_err temporaries_set(temporaries *t, uint64_t id, uint64_t from, uint64_t vers
         return r;
 }
 
-static bool has_lost_token(const kept *k, const database_catalog *catalog, uint64_t date_us) {
-        if (k->token[0] == '\0' || catalog->access == NULL ||
-            access_catalog_index(catalog->access) < k->owner.catalog_index)
-                return false;
-        const Rq__AccessToken *token = access_find_token(access_catalog_content(catalog->access),
-                                                         rq_bytes_text(k->token));
-        return token == NULL || (token->expires_us != 0 && token->expires_us <= date_us);
-}
-
 void temporaries_tend(temporaries *t, const database_catalog *catalog, uint64_t date_us) {
+        RQ_CLEANUP(credential_check_done) credential_check check = { .catalog = catalog, .date_us = date_us };
         (void) pthread_mutex_lock(&t->mutex);
         const uint64_t now_us = rq_clock_mono_us();
         for (rq_list *at = t->all.next, *next; at != &t->all; at = next) {
                 kept *k = RQ_LIST_ENTRY(at, kept, node);
                 next = at->next;
                 if (now_us > k->used_us + TEMPORARIES_IDLE_S * UINT64_C(1000000) ||
-                    owner_why_gone(&k->owner, catalog, k->database) != NULL || has_lost_token(k, catalog, date_us))
+                    last_credential_is_lost(&k->credential, &k->owner, k->database, &check))
                         drop(k);
         }
         (void) pthread_mutex_unlock(&t->mutex);

@@ -32,7 +32,7 @@ temporaries *temporaries_free(temporaries *t); /* accepts NULL, returns it */
 /* Returns the number of a new session's, which has no tables yet; 0: out of memory. They belong to the user of the
  * encoded rights `asker` (core/owner.h). */
 uint64_t temporaries_add(temporaries *t, uint64_t database, rq_bytes asker, uint64_t *ret_version);
-/* Whether they belong to another user, who must be told that they are lost. If not, notes the asker's token. */
+/* Whether they belong to another user, who must be told that they are lost. If not, notes its credential. */
 bool temporaries_are_foreign(temporaries *t, uint64_t id, rq_bytes asker);
 /* Appends the image; nothing: there are no tables. RQ_ENOENT: they are lost, or another node's; RQ_ENOMEM. */
 rq_err temporaries_get(temporaries *t, uint64_t id, rq_buf *image, uint64_t *ret_version);
@@ -40,7 +40,7 @@ bool temporaries_has(temporaries *t, uint64_t id);
 /* The tables were `from`, and are this now. The same may be said twice. Errors: RQ_ENOMEM; they are lost then. */
 rq_err temporaries_set(temporaries *t, uint64_t id, uint64_t from, uint64_t version, rq_bytes image);
 
-/* Forgets what nobody has used for a while, and what has lost its database, its user, or the token that used it last.
+/* Forgets what nobody has used for a while, and what has lost its database, or the credential that used it last.
  * To be called about each second. date_us: for the expiry of tokens; 0: unknown. */
 void temporaries_tend(temporaries *t, const database_catalog *catalog, uint64_t date_us);
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Dropping a database or revoking a credential frees what it held, although its clients send nothing."""
 
+import contextlib
 import json
 import os
 import re
@@ -14,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 from access import streams
 from access.credentials import Signer
-from access.harness import Caller, bearer, grant, started
+from access.harness import Caller, basic, bearer, grant, started
 from cluster_nodes import Refused, wait_for
 from session.hrana import execute
 from tenants.records import ENDLESS, OWNER, listed, tenant
@@ -182,6 +183,48 @@ def a_user_loses_the_database(c: cases.Case) -> None:
     holder = Holder(admin, tenant(admin, "shop"))
     admin.json("POST", "/access/roles/shop/revoke", grant(OWNER, "shop"))
     check_freed(c, admin, holder, "SQLITE_AUTH")
+    await_lost_tables(holder, admin)
+
+
+def jwts_and_passwords_are_revoked(c: cases.Case) -> None:
+    admin = started(c, flags=PATIENT)
+    shop = tenant(admin, "shop")
+    signer = Signer(admin.node.work_dir, "web")
+    admin.json("PUT", "/access/jwt-keys/web", {"public_key": signer.public, "role": "shop"})
+    admin.user("ann", "shop", password="the first password")
+    first, second = (shop.using(signer.sign({"sub": "ann", "jti": "j" * 200 + jti})) for jti in "12")
+    callers = {"first": first, "rotated": first, "second": second, "no jti": shop.using(signer.sign({"sub": "bob"})), "token": shop,
+               "password": shop.using(basic("ann", "the first password"))}
+    texts = {name: who.json("POST", "/db/request?session=", ["CREATE TEMP TABLE own(x)"])["session"] for name, who in callers.items()}
+    second.rows("SELECT * FROM own", "session=" + texts["rotated"])
+
+    def lost() -> set[str]:
+        return {name for name, text in texts.items() if b"are gone" in admin.within("shop").request("POST", "/db/query?session=" + text, ["SELECT * FROM own"]).body}
+
+    admin.json("POST", "/access/jwt-keys/web/revoke", {"jti": "j" * 200 + "1"})
+    wait_for("the end of the revoked JWT's tables", 60, lambda: "first" in lost())
+    c.check(lost() == {"first"}, f"after a JWT was revoked: {lost()}")
+    admin.json("POST", "/access/users/ann", {"password": "the second password"})
+    wait_for("the end of the old password's tables", 60, lambda: "password" in lost())
+    c.check(lost() == {"first", "password"}, f"after a password was changed: {lost()}")
+
+
+def a_token_is_revoked_while_an_access_body_arrives(c: cases.Case) -> None:
+    """A small body, and one that is checked chunk by chunk. The rest is sent whether or not the node has responded."""
+    admin = started(c, flags=PATIENT)
+    exported = admin.json("GET", "/access/export")
+    admin.user("victim")
+    for i, (target, body) in enumerate((("/access/tokens", {"user": "victim", "expires": "1h"}), ("/access/diff", exported), ("/access/import", exported))):
+        operator = admin.member(f"operator{i}", permissions=["all"])
+        data = json.dumps(body).encode()
+        with post(operator, target, data[:-1], 1) as client:
+            listed(admin, user=f"operator{i}", state="receiving")
+            admin.json("DELETE", "/access/tokens/" + operator.token_id)
+            before = admin.json("GET", "/access/export"), admin.json("GET", "/access/tokens")["tokens"]
+            with contextlib.suppress(ConnectionError):
+                client.sendall(data[-1:])
+            c.check(" 401 " in (head := head_of(client)), f"{target}: {head}")
+        c.check((admin.json("GET", "/access/export"), admin.json("GET", "/access/tokens")["tokens"]) == before, f"{target} has changed something")
 
 
 def a_node_stops_meanwhile(c: cases.Case) -> None:
@@ -225,7 +268,7 @@ def credentials_expire(c: cases.Case) -> None:
 
 
 TESTS = [a_database_is_dropped_and_restored, a_database_is_dropped_at_another_node, a_token_is_revoked, a_user_is_dropped, a_user_loses_the_database,
-         a_node_stops_meanwhile, credentials_expire]
+         a_node_stops_meanwhile, credentials_expire, jwts_and_passwords_are_revoked, a_token_is_revoked_while_an_access_body_arrives]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
