@@ -163,3 +163,14 @@ const char *quota_refusal(const quota *q, uint64_t owner, rq_bytes database, cha
                         is_neighbor ? "try again later, or tell the operator" : r->remedy);
         return text;
 }
+
+size_t quota_refusal_find_unnamed(rq_bytes text) {
+        static const char unnamed[] = " (database " QUOTA_UNNAMED " ";
+        for (const resource *r = resource_table; r < resource_table + RESOURCE_COUNT; r++) {
+                const size_t size = strlen(r->refusal);
+                if (size > 0 && text.size >= size + strlen(unnamed) && memcmp(text.data, r->refusal, size) == 0 &&
+                    memcmp(text.data + size, unnamed, strlen(unnamed)) == 0)
+                        return size + strlen(unnamed) - strlen(QUOTA_UNNAMED " ");
+        }
+        return 0;
+}

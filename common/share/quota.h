@@ -96,5 +96,7 @@ const char *quota_refusal(const quota *q, uint64_t owner, rq_bytes database, cha
 
 /* The name in the refusal of a service that knows only numbers. The gateway replaces it (core/failure.c). */
 #define QUOTA_UNNAMED "in use"
+/* The offset of that name, if the text begins with such a refusal; else 0. Text that is quoted later never matches. */
+size_t quota_refusal_find_unnamed(rq_bytes text);
 
 #endif

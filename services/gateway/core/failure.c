@@ -7,6 +7,8 @@
 
 #define STALE "{\"results\":[],\"error\":\"stale read\",\"code\":"
 
+enum { DETAIL_BYTES_MAX = 300 };
+
 typedef struct wording {
         unsigned status;
         error_code error;
@@ -87,22 +89,26 @@ static wording wording_of(const failure *f) {
         return f->outcome == FAILED_COMMITTED ? committed : unknown;
 }
 
-static void name_database(char text[static FAILURE_TEXT_BYTES], const char *name) {
-        static const char unnamed[] = "(database " QUOTA_UNNAMED " ";
-        char rest[FAILURE_TEXT_BYTES];
-        char *at = strstr(text, unnamed);
-        if (at == NULL)
-                return;
-        (void) snprintf(rest, sizeof rest, "%s", at + strlen(unnamed));
-        (void) snprintf(at, FAILURE_TEXT_BYTES - (size_t) (at - text), "(database %s %s", name, rest);
+/* The other service's text, which knows no name for the database whose share it refuses. */
+static rq_bytes detail_of(const failure *f, char named[static FAILURE_TEXT_BYTES]) {
+        const rq_bytes text = rq_bytes_of(f->text.data, f->text.size < DETAIL_BYTES_MAX ? f->text.size
+                                                                                        : DETAIL_BYTES_MAX);
+        const size_t at = f->reason == FAILED_OVERLOADED && f->database != NULL ? quota_refusal_find_unnamed(text) : 0,
+                     rest = at + strlen(QUOTA_UNNAMED);
+        if (at == 0)
+                return text;
+        (void) snprintf(named, FAILURE_TEXT_BYTES, "%.*s%s%.*s", (int) at, (const char *) text.data, f->database,
+                        (int) (text.size - rest), (const char *) text.data + rest);
+        return rq_bytes_text(named);
 }
 
 void failure_answer_of(const failure *f, failure_answer *ret_answer) {
-        enum { DETAIL_BYTES_MAX = 300 };
+        char named[FAILURE_TEXT_BYTES];
         const wording w = wording_of(f);
-        rq_bytes detail = w.detail != ALONE ? f->text : (rq_bytes) {0};
+        rq_bytes detail = w.detail != ALONE ? detail_of(f, named) : (rq_bytes) {0};
         if (w.error == ERROR_NO_LEADER)
-                detail = rq_bytes_text(f->no_leader != NULL ? f->no_leader : "");
+                detail = f->no_leader != NULL ? rq_bytes_of(f->no_leader, strnlen(f->no_leader, DETAIL_BYTES_MAX))
+                                              : (rq_bytes) {0};
         *ret_answer = (failure_answer) {
                 .status = w.status,
                 .error = f->private_write && f->outcome == FAILED_UNKNOWN ? ERROR_OUTCOME_UNKNOWN : w.error,
@@ -120,11 +126,8 @@ void failure_answer_of(const failure *f, failure_answer *ret_answer) {
                 detail.size = 0;
         const char *text = is_lost ? lost : w.text;
         (void) snprintf(ret_answer->text, sizeof ret_answer->text, "%s%s%.*s", text,
-                        text[0] != '\0' && detail.size > 0 ? ": " : "",
-                        detail.size > DETAIL_BYTES_MAX ? DETAIL_BYTES_MAX : (int) detail.size,
+                        text[0] != '\0' && detail.size > 0 ? ": " : "", (int) detail.size,
                         detail.size > 0 ? (const char *) detail.data : "");
-        if (f->reason == FAILED_OVERLOADED && f->database != NULL)
-                name_database(ret_answer->text, f->database);
 }
 
 const char *failure_name_at(unsigned place) {

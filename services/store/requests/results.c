@@ -1,7 +1,6 @@
 #include "requests/results.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -74,13 +73,11 @@ results *results_free(results *r) {
         return NULL;
 }
 
-/* Tells the client that its write is done, but that its result is lost. */
+/* Tells the client that its write is done, but that its result is lost. The gateway adds those words. */
 static void say_lost(results *r, gateway *gw, uint64_t request_id, uint64_t index,
                      Rq__RequestFailed__Reason reason, const char *why) {
-        char text[64 + QUOTA_REFUSAL_BYTES];
-        (void) snprintf(text, sizeof text, "the write is done, but its result is lost: %s", why);
         r->stats.refused++;
-        send_failed(gw->link, request_id, RQ__REQUEST_FAILED__OUTCOME__COMMITTED, reason, index, text);
+        send_failed(gw->link, request_id, RQ__REQUEST_FAILED__OUTCOME__COMMITTED, reason, index, why);
 }
 
 /* False: the spill file can't be read. */

@@ -91,6 +91,13 @@ static void failures_tell_whether_something_happened(void **state) {
         assert_int_equal(a.status, 503);
         assert_int_equal(a.retry_after_s, 1);
         assert_non_null(strstr(a.text, "nothing was done"));
+        failure shared = { .reason = FAILED_OVERLOADED, .database = "shop",
+                           .text = rq_bytes_text(RESOURCE_LOG_TEXT " (database in use has used up its share)") };
+        failure_answer_of(&shared, &a);
+        assert_non_null(strstr(a.text, RESOURCE_LOG_TEXT " (database shop has used up its share)"));
+        shared.text = rq_bytes_text("no such table: " RESOURCE_LOG_TEXT " (database in use has)");
+        failure_answer_of(&shared, &a);
+        assert_null(strstr(a.text, "shop"));
         a = answer(true, FAILED_REFUSED, FAILED_DISK_FULL, "");
         assert_int_equal(a.status, 503);
         assert_true(a.retry_after_s > 0 && a.server_error);
