@@ -332,10 +332,18 @@ def branches_can_be_listed(c: cases.Case) -> None:
     c.check(listed_for(shop) == made[2:], "the remedy works")
 
 
+def a_missing_database_differs_from_a_forbidden_one(c: cases.Case) -> None:
+    """Released behavior (SECURITY.md), on which rq-proxy's WebSockets depend."""
+    admin = started(c)
+    shop, _ = tenant(admin, "shop"), tenant(admin, "blog")
+    found = [shop.within(name).request("POST", "/db/query", ["SELECT 1"]).status for name in ("blog", "missing")]
+    c.check(found == [403, 404], f"another database, and a missing one: {found}")
+
+
 TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
          requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_count_refusals_for_overload,
          metrics_name_no_database_to_the_public, resources_name_their_holders, branches_can_be_listed, a_load_is_audited,
-         the_records_of_a_load_are_bounded, a_flood_of_wrong_logins_hides_no_other]
+         the_records_of_a_load_are_bounded, a_flood_of_wrong_logins_hides_no_other, a_missing_database_differs_from_a_forbidden_one]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
