@@ -121,8 +121,9 @@ static void fetch_entries(socket_stream *stream, const hrana_request *request) {
         client_socket *s = stream->socket;
         const rq_bytes all = spool_bytes(&stream->entries);
         size_t end = stream->entries_at + HRANA_FETCH_BYTES;
-        end = end >= all.size ? all.size
-                              : (size_t) ((const uint8_t *) memchr(all.data + end, '\n', all.size - end) - all.data) + 1;
+        end = end >= all.size
+                      ? all.size
+                      : (size_t) ((const uint8_t *) memchr(all.data + end, '\n', all.size - end) - all.data) + 1;
         if (!quota_allows(&s->hrana->proxy->buffers.memory.quota, s->scope.account, end - stream->entries_at)) {
                 socket_end_overloaded(s, "rq-proxy has no memory for the entries of a cursor");
                 return;
