@@ -51,7 +51,7 @@ void usage_remove_database(usage_table *t, uint64_t number) {
 
 void usage_add_database(usage_table *t, uint64_t number, const database_name *name) {
         database_usage *d;
-        if (usage_of(t, number) != NULL)
+        if (number == DEFAULT_DATABASE || rq_table_get(&t->named, number) != NULL)
                 return;
         for (size_t cursor = 0; (d = rq_table_next(&t->named, &cursor, NULL)) != NULL;) {
                 if (strcmp(d->name.text, name->text) == 0) {

@@ -437,10 +437,12 @@ def all_databases_share_the_limit_of_branches(c):
     with contextlib.closing(sockets.connected(node)) as client:
         made(client, "a")
         client.execute(0, SCHEMA)
-    made_ones = [ask(node, "POST", base + "/db/branches") for base in ["", "/databases/a"] * 9]
-    c.check([r.status < 300 for r in made_ones] == [True] * 16 + [False] * 2, str([r.status for r in made_ones]))
-    ask(node, "DELETE", "/databases/a/db/branches/" + json.loads(made_ones[1].body)["branch"])
-    c.check(ask(node, "POST", "/db/branches").status < 300, "a deleted branch makes way for one of another database")
+    made_ones = [ask(node, "POST", base + "/db/branches") for base in ["", "/databases/a"] * 12]
+    # Above the limit of 16, each draws on the reserve of 16 while it holds no more than remains free (decision 0350).
+    c.check([r.status < 300 for r in made_ones] == [True] * 22 + [False] * 2, str([r.status for r in made_ones]))
+    for response in made_ones[1:4:2]:
+        ask(node, "DELETE", "/databases/a/db/branches/" + json.loads(response.body)["branch"])
+    c.check(ask(node, "POST", "/db/branches").status < 300, "deleted branches make way for one of another database")
 
 
 def a_mirror_belongs_to_one_database(c):

@@ -17,7 +17,7 @@ static int dir_fd;
 
 static int set_up_folder(void **state) {
         (void) state;
-        (void) strcpy(dir_name + sizeof dir_name - 7, "XXXXXX");
+        memset(dir_name + sizeof dir_name - 7, 'X', 6);
         dir_fd = mkdtemp(dir_name) != NULL ? open(dir_name, O_DIRECTORY | O_CLOEXEC) : -1;
         return dir_fd < 0;
 }
