@@ -53,8 +53,7 @@ static bool claim_connection(proxy *p, http_conn *conn, const traffic *t) {
         return false;
 }
 
-static void on_headers(void *arg, http_conn *conn) {
-        proxy *p = arg;
+static void begin(proxy *p, http_conn *conn) {
         const http_request *request = http_conn_request(conn);
         const bool offers_hrana = request->websocket_key.size > 0 &&
                                   hrana_socket_protocol(request->websocket_protocols) != NULL;
@@ -101,6 +100,15 @@ static void on_headers(void *arg, http_conn *conn) {
         forward_begin(p, conn, &t);
 }
 
+static void on_headers(void *arg, http_conn *conn) {
+        const http_request *request = http_conn_request(conn);
+        const bool may_be_large = request->content_length > BUDGET_SMALL_BYTES ||
+                                  (request->has_body && !request->has_length);
+        begin(arg, conn);
+        if (may_be_large && http_conn_data(conn) != NULL)
+                exchange_hold_request(arg, conn);
+}
+
 static void on_body(void *arg, http_conn *conn, rq_bytes piece) {
         exchange *ex = http_conn_data(conn);
         (void) arg;
@@ -111,7 +119,10 @@ static void on_body(void *arg, http_conn *conn, rq_bytes piece) {
 static void on_complete(void *arg, http_conn *conn) {
         exchange *ex = http_conn_data(conn);
         (void) arg;
-        if (ex != NULL && ex->events->on_complete != NULL)
+        if (ex == NULL)
+                return;
+        holding_release(&ex->holding); /* from here on, a node decides */
+        if (ex->events->on_complete != NULL)
                 ex->events->on_complete(ex);
 }
 
@@ -135,4 +146,5 @@ const http_handlers proxy_http_handlers = {
         .on_complete = on_complete,
         .on_drained = on_drained,
         .on_gone = on_gone,
+        .on_sent = exchange_on_sent,
 };

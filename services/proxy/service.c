@@ -7,6 +7,7 @@
 #include "base/rng.h"
 #include "cluster/call.h"
 #include "cluster/members.h"
+#include "cluster/recheck.h"
 #include "core/header_lines.h"
 #include "dispatch.h"
 #include "hrana/hrana.h"
@@ -175,6 +176,7 @@ rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_servic
         quota_init(&p->connections, RESOURCE_PROXY_CONNECTIONS, connections_allowed());
         p->tenants.memory = &p->buffers.memory.quota;
         rq_random_bytes(&p->tenants.key, sizeof p->tenants.key);
+        holdings_init(&p->holdings, &p->buffers.memory.quota);
         affinity_init(&p->owners);
         rq_list_init(&p->change_streams);
 
@@ -189,6 +191,8 @@ rq_err proxy_service_new(rq_loop *loop, const proxy_config *config, proxy_servic
                 r = members_new(p->nodes, &p->members);
         if (r >= 0)
                 r = calls_new(p, &p->calls);
+        if (r >= 0)
+                r = recheck_new(p, &p->recheck);
         if (r >= 0)
                 r = hrana_proxy_new(p, &p->hrana);
         if (r >= 0)
@@ -210,10 +214,12 @@ proxy_service *proxy_service_free(proxy_service *s) {
         p->stopping = true;
         (void) http_server_free(p->http); /* ends every client's request */
         (void) hrana_proxy_free(p->hrana);
+        (void) recheck_free(p->recheck);
         (void) calls_free(p->calls);
         (void) members_free(p->members);
         (void) nodes_free(p->nodes);
         affinity_done(&p->owners);
+        holdings_done(&p->holdings);
         tenants_done(&p->tenants);
         quota_done(&p->connections);
         quota_done(&p->buffers.memory.quota);

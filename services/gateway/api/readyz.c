@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "cluster/backend.h"
+#include "cluster/database_names.h"
 #include "cluster/idempotency.h"
 #include "json/run_file.h"
 #include "request/endpoint.h"
@@ -16,7 +17,7 @@
 
 enum { READY_WAIT_MS = 5000, LOOK_AGAIN_US = 10 * 1000 };
 
-enum { FIELDS_BYTES = 320 + 2 * 3 * NODE_TEXT_BYTES }; /* with two percent-encoded ids */
+enum { FIELDS_BYTES = 360 + 2 * 3 * NODE_TEXT_BYTES }; /* with two percent-encoded ids */
 
 static char *put_id(char *p, const char *name, const char *id) {
         if (id[0] == '\0')
@@ -40,9 +41,11 @@ static const char *describe_node(const gateway *gw, const char *health, char fie
         rq_hex_write(node->database_id.bytes, RQ_UUID_BYTES, id);
         const int size = snprintf(fields, FIELDS_BYTES,
                                   "X-Rq-Cluster: %s\r\nX-Rq-Epoch: %016llx\r\nX-Rq-Clock: %llu\r\n"
-                                  "X-Rq-Health: %s\r\nX-Rq-Users: %llu\r\n%s", id, (unsigned long long) node->epoch,
+                                  "X-Rq-Health: %s\r\nX-Rq-Users: %llu\r\nX-Rq-Drops: %llu\r\n%s",
+                                  id, (unsigned long long) node->epoch,
                                   (unsigned long long) idempotency_published_clock_us(gw), health,
                                   (unsigned long long) access_users_stamp(gw->access),
+                                  (unsigned long long) database_drops_stamp(gw),
                                   idempotency_has_deadlines(gw) ? "X-Rq-Features: deadlines\r\n" : "");
         (void) put_id(put_id(fields + size, "X-Rq-Node: ", node->node_id), "X-Rq-Leader: ", node->leader_id);
         return fields;

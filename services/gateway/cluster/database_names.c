@@ -25,6 +25,7 @@ struct database_names {
         uint64_t present[DATABASES_MAX];        /* those that are not dropped, likewise, */
         size_t present_count;
         uint64_t present_index;                 /* as of this entry; 0: not known */
+        uint64_t drop_index;                    /* of the last announcement that changed one of them */
         bool has_caught_up; /* the store has, at some time */
 };
 
@@ -80,6 +81,8 @@ bool database_is_dropped(const gateway *gw, uint64_t database) {
                bsearch(&database, names->present, names->present_count, sizeof database, compare_numbers) == NULL;
 }
 
+uint64_t database_drops_stamp(const gateway *gw) { return gw->names->drop_index; }
+
 /* A store that replays its log may be between a drop and its undrop. */
 static void take_present(gateway *gw, const Rq__AccessState *state) {
         RQ_CLEANUP(rq_buf_done) rq_buf dropped = {0};
@@ -87,8 +90,13 @@ static void take_present(gateway *gw, const Rq__AccessState *state) {
         const bool is_usable = !state->catching_up && !state->damaged && state->n_present <= DATABASES_MAX;
         uint64_t number;
         names->present_index = is_usable ? state->catalog_index : 0;
-        for (names->present_count = 0; is_usable && names->present_count < state->n_present; names->present_count++)
-                names->present[names->present_count] = state->present[names->present_count];
+        for (size_t i = 0; is_usable && i < names->present_count; i++)
+                if (i >= state->n_present || state->present[i] != names->present[i])
+                        names->drop_index = state->catalog_index;
+        for (size_t i = 0; is_usable && i < state->n_present; i++)
+                names->present[i] = state->present[i];
+        if (is_usable)
+                names->present_count = state->n_present;
         for (size_t cursor = 0; rq_table_next(&gw->usage.named, &cursor, &number) != NULL;)
                 if (database_is_dropped(gw, number))
                         (void) rq_buf_append(&dropped, &number, sizeof number); /* else at the next announcement */

@@ -25,6 +25,9 @@ bool database_is_concurrent(const gateway *gw, uint64_t database);
 /* Whether this node's store has announced that the database of this number is dropped or purged. */
 bool database_is_dropped(const gateway *gw, uint64_t database);
 
+/* A number that changes when this node learns of a drop; 0: it has seen none since its start. */
+uint64_t database_drops_stamp(const gateway *gw);
+
 /* refusal: NULL if params.database is set. The call may come before the starting function returns. */
 typedef void database_resolved(exchange *ex, const failure_answer *refusal);
 

@@ -61,6 +61,8 @@ static void report(node *n, node_state state, bool leads, const char *format, ..
         if (state != before) {
                 all->changes++;
                 log_change(n, before, state);
+                if (all->revised_us != 0) /* the node that was asked last may have been cut off before a revocation */
+                        all->revised_us = now_us;
         }
         if (state != before && before == NODE_HEALTHY) {
                 all->hurry_until_us = now_us + HURRY_US;
@@ -247,14 +249,17 @@ static void on_no_response(node *n, const upstream_failure *failure) {
 
 static bool read_identity_headers(node *n, rq_bytes lines) {
         identity *id = &n->vote.identity;
-        uint64_t clock_us = 0, users_stamp = 0;
+        uint64_t clock_us = 0, users_stamp = 0, drops_stamp = 0;
         if (!lineage_read_id(header_value(lines, "x-rq-cluster"), &id->cluster) ||
             !lineage_read_epoch(header_value(lines, "x-rq-epoch"), &id->epoch))
                 return false;
         (void) query_decode(header_value(lines, "x-rq-node"), n->name, sizeof n->name);
         (void) query_number(header_value(lines, "x-rq-users"), &users_stamp);
-        n->all->users_changes += users_stamp != n->users_stamp;
+        (void) query_number(header_value(lines, "x-rq-drops"), &drops_stamp);
+        if (users_stamp != n->users_stamp || drops_stamp != n->drops_stamp)
+                n->all->revised_us = rq_clock_mono_us();
         n->users_stamp = users_stamp;
+        n->drops_stamp = drops_stamp;
         const bool has_clock = query_number(header_value(lines, "x-rq-clock"), &clock_us);
         n->clock_offset_us = clock_us - rq_clock_mono_us();
         for (rq_bytes rest = header_value(lines, "x-rq-features"); has_clock && rest.size > 0;)

@@ -25,7 +25,7 @@ typedef struct node {
         bool has_deadlines;           /* all members support deadlines and fences */
         bool has_all_codes;           /* it runs version 0.5 or later */
         uint64_t clock_offset_us;     /* cluster time minus monotonic time */
-        uint64_t users_stamp;         /* X-Rq-Users; 0: absent */
+        uint64_t users_stamp, drops_stamp; /* X-Rq-Users, X-Rq-Drops; 0: absent */
 
         resolved addresses;
         size_t address_index;
@@ -56,7 +56,7 @@ struct nodes {
         node *at[ROSTER_SLOTS];
         char leader_name[NODE_NAME_BYTES]; /* for older versions, whose probes don't say who leads */
         uint64_t changes;             /* of any node's state */
-        uint64_t users_changes;       /* of any node's users_stamp */
+        uint64_t revised_us;          /* when credentials or databases may last have been lost; 0: never */
         uint64_t ready_clock_offset_us; /* of the last node that was ready; 0: none */
         uint64_t hurry_until_us;
         void (*on_probed)(void *arg); /* after each result */

@@ -7,6 +7,7 @@
 typedef struct entry {
         fair_entry order;
         quota_hold hold;
+        holding holding;
         uint64_t key, owner;
         node_id node;
         affinity_mark mark;
@@ -19,6 +20,12 @@ static struct affinity_kind *kind_of(affinity *a, affinity_mark mark) {
 static void unlist(affinity *a, entry *e) {
         fair_queue_remove(&kind_of(a, e->mark)->order, &e->order);
         quota_release(&e->hold);
+}
+
+static void free_entry(affinity *a, entry *e) {
+        unlist(a, e);
+        holding_release(&e->holding);
+        free(e);
 }
 
 static void enlist(affinity *a, entry *e) {
@@ -37,8 +44,7 @@ void affinity_init(affinity *a) {
 void affinity_done(affinity *a) {
         size_t cursor = 0;
         for (entry *e; (e = rq_table_next(&a->entries, &cursor, NULL)) != NULL;) {
-                unlist(a, e);
-                free(e);
+                free_entry(a, e);
         }
         rq_table_done(&a->entries);
         for (affinity_mark mark = AFFINITY_COMMITTING; mark <= AFFINITY_LOST; mark++) {
@@ -50,8 +56,21 @@ void affinity_done(affinity *a) {
 void affinity_forget(affinity *a, uint64_t key) {
         entry *e = rq_table_remove(&a->entries, key);
         if (e != NULL)
-                unlist(a, e);
-        free(e);
+                free_entry(a, e);
+}
+
+/* A session outlives a JWT, since its client is expected to return with the next one. */
+static void on_client_lost(holding *h, const holding_loss *loss) {
+        const entry *e = RQ_LIST_ENTRY(h, entry, holding);
+        if (!loss->is_expired && e->mark != AFFINITY_LOST)
+                affinity_forget(h->arg, e->key);
+}
+
+void affinity_hold(affinity *a, uint64_t key, const holder *by) {
+        static const holding_kind of_route = { .end = on_client_lost };
+        entry *e = rq_table_get(&a->entries, key);
+        if (e != NULL)
+                holding_take(&e->holding, &of_route, a, by);
 }
 
 /* False: the owner has no space, and nothing to forget. */

@@ -2,6 +2,7 @@
 #ifndef RQ_PROXY_AFFINITY_H
 #define RQ_PROXY_AFFINITY_H
 
+#include "core/holdings.h"
 #include "core/roster.h"
 #include "share/fair_queue.h"
 #include "share/quota.h"
@@ -27,6 +28,10 @@ rq_err affinity_put(affinity *a, uint64_t owner, uint64_t key, node_id node, aff
 
 /* NODE_ANY: not known. ret_mark may be NULL. */
 node_id affinity_get(affinity *a, uint64_t key, affinity_mark *ret_mark);
+
+/* From now on the entry, if there is one, is forgotten when this client loses its database or its credentials. A lost
+ * transaction never is. */
+void affinity_hold(affinity *a, uint64_t key, const holder *by);
 
 void affinity_forget(affinity *a, uint64_t key);
 

@@ -138,6 +138,14 @@ static uint64_t take_database_key(rq_bytes *path) {
         return traffic_state_key(STATE_NONE, take_name(path, plain));
 }
 
+rq_bytes traffic_database_base(rq_bytes target) {
+        rq_bytes path, query;
+        query_split(target, &path, &query);
+        const size_t size = path.size;
+        (void) take_database(&path);
+        return rq_bytes_of(target.data, size - path.size);
+}
+
 void traffic_database_name(rq_bytes target, rq_bytes namespace, char name[static TRAFFIC_NAME_BYTES]) {
         char plain[NAME_BYTES];
         rq_bytes path, query, found = namespace.size > 0 ? namespace : rq_bytes_text(DEFAULT_DATABASE_NAME);

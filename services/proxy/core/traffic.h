@@ -69,6 +69,9 @@ traffic traffic_classify(unsigned method, rq_bytes target, bool offers_hrana);
 uint64_t traffic_database_key(const char *method, rq_bytes target, rq_bytes namespace);
 bool traffic_is_default_database(uint64_t key);
 
+/* The beginning of a target that is /databases/NAME; empty: it has none. */
+rq_bytes traffic_database_base(rq_bytes target);
+
 /* The name of the database that a request is sent to, for a message; "?" if it is not a valid name. */
 enum { TRAFFIC_NAME_BYTES = 256 };
 void traffic_database_name(rq_bytes target, rq_bytes namespace, char name[static TRAFFIC_NAME_BYTES]);

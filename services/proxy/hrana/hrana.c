@@ -6,18 +6,12 @@
 #include "hrana/idle_transactions.h"
 #include "hrana/pipeline.h"
 #include "hrana/socket.h"
-#include "hrana/socket_watch.h"
 
 rq_err hrana_proxy_new(proxy *p, hrana_proxy **ret_hrana) {
         hrana_proxy *h = calloc(1, sizeof *h);
         if (h == NULL)
                 return RQ_ENOMEM;
         h->proxy = p;
-        const rq_err r = socket_watch_init(h);
-        if (r < 0) {
-                free(h);
-                return r;
-        }
         rq_random_bytes(&h->key, sizeof h->key);
         kept_texts_init(&h->kept, &p->buffers.memory);
         rq_list_init(&h->sockets);
@@ -32,8 +26,6 @@ rq_err hrana_proxy_new(proxy *p, hrana_proxy **ret_hrana) {
 hrana_proxy *hrana_proxy_free(hrana_proxy *h) {
         if (h == NULL)
                 return NULL;
-        rq_timer_done(&h->watch_timer);
-        fair_queue_done(&h->unchecked);
         idle_transactions_done(h);
         kept_texts_done(&h->kept);
         free(h);

@@ -8,6 +8,7 @@ typedef struct entry {
         fair_entry order;
         uint64_t key;
         quota_hold share, memory;
+        holding holding;
         stream_scope scope;
         stream_position position;
 } entry;
@@ -25,12 +26,19 @@ static void drop(hrana_proxy *h, entry *e) {
         (void) rq_table_remove(&h->idle_by_key, e->key);
         fair_queue_remove(&h->idle_by_age, &e->order);
         quota_release(&e->share);
+        holding_release(&e->holding);
         budget_release(&h->proxy->buffers.memory, &e->memory);
         scope_done(&e->scope);
         free(e);
 }
 
+static void on_client_lost(holding *h, const holding_loss *loss) {
+        (void) loss;
+        drop(h->arg, RQ_LIST_ENTRY(h, entry, holding));
+}
+
 void idle_transactions_add(hrana_proxy *h, stream_scope *scope, const stream_position *position) {
+        static const holding_kind of_transaction = { .end = on_client_lost, .needs_query = true };
         uint64_t key;
         if (!key_of(position, &key) || scope_size(scope) > SCOPE_BYTES_MAX)
                 return;
@@ -51,6 +59,8 @@ void idle_transactions_add(hrana_proxy *h, stream_scope *scope, const stream_pos
         fair_queue_push(&h->idle_by_age, &e->order, e->scope.account);
         quota_charge(&h->idle_shares, &e->share, e->scope.account, 1);
         budget_charge(&h->proxy->buffers.memory, &e->memory, e->scope.account, sizeof *e + scope_size(&e->scope));
+        const holder by = scope_holder(&e->scope, h->proxy);
+        holding_take(&e->holding, &of_transaction, h, &by);
 }
 
 void idle_transactions_remove(hrana_proxy *h, const stream_position *position) {

@@ -8,6 +8,7 @@ typedef struct entry {
         rq_list node;
         fair_entry of_owner;
         quota_hold stream, bytes, memory;
+        holding holding;
         uint64_t name, since_us;
         hrana_texts texts;
 } entry;
@@ -19,6 +20,7 @@ static hrana_texts remove_entry(kept_texts *kept, entry *e) {
         (void) rq_table_remove(&kept->by_name, e->name);
         rq_list_remove(&e->node);
         fair_queue_remove(&kept->by_owner, &e->of_owner);
+        holding_release(&e->holding);
         quota_release(&e->stream);
         quota_release(&e->bytes);
         budget_release(kept->budget, &e->memory);
@@ -70,9 +72,16 @@ void kept_texts_done(kept_texts *kept) {
         quota_done(&kept->bytes);
 }
 
-rq_err kept_texts_put(kept_texts *kept, uint64_t owner, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name) {
+static void on_client_lost(holding *h, const holding_loss *loss) {
+        (void) loss;
+        drop(h->arg, RQ_LIST_ENTRY(h, entry, holding));
+}
+
+rq_err kept_texts_put(kept_texts *kept, const holder *by, hrana_texts *take_texts, uint64_t now_us,
+                      uint64_t *ret_name) {
+        static const holding_kind of_texts = { .end = on_client_lost, .needs_query = true };
         entry *e = malloc(sizeof *e);
-        const uint64_t name = ++kept->last_name;
+        const uint64_t name = ++kept->last_name, owner = by->owner;
         const size_t size = kept_texts_size(take_texts);
         if (e == NULL || rq_table_put(&kept->by_name, name, e) < 0) {
                 free(e);
@@ -86,6 +95,7 @@ rq_err kept_texts_put(kept_texts *kept, uint64_t owner, hrana_texts *take_texts,
         quota_charge(&kept->streams, &e->stream, owner, 1);
         quota_charge(&kept->bytes, &e->bytes, owner, size);
         budget_charge(kept->budget, &e->memory, owner, size);
+        holding_take(&e->holding, &of_texts, kept, by);
         *ret_name = name;
         return RQ_OK;
 }

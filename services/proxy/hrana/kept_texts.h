@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "base/table.h"
+#include "core/holdings.h"
 #include "hrana/texts.h"
 #include "server/budget.h"
 #include "share/fair_queue.h"
@@ -27,7 +28,7 @@ void kept_texts_done(kept_texts *kept);
 
 /* Takes the texts, which the budget has admitted.
  * *ret_name is never 0. Errors: RQ_ENOMEM (the caller still owns them). */
-rq_err kept_texts_put(kept_texts *kept, uint64_t owner, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name);
+rq_err kept_texts_put(kept_texts *kept, const holder *by, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name);
 
 /* false: they have expired, or were taken before. */
 bool kept_texts_take(kept_texts *kept, uint64_t name, uint64_t now_us, hrana_texts *ret_texts);

@@ -50,6 +50,7 @@ static rq_err charge(pipeline *p) {
 }
 
 static void free_pipeline(pipeline *p) {
+        holding_release(&p->ex.holding);
         idle_transactions_add(p->hrana, &p->scope, &p->position);
         budget_release(&p->hrana->proxy->buffers.memory, &p->memory);
         stream_call_cancel(&p->call);
@@ -149,8 +150,8 @@ static rq_err keep_stream(pipeline *p, char sealed[static BATON_SEALED_BYTES], c
                 *ret_baton = baton[0] == '\0' ? NULL : baton;
                 return RQ_OK;
         }
-        if (p->texts.count > 0 &&
-            kept_texts_put(&h->kept, p->scope.account, &p->texts, rq_clock_mono_us(), &name) < 0)
+        const holder by = scope_holder(&p->scope, h->proxy);
+        if (p->texts.count > 0 && kept_texts_put(&h->kept, &by, &p->texts, rq_clock_mono_us(), &name) < 0)
                 return RQ_ENOMEM;
         baton_seal(&h->key, scope_owner(&p->scope, &h->key), &p->position, name, sealed);
         *ret_baton = sealed;
@@ -213,6 +214,7 @@ static void on_done(void *arg, const call_response *response, const stream_failu
         }
         p->position.node = response->node;
         p->scope.account = response->owner;
+        p->scope.accepted_us = response->status == 200 ? exchange_started_us(p->conn) : 0;
         if (response->status != 200)
                 respond_refusal(p, response);
         else if (p->is_cursor)

@@ -20,6 +20,11 @@ void scope_done(stream_scope *scope) {
         rq_buf_done(&scope->fields);
 }
 
+holder scope_holder(const stream_scope *scope, proxy *p) {
+        return (holder) { .all = &p->holdings, .owner = scope->account, .target = rq_buf_bytes(&scope->prefix),
+                          .fields = rq_buf_bytes(&scope->fields), .accepted_us = scope->accepted_us };
+}
+
 const char *scope_refusal(const stream_scope *scope, const char *start, const quota *q,
                           char text[static REFUSAL_BYTES]) {
         return refusal_text(start, q, scope->account, rq_buf_bytes(&scope->prefix),

@@ -13,6 +13,7 @@ typedef struct stream_scope {
         rq_buf prefix, query, fields;
         bool is_session_url;
         uint64_t timeout_us;
+        uint64_t accepted_us; /* as in a holder */
 } stream_scope;
 
 /* Copies all of it from a request. Call scope_done() even after an error. Errors: RQ_ENOMEM. */
@@ -22,6 +23,8 @@ void scope_done(stream_scope *scope);
 static inline size_t scope_size(const stream_scope *scope) {
         return scope->prefix.capacity + scope->query.capacity + scope->fields.capacity;
 }
+
+holder scope_holder(const stream_scope *scope, proxy *p);
 
 /* refusal_text() for this stream. */
 const char *scope_refusal(const stream_scope *scope, const char *start, const quota *q,

@@ -11,10 +11,6 @@ typedef struct hrana_proxy {
         rq_hash_key key;  /* seals batons; a restart invalidates them */
         kept_texts kept;
         rq_list sockets;
-        rq_timer watch_timer; /* socket_watch.h */
-        fair_queue unchecked; /* sockets that wait for a check of their credentials */
-        unsigned check_count; /* in progress */
-        bool is_watching;     /* the timer is set */
         rq_table idle_by_key; /* idle_transactions.h */
         fair_queue idle_by_age;
         quota idle_shares;

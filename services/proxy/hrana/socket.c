@@ -1,14 +1,15 @@
 #include "hrana/socket.h"
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "catalog.h"
+#include "cluster/recheck.h"
 #include "core/header_lines.h"
 #include "core/query.h"
 #include "database_mark.h"
 #include "hrana/node_response.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
-#include "hrana/socket_watch.h"
 #include "server/namespace.h"
 #include "server/websocket_conn.h"
 
@@ -59,6 +60,22 @@ static void bind_database(client_socket *s, const call_response *response) {
                 s->start = start;
 }
 
+static void on_client_lost(holding *h, const holding_loss *loss) {
+        client_socket *s = h->arg;
+        socket_enter(s);
+        socket_end_refused(s, loss);
+        socket_leave(s);
+}
+
+/* An idle socket has no connection to a node that could close it. */
+static void hold(client_socket *s, const call_response *response) {
+        static const holding_kind of_socket = { .end = on_client_lost, .needs_query = true };
+        const holder by = scope_holder(&s->scope, s->hrana->proxy);
+        holding_take(&s->ex.holding, &of_socket, s, &by);
+        s->ex.holding.database = database_mark_of(rq_bytes_text(s->start.baton));
+        s->is_of_catalog = recheck_note_expiry(s->ex.holding.of, response);
+}
+
 /* The credentials come with the hello, so only now does the socket count for its database. */
 static void greet(client_socket *s, const call_response *response) {
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
@@ -73,7 +90,7 @@ static void greet(client_socket *s, const call_response *response) {
         }
         (void) socket_charge(s, &s->own_bytes, s->own_bytes.amount);
         bind_database(s, response);
-        socket_watch_start(s, response);
+        hold(s, response);
         socket_send(s, hrana_message_hello_ok(&message, s->encoding), &message);
 }
 
@@ -120,7 +137,8 @@ static bool fits_header(rq_bytes token) {
 
 static void take_hello(client_socket *s, rq_bytes token) {
         rq_err r = RQ_OK;
-        socket_watch_reset(s);
+        holding_release(&s->ex.holding);
+        s->scope.accepted_us = rq_clock_mono_us();
         header_remove(&s->scope.fields, "authorization");
         if (fits_header(token))
                 r = rq_buf_printf(&s->scope.fields, "Authorization: Bearer %.*s\r\n", (int) token.size,
@@ -205,7 +223,7 @@ static void take_frames(client_socket *s) {
 static void free_socket(client_socket *s) {
         socket_streams_end(s);
         stream_call_cancel(&s->check);
-        socket_watch_reset(s);
+        holding_release(&s->ex.holding);
         (void) socket_charge(s, &s->frame_bytes, 0);
         (void) socket_charge(s, &s->text_bytes, 0);
         (void) socket_charge(s, &s->own_bytes, 0);

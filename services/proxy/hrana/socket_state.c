@@ -35,6 +35,24 @@ void socket_end(client_socket *s, unsigned code, const char *why) {
         http_conn_set_data(conn, NULL);
         http_conn_throttle(conn, false);
         websocket_close(conn, code, why);
+        if (s->is_greeted) {
+                const holder by = scope_holder(&s->scope, s->hrana->proxy);
+                exchange_hold_output(conn, &by);
+        }
+}
+
+void socket_end_refused(client_socket *s, const holding_loss *loss) {
+        if (s->conn != NULL && http_conn_queued(s->conn) > HRANA_SOCKET_QUEUED_BYTES_MAX) {
+                http_conn_set_data(s->conn, NULL);
+                http_answer_cut(RQ_TAKE(s->conn, NULL));
+        } else if (loss->error == ERROR_NO_DATABASE) {
+                socket_end(s, WEBSOCKET_NORMAL, "the database was dropped");
+        } else if (loss->status != 401 || !s->is_of_catalog) {
+                socket_end(s, WEBSOCKET_NORMAL, "the users have changed: say hello again");
+        } else {
+                socket_end(s, WEBSOCKET_NORMAL,
+                           loss->is_expired ? "the token has expired" : "these credentials were revoked");
+        }
 }
 
 void socket_end_overloaded(client_socket *s, const char *why) {

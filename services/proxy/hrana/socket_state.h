@@ -30,14 +30,7 @@ struct client_socket {
         quota_hold own_bytes, frame_bytes, text_bytes, stream_bytes, waiting_bytes;
         bool is_upgraded, is_greeted;
         bool is_held;         /* nothing starts until the client has read */
-
-        struct {              /* socket_watch.h */
-                fair_entry entry; /* in hrana->unchecked */
-                call *call;
-                uint64_t users_version; /* when the last check began */
-                uint64_t expires_us;    /* of that check's result; monotonic */
-                bool is_of_catalog;
-        } watch;
+        bool is_of_catalog;   /* its user is */
 
         hrana_texts texts;
         rq_list streams;
@@ -56,6 +49,8 @@ bool socket_charge(const client_socket *s, quota_hold *hold, size_t size);
 bool socket_is_blocked(client_socket *s);
 
 void socket_end(client_socket *s, unsigned code, const char *why);
+/* Ends it as a node would. */
+void socket_end_refused(client_socket *s, const holding_loss *loss);
 /* Ends it because memory is short, and names the database. A close frame cuts a long reason. */
 void socket_end_overloaded(client_socket *s, const char *why);
 

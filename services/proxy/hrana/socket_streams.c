@@ -1,11 +1,11 @@
 #include "hrana/socket_streams.h"
 
 #include "base/cleanup.h"
+#include "cluster/recheck.h"
 #include "core/header_lines.h"
 #include "hrana/node_request.h"
 #include "hrana/node_response.h"
 #include "hrana/relayed.h"
-#include "hrana/socket_watch.h"
 
 typedef struct waiting_request {
         struct waiting_request *next;
@@ -218,7 +218,8 @@ static void break_stream(socket_stream *stream, const call_response *response, c
         client_socket *s = stream->socket;
         stream->is_broken = true;
         if (failure == NULL && response->status == 401) {
-                socket_watch_close(s, response);
+                const holding_loss loss = recheck_loss_of(response);
+                socket_end_refused(s, &loss);
                 return;
         }
         if (failure == NULL && baton_has_transaction(stream->position.baton))

@@ -42,6 +42,7 @@ typedef struct stream {
 } stream;
 
 static void destroy(stream *s) {
+        holding_release(&s->exchange.holding);
         (void) call_cancel(s->call);
         rq_list_remove(&s->entry);
         rq_timer_done(&s->reconnect);

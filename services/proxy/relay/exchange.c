@@ -56,6 +56,79 @@ rq_err exchange_fields(const http_conn *conn, rq_buf *fields) {
         return exchange_fields_keeping(conn, "", fields);
 }
 
+static traffic traffic_of(const http_conn *conn) {
+        const http_request *request = http_conn_request(conn);
+        return traffic_classify(request->method, rq_bytes_of(request->target, request->target_size), false);
+}
+
+/* --- holdings ----------------------------------------------------------------- */
+
+bool exchange_is_stalled(const http_conn *conn) { return http_conn_queued(conn) >= PIECE_BYTES; }
+
+/* Other requests need no access to a database, so a check of that says nothing about them. */
+static bool uses_database(const traffic *t) {
+        return t->state != STATE_NONE || (t->kind != TRAFFIC_LOOKUP && t->kind != TRAFFIC_ADMINISTRATION &&
+                                          t->kind != TRAFFIC_CATALOG && t->kind != TRAFFIC_UPLOAD);
+}
+
+static void hold(proxy *p, http_conn *conn, holding *h, const holding_kind *kind) {
+        RQ_CLEANUP(rq_buf_done) rq_buf fields = {0};
+        const traffic t = traffic_of(conn);
+        if (uses_database(&t) && exchange_fields(conn, &fields) >= 0)
+                holding_take(h, kind, conn,
+                             &(holder) { .all = &p->holdings, .owner = http_conn_owner(conn), .target = t.target,
+                                         .fields = rq_buf_bytes(&fields), .accepted_us = exchange_started_us(conn) });
+}
+
+/* A change stream that is being read gets its node's last line instead. */
+static void end_response(holding *h, const holding_loss *loss) {
+        http_conn *conn = h->arg;
+        exchange *ex = http_conn_data(conn);
+        (void) loss;
+        if (traffic_of(conn).kind == TRAFFIC_CHANGES && !exchange_is_stalled(conn))
+                return;
+        http_conn_set_data(conn, NULL);
+        http_answer_cut(conn);
+        ex->events->on_gone(ex);
+}
+
+static void hold_response(proxy *p, http_conn *conn) {
+        static const holding_kind of_response = { .end = end_response };
+        hold(p, conn, &((exchange *) http_conn_data(conn))->holding, &of_response);
+}
+
+/* No further request of a stalled connection has begun. */
+static void end_output(holding *h, const holding_loss *loss) {
+        (void) loss;
+        if (exchange_is_stalled(h->arg))
+                http_answer_cut(h->arg);
+}
+
+static const holding_kind of_output = { .end = end_output };
+
+void exchange_hold_output(http_conn *conn, const holder *by) {
+        holding *h = exchange_is_stalled(conn) ? calloc(1, sizeof *h) : NULL;
+        if (h == NULL)
+                return;
+        holding_take(h, &of_output, conn, by);
+        http_conn_await_sent(conn, h);
+}
+
+void exchange_on_sent(void *arg, void *note) {
+        (void) arg;
+        holding_release(note);
+        free(note);
+}
+
+static void queue_whole(proxy *p, http_conn *conn, const http_head *head, rq_bytes first, rq_bytes second) {
+        holding *h = first.size + second.size >= PIECE_BYTES ? calloc(1, sizeof *h) : NULL;
+        if (h != NULL)
+                hold(p, conn, h, &of_output);
+        http_answer(conn, head, first, second);
+        if (h != NULL)
+                http_conn_await_sent(conn, h);
+}
+
 /* --- large responses ---------------------------------------------------------- */
 
 typedef struct sender {
@@ -67,6 +140,7 @@ typedef struct sender {
 
 static void on_sender_gone(exchange *ex) {
         sender *s = (sender *) ex;
+        holding_release(&ex->holding);
         spool_done(&s->body);
         free(s);
 }
@@ -105,16 +179,12 @@ static bool send_from_spool(proxy *p, http_conn *conn, const http_head *head, sp
                 return false;
         }
         http_conn_set_data(conn, &s->exchange);
+        hold_response(p, conn);
         http_answer_begin(conn, head);
         return true;
 }
 
 /* --- responses ---------------------------------------------------------------- */
-
-static traffic traffic_of(const http_conn *conn) {
-        const http_request *request = http_conn_request(conn);
-        return traffic_classify(request->method, rq_bytes_of(request->target, request->target_size), false);
-}
 
 static bool is_pipeline(const traffic *t) {
         return t->kind == TRAFFIC_HRANA_PIPELINE || t->kind == TRAFFIC_HRANA_CURSOR;
@@ -139,6 +209,24 @@ static void respond_error(http_conn *conn, http_head head, const char *code, con
         }
         head.content_type = t.is_protobuf ? hrana_content_type(encoding) : "application/json";
         http_answer(conn, &head, rq_buf_bytes(&body), (rq_bytes) {0});
+}
+
+static void end_request(holding *h, const holding_loss *loss) {
+        http_conn *conn = h->arg;
+        exchange *ex = http_conn_data(conn);
+        const bool is_drop = loss->error == ERROR_NO_DATABASE;
+        http_conn_set_data(conn, NULL);
+        respond_error(conn, (http_head) { .status = loss->status, .close = true, .authenticate = loss->status == 401,
+                                          .error = loss->error != ERROR_NONE ? loss->error : ERROR_UNAUTHORIZED },
+                      is_drop ? "SQLITE_ERROR" : "SQLITE_AUTH",
+                      is_drop ? "nothing was done: the database was dropped while the request arrived"
+                              : "nothing was done: the credentials lost their access while the request arrived");
+        ex->events->on_gone(ex);
+}
+
+void exchange_hold_request(proxy *p, http_conn *conn) {
+        static const holding_kind of_request = { .end = end_request };
+        hold(p, conn, &((exchange *) http_conn_data(conn))->holding, &of_request);
 }
 
 static void respond_failure(http_conn *conn, const call_response *response) {
@@ -168,6 +256,7 @@ bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, 
         const http_head head = { .status = response->status, .error = response->error, .fields = fields,
                                  .is_relayed = true };
         if (response->is_partial) {
+                hold_response(p, conn);
                 http_answer_begin(conn, &head);
                 if (first.size > 0 && http_conn_data(conn) != NULL)
                         http_answer_piece(conn, first);
@@ -177,7 +266,7 @@ bool exchange_respond(proxy *p, http_conn *conn, const call_response *response, 
         }
         if (first.size + second.size <= QUEUED_BYTES_MAX ||
             !send_from_spool(p, conn, &head, response->spool, first, second))
-                http_answer(conn, &head, first, second);
+                queue_whole(p, conn, &head, first, second);
         return false;
 }
 

@@ -21,7 +21,19 @@ typedef struct exchange_events {
 /* Embedded in the state of a request, and attached with http_conn_set_data(). */
 struct exchange {
         const exchange_events *events;
+        holding holding; /* of a large body in either direction, or of a WebSocket. Release it before freeing this */
 };
+
+static inline uint64_t exchange_started_us(const http_conn *conn) { return http_conn_request(conn)->started_ns / 1000; }
+
+/* Whether the client has stopped reading. */
+bool exchange_is_stalled(const http_conn *conn);
+
+/* Each ends with the client's database or credentials (core/holdings.h): the body of the request while it arrives, and
+ * the output that is queued for a connection without an exchange. */
+void exchange_hold_request(proxy *p, http_conn *conn);
+void exchange_hold_output(http_conn *conn, const holder *by);
+void exchange_on_sent(void *arg, void *note); /* for http_handlers */
 
 /* Appends the request's header lines that a node must see: all but hop-by-hop fields, framing, encodings and the
  * WebSocket handshake. One X-Namespace has all of the request's namespaces, and X-Forwarded-Host replaces Host.

@@ -37,6 +37,7 @@ static const call_request plans[] = {
 };
 
 static void destroy(forward *f) {
+        holding_release(&f->exchange.holding);
         (void) call_cancel(f->call);
         spool_done(&f->body);
         rq_buf_done(&f->fields);
@@ -77,7 +78,7 @@ static void on_response(void *arg, const call_response *response) {
                 start(f);
                 return;
         }
-        if (sessions_learn(f->p, &f->traffic, &f->request, response))
+        if (sessions_learn(f->p, f->conn, &f->traffic, &f->request, response))
                 sessions_respond_lost(detach(f), &f->traffic);
         else if (node_list_is_rewritten(f->p, f->conn, &f->traffic) && response->status == 200)
                 node_list_respond(f->p, detach(f), &f->traffic, response);

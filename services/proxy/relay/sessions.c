@@ -90,32 +90,37 @@ static bool reports_loss(const call_response *response) {
         return response->body.size > 0 && memmem(response->body.data, response->body.size, text, strlen(text)) != NULL;
 }
 
-static void learn_name(proxy *p, const call_response *response, traffic_state state, const char *member) {
-        const rq_bytes name = json_peek_member(response->body, member);
-        if (name.size > 0)
-                (void) affinity_put(&p->owners, response->owner, traffic_state_key(state, name), response->node,
-                                    AFFINITY_OPEN);
+static void learn_route(proxy *p, const holder *by, const call_response *response, uint64_t key) {
+        (void) affinity_put(&p->owners, response->owner, key, response->node, AFFINITY_OPEN);
+        affinity_hold(&p->owners, key, by);
 }
 
-static void learn_token(proxy *p, const traffic *t, const call_response *response) {
+static void learn_name(proxy *p, const holder *by, const call_response *response, traffic_state state,
+                       const char *member) {
+        const rq_bytes name = json_peek_member(response->body, member);
+        if (name.size > 0)
+                learn_route(p, by, response, traffic_state_key(state, name));
+}
+
+static void learn_token(proxy *p, const holder *by, const traffic *t, const call_response *response) {
         uint64_t key = 0;
         const rq_bytes token = json_peek_member(response->body, "session");
         if (traffic_state_of_session(token, &key) != STATE_NONE &&
             (key != t->state_key || t->state == STATE_SESSION_TRANSACTION))
-                (void) affinity_put(&p->owners, response->owner, key, response->node, AFFINITY_OPEN);
+                learn_route(p, by, response, key);
         if (token.size > 0 && t->state == STATE_SESSION_TRANSACTION && key != t->state_key)
                 affinity_forget(&p->owners, t->state_key);
 }
 
-static void learn_from_success(proxy *p, const traffic *t, const call_response *response) {
+static void learn_from_success(proxy *p, const holder *by, const traffic *t, const call_response *response) {
         if (t->has_session || t->state == STATE_TRANSACTION)
-                learn_token(p, t, response);
+                learn_token(p, by, t, response);
         if (t->kind == TRAFFIC_TX_BEGIN)
-                learn_name(p, response, STATE_TRANSACTION, "transaction");
+                learn_name(p, by, response, STATE_TRANSACTION, "transaction");
         else if (t->kind == TRAFFIC_SESSION_NEW)
-                learn_name(p, response, STATE_SESSION_URL, "session");
+                learn_name(p, by, response, STATE_SESSION_URL, "session");
         else if (t->kind == TRAFFIC_BRANCH_NEW)
-                learn_name(p, response, STATE_BRANCH, "branch");
+                learn_name(p, by, response, STATE_BRANCH, "branch");
         else if (t->kind == TRAFFIC_TX_COMMIT || t->kind == TRAFFIC_TX_ROLLBACK || t->kind == TRAFFIC_SESSION_END)
                 affinity_forget(&p->owners, t->state_key);
         else if (t->kind != TRAFFIC_LOOKUP &&
@@ -139,11 +144,16 @@ static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
         (void) call_start(p, &request, NULL, NULL, &c);
 }
 
-bool sessions_learn(proxy *p, const traffic *t, const call_request *request, const call_response *response) {
+bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const call_request *request,
+                    const call_response *response) {
+        const holder by = { .all = &p->holdings, .owner = response->owner, .target = t->target,
+                            .fields = request->fields, .accepted_us = exchange_started_us(conn) };
         affinity_mark mark;
         if (response->failure == ERROR_NONE && response->status == 200 && !response->is_partial &&
             (t->state != STATE_NONE || sessions_read_response(t)))
-                learn_from_success(p, t, response);
+                learn_from_success(p, &by, t, response);
+        if (t->state != STATE_NONE && (response->status == 200 || response->error == ERROR_NOT_COMMITTED))
+                affinity_hold(&p->owners, t->state_key, &by); /* as on a node, the latest credentials count */
         if (t->state == STATE_SESSION_TRANSACTION && reports_loss(response))
                 sessions_count_lost(p, response->owner, t->target, request->fields, t->state_key);
         if (t->state != STATE_TRANSACTION)

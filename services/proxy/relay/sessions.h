@@ -20,7 +20,8 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request);
 
 /* Records which node holds the state that a response names. Returns whether the request's transaction is lost, in which
  * case sessions_respond_lost() replaces the response. */
-bool sessions_learn(proxy *p, const traffic *t, const call_request *request, const call_response *response);
+bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const call_request *request,
+                    const call_response *response);
 
 /* Counts and logs the loss of the transaction of a session token or a baton, once. */
 void sessions_count_lost(proxy *p, uint64_t owner, rq_bytes target, rq_bytes fields, uint64_t state_key);

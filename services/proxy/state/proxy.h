@@ -3,6 +3,7 @@
 #define RQ_PROXY_PROXY_H
 
 #include "core/affinity.h"
+#include "core/holdings.h"
 #include "core/tenants.h"
 #include "loop/loop.h"
 #include "server/http_metrics.h"
@@ -25,12 +26,14 @@ typedef struct proxy {
         spool_budget buffers;
         affinity owners;
         tenants tenants;
+        holdings holdings;
         quota connections; /* of clients */
         const quota *hrana_quotas[3]; /* for /proxy/status */
         struct http_server *http;
         struct nodes *nodes;
         struct members *members;
         struct calls *calls;
+        struct recheck *recheck;
         struct hrana_proxy *hrana;
         http_metrics server;
         rq_list change_streams;

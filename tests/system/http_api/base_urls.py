@@ -355,12 +355,7 @@ def a_name_that_moves(c):
         for what, response in (("Hrana", b.pipeline(WRITE, baton=baton)), ("tx", b.ask("POST", "/db/tx/" + tx, [WRITE])), ("commit", b.ask("POST", "/db/tx/%s/commit" % tx)),
                                ("session", b.ask("POST", "/db/execute?session=" + text, [WRITE])), ("URL", b.ask("POST", "/session/%s/db/execute" % url, [WRITE]))):
             c.check(response.status in (400, 404), "%s after the drop: %s %s" % (what, response.status, response.body))
-        if proxy_form.is_on():  # it closes a socket whose only stream has ended
-            s.ask({"type": "open_stream", "stream_id": 2})
-            results = s.ask(*({"type": "execute", "stmt": stmt(sql)} for sql in (WRITE, "COMMIT", "ROLLBACK", WRITE)))
-            c.check(all("message" in results[i] for i in (0, 1, 3)), "a WebSocket after the drop: %s" % results)
-        else:
-            c.check(s.hear() == (8, b"\x03\xe8the database was dropped"), "the drop closes a WebSocket")
+        c.check(s.hear() == (8, b"\x03\xe8the database was dropped"), "the drop closes a WebSocket")
         c.check(not recreate or b.values("SELECT count(*) FROM t") == [0], "a session of the dropped database wrote to the new one")
     for use in (plain("POST", "/db/execute", [WRITE]), plain("POST", "/db/execute?queue", [WRITE]), lambda b: b.pipeline(READ, close=True), plain("GET", "/readyz")):
         create(node, "shop")

@@ -139,6 +139,23 @@ def at_the_connection_limit_of_the_proxy(c: cases.Case) -> None:
     check_connection_limit(c, new_tenant(admin, "shop", new_proxy(c, admin, FEW_FILES)))
 
 
+def at_the_limit_of_connections_to_a_node(c: cases.Case) -> None:
+    """Other open transactions have them, and wait for the write lock."""
+    admin = harness.started(c, flags=PATIENT)
+    proxy = new_proxy(c, admin, FEW_FILES)
+    tenant = new_tenant(admin, "shop", proxy)
+    step, _ = by_baton(tenant)
+    for socket in [tenant.websocket("timeout=10m") for _ in range(2)]:
+        socket.open_streams(80)
+        socket.send([{**execute("BEGIN"), "stream_id": i} for i in range(80)])
+        socket.results(80)
+        socket.send([{**execute(WRITE), "stream_id": i} for i in range(80)])
+    wait_for("the share is used up", LONG, lambda: (row := proxy.status()["resources"]["proxy_node_connections"])["used"] >= row["limit"])
+    step("COMMIT")
+    c.check(value(tenant) == 2, "the commit")
+    tenant.close()
+
+
 def cluster_with_proxy(c: cases.Case) -> tuple[harness.Caller, Tenant]:
     admin = harness.started(c, 2, flags=[*PATIENT, "-max-inflight", str(LIMIT)])
     admin = admin.on(leader_of(admin.nodes))
@@ -191,8 +208,8 @@ def the_limit_of_streams_is_named(c: cases.Case) -> None:
         tenant.close()
 
 
-TESTS = [at_the_request_limit_of_a_node, at_the_connection_limit_of_a_node, at_the_connection_limit_of_the_proxy, through_the_proxy,
-         a_refused_request_stays_with_its_node, the_limit_of_streams_is_named]
+TESTS = [at_the_request_limit_of_a_node, at_the_connection_limit_of_a_node, at_the_connection_limit_of_the_proxy,
+         at_the_limit_of_connections_to_a_node, through_the_proxy, a_refused_request_stays_with_its_node, the_limit_of_streams_is_named]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -65,15 +65,15 @@ class Tenant:
         connection.request(method, self.base + path, body, {**self.headers, "Content-Length": str(len(body) + unsent)})
         return connection
 
-    def websocket(self, params=""):
-        return WebSocket(self, params)
+    def websocket(self, params="", stalls=False):
+        return WebSocket(self, params, stalls)
 
 
 class WebSocket:
     """A libSQL connection whose hello was accepted."""
 
-    def __init__(self, tenant, params):
-        self.sock, self.last_id = tenant.connect(), 0
+    def __init__(self, tenant, params, stalls):
+        self.sock, self.last_id = tenant.connect(stalls), 0
         self.input = tenant.connections.enter_context(self.sock.makefile("rb"))
         self.sock.sendall(f"GET {tenant.base}/?{params} HTTP/1.1\r\nHost: {tenant.front.host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                           "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: hrana3\r\n\r\n".encode())

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "core/affinity.h"
+#include "core/holdings.h"
 #include "core/tenants.h"
 #include "core/lineage.h"
 #include "core/positions.h"
@@ -301,6 +302,54 @@ static void test_a_lost_transaction_outlasts_other_entries(void **state) {
         affinity_done(&a);
 }
 
+/* It releases its partner too. */
+static void end_with_partner(holding *h, const holding_loss *loss) {
+        (void) loss;
+        holding_release(h->arg);
+}
+
+static void test_a_refusal_ends_what_its_credential_held_before(void **state) {
+        static const holding_kind reading = { .end = end_with_partner, .needs_query = true },
+                                  copying = { .end = end_with_partner };
+        holding first = {0}, partner = {0}, backup = {0}, later = {0}, other = {0}, none = {0};
+        holdings all;
+        quota memory;
+        (void) state;
+        quota_init(&memory, RESOURCE_PROXY_MEMORY, 0);
+        holdings_init(&all, &memory);
+        holder by = { .all = &all, .target = rq_bytes_text("/databases/shop/db/query"), .accepted_us = 1,
+                      .fields = rq_bytes_text("Accept: */*\r\nAuthorization: Bearer a\r\n") };
+        holding_take(&first, &reading, &partner, &by);
+        holding_take(&partner, &reading, &none, &by);
+        by.target = rq_bytes_text("/databases/shop/db/backup?fmt=sql");
+        holding_take(&backup, &copying, &none, &by);
+        credential *c = first.of;
+        c->check_us = 2;
+        by.accepted_us = 3;
+        holding_take(&later, &reading, &none, &by);
+        by.target = rq_bytes_text("/databases/blog");
+        holding_take(&other, &reading, &none, &by);
+        assert_int_equal(all.credentials.count, 2);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&c->fields), rq_bytes_text("Authorization: Bearer a\r\n")));
+
+        credential_end_check(c, &(holding_loss) { .status = 401, .error = ERROR_FORBIDDEN }, 0);
+        assert_true(first.kind == NULL && partner.kind == NULL && backup.kind != NULL && later.kind != NULL);
+        assert_int_equal(c->expires_us, 0);
+        c->check_us = 4;
+        credential_end_check(c, &(holding_loss) { .status = 401, .error = ERROR_UNAUTHORIZED }, 0);
+        assert_int_equal(all.credentials.count, 1);
+
+        other.database = 7;
+        for (uint64_t database = 6; database <= 8; database++) {
+                assert_non_null(other.kind);
+                other.of->check_us = 5;
+                credential_end_check(other.of, NULL, database);
+        }
+        assert_int_equal(memory.used, 0);
+        holdings_done(&all);
+        quota_done(&memory);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
@@ -309,6 +358,7 @@ int main(void) {
                 cmocka_unit_test(test_a_database_forgets_only_its_own_routes),
                 cmocka_unit_test(test_a_name_counts_only_with_accepted_credentials),
                 cmocka_unit_test(test_a_lost_transaction_outlasts_other_entries),
+                cmocka_unit_test(test_a_refusal_ends_what_its_credential_held_before),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
