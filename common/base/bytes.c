@@ -42,6 +42,16 @@ rq_err rq_buf_append(rq_buf *buf, const void *data, size_t size) {
         return RQ_OK;
 }
 
+rq_err rq_buf_prepend(rq_buf *buf, rq_bytes bytes) {
+        const rq_err r = rq_buf_reserve(buf, bytes.size);
+        if (r < 0 || bytes.size == 0)
+                return r;
+        memmove(buf->data + bytes.size, buf->data, buf->size);
+        memcpy(buf->data, bytes.data, bytes.size);
+        buf->size += bytes.size;
+        return RQ_OK;
+}
+
 rq_err rq_buf_printf(rq_buf *buf, const char *format, ...) {
         va_list args;
         va_start(args, format);

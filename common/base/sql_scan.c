@@ -12,7 +12,7 @@ const uint8_t sql_scan_classes[256] = {
 static char closing_quote(uint8_t quote) { return (char) (quote == '[' ? ']' : quote); }
 
 /* The value of sql_lexeme.open for a comment that begins at `at`, or 0. */
-static char comment_at(rq_bytes sql, size_t at) {
+static inline char comment_at(rq_bytes sql, size_t at) {
         if (sql.data[at] == '-' && at + 1 < sql.size && sql.data[at + 1] == '-')
                 return '\n';
         if (sql.data[at] == '/' && at + 1 < sql.size && sql.data[at + 1] == '*')
@@ -41,13 +41,22 @@ sql_lexeme sql_scan(rq_bytes sql, size_t at) {
         return (sql_lexeme) { .kind = sql_scan_is_blank(c) ? SQL_LEXEME_BLANK : SQL_LEXEME_SYMBOL, .end = at + 1 };
 }
 
+/* Makes no call for a comment, because a text may have millions of short ones. */
 size_t sql_scan_skip_blanks(rq_bytes sql, size_t at) {
         for (;;) {
                 while (at < sql.size && sql_scan_is_blank(sql.data[at]))
                         at++;
-                if (at >= sql.size || comment_at(sql, at) == 0)
+                const char comment = at < sql.size ? comment_at(sql, at) : 0;
+                if (comment == 0)
                         return at;
-                at = sql_scan(sql, at).end;
+                at += 2;
+                if (comment == '*')
+                        while (at < sql.size && !(sql.data[at++] == '*' && at < sql.size && sql.data[at] == '/'))
+                                continue;
+                else
+                        while (at < sql.size && sql.data[at] != '\n')
+                                at++;
+                at += at < sql.size;
         }
 }
 

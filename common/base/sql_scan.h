@@ -62,7 +62,8 @@ static inline size_t sql_scan_skip_plain(rq_bytes sql, size_t at) {
 
 /* Compares a word with a keyword, ignoring case. */
 static inline bool sql_word_is(rq_bytes word, const char *keyword) {
-        return word.size == strlen(keyword) && strncasecmp((const char *) word.data, keyword, word.size) == 0;
+        return word.size == strlen(keyword) && (word.size == 0 || ((word.data[0] ^ keyword[0]) & ~0x20) == 0) &&
+               strncasecmp((const char *) word.data, keyword, word.size) == 0;
 }
 
 #endif

@@ -21,8 +21,8 @@ static void check(writer *w, rq_err r) {
 
 /* --- the JSON: what comes next ------------------------------------------------------ */
 
-/* Lines end between values only. */
-static bool take(writer *w, const char *text) {
+/* Lines end between values only. Inlined, the comparison with a literal takes a few instructions. */
+static inline __attribute__((always_inline)) bool take(writer *w, const char *text) {
         const size_t size = strlen(text);
         while (w->at < w->end && *w->at == '\n')
                 w->at++;
@@ -32,7 +32,7 @@ static bool take(writer *w, const char *text) {
         return true;
 }
 
-static void expect(writer *w, const char *text) {
+static inline __attribute__((always_inline)) void expect(writer *w, const char *text) {
         if (!take(w, text))
                 check(w, RQ_EPROTO);
 }
@@ -64,7 +64,7 @@ static rq_bytes take_string(writer *w) {
 /* As it stands there, ended by a NUL. */
 static const char *take_digits(writer *w, char text[static 40]) {
         size_t size = 0;
-        while (w->at < w->end && size < 39 && memchr("0123456789+-.e", *w->at, 14) != NULL)
+        while (w->at < w->end && size < 39 && ((*w->at >= '0' && *w->at <= '9') || memchr("+-.e", *w->at, 4) != NULL))
                 text[size++] = (char) *w->at++;
         text[size] = '\0';
         if (size == 0)

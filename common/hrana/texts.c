@@ -24,11 +24,7 @@ static hrana_text *find(const hrana_texts *texts, int32_t id) {
         return text;
 }
 
-rq_err hrana_texts_store(hrana_texts *texts, int32_t id, rq_bytes text) {
-        if (find(texts, id) != NULL)
-                return RQ_EEXIST;
-        if (texts->count == HRANA_TEXTS_MAX || text.size > HRANA_TEXT_BYTES_MAX - texts->bytes)
-                return RQ_EFULL;
+static rq_err add(hrana_texts *texts, int32_t id, rq_bytes text) {
         hrana_text *stored = malloc(sizeof *stored + text.size);
         if (stored == NULL)
                 return RQ_ENOMEM;
@@ -39,6 +35,24 @@ rq_err hrana_texts_store(hrana_texts *texts, int32_t id, rq_bytes text) {
         texts->count++;
         texts->bytes += text.size;
         return RQ_OK;
+}
+
+rq_err hrana_texts_copy(const hrana_texts *texts, hrana_texts *ret_copy) {
+        rq_err r = RQ_OK;
+        *ret_copy = (hrana_texts) {0};
+        for (const hrana_text *text = texts->first; text != NULL && r >= 0; text = text->next)
+                r = add(ret_copy, text->id, rq_bytes_of(text->data, text->size));
+        if (r < 0)
+                hrana_texts_done(ret_copy);
+        return r;
+}
+
+rq_err hrana_texts_store(hrana_texts *texts, int32_t id, rq_bytes text) {
+        if (find(texts, id) != NULL)
+                return RQ_EEXIST;
+        if (texts->count == HRANA_TEXTS_MAX || text.size > HRANA_TEXT_BYTES_MAX - texts->bytes)
+                return RQ_EFULL;
+        return add(texts, id, text);
 }
 
 void hrana_texts_forget(hrana_texts *texts, int32_t id) {

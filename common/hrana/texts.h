@@ -22,6 +22,9 @@ enum {
 /* Frees all texts. The set is empty and usable afterwards. */
 void hrana_texts_done(hrana_texts *texts);
 
+/* Errors: RQ_ENOMEM (*ret_copy is empty). */
+rq_err hrana_texts_copy(const hrana_texts *texts, hrana_texts *ret_copy);
+
 /* Copies the text. Errors: RQ_ENOMEM, RQ_EFULL, RQ_EEXIST. */
 rq_err hrana_texts_store(hrana_texts *texts, int32_t id, rq_bytes text);
 void hrana_texts_forget(hrana_texts *texts, int32_t id);

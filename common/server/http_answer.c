@@ -13,6 +13,7 @@ enum {
         ERROR_BYTES_MAX = 160,       /* of put_error() */
         LARGE_BYTES_MIN = 32 * 1024, /* a piece from which on it is worth a system call not to copy it */
         LONG_BYTES_MIN  = 2 * HTTP_SLICE_BYTES, /* a whole body from which on it leaves in slices */
+        TAKEN_BYTES_MIN = 4 * 1024 * 1024, /* a socket takes less at once, so most of it would be copied */
 };
 
 #define CHUNKED_END "Transfer-Encoding: chunked\r\n\r\n" /* of a head */
@@ -286,6 +287,14 @@ void http_answer_piece(http_conn *conn, rq_bytes piece) {
         char *p = reserve_chunk(conn, piece.size);
         if (p != NULL)
                 commit(conn, put_chunk(conn, p, piece, (rq_bytes) {0}));
+}
+
+void http_answer_buffer(http_conn *conn, rq_buf *piece) {
+        if (piece->size < TAKEN_BYTES_MIN || conn->chunked || conn->no_body || encoding_is_on(conn) ||
+            transport_adopt(&conn->transport, piece) < 0)
+                http_answer_piece(conn, rq_buf_bytes(piece));
+        else
+                commit(conn, (const char *) conn->transport.out.data + conn->transport.out.size);
 }
 
 void http_answer_end(http_conn *conn, rq_bytes first, rq_bytes second) {

@@ -152,6 +152,8 @@ void http_refuse_with(http_conn *conn, http_head head, const char *text);
 /* An answer in pieces, whose length isn't known beforehand. */
 void http_answer_begin(http_conn *conn, const http_head *head);
 void http_answer_piece(http_conn *conn, rq_bytes piece);
+/* As http_answer_piece(), but a large buffer may be taken instead of copied. */
+void http_answer_buffer(http_conn *conn, rq_buf *piece);
 void http_answer_end(http_conn *conn, rq_bytes first, rq_bytes second);
 /* The answer can't be completed: cuts the connection, so that the client sees that. */
 void http_answer_cut(http_conn *conn);

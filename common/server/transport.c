@@ -395,6 +395,16 @@ rq_buf *transport_out(transport *t) {
         return &t->out;
 }
 
+rq_err transport_adopt(transport *t, rq_buf *take_bytes) {
+        const size_t queued = transport_queued(t);
+        if (queued > 0 && rq_buf_prepend(take_bytes, rq_bytes_of(t->out.data + t->out_sent, queued)) < 0)
+                return RQ_ENOMEM;
+        rq_buf_done(&t->out);
+        t->out = RQ_TAKE(*take_bytes, (rq_buf) {0});
+        t->out_sent = 0;
+        return RQ_OK;
+}
+
 size_t transport_queued(const transport *t) { return t->out.size - t->out_sent; }
 
 static void want_write(transport *t, bool wanted) {

@@ -94,6 +94,8 @@ void transport_peer_of(const char *address, uint8_t key[static 9], char text[sta
 
 /* The buffer into which the caller writes the next output. */
 rq_buf *transport_out(transport *t);
+/* Appends by making this buffer the output buffer, which needs no new memory. Errors: RQ_ENOMEM (nothing changed). */
+rq_err transport_adopt(transport *t, rq_buf *take_bytes);
 size_t transport_queued(const transport *t);
 
 /* Sends the output and two parts behind it at once. Bytes that the kernel doesn't take become output, the rest isn't

@@ -2,6 +2,8 @@
 
 #include <openssl/evp.h>
 
+#include "base/cleanup.h"
+
 enum { CONTROL_BYTES_MAX = 125, MASK_BYTES = 4, KEPT_BYTES_MAX = 16 * 1024 };
 
 rq_err websocket_take(websocket *w, rq_bytes piece) {
@@ -9,6 +11,20 @@ rq_err websocket_take(websocket *w, rq_bytes piece) {
                 rq_buf_consume(&w->in, w->at);
         w->at = 0;
         return rq_buf_append_bytes(&w->in, piece);
+}
+
+rq_err websocket_detach(websocket *w, rq_bytes text, rq_buf *ret_buffer) {
+        rq_buf rest = {0};
+        if (text.data == w->fragments.data) {
+                *ret_buffer = RQ_TAKE(w->fragments, rest);
+                return RQ_OK;
+        }
+        const rq_err r = rq_buf_append(&rest, w->in.data + w->at, w->in.size - w->at);
+        if (r < 0)
+                return r;
+        *ret_buffer = RQ_TAKE(w->in, rest);
+        w->at = 0;
+        return RQ_OK;
 }
 
 size_t websocket_shrink(websocket *w) {
@@ -39,12 +55,25 @@ static uint64_t big_endian(const uint8_t *p, size_t size) {
         return value;
 }
 
+static void unmask(uint8_t *data, size_t size, const uint8_t mask[static MASK_BYTES]) {
+        uint32_t half;
+        size_t i = 0;
+        memcpy(&half, mask, sizeof half);
+        for (uint64_t word; size - i >= sizeof word; i += sizeof word) {
+                memcpy(&word, data + i, sizeof word);
+                word ^= (uint64_t) half << 32 | half;
+                memcpy(data + i, &word, sizeof word);
+        }
+        for (; i < size; i++)
+                data[i] ^= mask[i % MASK_BYTES];
+}
+
 /* Takes the next frame, unmasked in place. Returns what websocket_next() does. */
 static int next_frame(websocket *w, size_t size_max, frame *ret_frame) {
-        uint8_t *p = w->in.data + w->at;
         const size_t have = w->in.size - w->at;
         if (have < 2)
                 return 0;
+        uint8_t *p = w->in.data + w->at;
         const unsigned length = p[1] & 0x7f;
         const size_t extended = length == 126 ? 2 : length == 127 ? 8 : 0, head = 2 + extended + MASK_BYTES;
         if ((p[0] & 0x70) != 0 ||
@@ -57,11 +86,9 @@ static int next_frame(websocket *w, size_t size_max, frame *ret_frame) {
                 return RQ_ETOOBIG;
         if (have - head < size)
                 return 0;
-        const uint8_t *mask = p + head - MASK_BYTES;
         *ret_frame =
                 (frame) { .last = (p[0] & 0x80) != 0, .opcode = p[0] & 0x0f, .data = p + head, .size = (size_t) size };
-        for (size_t i = 0; i < ret_frame->size; i++)
-                ret_frame->data[i] ^= mask[i % MASK_BYTES];
+        unmask(ret_frame->data, ret_frame->size, p + head - MASK_BYTES);
         w->at += head + ret_frame->size;
         return 1;
 }

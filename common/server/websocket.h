@@ -39,6 +39,9 @@ rq_err websocket_take(websocket *w, rq_bytes piece); /* Errors: RQ_ENOMEM */
  * Returns 1 if there is one; 0: more must come. Errors: RQ_EPROTO, RQ_ETOOBIG, RQ_ENOMEM. */
 int websocket_next(websocket *w, size_t size_max, websocket_kind *ret_kind, rq_bytes *ret_text);
 
+/* Hands over the buffer that has the last message, so that the message stays valid. Errors: RQ_ENOMEM. */
+rq_err websocket_detach(websocket *w, rq_bytes text, rq_buf *ret_buffer);
+
 /* Frees what large messages have left. Returns the bytes that are still held. Invalidates the last message. */
 size_t websocket_shrink(websocket *w);
 

@@ -22,6 +22,12 @@ void websocket_send(http_conn *conn, websocket_kind kind, rq_bytes text) {
         http_answer_piece(conn, text);
 }
 
+void websocket_send_buffer(http_conn *conn, websocket_kind kind, rq_buf *text) {
+        uint8_t head[WEBSOCKET_HEAD_BYTES];
+        http_answer_piece(conn, rq_bytes_of(head, websocket_head(kind, text->size, head)));
+        http_answer_buffer(conn, text);
+}
+
 void websocket_close(http_conn *conn, unsigned code, const char *why) {
         uint8_t frame[WEBSOCKET_HEAD_BYTES + 2];
         const size_t size = strnlen(why, REASON_BYTES_MAX), head = websocket_head(WEBSOCKET_CLOSE, 2 + size, frame);

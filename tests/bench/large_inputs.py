@@ -101,13 +101,19 @@ A = "/databases/a"
 KEY = {"Idempotency-Key": "k"}
 TEXT = {"Content-Type": "text/plain"}
 SKIPPED = '{"condition":{"type":"ok","step":999999},"stmt":{"sql":"SELECT 1"}}'
+ROWS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 600000) SELECT i, 'some text' FROM n"
+ROWS_STEP = '{"stmt":{"sql":"%s"}}' % ROWS
 INPUTS: dict[str, Callable[[], Send]] = {
     "sql: a million statements": lambda: http(A + "/db/execute?timeout=3s", "[%s]" % listed('"DELETE FROM t WHERE 0"', 999999), KEY),
     "sql: a million reads": lambda: http(A + "/db/query?timeout=3s", "[%s]" % listed('"SELECT 1"', 999999)),
     "sql: named parameters": lambda: http(A + "/db/query", '[["SELECT :a1", {%s}]]' % numbered('"a%d":1.5', 999990)),
     "sql: a long text": lambda: http(A + "/db/request", '["SELECT 1 %s"]' % ("/**/" * (BODY // 4))),
+    "sql: a long comment first": lambda: http(A + "/db/request", '["%sSELECT 1"]' % ("/**/" * (BODY // 4))),
+    "sql: a large blob": lambda: http(A + "/db/execute", '[["INSERT INTO t VALUES(?)", "x\'%s\'"]]' % ("00" * (BODY // 2)), KEY),
+    "sql: a large text": lambda: http(A + "/db/execute", '[["INSERT INTO t VALUES(?)", "%s"]]' % ("é" * (BODY // 2)), KEY),
     "sql: a script": lambda: http(A + "/db/execute?timeout=3s", "SELECT 1;" * (BODY // 9), TEXT),
     "sql: a script in a session": lambda: http(A + "/db/request?timeout=3s&session", '["%s"]' % ("SELECT 1;" * (BODY // 9))),
+    "sql: savepoints in a session": lambda: http(A + "/db/request?timeout=3s&session", '["%s"]' % ("SAVEPOINT a;" * (BODY // 24) + "RELEASE b;" * (BODY // 24))),
     "sql: a transaction": lambda: http(A + "/db/tx?timeout=3s", "[%s]" % listed('"SELECT 1"', 999999)),
     "sql: gzip": lambda: http(A + "/db/query", gzip.compress(b'["SELECT 1"' + b" " * BODY + b"]", 1), {"Content-Encoding": "gzip"}),
     "url: many parameters": lambda: http(A + "/db/query?q=SELECT+1&" + "&".join("x%d" % i for i in range(130000)), b"", method="GET"),
@@ -124,9 +130,19 @@ INPUTS: dict[str, Callable[[], Send]] = {
     "libsql: a stored text, often": lambda: pipeline(stored("/**/" * MIB + "SELECT 1") + batch(chain(100000, '"sql_id":1')), KEY),
     "libsql: steps that look ahead": lambda: pipeline(batch(listed('{"stmt":{"sql":"BEGIN"}},{"stmt":{"sql":"ROLLBACK"}}', 100000))),
     "libsql: a sequence": lambda: pipeline('{"type":"sequence","sql":"%s"}' % ("BEGIN;COMMIT;" * (BODY // 13))),
+    "libsql: a long text": lambda: pipeline('{"type":"execute","stmt":{"sql":"SELECT 1 %s"}}' % ("/**/" * (BODY // 4))),
+    "libsql: a cursor": lambda: http(A + "/v3/cursor", '{"batch":{"steps":[%s]}}' % listed(SKIPPED, 600000)),
     "libsql: Protobuf steps": lambda: http(A + "/v3-protobuf/pipeline", field(2, field(3, field(1, field(1, field(2, b"")) * (BODY // 4))))),
     "libsql: Protobuf requests": lambda: http(A + "/v3-protobuf/pipeline", field(2, field(8, b"")) * 1000000),
     "socket: a transaction": lambda: on_socket(batch(chain(600000, '"sql":"DELETE FROM t WHERE 0"'))),
+    "response: sql": lambda: http(A + "/db/query", json.dumps([ROWS] * 4)),
+    "response: sql in a session": lambda: http(A + "/db/request?session", json.dumps([ROWS] * 4)),
+    "response: sql, indented": lambda: http(A + "/db/request?session&pretty", json.dumps(["BEGIN", ROWS])),
+    "response: libsql": lambda: pipeline(batch(ROWS_STEP)),
+    "response: a cursor": lambda: http(A + "/v3/cursor", '{"batch":{"steps":[%s]}}' % ROWS_STEP),
+    "response: Protobuf": lambda: http(A + "/v3-protobuf/pipeline", field(2, field(2, field(1, field(1, ROWS.encode()))))),
+    "response: a Protobuf cursor": lambda: http(A + "/v3-protobuf/cursor", field(2, field(1, field(2, field(1, ROWS.encode()))))),
+    "response: a socket": lambda: on_socket(batch(ROWS_STEP)),
     "load: a wide CSV file": lambda: http(A + "/db/load?table=w&fmt=csv", numbered("c%d", 1000000) + "\n1\n"),
     "load: a long CSV field": lambda: http(A + "/db/load?table=t&fmt=csv", 'v\n"%s"\n' % ('""' * (30 * MIB))),
     "load: compressed CSV": lambda: http(A + "/db/load?table=t&fmt=csv", gzip.compress(b"v\n" + b"1\n" * 2000000, 1)),

@@ -18,12 +18,13 @@ static void take_response(rq_bytes body) {
         for (node_response before = r; node_response_result(&r, &failed, &result); before = r) {
                 (void) hrana_put_result(&out, HRANA_PROTOBUF, HRANA_EXECUTE, failed, result);
                 node_response end = r;
-                (void) node_response_end(&end, baton);
+                (void) node_response_end(&end);
                 rq_assert(r.at > before.at && end.at <= body.size);
         }
         rq_buf_done(&out);
         if (node_response_cursor(body, baton, &result) && rq_buf_append_bytes(&lines, result) >= 0 && lines.size > 0)
                 (void) hrana_put_entries(&out, HRANA_PROTOBUF, rq_buf_bytes(&lines));
+        (void) node_response_baton(body, baton);
         (void) node_response_is_error(body);
         (void) socket_report_parse(body);
         rq_buf_done(&out);

@@ -72,7 +72,10 @@ static void on_confirmed(exchange *ex, const roll *result) {
         }
         if (j->action->effect == REMOVES)
                 response = document_set(response, "unconfirmed", access_members_unconfirmed(result));
-        access_request_respond(ex, j->action->effect == CREATES ? 201 : 200, j->index, response);
+        if (j->order->effect != NULL)
+                access_request_respond_after(ex, j->index, j->order->effect, response);
+        else
+                access_request_respond(ex, j->action->effect == CREATES ? 201 : 200, j->index, response);
 }
 
 /* An addition waits, too, so that the client's next request finds it on any node that is up. */
@@ -316,61 +319,90 @@ static void revoke_jwt(exchange *ex, const char *name) {
 
 /* --- imports and restores -------------------------------------------------------------- */
 
-/* Begins the response with what the order adds and removes. */
-static access_outcome describe_effect(exchange *ex, const Rq__AccessCatalog *access,
-                                      const database_catalog *databases) {
-        job *j = job_of(ex);
+typedef enum plan_kind { PLAN_DIFF, PLAN_IMPORT, PLAN_RESTORE } plan_kind;
+
+/* A comparison of the body with the catalog. Either may be large, so the background thread makes it. */
+typedef struct planning {
+        parsing parsing;
+        plan_kind kind;
+        uint16_t feature_level;
+        bool pretty;
+        access_loan *loan;
+        const Rq__AccessCatalog *access;
+        database_catalog databases;
+        access_order *order;
+        json_t *body, *warnings;
+} planning;
+
+static void plan(parsing *work) {
+        planning *p = RQ_LIST_ENTRY(work, planning, parsing);
+        access_order *o = p->order;
         access_outcome outcome = {0};
-        if (access_order_failed(j->order))
-                return outcome;
-        json_decref(j->response);
-        j->response = access_diff(access, databases, &j->order->change, (uint16_t) ex->gw->node.feature_level,
-                                  &outcome);
-        return outcome;
+        if (p->kind == PLAN_RESTORE)
+                p->warnings = access_restore_plan(o, p->body, p->access, &p->databases);
+        else
+                access_import_plan(o, p->body, p->access, &p->databases);
+        json_decref(RQ_TAKE(p->body, NULL));
+        /* A restore into an empty catalog adds everything, as the client has asked. */
+        if (access_order_failed(o) || (p->kind == PLAN_RESTORE && p->access->n_roles + p->access->n_users == 0))
+                return;
+        json_auto_t *effect = access_diff(p->access, &p->databases, &o->change, p->feature_level, &outcome);
+        o->effect = access_request_dump(effect, p->pretty);
+        if (outcome.error != ERROR_NONE && p->kind == PLAN_DIFF) /* otherwise the log decides whether it is refused */
+                access_order_complain(o, "%s", outcome.text);
+        o->lacks_memory |= o->effect == NULL;
 }
 
-static void on_diff_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+static void on_planned(parsing *work, exchange *ex) {
+        RQ_CLEANUP(rq_freep) planning *p = RQ_LIST_ENTRY(work, planning, parsing);
+        const uint64_t index = p->access->index;
+        access_loan_end(p->loan);
+        catalog_done(&p->databases);
+        json_decref(p->body);
+        if (ex == NULL) {
+                json_decref(p->warnings);
+                (void) access_order_free(p->order);
+                return;
+        }
         job *j = job_of(ex);
-        access_import_plan(j->order, j->body, access, databases);
-        const access_outcome outcome = describe_effect(ex, access, databases);
-        if (outcome.error != ERROR_NONE)
-                access_order_complain(j->order, "%s", outcome.text);
-        if (!refuses(ex))
-                access_request_respond(ex, 200, 0, RQ_TAKE(j->response, NULL));
-}
-
-static void diff(exchange *ex, const char *name) {
-        (void) name;
-        load(ex, on_diff_loaded);
-}
-
-static void on_import_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
-        access_order *o = job_of(ex)->order;
-        access_import_plan(o, job_of(ex)->body, access, databases);
-        (void) describe_effect(ex, access, databases); /* the log decides whether it is refused */
-        if (o->change.n_operations == 0 && !access_order_failed(o))
-                confirm(ex, access->index);
+        j->order = p->order;
+        if (p->kind == PLAN_RESTORE)
+                j->response = document_set(j->response, "warnings", p->warnings);
+        if (refuses(ex))
+                return;
+        if (p->kind == PLAN_DIFF)
+                access_request_respond_after(ex, 0, j->order->effect, RQ_TAKE(j->response, NULL));
+        else if (p->kind == PLAN_IMPORT && j->order->change.n_operations == 0)
+                confirm(ex, index);
         else
                 propose(ex);
 }
 
-static void import(exchange *ex, const char *name) {
-        (void) name;
-        load(ex, on_import_loaded);
-}
-
-static void on_restore_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+static void start_planning(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         job *j = job_of(ex);
-        json_t *warnings = access_restore_plan(j->order, j->body, access, databases);
-        if (access->n_roles > 0 || access->n_users > 0) /* otherwise everything is added, as the client has asked */
-                (void) describe_effect(ex, access, databases);
-        j->response = document_set(j->response, "warnings", warnings);
-        propose(ex);
+        planning *p = calloc(1, sizeof *p);
+        if (p == NULL || (p->loan = access_copy_lend(&ex->gw->access_copy)) == NULL ||
+            catalog_copy(databases, &p->databases) < 0) {
+                access_loan_end(p != NULL ? p->loan : NULL);
+                free(p);
+                api_refuse_busy(ex);
+                return;
+        }
+        p->parsing = (parsing) { .run = plan, .done = on_planned };
+        p->kind = j->action->kind == ACCESS_KIND(RESTORE) ? PLAN_RESTORE
+                  : j->action->effect == REMOVES          ? PLAN_IMPORT
+                                                          : PLAN_DIFF;
+        p->feature_level = (uint16_t) ex->gw->node.feature_level;
+        p->pretty = ex->params.pretty;
+        p->access = access;
+        p->order = RQ_TAKE(j->order, NULL);
+        p->body = RQ_TAKE(j->body, NULL);
+        parsing_start(&p->parsing, ex);
 }
 
-static void restore(exchange *ex, const char *name) {
+static void compare(exchange *ex, const char *name) {
         (void) name;
-        load(ex, on_restore_loaded);
+        load(ex, start_planning);
 }
 
 /* --- the request ----------------------------------------------------------------------- */
@@ -390,9 +422,9 @@ static const action actions[] = {
         { METHOD_PUT,    "jwt-keys", "key",   "",       ACCESS_KIND(CREATE_KEY),   CREATES, create_key },
         { METHOD_POST,   "jwt-keys", "key",   "revoke", ACCESS_KIND(REVOKE_JWT),   REMOVES, revoke_jwt },
         { METHOD_DELETE, "jwt-keys", "key",   "",       ACCESS_KIND(DROP_KEY),     REMOVES, drop_key },
-        { METHOD_POST,   "diff",     NULL,    "",       ACCESS_KIND(NONE),         ADDS,    diff },
-        { METHOD_POST,   "import",   NULL,    "",       ACCESS_KIND(NONE),         REMOVES, import },
-        { METHOD_POST,   "restore",  NULL,    "",       ACCESS_KIND(RESTORE),      REMOVES, restore },
+        { METHOD_POST,   "diff",     NULL,    "",       ACCESS_KIND(NONE),         ADDS,    compare },
+        { METHOD_POST,   "import",   NULL,    "",       ACCESS_KIND(NONE),         REMOVES, compare },
+        { METHOD_POST,   "restore",  NULL,    "",       ACCESS_KIND(RESTORE),      REMOVES, compare },
 };
 
 static const action *find_action(unsigned method, const access_path *path) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "cluster/access_refresh.h"
 #include "core/param_warnings.h"
 #include "request/answers.h"
@@ -75,19 +76,47 @@ void access_request_load(exchange *ex, access_request_then **slot, access_reques
         access_refresh(ex, true, on_refreshed);
 }
 
+char *access_request_dump(const json_t *document, bool pretty) {
+        return json_dumps(document, pretty ? JSON_INDENT(4) : JSON_COMPACT);
+}
+
+static http_head head_of(exchange *ex, unsigned status, uint64_t index, char token[static OPERATION_TOKEN_BYTES]) {
+        return (http_head) { .status = status, .error = ERROR_NONE, .content_type = API_JSON, .served_by = true,
+                             .fields = operation_token(ex, index, token) };
+}
+
+static void refuse_without_memory(exchange *ex, uint64_t index) {
+        if (index != 0)
+                api_refuse(ex, 500, ERROR_RESULT_LOST, "the change was applied, but memory is too low to report it");
+        else
+                api_refuse_busy(ex);
+}
+
 void access_request_respond(exchange *ex, unsigned status, uint64_t index, json_t *take_document) {
-        char *text = json_dumps(take_document, ex->params.pretty ? JSON_INDENT(4) : JSON_COMPACT);
+        char *text = access_request_dump(take_document, ex->params.pretty);
         char token[OPERATION_TOKEN_BYTES];
-        const http_head head = { .status = status, .error = ERROR_NONE, .content_type = API_JSON, .served_by = true,
-                                 .fields = operation_token(ex, index, token) };
+        const http_head head = head_of(ex, status, index, token);
         json_decref(take_document);
         if (text != NULL) {
                 api_respond(ex, &head, rq_bytes_text(text), rq_bytes_text("\n"));
                 explicit_bzero(text, strlen(text)); /* it may have a token */
-        } else if (index != 0) {
-                api_refuse(ex, 500, ERROR_RESULT_LOST, "the change was applied, but memory is too low to report it");
         } else {
-                api_refuse_busy(ex);
+                refuse_without_memory(ex, index);
         }
         free(text);
+}
+
+void access_request_respond_after(exchange *ex, uint64_t index, const char *start, json_t *take_document) {
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        RQ_CLEANUP(rq_freep) char *rest = access_request_dump(take_document, ex->params.pretty);
+        const bool has_rest = json_object_size(take_document) > 0;
+        const size_t end_size = has_rest ? strlen(ex->params.pretty ? "\n}" : "}") : 0;
+        char token[OPERATION_TOKEN_BYTES];
+        const http_head head = head_of(ex, 200, index, token);
+        json_decref(take_document);
+        if (rest == NULL || rq_buf_append(&body, start, strlen(start) - end_size) < 0 ||
+            rq_buf_printf(&body, "%s%s\n", has_rest ? "," : "", has_rest ? rest + 1 : "") < 0)
+                refuse_without_memory(ex, index);
+        else
+                api_respond_take(ex, &head, &body);
 }

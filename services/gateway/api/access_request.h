@@ -31,4 +31,9 @@ void access_request_load(exchange *ex, access_request_then **slot, access_reques
 /* A NULL document means that memory was short. index: of the change; 0 for a read. */
 void access_request_respond(exchange *ex, unsigned status, uint64_t index, json_t *take_document);
 
+/* The same, but the members of `start` come first. That is an object from access_request_dump() with at least one. */
+void access_request_respond_after(exchange *ex, uint64_t index, const char *start, json_t *take_document);
+/* On any thread. NULL: out of memory. */
+char *access_request_dump(const json_t *document, bool pretty);
+
 #endif

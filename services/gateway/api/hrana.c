@@ -4,7 +4,6 @@
 #include "api/ending.h"
 #include "base/cleanup.h"
 #include "cluster/database_names.h"
-#include "hrana/look_ahead.h"
 #include "hrana/pipeline.h"
 #include "hrana/pipeline_answers.h"
 #include "hrana/pipeline_start.h"
@@ -28,11 +27,7 @@ static void on_granted(session_work *work, const named_refusal *refusal) {
 static named_need need_of(pipeline *p) {
         if (hrana_baton_has_transaction(p->in.body.baton))
                 return NAMED_CONTINUES;
-        return pipeline_only_reads(p) ? NAMED_ONLY_READS : NAMED_MAY_WRITE;
-}
-
-static bool writes_nothing(const hrana_request *request, void *stream) {
-        return !hrana_request_writes(stream, request);
+        return pipeline_has(p, ALL_ONLY_READ) ? NAMED_ONLY_READS : NAMED_MAY_WRITE;
 }
 
 /* Without its stream, a request may be replaying a commit. */
@@ -47,7 +42,7 @@ static void start(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         named_refusal refusal;
         p->is_of_socket = socket_relay_read(p->in.body.root, &p->relay);
-        if (p->relay.lost != 0 && !pipeline_visit(p, writes_nothing, &p->stream)) {
+        if (p->relay.lost != 0 && !pipeline_has(p, ALL_WRITE_NOTHING)) {
                 char text[HRANA_SEQUEL_TEXT_BYTES];
                 p->report.refused = hrana_sequels_explain(p->relay.lost, text);
                 hrana_refuse(ex, 409, text, "SQLITE_ERROR", ERROR_CONFLICT);
@@ -75,31 +70,24 @@ static void on_settled(exchange *ex, const failure_answer *refusal) {
                 start(ex);
 }
 
-static bool is_no_describe(const hrana_request *request, void *arg) {
-        (void) arg;
-        return request->kind != HRANA_DESCRIBE;
-}
-
 /* A new stream begins with the cached number, which its first call confirms. A describe cannot: it reads this node's
  * store at no consistency level, and would bind the stream to a database that was dropped a moment ago. */
 static void settle_database(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         if (p->in.body.baton.size > 0)
                 database_settle(ex, database_mark_of(p->in.body.baton), on_settled);
-        else if (ex->params.database_is_hint && p->in.form == FORM_PIPELINE &&
-                 !pipeline_visit(p, is_no_describe, NULL) && !pipeline_closes(p))
+        else if (ex->params.database_is_hint && p->in.form == FORM_PIPELINE && !pipeline_has(p, ALL_RUN) &&
+                 !pipeline_closes(p))
                 database_check_hint(ex, on_settled);
         else
                 on_settled(ex, NULL);
 }
 
-static bool only_ends(const hrana_request *request, void *stream) { return hrana_request_only_ends(stream, request); }
-
 static bool confirm_ending(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         const rq_bytes baton = p->in.body.baton;
         rq_uuid id;
-        return ending_confirm(ex, baton.size + ex->params.named.size > 0 && pipeline_visit(p, only_ends, &p->stream),
+        return ending_confirm(ex, baton.size + ex->params.named.size > 0 && pipeline_has(p, ALL_ONLY_END),
                               hrana_transaction_of(ex, baton, &id) ? &id : NULL);
 }
 

@@ -148,8 +148,8 @@ typedef struct parsed_message {
 typedef struct large_message {
         parsing parsing;
         parsed_message parsed;
-        size_t size;
-        uint8_t text[];
+        rq_buf frames;
+        rq_bytes text; /* among them */
 } large_message;
 
 static void take_messages(exchange *ex);
@@ -178,7 +178,7 @@ static void take_parsed(hrana_socket *s, parsed_message *m) {
 
 static void parse_large(parsing *job) {
         large_message *large = RQ_LIST_ENTRY(job, large_message, parsing);
-        parse(&large->parsed, rq_bytes_of(large->text, large->size));
+        parse(&large->parsed, large->text);
 }
 
 static void on_parsed(parsing *job, exchange *ex) {
@@ -190,6 +190,7 @@ static void on_parsed(parsing *job, exchange *ex) {
                 take_parsed(socket_of(ex), &large->parsed);
         }
         (void) rq_arena_free(large->parsed.arena);
+        rq_buf_done(&large->frames);
         free(large);
         if (gw != NULL && exchange_find(&gw->exchanges, id) != NULL)
                 take_messages(ex);
@@ -198,15 +199,16 @@ static void on_parsed(parsing *job, exchange *ex) {
 /* The socket may be gone after it. */
 static void take_message(hrana_socket *s, rq_bytes text) {
         parsed_message m = { .encoding = s->encoding };
-        large_message *large = text.size > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large + text.size) : NULL;
-        if (large != NULL) {
+        large_message *large = text.size > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large) : NULL;
+        rq_buf frames;
+        if (large != NULL && websocket_detach(&s->frames, text, &frames) >= 0) {
                 *large = (large_message) { .parsing = { .run = parse_large, .done = on_parsed }, .parsed = m,
-                                           .size = text.size };
-                memcpy(large->text, text.data, text.size);
+                                           .frames = frames, .text = text };
                 s->parsed_bytes = text.size;
                 parsing_start(&large->parsing, s->ex);
                 return;
         }
+        free(large);
         parse(&m, text);
         take_parsed(s, &m);
         (void) rq_arena_free(m.arena);

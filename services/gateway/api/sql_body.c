@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "core/sql_hint.h"
+#include "base/cleanup.h"
 #include "messages/statement.h"
 #include "request/answers.h"
+#include "request/endpoint.h"
+#include "request/parsing.h"
 #include "request/shares.h"
 #include "request/warnings.h"
 #include "state/gateway.h"
@@ -42,11 +44,15 @@ static void refuse_body(exchange *ex) {
         refuse_too_large(ex, text);
 }
 
-static rq_err take_parser(gateway *gw, json_body **ret_body) {
-        if (gw->body_count == 0)
-                return json_body_new(ret_body);
-        *ret_body = gw->bodies[--gw->body_count];
-        return RQ_OK;
+static rq_err begin_parser(exchange *ex) {
+        gateway *gw = ex->gw;
+        sql_body *request = exchange_own(ex);
+        rq_err r = RQ_OK;
+        if (gw->body_count > 0)
+                request->parser = gw->bodies[--gw->body_count];
+        else
+                r = json_body_new(&request->parser);
+        return r < 0 ? r : json_body_begin(request->parser, &ex->op->statements);
 }
 
 void sql_body_begin(exchange *ex, bool or_text) {
@@ -60,13 +66,8 @@ void sql_body_begin(exchange *ex, bool or_text) {
         request->wanted = true;
         if (http->has_body)
                 rq_list_append(&ex->gw->arriving, &ex->arriving);
-        request->is_text = or_text && is_text_type(http->content_type);
-        if (request->is_text)
-                return;
-        rq_err r = take_parser(ex->gw, &request->parser);
-        if (r >= 0)
-                r = json_body_begin(request->parser, &ex->op->statements);
-        if (r < 0)
+        request->gathers = request->is_text = or_text && is_text_type(http->content_type);
+        if (begin_parser(ex) < 0)
                 api_refuse_busy(ex);
 }
 
@@ -90,7 +91,9 @@ void sql_body_take(exchange *ex, rq_bytes piece) {
                 share_refuse(ex, RESOURCE_BODY_BYTES);
                 return;
         }
-        rq_err r = request->is_text ? rq_buf_append_bytes(&ex->body, piece) : json_body_feed(request->parser, piece);
+        if (request->bytes > PARSING_LOOP_BYTES_MAX && json_body_is_heavy(request->parser))
+                request->gathers = true;
+        rq_err r = request->gathers ? rq_buf_append_bytes(&ex->body, piece) : json_body_feed(request->parser, piece);
         if (r == RQ_ETOOBIG)
                 refuse_too_large(ex, STATEMENTS_TOO_LARGE);
         else if (r < 0)
@@ -99,33 +102,78 @@ void sql_body_take(exchange *ex, rq_bytes piece) {
                 share_refuse(ex, RESOURCE_BODY_BYTES);
 }
 
-static rq_err take_sql(exchange *ex, rq_bytes sql, json_body_result *ret_result) {
-        *ret_result = (json_body_result) {
-                .statement_count = 1,
-                .all_may_be_read = sql_may_be_read(sql),
-                .refused_pragma = sql_is_refused_pragma(sql),
-        };
-        return json_body_is_text(sql, ret_result->problem) ? statement_put(&ex->op->statements, sql) : RQ_OK;
+/* --- gathered bodies -------------------------------------------------------------------- */
+
+typedef struct large_body {
+        parsing parsing;
+        json_body *parser;
+        rq_buf text, statements;
+        bool is_text;
+} large_body;
+
+/* json_body_end() reports any error. */
+static void parse(json_body *parser, rq_bytes text, bool is_text) {
+        if (is_text)
+                json_body_take_text(parser, text);
+        else
+                (void) json_body_feed(parser, text);
 }
 
-/* No SQL begins with a bracket, and JavaScript's fetch() sends a string as text/plain by default. */
-static rq_err take_text_body(exchange *ex, json_body_result *ret_result) {
-        if (ex->body.size > 0 && ex->body.data[0] == '[')
+static void parse_large(parsing *job) {
+        large_body *body = RQ_LIST_ENTRY(job, large_body, parsing);
+        parse(body->parser, rq_buf_bytes(&body->text), body->is_text);
+        rq_buf_done(&body->text);
+}
+
+static void on_parsed(parsing *job, exchange *ex) {
+        RQ_CLEANUP(rq_freep) large_body *body = RQ_LIST_ENTRY(job, large_body, parsing);
+        if (ex == NULL) {
+                (void) json_body_free(body->parser);
+                rq_buf_done(&body->text);
+                rq_buf_done(&body->statements);
+                return;
+        }
+        ex->op->statements = body->statements;
+        json_body_move(body->parser, &ex->op->statements);
+        ((sql_body *) exchange_own(ex))->parser = body->parser;
+        if (charge(ex))
+                ex->endpoint->functions->complete(ex);
+        else
+                share_refuse(ex, RESOURCE_BODY_BYTES);
+}
+
+/* False: that happens on the thread. */
+static bool parse_gathered(exchange *ex) {
+        sql_body *request = exchange_own(ex);
+        request->gathers = false;
+        /* No SQL begins with a bracket, and JavaScript's fetch() sends a string as text/plain by default. */
+        if (request->is_text && ex->body.size > 0 && ex->body.data[0] == '[')
                 warnings_add(ex->gw, ex->conn, "the body looks like JSON, but text/plain is read as SQL; send "
                                                "Content-Type: application/json");
-        return take_sql(ex, rq_buf_bytes(&ex->body), ret_result);
+        large_body *large = request->bytes > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large) : NULL;
+        if (large == NULL) {
+                parse(request->parser, rq_buf_bytes(&ex->body), request->is_text);
+                return true;
+        }
+        *large = (large_body) { .parsing = { .run = parse_large, .done = on_parsed },
+                                .parser = RQ_TAKE(request->parser, NULL), .text = RQ_TAKE(ex->body, (rq_buf) {0}),
+                                .statements = RQ_TAKE(ex->op->statements, (rq_buf) {0}), .is_text = request->is_text };
+        json_body_move(large->parser, &large->statements);
+        parsing_start(&large->parsing, ex);
+        return false;
 }
 
 bool sql_body_end(exchange *ex, json_body_result *ret_result) {
         sql_body *request = exchange_own(ex);
         rq_err r = RQ_OK;
-        *ret_result = (json_body_result) { .all_may_be_read = true };
+        if (request->gathers && !parse_gathered(ex))
+                return false;
         if (request->parser != NULL)
                 r = json_body_end(request->parser, ret_result);
-        else if (request->wanted)
-                r = take_text_body(ex, ret_result);
         else if (ex->params.has_q)
-                r = take_sql(ex, ex->params.q, ret_result);
+                r = json_body_of_text(ex->params.q, &ex->op->statements, ret_result);
+        else
+                *ret_result = (json_body_result) { .all_may_be_read = true };
         if (r == RQ_ETOOBIG)
                 refuse_too_large(ex, STATEMENTS_TOO_LARGE);
         else if (r < 0)

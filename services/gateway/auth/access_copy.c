@@ -1,7 +1,34 @@
 #include "auth/access_copy.h"
 
+#include <stdlib.h>
+
+struct access_loan {
+        unsigned holders; /* including the copy */
+        Rq__Catalog *message;
+};
+
+access_loan *access_copy_lend(access_copy *copy) {
+        if (copy->loan == NULL) {
+                if ((copy->loan = malloc(sizeof *copy->loan)) == NULL)
+                        return NULL;
+                *copy->loan = (access_loan) { .holders = 1, .message = copy->message };
+        }
+        copy->loan->holders++;
+        return copy->loan;
+}
+
+void access_loan_end(access_loan *loan) {
+        if (loan == NULL || --loan->holders > 0)
+                return;
+        rq__catalog__free_unpacked(loan->message, NULL);
+        free(loan);
+}
+
 void access_copy_done(access_copy *copy) {
-        rq__catalog__free_unpacked(copy->message, NULL);
+        if (copy->loan == NULL)
+                rq__catalog__free_unpacked(copy->message, NULL);
+        access_loan_end(copy->loan);
+        copy->loan = NULL;
         copy->message = NULL;
         copy->catalog = NULL;
 }

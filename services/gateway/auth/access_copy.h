@@ -16,6 +16,9 @@ typedef enum copy_state {
         COPY_DAMAGED, /* the store serves nothing: its data is being replaced or replayed, or is another cluster's */
 } copy_state;
 
+/* Keeps a catalog for other threads, even after the copy has replaced it. */
+typedef struct access_loan access_loan;
+
 typedef struct access_copy {
         /* NULL: none was read. Replaced at any return to the loop. While access control is off, it is read only on
          * demand. */
@@ -33,9 +36,14 @@ typedef struct access_copy {
         char damage[256];        /* with is_damaged: the text of a refusal */
 
         Rq__Catalog *message;    /* owns catalog */
+        access_loan *loan;       /* NULL: that has never been lent */
 } access_copy;
 
 void access_copy_done(access_copy *copy);
+
+/* Both on the loop. NULL: out of memory. */
+access_loan *access_copy_lend(access_copy *copy);
+void access_loan_end(access_loan *loan); /* accepts NULL */
 
 static inline uint64_t access_copy_index(const access_copy *copy) {
         return copy->catalog != NULL ? copy->catalog->index : 0;

@@ -40,6 +40,7 @@ access_order *access_order_free(access_order *o) {
                 explicit_bzero(o->token, sizeof o->token);
                 (void) rq_arena_free(o->arena);
                 free(o->change.operations);
+                free(o->effect);
         }
         free(o);
         return NULL;

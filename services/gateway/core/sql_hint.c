@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "base/assert.h"
 #include "base/sql_scan.h"
 
 static rq_bytes skip(rq_bytes s, size_t n) { return rq_bytes_of(s.data + n, s.size - n); }
@@ -14,19 +15,34 @@ static rq_bytes skip_blanks(rq_bytes s) {
 }
 
 /* Skips blanks, comments and empty statements. */
-static rq_bytes skip_nothing(rq_bytes s) {
-        size_t at = sql_scan_skip_space(s, 0);
-        while (at < s.size && s.data[at] == ';')
-                at = sql_scan_skip_space(s, at + 1);
+static inline rq_bytes skip_nothing(rq_bytes s) {
+        size_t at = 0;
+        while (at < s.size && !sql_scan_is_word(s.data[at])) {
+                const uint8_t c = s.data[at];
+                const size_t end = c == ';' || sql_scan_is_space(c) ? at + 1 : sql_scan_skip_blanks(s, at);
+                if (end == at)
+                        break;
+                at = end;
+        }
         return skip(s, at);
 }
 
 /* Takes the word at the start. */
-static rq_bytes take_word(rq_bytes *s) {
+static inline rq_bytes take_word(rq_bytes *s) {
         const size_t n = sql_scan_skip_word(*s, 0);
         rq_bytes word = rq_bytes_of(s->data, n);
         *s = skip(*s, n);
         return word;
+}
+
+/* As sql_word_is() for a keyword in lower case, without a call: a text may have millions of statements. */
+static inline bool is_keyword(rq_bytes word, const char *keyword) {
+        size_t i = 0;
+        if (word.size != strlen(keyword))
+                return false;
+        while (i < word.size && (word.data[i] | 0x20) == (uint8_t) keyword[i])
+                i++;
+        return i == word.size;
 }
 
 bool sql_is_empty(rq_bytes sql) { return skip_nothing(sql).size == 0; }
@@ -43,8 +59,8 @@ bool sql_may_be_read(rq_bytes sql) {
 bool sql_is_plain_read(rq_bytes sql) {
         rq_bytes rest = skip_nothing(sql);
         rq_bytes word = take_word(&rest);
-        return word.size == 0 || sql_word_is(word, "select") || sql_word_is(word, "values") ||
-               sql_word_is(word, "explain");
+        return word.size == 0 || is_keyword(word, "select") || is_keyword(word, "values") ||
+               is_keyword(word, "explain");
 }
 
 static bool is_on(rq_bytes value) {
@@ -128,30 +144,40 @@ static rq_bytes savepoint_name(rq_bytes rest) {
         return sql_word_is(word, "savepoint") ? next_word(&rest) : word;
 }
 
+static size_t skip_comments_or_symbol(rq_bytes sql, size_t at) {
+        const size_t end = sql_scan_skip_blanks(sql, at);
+        return end > at ? end : at + 1;
+}
+
 /* Returns what follows the statement at the start, from its semicolon on. In a trigger's body it ends
  * at the first one. */
-static rq_bytes skip_statement(rq_bytes rest) {
+static inline rq_bytes skip_statement(rq_bytes rest) {
         size_t at = 0;
         while ((at = sql_scan_skip_plain(rest, at)) < rest.size && rest.data[at] != ';')
-                at = rest.data[at] == '\0' ? rest.size : sql_scan(rest, at).end; /* SQLite stops at NUL */
+                if (rest.data[at] == '\0') /* SQLite stops there */
+                        at = rest.size;
+                else if (sql_scan_is_quote(rest.data[at]))
+                        at = sql_scan(rest, at).end;
+                else
+                        at = skip_comments_or_symbol(rest, at);
         return skip(rest, at);
 }
 
 /* Whether the text holds no other statement. */
 static bool is_alone(rq_bytes sql) { return skip_nothing(skip_statement(skip_nothing(sql))).size == 0; }
 
-static sql_move first_move(rq_bytes sql, rq_bytes *ret_name) {
-        rq_bytes rest = skip_nothing(sql), word = take_word(&rest);
+/* word: the first of a statement. rest: follows it. */
+static inline sql_move move_of(rq_bytes word, rq_bytes rest, rq_bytes *ret_name) {
         *ret_name = (rq_bytes) {0};
-        if (sql_word_is(word, "begin"))
+        if (is_keyword(word, "begin"))
                 return SQL_BEGIN;
-        if (sql_word_is(word, "commit") || sql_word_is(word, "end"))
+        if (is_keyword(word, "commit") || is_keyword(word, "end"))
                 return SQL_COMMIT;
-        if (sql_word_is(word, "savepoint") || sql_word_is(word, "release")) {
+        if (is_keyword(word, "savepoint") || is_keyword(word, "release")) {
                 *ret_name = savepoint_name(rest);
-                return sql_word_is(word, "savepoint") ? SQL_SAVEPOINT : SQL_RELEASE;
+                return is_keyword(word, "savepoint") ? SQL_SAVEPOINT : SQL_RELEASE;
         }
-        if (!sql_word_is(word, "rollback"))
+        if (!is_keyword(word, "rollback"))
                 return SQL_STAYS;
         word = next_word(&rest);
         if (sql_word_is(word, "transaction"))
@@ -163,8 +189,10 @@ static sql_move first_move(rq_bytes sql, rq_bytes *ret_name) {
 }
 
 sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name) {
-        const sql_move move = first_move(sql, ret_name);
-        if (move == SQL_STAYS || is_alone(sql))
+        rq_bytes rest = skip_nothing(sql);
+        const rq_bytes word = take_word(&rest);
+        const sql_move move = move_of(word, rest, ret_name);
+        if (move == SQL_STAYS || skip_nothing(skip_statement(rest)).size == 0)
                 return move;
         *ret_name = (rq_bytes) {0};
         return SQL_STAYS;
@@ -226,24 +254,29 @@ uint32_t sql_shape_hash(rq_bytes sql) {
         return hash;
 }
 
+/* sql: follows CREATE. */
 static bool makes_trigger(rq_bytes sql) {
-        if (!sql_word_is(next_word(&sql), "create"))
-                return false;
         const rq_bytes word = next_word(&sql);
         const bool is_temporary = sql_word_is(word, "temp") || sql_word_is(word, "temporary");
         return sql_word_is(is_temporary ? next_word(&sql) : word, "trigger");
 }
 
 bool sql_next_statement(sql_walk *w, rq_bytes *ret_at, sql_move *ret_move, rq_bytes *ret_name) {
-        for (w->rest = skip_nothing(w->rest); w->rest.size > 0; w->rest = skip_nothing(w->rest)) {
+        for (rq_bytes rest = skip_nothing(w->rest); rest.size > 0; rest = skip_nothing(rest)) {
                 const bool inside = w->in_trigger;
-                *ret_at = w->rest;
-                *ret_move = first_move(w->rest, ret_name);
-                w->in_trigger = inside ? *ret_move != SQL_COMMIT /* its END */ : makes_trigger(w->rest);
-                w->rest = skip_statement(w->rest);
-                if (!inside)
+                const rq_bytes at = rest, word = take_word(&rest);
+                const sql_move move = move_of(word, rest, ret_name);
+                w->in_trigger = inside ? move != SQL_COMMIT /* its END */
+                                       : is_keyword(word, "create") && makes_trigger(rest);
+                rest = skip_statement(rest);
+                *ret_at = at;
+                *ret_move = move;
+                if (!inside) {
+                        w->rest = rest;
                         return true;
+                }
         }
+        w->rest = skip(w->rest, w->rest.size);
         return false;
 }
 
@@ -274,19 +307,19 @@ bool sql_only_changes_rows(rq_bytes sql) {
 }
 
 bool sql_may_make_temporary(rq_bytes sql) {
-        if (sql.size == 0 || sql_only_changes_rows(sql))
-                return false;
-        const uint8_t *end = sql.data + sql.size;
-        for (const uint8_t *at = sql.data; end - at >= 4; at++)
-                if ((at[0] | 0x20) == 't' && (at[1] | 0x20) == 'e' && strncasecmp((const char *) at, "temp", 4) == 0)
-                        return true;
-        return false;
+        return sql.size > 0 && !sql_only_changes_rows(sql) && sql_mentions(sql, "temp");
 }
 
 bool sql_mentions(rq_bytes sql, const char *word) {
+        const uint32_t lower = 0x20202020;
         const size_t size = strlen(word);
-        for (size_t i = 0; i + size <= sql.size; i++)
-                if (strncasecmp((const char *) sql.data + i, word, size) == 0)
+        uint32_t start, here;
+        rq_assert(size >= sizeof start);
+        memcpy(&start, word, sizeof start);
+        for (size_t i = 0; i + size <= sql.size; i++) {
+                memcpy(&here, sql.data + i, sizeof here);
+                if ((here | lower) == (start | lower) && strncasecmp((const char *) sql.data + i, word, size) == 0)
                         return true;
+        }
         return false;
 }

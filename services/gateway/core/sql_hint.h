@@ -83,7 +83,7 @@ bool sql_only_changes_rows(rq_bytes sql);
  * takes a detour. */
 bool sql_may_make_temporary(rq_bytes sql);
 
-/* Whether the word occurs anywhere, in any case, even in a string or a longer word. */
+/* Whether the word, of at least four letters, occurs anywhere, in any case, even in a string or a longer word. */
 bool sql_mentions(rq_bytes sql, const char *word);
 
 #endif

@@ -8,37 +8,11 @@ enum { LOOK_AHEAD_MAX = 16 }; /* requests of a pipeline; behind that something f
 
 /* --- before they run ---------------------------------------------------------------- */
 
-bool pipeline_visit(const pipeline *p, bool (*visit)(const hrana_request *request, void *arg), void *arg) {
-        if (p->in.form != FORM_PIPELINE)
-                return p->in.sole_problem[0] == '\0' && visit(&p->in.sole, arg);
-        hrana_body rest = p->in.body;
-        rq_arena *arena = rq_arena_new();
-        hrana_request request;
-        char problem[HRANA_PROBLEM_BYTES];
-        bool good = arena != NULL, any = true;
-        while (good && any)
-                good = hrana_body_next(&rest, arena, &any, &request, problem) >= 0 &&
-                       (!any || (problem[0] == '\0' && visit(&request, arg)));
-        (void) rq_arena_free(arena);
-        return good;
-}
-
-static bool leaves_open(const hrana_request *request, void *arg) {
-        (void) arg;
-        return request->kind != HRANA_CLOSE;
-}
-
 bool pipeline_closes(pipeline *p) {
-        if (p->in.form == FORM_PIPELINE && !RQ_TAKE(p->knows_close, true))
-                p->has_close = !pipeline_visit(p, leaves_open, NULL);
-        return p->in.form == FORM_PIPELINE ? p->has_close : p->in.form != FORM_CURSOR;
+        return p->in.form == FORM_PIPELINE ? !pipeline_has(p, ALL_LEAVE_OPEN) : p->in.form != FORM_CURSOR;
 }
 
 static bool ends_stream(hrana_run *run) { return pipeline_closes(pipeline_of(run->work.client)); }
-
-static bool only_reads(const hrana_request *request, void *stream) { return hrana_request_only_reads(stream, request); }
-
-bool pipeline_only_reads(pipeline *p) { return pipeline_visit(p, only_reads, &p->stream); }
 
 /* --- requests, one after the other -------------------------------------------------- */
 

@@ -28,7 +28,6 @@ typedef struct pipeline {
         rq_buf base_url;         /* of a named database */
         rq_err err;              /* of putting results together */
         bool closed, inside;
-        bool knows_close, has_close; /* among its requests */
         bool again;              /* a request is done, and the next has not started */
 } pipeline;
 
@@ -47,10 +46,10 @@ pipeline *pipeline_new(exchange *ex, hrana_encoding encoding);
 /* For ex->on_free. */
 void pipeline_free(exchange *ex);
 
-/* Passes each request of the body to visit, before any has run. Returns false if visit does, or if a request cannot be
- * read. */
-bool pipeline_visit(const pipeline *p, bool (*visit)(const hrana_request *request, void *arg), void *arg);
-bool pipeline_only_reads(pipeline *p);
+static inline bool pipeline_has(pipeline *p, hrana_property property) {
+        return hrana_input_has(&p->in, property, &p->stream);
+}
+
 /* Whether the stream ends with this body. Also true if a request of a pipeline cannot be read. */
 bool pipeline_closes(pipeline *p);
 

@@ -3,7 +3,6 @@
 #include "base/cleanup.h"
 #include "cluster/idempotency.h"
 #include "feature_levels.h"
-#include "hrana/fingerprint.h"
 #include "hrana/look_ahead.h"
 #include "hrana/pipeline.h"
 #include "hrana/pipeline_answers.h"
@@ -34,7 +33,7 @@ static bool brings_its_texts(const hrana_request *request, void *stream) {
 /* Without its SQL a statement would be reported as failed, although the first attempt may have committed it. */
 static bool can_replay(const pipeline *p) {
         hrana_stream scratch = {0};
-        const bool can = !p->lost_texts || pipeline_visit(p, brings_its_texts, &scratch);
+        const bool can = !p->lost_texts || hrana_input_visit(&p->in, brings_its_texts, &scratch);
         hrana_stream_end(&scratch);
         return can;
 }
@@ -155,10 +154,8 @@ static void fence(exchange *ex) {
 static bool has_nothing_to_find(pipeline *p, unsigned attempt) {
         if (!p->is_open || attempt == 0)
                 return false;
-        return attempt == 1 || pipeline_only_reads(p);
+        return attempt == 1 || pipeline_has(p, ALL_ONLY_READ);
 }
-
-static bool add_to_fingerprint(const hrana_request *request, void *f) { return hrana_fingerprint_add(f, request) >= 0; }
 
 void pipeline_start(exchange *ex) {
         pipeline *p = pipeline_of(ex);
@@ -172,10 +169,9 @@ void pipeline_start(exchange *ex) {
                 hrana_refuse_busy(ex);
                 return;
         }
-        fingerprint requests = {0};
         const unsigned attempt = key.size > 0 && p->run.lock.named == NULL ? ex->op->attempt : 0;
-        if (has_key && attempt != 1 && pipeline_visit(p, add_to_fingerprint, &requests))
-                ex->op->key_use.request = fingerprint_value(&requests);
+        if (has_key && attempt != 1)
+                ex->op->key_use.request = hrana_input_fingerprint(&p->in);
         p->memory.use = ex->op->key_use;
         p->memory.for_0_3 = ex->gw->node.feature_level < SQL_RULES_0_4;
         p->memory.deadline_us = ex->op->has_deadline && !p->memory.for_0_3 ? ex->op->key_deadline_us : 0;

@@ -29,10 +29,10 @@ bool hrana_socket_take_input(hrana_socket *s) {
                                               s->parsed_bytes + s->texts.bytes);
 }
 
-void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message) {
+void hrana_socket_say(hrana_socket *s, rq_err r, rq_buf *message) {
         if (r >= 0)
-                websocket_send(s->ex->conn, s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY,
-                               rq_buf_bytes(message));
+                websocket_send_buffer(s->ex->conn, s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY,
+                                      message);
         else
                 hrana_socket_end(s, WEBSOCKET_TRY_LATER, "an answer can't be told: what the request did is not known");
 }

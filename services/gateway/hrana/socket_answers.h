@@ -43,7 +43,7 @@ void hrana_socket_end(hrana_socket *s, unsigned code, const char *why);
 bool hrana_socket_take_input(hrana_socket *s);
 
 /* r: of putting the message together. */
-void hrana_socket_say(hrana_socket *s, rq_err r, const rq_buf *message);
+void hrana_socket_say(hrana_socket *s, rq_err r, rq_buf *message);
 
 /* Sends the outcome of a request. */
 void hrana_socket_respond(hrana_socket *s, const hrana_request *request, rq_bytes answer);

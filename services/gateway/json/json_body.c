@@ -15,6 +15,8 @@ enum {
         NUMBER_BYTES       = 64,        /* longer literals take the slow way */
         IDLE_BYTES_MAX     = 64 * 1024, /* of scratch kept between bodies */
         FEW_KEYS           = 8,
+        HEAVY_BYTES        = 1024 * 1024,
+        HEAVY_KEYS         = 16 * 1024,
         MARK_BYTES         = 3,         /* of a byte order mark */
 };
 
@@ -114,11 +116,23 @@ static bool is_misplaced(json_body *b, const char *type, int *ret) {
 
 /* --- statements ------------------------------------------------------------- */
 
+/* False: problem is the text of a 400. */
+static bool is_utf8(rq_bytes text, char problem[static JSON_BODY_PROBLEM_BYTES]) {
+        char shown[UTF8_SHOWN_BYTES];
+        size_t valid = utf8_valid_prefix(text);
+        if (valid == text.size)
+                return true;
+        utf8_show(rq_bytes_of(text.data + valid, text.size - valid), shown);
+        (void) snprintf(problem, JSON_BODY_PROBLEM_BYTES, "the text of the request isn't UTF-8: it has the bytes%s; "
+                                                          "send text as UTF-8, other bytes as x'HEX'", shown);
+        return false;
+}
+
 /* Whether the string that was just read can be stored as it was meant. False: that has been said,
  * and *ret is what the callback returns. */
 static bool is_text(json_body *b, rq_bytes text, int *ret) {
         char problem[JSON_BODY_PROBLEM_BYTES], placed[JSON_BODY_PROBLEM_BYTES];
-        if (!b->reader.string.is_broken && json_body_is_text(text, problem))
+        if (!b->reader.string.is_broken && is_utf8(text, problem))
                 return true;
         (void) snprintf(placed, sizeof placed, "%.150s (string at line %llu, column %llu)",
                         b->reader.string.is_broken ? "a string has half a character: an escape \\ud800 to \\udfff "
@@ -556,16 +570,27 @@ static rq_bytes skip_mark(json_body *b, rq_bytes piece) {
         return piece;
 }
 
-bool json_body_is_text(rq_bytes text, char problem[static JSON_BODY_PROBLEM_BYTES]) {
-        char shown[UTF8_SHOWN_BYTES];
-        size_t valid = utf8_valid_prefix(text);
-        if (valid == text.size)
-                return true;
-        utf8_show(rq_bytes_of(text.data + valid, text.size - valid), shown);
-        (void) snprintf(problem, JSON_BODY_PROBLEM_BYTES, "the text of the request isn't UTF-8: it has the bytes%s; "
-                                                          "send text as UTF-8, other bytes as x'HEX'", shown);
-        return false;
+rq_err json_body_of_text(rq_bytes sql, rq_buf *out, json_body_result *ret_result) {
+        *ret_result = (json_body_result) {
+                .statement_count = 1,
+                .all_may_be_read = sql_may_be_read(sql),
+                .refused_pragma = sql_is_refused_pragma(sql),
+        };
+        return is_utf8(sql, ret_result->problem) ? statement_put(out, sql) : RQ_OK;
 }
+
+void json_body_take_text(json_body *b, rq_bytes sql) {
+        b->complete = true;
+        b->err = json_body_of_text(sql, b->out, &b->result);
+}
+
+bool json_body_is_heavy(const json_body *b) {
+        return !is_over(b) && (b->reader.string.text.size > HEAVY_BYTES || b->name.size > HEAVY_BYTES ||
+                               (b->place == IN_OBJECT && b->named_count > HEAVY_KEYS) ||
+                               (b->place == IN_BYTES && b->bytes.size > HEAVY_BYTES));
+}
+
+void json_body_move(json_body *b, rq_buf *out) { b->out = out; }
 
 rq_err json_body_feed(json_body *b, rq_bytes piece) {
         if (b->mark_bytes < MARK_BYTES)

@@ -31,8 +31,17 @@ rq_err json_body_begin(json_body *body, rq_buf *out);
 rq_err json_body_feed(json_body *body, rq_bytes piece);
 rq_err json_body_end(json_body *body, json_body_result *ret_result);
 
-/* Whether the text can be stored as it is. False: problem is the text of a 400. */
-bool json_body_is_text(rq_bytes text, char problem[static JSON_BODY_PROBLEM_BYTES]);
+/* Instead of json_body_feed(): the body is this SQL text. json_body_end() reports any error. */
+void json_body_take_text(json_body *body, rq_bytes sql);
+
+/* The same without a body. Errors: RQ_ENOMEM. */
+rq_err json_body_of_text(rq_bytes sql, rq_buf *out, json_body_result *ret_result);
+
+/* Whether the value or object that is being read is so large that its end takes more than a few milliseconds. */
+bool json_body_is_heavy(const json_body *body);
+
+/* *out of json_body_begin() has moved. */
+void json_body_move(json_body *body, rq_buf *out);
 
 /* To be called after json_body_begin(), instead of json_body_end(), when the client is gone. */
 void json_body_abandon(json_body *body);

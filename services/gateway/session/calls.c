@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/cleanup.h"
 #include "clash.h"
 #include "cluster/backend.h"
 #include "cluster/backend_results.h"
@@ -13,6 +14,8 @@
 #include "result_outline.h"
 #include "session/idle_transactions.h"
 #include "session/response_budget.h"
+
+enum { COPIED_BYTES_MAX = 1024 * 1024 }; /* of statements */
 
 /* The state of a call's exchange. */
 typedef struct caller {
@@ -293,7 +296,13 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         op->writes = c->kind == CALL_BEGIN ? c->writes : !c->may_be_read;
         if (c->in_session)
                 (void) operation_enter_session(ex, c->session);
-        const rq_err r = rq_buf_append_bytes(&op->statements, c->statements);
+        rq_err r = RQ_OK;
+        if (c->statements.size > COPIED_BYTES_MAX && c->buffer != NULL) {
+                rq_buf_done(&op->statements);
+                op->statements = RQ_TAKE(*c->buffer, (rq_buf) {0});
+        } else {
+                r = rq_buf_append_bytes(&op->statements, c->statements);
+        }
         if (r < 0 || c->key.size == 0)
                 return r;
         const transaction_key id = key_of(&c->transaction);

@@ -27,6 +27,7 @@ typedef struct call {
         call_kind kind;
         rq_uuid transaction;
         rq_bytes statements;   /* messages/statement.h */
+        rq_buf *buffer;        /* has exactly those, and is taken if it is large; NULL: they are copied */
         sql_begin_mode mode;   /* of the BEGIN that has started its transaction */
         bool writes;           /* CALL_BEGIN: the transaction is meant to write (cluster/writers.h) */
         bool may_be_read;      /* CALL_REQUEST: by the first words of all statements (core/sql_hint.h) */

@@ -4,7 +4,20 @@
 #include "core/sql_hint.h"
 #include "session/savepoints.h"
 
+enum { MISSED_BYTES_MAX = 8 * 1024 * 1024 };
+
 void cut_state_done(cut_state *state) { rq_buf_done(&state->savepoints); }
+
+/* A search that succeeds removes what it has passed. Those that fail could take quadratic time, so after many of them
+ * names are no longer looked up. Each is an error in SQLite, too. */
+static void end_savepoint(cut_state *s, rq_bytes name, bool stays) {
+        if (s->missed_bytes > MISSED_BYTES_MAX)
+                return;
+        if (!savepoints_end(&s->savepoints, name, stays))
+                s->missed_bytes += s->savepoints.size;
+        else if (s->savepoints.size == 0)
+                s->open = false;
+}
 
 /* Without memory a savepoint counts for none: then the store says what is wrong. */
 static void pass(cut_state *s, sql_move move, rq_bytes name) {
@@ -19,11 +32,8 @@ static void pass(cut_state *s, sql_move move, rq_bytes name) {
                         s->open |= savepoints_add(&s->savepoints, name) >= 0;
                 break;
         case SQL_RELEASE:
-                s->open &= !savepoints_is_oldest(&s->savepoints, name);
-                savepoints_end(&s->savepoints, name, false);
-                break;
         case SQL_ROLLBACK_TO:
-                savepoints_end(&s->savepoints, name, true);
+                end_savepoint(s, name, move == SQL_ROLLBACK_TO);
                 break;
         case SQL_COMMIT:
         case SQL_ROLLBACK:

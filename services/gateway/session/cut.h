@@ -10,6 +10,7 @@
 typedef struct cut_state {
         bool open;
         rq_buf savepoints;       /* as session.savepoints */
+        size_t missed_bytes; /* of savepoints that were searched in vain */
 } cut_state;
 
 void cut_state_done(cut_state *state);

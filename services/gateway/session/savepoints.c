@@ -33,11 +33,15 @@ static bool means(rq_bytes name, const uint8_t *stored) {
 
 /* The latest of this name; open->size: none is. */
 static size_t find(const rq_buf *open, rq_bytes name) {
-        size_t found = open->size;
-        for (size_t at = 0; at < open->size; at += strlen((const char *) open->data + at) + 1)
+        for (size_t end = open->size; end > 0;) {
+                size_t at = end - 1;
+                while (at > 0 && open->data[at - 1] != NAME_ENDS)
+                        at--;
                 if (means(name, open->data + at))
-                        found = at;
-        return found;
+                        return at;
+                end = at;
+        }
+        return open->size;
 }
 
 rq_err savepoints_add(rq_buf *open, rq_bytes name) {
@@ -56,8 +60,10 @@ rq_err savepoints_add(rq_buf *open, rq_bytes name) {
 
 bool savepoints_is_oldest(const rq_buf *open, rq_bytes name) { return open->size > 0 && find(open, name) == 0; }
 
-void savepoints_end(rq_buf *open, rq_bytes name, bool stays) {
+bool savepoints_end(rq_buf *open, rq_bytes name, bool stays) {
         const size_t at = find(open, name);
-        if (at < open->size)
-                open->size = stays ? at + strlen((const char *) open->data + at) + 1 : at;
+        if (at == open->size)
+                return false;
+        open->size = stays ? at + strlen((const char *) open->data + at) + 1 : at;
+        return true;
 }

@@ -14,7 +14,8 @@ rq_err savepoints_add(rq_buf *open, rq_bytes name); /* Errors: RQ_ENOMEM */
 /* Does the name mean the oldest? */
 bool savepoints_is_oldest(const rq_buf *open, rq_bytes name);
 
-/* Those after it end, and without stays it, too. */
-void savepoints_end(rq_buf *open, rq_bytes name, bool stays);
+/* Those after it end, and without stays it, too.
+ * False: none has this name. */
+bool savepoints_end(rq_buf *open, rq_bytes name, bool stays);
 
 #endif

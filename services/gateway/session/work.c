@@ -253,6 +253,7 @@ static void fill_call(session_work *w, call *c) {
         if (c->kind != CALL_REQUEST)
                 c->transaction = s->transaction;
         c->statements = rq_buf_bytes(&w->statements);
+        c->buffer = &w->statements;
         c->typed = w->protocol->typed;
         c->key = w->key;
         c->in_session = needs_state(w, c);

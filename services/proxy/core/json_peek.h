@@ -4,7 +4,8 @@
 
 #include "base/bytes.h"
 
-/* The string under a key of the outermost object, still escaped. Empty: there is none. */
+/* The string under a key of the outermost object, still escaped. Empty: there is none. Members that come before a
+ * large array or object are not found: a node sends its results first. */
 rq_bytes json_peek_member(rq_bytes document, const char *key);
 
 /* Whether a body of the HTTP API certainly has exactly one SQL statement: it is an array of one element, whose SQL has

@@ -12,6 +12,11 @@ rq_err hrana_proxy_new(proxy *p, hrana_proxy **ret_hrana) {
         if (h == NULL)
                 return RQ_ENOMEM;
         h->proxy = p;
+        const rq_err r = converter_init(&h->converter, p->loop, &p->buffers.memory);
+        if (r < 0) {
+                free(h);
+                return r;
+        }
         rq_random_bytes(&h->key, sizeof h->key);
         kept_texts_init(&h->kept, &p->buffers.memory);
         rq_list_init(&h->sockets);
@@ -26,6 +31,7 @@ rq_err hrana_proxy_new(proxy *p, hrana_proxy **ret_hrana) {
 hrana_proxy *hrana_proxy_free(hrana_proxy *h) {
         if (h == NULL)
                 return NULL;
+        converter_done(&h->converter);
         idle_transactions_done(h);
         kept_texts_done(&h->kept);
         free(h);

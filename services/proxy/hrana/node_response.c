@@ -70,8 +70,19 @@ static bool take_stream(node_response *r, char ret_baton[static BATON_BYTES]) {
         return take_members(r, &rest) && baton_copy(baton, ret_baton);
 }
 
-bool node_response_end(node_response *r, char ret_baton[static BATON_BYTES]) {
-        return begin_results(r) && take(r, "],") && take_stream(r, ret_baton);
+bool node_response_end(node_response *r) { return begin_results(r) && take(r, "],\"baton\":"); }
+
+bool node_response_baton(rq_bytes body, char ret_baton[static BATON_BYTES]) {
+        static const char start[] = "],\"baton\":"; /* no string has a bare quote */
+        for (size_t size = body.size; size > 0;) {
+                const uint8_t *bracket = memrchr(body.data, ']', size);
+                if (bracket == NULL)
+                        break;
+                size = (size_t) (bracket - body.data);
+                if (take(&(node_response) { .body = body, .at = size }, start))
+                        return take_stream(&(node_response) { .body = body, .at = size + 2 }, ret_baton);
+        }
+        return false;
 }
 
 bool node_response_cursor(rq_bytes body, char ret_baton[static BATON_BYTES], rq_bytes *ret_entries) {

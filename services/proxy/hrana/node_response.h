@@ -16,8 +16,11 @@ typedef struct node_response {
  * "is_autocommit", or nothing. */
 bool node_response_result(node_response *r, bool *ret_failed, rq_bytes *ret_value);
 
-/* The end of a pipeline, after its last result. */
-bool node_response_end(node_response *r, char ret_baton[static BATON_BYTES]);
+/* Whether a pipeline has no further result. */
+bool node_response_end(node_response *r);
+
+/* The baton of a pipeline. It comes last, so this looks only at the end of the body. */
+bool node_response_baton(rq_bytes body, char ret_baton[static BATON_BYTES]);
 
 /* A cursor. *ret_entries: whole lines. */
 bool node_response_cursor(rq_bytes body, char ret_baton[static BATON_BYTES], rq_bytes *ret_entries);

@@ -7,7 +7,6 @@
 #include "hrana/idle_transactions.h"
 #include "hrana/node_request.h"
 #include "hrana/node_response.h"
-#include "hrana/protobuf_answer.h"
 #include "hrana/results.h"
 #include "hrana/stream_call.h"
 #include "hrana/workspace.h"
@@ -24,6 +23,27 @@ typedef struct planned {
         uint16_t error_size; /* 0: it has succeeded, or is sent */
 } planned;
 
+/* The request body, converted for a node. */
+typedef struct converted {
+        char problem[JSON_TREE_PROBLEM_BYTES]; /* not empty: the body is invalid */
+        rq_buf members;      /* of the body for a node */
+        rq_buf plan;
+        bool has_edits;      /* it stores or closes SQL */
+        hrana_texts edited;  /* then replaces the stream's texts */
+        bool lacks_text;     /* a statement needs SQL that is not stored */
+        bool is_closed;
+        request_effect effect;
+} converted;
+
+_Static_assert((size_t) HRANA_PROBLEM_BYTES <= JSON_TREE_PROBLEM_BYTES, "a cursor's problem has the same buffer");
+
+typedef enum stream_state {
+        STREAM_UNREAD,  /* the body's baton is not known yet */
+        STREAM_NAMED,   /* position and texts_name are those of the baton */
+        STREAM_OPEN,
+        STREAM_EXPIRED,
+} stream_state;
+
 typedef struct pipeline {
         exchange ex;         /* the first member */
         hrana_proxy *hrana;
@@ -31,22 +51,39 @@ typedef struct pipeline {
         hrana_encoding encoding;
         bool is_cursor;
         stream_scope scope;
-        spool body;
+        spool body;          /* of the request, and later of a large response */
+        workspace space;     /* while it is queued, the loop leaves the pipeline alone */
+        stream_state state;
         stream_position position;
+        uint64_t texts_name; /* 0: the stream has no stored SQL */
         hrana_texts texts;
-        bool had_texts;      /* the baton names stored SQL */
         bool texts_expired;  /* the baton names stored SQL that is gone */
-        bool lacks_text;     /* a statement needs SQL that is not stored */
-        bool is_closed;
-        request_effect effect;
-        rq_buf plan;
+        converted request;
         quota_hold memory;   /* for all but the body */
         stream_call call;
+        struct {
+                call_response head; /* of one that waits in the workspace */
+                rq_buf fields;      /* likewise */
+                rq_bytes source;    /* the node's results or entries */
+                rq_buf out;
+        } response;
 } pipeline;
 
+static void converted_done(converted *c) {
+        rq_buf_done(&c->members);
+        rq_buf_done(&c->plan);
+        hrana_texts_done(&c->edited);
+        c->has_edits = c->lacks_text = c->is_closed = false;
+        c->effect = REQUEST_READS;
+}
+
+static size_t own_size(const pipeline *p) {
+        return sizeof *p + scope_size(&p->scope) + kept_texts_size(&p->texts) + p->request.plan.size;
+}
+
 static rq_err charge(pipeline *p) {
-        const size_t size = sizeof *p + scope_size(&p->scope) + kept_texts_size(&p->texts) + p->plan.size;
-        return budget_take(&p->hrana->proxy->buffers.memory, &p->memory, p->scope.account, size) ? RQ_OK : RQ_EFULL;
+        return budget_take(&p->hrana->proxy->buffers.memory, &p->memory, p->scope.account, own_size(p)) ? RQ_OK
+                                                                                                        : RQ_EFULL;
 }
 
 static void free_pipeline(pipeline *p) {
@@ -57,7 +94,9 @@ static void free_pipeline(pipeline *p) {
         scope_done(&p->scope);
         spool_done(&p->body);
         hrana_texts_done(&p->texts);
-        rq_buf_done(&p->plan);
+        converted_done(&p->request);
+        rq_buf_done(&p->response.fields);
+        rq_buf_done(&p->response.out);
         free(p);
 }
 
@@ -158,52 +197,81 @@ static rq_err keep_stream(pipeline *p, char sealed[static BATON_SEALED_BYTES], c
         return RQ_OK;
 }
 
-static rq_err put_results(const pipeline *p, node_response *from, rq_buf *out) {
+static rq_err put_results(const pipeline *p, rq_buf *out) {
+        const rq_buf *plan = &p->request.plan;
+        node_response from = { .body = p->response.source };
         rq_err r = hrana_put_begin(out, p->encoding);
-        for (size_t at = 0; at < p->plan.size && r >= 0;) {
+        for (size_t at = 0; at < plan->size && r >= 0;) {
                 planned request;
-                memcpy(&request, p->plan.data + at, sizeof request);
-                rq_bytes result = rq_bytes_of(p->plan.data + at + sizeof request, request.error_size);
+                memcpy(&request, plan->data + at, sizeof request);
+                rq_bytes result = rq_bytes_of(plan->data + at + sizeof request, request.error_size);
                 bool failed = request.error_size > 0;
                 at += sizeof request + request.error_size;
-                if (request.is_sent && !node_response_result(from, &failed, &result))
+                if (request.is_sent && !node_response_result(&from, &failed, &result))
                         return RQ_EPROTO;
                 r = hrana_put_result(out, p->encoding, (hrana_kind) request.kind, failed, result);
         }
+        return r >= 0 && !node_response_end(&from) ? RQ_EPROTO : r;
+}
+
+static rq_err convert_response(workspace *w) {
+        pipeline *p = RQ_LIST_ENTRY(w, pipeline, space);
+        const rq_err r = p->is_cursor ? hrana_put_entries(&p->response.out, p->encoding, p->response.source)
+                                      : put_results(p, &p->response.out);
+        if (r < 0)
+                rq_buf_done(&p->response.out);
         return r;
 }
 
-static void respond_results(pipeline *p, const call_response *response) {
-        RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
-        node_response from = { .body = response->body };
+/* Adds the baton, which a cursor has first. */
+static rq_err complete_response(pipeline *p, rq_buf *out) {
+        RQ_CLEANUP(rq_buf_done) rq_buf head = {0};
         char sealed[BATON_SEALED_BYTES];
         const char *baton;
-        if (put_results(p, &from, &out) < 0 || !node_response_end(&from, p->position.baton) ||
-            keep_stream(p, sealed, &baton) < 0 || hrana_put_end(&out, p->encoding, baton, NULL) < 0)
-                fail(p, &stream_response_lost);
-        else
-                respond(p, response, &out);
+        rq_err r = keep_stream(p, sealed, &baton);
+        if (r >= 0)
+                r = p->is_cursor ? hrana_put_cursor(&head, p->encoding, baton, NULL)
+                                 : hrana_put_end(out, p->encoding, baton, NULL);
+        return r >= 0 && p->is_cursor ? rq_buf_prepend(out, rq_buf_bytes(&head)) : r;
 }
 
-static rq_err put_entries(rq_buf *out, hrana_encoding encoding, rq_bytes lines) {
-        if (encoding == HRANA_JSON)
-                return rq_buf_append_bytes(out, lines);
-        rq_err r = RQ_OK;
-        while (lines.size > 0 && r >= 0)
-                r = hrana_protobuf_put_entry(out, 0, field_take(&lines, '\n'));
-        return r;
-}
-
-static void respond_entries(pipeline *p, const call_response *response) {
-        RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
-        char sealed[BATON_SEALED_BYTES];
-        const char *baton;
-        rq_bytes entries;
-        if (!node_response_cursor(response->body, p->position.baton, &entries) || keep_stream(p, sealed, &baton) < 0 ||
-            hrana_put_cursor(&out, p->encoding, baton, NULL) < 0 || put_entries(&out, p->encoding, entries) < 0)
+/* r: the result of convert_response(). */
+static void respond_converted(pipeline *p, const call_response *response, rq_err r) {
+        if (r < 0 || complete_response(p, &p->response.out) < 0)
                 fail(p, &stream_response_lost);
         else
-                respond(p, response, &out);
+                respond(p, response, &p->response.out);
+}
+
+static void on_response_converted(workspace *w) {
+        pipeline *p = RQ_LIST_ENTRY(w, pipeline, space);
+        if (w->is_abandoned)
+                free_pipeline(p);
+        else
+                respond_converted(p, &p->response.head, w->err);
+}
+
+static void queue_response(pipeline *p, const call_response *response) {
+        if (rq_buf_append_bytes(&p->response.fields, response->fields) < 0) {
+                fail(p, &stream_response_lost);
+                return;
+        }
+        p->body = spool_move(response->spool);
+        p->response.head = (call_response) { .status = response->status, .error = response->error,
+                                             .fields = rq_buf_bytes(&p->response.fields), .spool = &p->body };
+        p->space = (workspace) { .run = convert_response, .done = on_response_converted };
+        workspace_queue(&p->space, &p->hrana->converter, p->scope.account);
+}
+
+static void respond_success(pipeline *p, const call_response *response) {
+        p->response.source = response->body;
+        if (p->is_cursor ? !node_response_cursor(response->body, p->position.baton, &p->response.source)
+                         : !node_response_baton(response->body, p->position.baton))
+                fail(p, &stream_response_lost);
+        else if (response->body.size + p->request.plan.size > WORKSPACE_LOOP_RESPONSE_BYTES)
+                queue_response(p, response);
+        else
+                respond_converted(p, response, convert_response(&p->space));
 }
 
 static void on_done(void *arg, const call_response *response, const stream_failure *failure) {
@@ -217,150 +285,200 @@ static void on_done(void *arg, const call_response *response, const stream_failu
         p->scope.accepted_us = response->status == 200 ? exchange_started_us(p->conn) : 0;
         if (response->status != 200)
                 respond_refusal(p, response);
-        else if (p->is_cursor)
-                respond_entries(p, response);
         else
-                respond_results(p, response);
+                respond_success(p, response);
 }
 
 /* --- requests --------------------------------------------------------------------------- */
 
 /* refusal: NULL if the request succeeds or is sent. */
-static rq_err add_to_plan(pipeline *p, hrana_kind kind, bool is_sent, const hrana_texts_refusal *refusal) {
+static rq_err add_to_plan(rq_buf *plan, hrana_kind kind, bool is_sent, const hrana_texts_refusal *refusal) {
         RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
         rq_err r = RQ_OK;
         if (refusal != NULL)
                 r = hrana_error_append_text(&error, rq_bytes_text(refusal->text), refusal->code, refusal->error);
         const planned request = { .kind = (uint8_t) kind, .is_sent = is_sent, .error_size = (uint16_t) error.size };
         if (r >= 0)
-                r = rq_buf_append(&p->plan, &request, sizeof request);
+                r = rq_buf_append(plan, &request, sizeof request);
         if (r >= 0)
-                r = rq_buf_append_bytes(&p->plan, rq_buf_bytes(&error));
-        return r >= 0 && p->plan.size > PLAN_BYTES_MAX ? RQ_ETOOBIG : r;
+                r = rq_buf_append_bytes(plan, rq_buf_bytes(&error));
+        return r >= 0 && plan->size > PLAN_BYTES_MAX ? RQ_ETOOBIG : r;
 }
 
-static rq_err take_request(pipeline *p, workspace *w, const hrana_request *request, const char *problem,
-                           rq_buf *members) {
-        if (problem[0] != '\0' || p->is_closed)
-                return add_to_plan(p, request->kind, false,
+static const hrana_texts *texts_of(const pipeline *p) { return p->request.has_edits ? &p->request.edited : &p->texts; }
+
+/* Changes a copy, because the conversion may start again. */
+static rq_err edit_texts(pipeline *p, const hrana_request *request) {
+        converted *c = &p->request;
+        const hrana_texts_refusal *refusal = NULL;
+        if (!c->has_edits && (p->texts.bytes > workspace_output_max(&p->space, 0) ||
+                              hrana_texts_copy(&p->texts, &c->edited) < 0))
+                return RQ_ENOMEM;
+        c->has_edits = true;
+        if (request->kind == HRANA_STORE_SQL)
+                refusal = hrana_texts_store_request(&c->edited, &request->statement.sql);
+        else
+                hrana_texts_forget(&c->edited, request->statement.sql.id);
+        return add_to_plan(&c->plan, request->kind, false, refusal);
+}
+
+static rq_err take_request(pipeline *p, const hrana_request *request, const char *problem) {
+        converted *c = &p->request;
+        if (problem[0] != '\0' || c->is_closed)
+                return add_to_plan(&c->plan, request->kind, false,
                                    &(hrana_texts_refusal) { problem[0] != '\0' ? problem : "the stream is closed",
                                                             PROTOCOL_ERROR, ERROR_INVALID_REQUEST });
-        if (request->kind == HRANA_STORE_SQL)
-                return add_to_plan(p, request->kind, false,
-                                   hrana_texts_store_request(&p->texts, &request->statement.sql));
-        if (request->kind == HRANA_CLOSE_SQL) {
-                hrana_texts_forget(&p->texts, request->statement.sql.id);
-                return add_to_plan(p, request->kind, false, NULL);
-        }
-        p->is_closed = request->kind == HRANA_CLOSE;
-        p->lacks_text |= p->texts_expired && node_request_lacks_text(&p->texts, request);
-        rq_err r = members->data[members->size - 1] == '[' ? RQ_OK : rq_buf_append_text(members, ",");
+        if (request->kind == HRANA_STORE_SQL || request->kind == HRANA_CLOSE_SQL)
+                return edit_texts(p, request);
+        c->is_closed = request->kind == HRANA_CLOSE;
+        c->lacks_text |= p->texts_expired && node_request_lacks_text(texts_of(p), request);
+        rq_err r = c->members.data[c->members.size - 1] == '[' ? RQ_OK : rq_buf_append_text(&c->members, ",");
         if (r >= 0)
-                r = node_request_put(members, workspace_output_max(w, p->plan.size), &p->texts, request);
+                r = node_request_put(&c->members, workspace_output_max(&p->space, c->plan.size), texts_of(p), request);
         if (r >= 0)
-                p->effect = node_request_effect(&p->texts, request, p->effect);
-        return r < 0 ? r : add_to_plan(p, request->kind, true, NULL);
+                c->effect = node_request_effect(texts_of(p), request, c->effect);
+        return r < 0 ? r : add_to_plan(&c->plan, request->kind, true, NULL);
 }
 
-static rq_err take_requests(pipeline *p, workspace *w, hrana_body *body, rq_buf *members) {
+static rq_err take_requests(pipeline *p, hrana_body *body) {
+        converted *c = &p->request;
         char problem[HRANA_PROBLEM_BYTES];
         hrana_request request;
         bool any = true;
-        rq_err r = rq_buf_append_text(members, "\"requests\":[");
+        rq_err r = rq_buf_append_text(&c->members, "\"requests\":[");
         while (r >= 0 && any) {
-                workspace_note_output(w, members->size + p->plan.size + p->texts.bytes);
-                r = hrana_body_next(body, w->arena, &any, &request, problem);
+                workspace_note_output(&p->space, c->members.size + c->plan.size + c->edited.bytes);
+                r = hrana_body_next(body, p->space.arena, &any, &request, problem);
                 if (r >= 0 && any)
-                        r = take_request(p, w, &request, problem, members);
+                        r = take_request(p, &request, problem);
         }
-        return r < 0 ? r : rq_buf_append_text(members, "]");
+        return r < 0 ? r : rq_buf_append_text(&c->members, "]");
 }
 
-static rq_err take_batch(pipeline *p, workspace *w, const hrana_body *body, rq_buf *members,
-                         char problem[static HRANA_PROBLEM_BYTES]) {
+static rq_err take_batch(pipeline *p, const hrana_body *body) {
+        converted *c = &p->request;
         hrana_request request;
-        rq_err r = hrana_body_batch(body, w->arena, &request, problem);
-        if (r < 0 || problem[0] != '\0')
+        rq_err r = hrana_body_batch(body, p->space.arena, &request, c->problem);
+        if (r < 0 || c->problem[0] != '\0')
                 return r;
-        p->lacks_text = p->texts_expired && node_request_lacks_text(&p->texts, &request);
-        r = rq_buf_append_text(members, "\"batch\":");
+        c->lacks_text = p->texts_expired && node_request_lacks_text(&p->texts, &request);
+        r = rq_buf_append_text(&c->members, "\"batch\":");
         if (r >= 0)
-                r = node_request_put_batch(members, workspace_output_max(w, 0), &p->texts, &request);
+                r = node_request_put_batch(&c->members, workspace_output_max(&p->space, 0), &p->texts, &request);
         if (r >= 0)
-                p->effect = node_request_effect(&p->texts, &request, p->effect);
+                c->effect = node_request_effect(&p->texts, &request, c->effect);
         return r;
 }
 
-/* A client with its own Idempotency-Key may send a baton again, after a lost response. */
-static bool open_stream(pipeline *p, rq_bytes baton) {
-        hrana_proxy *h = p->hrana;
-        uint64_t name;
+static stream_state read_baton(pipeline *p, rq_bytes baton) {
+        const rq_hash_key *key = &p->hrana->key;
         if (baton.size == 0)
-                return true;
-        if (!baton_open(&h->key, scope_owner(&p->scope, &h->key), baton, &p->position, &name))
-                return false;
+                return STREAM_OPEN;
+        return baton_open(key, scope_owner(&p->scope, key), baton, &p->position, &p->texts_name) ? STREAM_NAMED
+                                                                                                 : STREAM_EXPIRED;
+}
+
+/* On the loop. A client with its own Idempotency-Key may send a baton again, after a lost response. */
+static void open_stream(pipeline *p) {
+        hrana_proxy *h = p->hrana;
         idle_transactions_remove(h, &p->position);
-        p->had_texts = name != 0;
-        p->texts_expired = name != 0 && !kept_texts_take(&h->kept, name, rq_clock_mono_us(), &p->texts);
-        return !p->texts_expired || http_conn_request(p->conn)->idempotency_key.size > 0;
+        p->state = STREAM_OPEN;
+        if (p->texts_name == 0)
+                return;
+        p->texts_expired = !kept_texts_take(&h->kept, p->texts_name, rq_clock_mono_us(), &p->texts);
+        budget_charge(&h->proxy->buffers.memory, &p->memory, p->scope.account, own_size(p));
+        if (p->texts_expired && http_conn_request(p->conn)->idempotency_key.size == 0)
+                p->state = STREAM_EXPIRED;
+}
+
+/* The thread cannot get at the stream's stored SQL. It stops, and starts again once the loop has opened the stream. */
+static bool awaits_texts(const pipeline *p) { return p->state == STREAM_NAMED && p->texts_name != 0; }
+
+static rq_err convert_request(workspace *w) {
+        pipeline *p = RQ_LIST_ENTRY(w, pipeline, space);
+        converted *c = &p->request;
+        hrana_body body;
+        rq_err r = hrana_body_open(w->arena, p->encoding, spool_bytes(&p->body), &body, c->problem);
+        if (r >= 0 && c->problem[0] == '\0' && !p->is_cursor && !body.is_pipeline)
+                (void) strcpy(c->problem, "the body is to be {\"baton\":...,\"requests\":[...]}");
+        if (r < 0 || c->problem[0] != '\0')
+                return r;
+        if (p->state == STREAM_UNREAD)
+                p->state = read_baton(p, body.baton);
+        if (p->state == STREAM_NAMED && !w->is_queued)
+                open_stream(p);
+        if (p->state == STREAM_EXPIRED || awaits_texts(p))
+                return RQ_OK;
+        r = p->is_cursor ? take_batch(p, &body) : take_requests(p, &body);
+        if (r < 0)
+                converted_done(c);
+        return r;
+}
+
+static rq_err send_request(pipeline *p) {
+        converted *c = &p->request;
+        if (c->has_edits) {
+                hrana_texts_done(&p->texts);
+                p->texts = RQ_TAKE(c->edited, (hrana_texts) {0});
+        }
+        spool_done(&p->body);
+        if (!c->is_closed) /* a transaction whose new baton nobody gets would keep the write lock */
+                http_conn_detect_close(p->conn);
+        const rq_err r = charge(p);
+        return r < 0 ? r : stream_call_start(&p->call, &p->position, p->is_cursor, c->effect, &c->members);
 }
 
 static bool may_end(const pipeline *p) {
-        return p->effect != REQUEST_MAY_WRITE && (p->effect == REQUEST_MAY_COMMIT || p->is_closed) &&
+        const converted *c = &p->request;
+        return c->effect != REQUEST_MAY_WRITE && (c->effect == REQUEST_MAY_COMMIT || c->is_closed) &&
                (p->position.baton[0] != '\0' || p->scope.is_session_url);
 }
 
-static void send_stream(pipeline *p, workspace *w, hrana_body *body) {
+static void take_converted(pipeline *p) {
         static const stream_failure cannot_replay = {
                 409, ERROR_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN",
                 "this request may have been received before under this Idempotency-Key, but the SQL that its stream "
                 "had stored is gone. Send it again with the same key and baton, and with \"sql\" in place of each "
                 "\"sql_id\"",
         };
-        RQ_CLEANUP(rq_buf_done) rq_buf members = {0};
-        char problem[HRANA_PROBLEM_BYTES] = "";
-        rq_err r = p->is_cursor ? take_batch(p, w, body, &members, problem) : take_requests(p, w, body, &members);
-        r = workspace_explain(w, r);
-        workspace_close(w);
-        spool_done(&p->body);
-        if (r >= 0)
-                r = charge(p);
+        rq_err r = p->space.err;
         /* A refusal would lose the stored SQL. */
-        if (!may_end(p) && !p->had_texts && !exchange_keeps_connection(p->hrana->proxy, p->conn)) {
+        if (!may_end(p) && p->texts_name == 0 && !exchange_keeps_connection(p->hrana->proxy, p->conn))
+                free_pipeline(p);
+        else if (r >= 0 && p->request.problem[0] != '\0')
+                refuse_invalid(p, p->request.problem);
+        else if (r >= 0 && p->state == STREAM_EXPIRED)
+                refuse_expired(p);
+        else if (r >= 0 && p->request.lacks_text)
+                fail(p, &cannot_replay);
+        else if (r < 0 || (r = send_request(p)) < 0)
+                refuse_unbuffered(p, r);
+}
+
+static void on_request_converted(workspace *w) {
+        pipeline *p = RQ_LIST_ENTRY(w, pipeline, space);
+        const bool is_incomplete = awaits_texts(p);
+        if (w->is_abandoned) {
                 free_pipeline(p);
                 return;
         }
-        if (!p->is_closed) /* a transaction whose new baton nobody gets would keep the write lock */
-                http_conn_detect_close(p->conn);
-        if (r >= 0 && problem[0] == '\0' && !p->lacks_text)
-                r = stream_call_start(&p->call, &p->position, p->is_cursor, p->effect, rq_buf_bytes(&members));
-        if (r < 0)
-                refuse_unbuffered(p, r);
-        else if (problem[0] != '\0')
-                refuse_invalid(p, problem);
-        else if (p->lacks_text)
-                fail(p, &cannot_replay);
+        if (p->state == STREAM_NAMED)
+                open_stream(p);
+        if (is_incomplete && p->state == STREAM_OPEN)
+                workspace_queue(w, &p->hrana->converter, p->scope.account);
+        else
+                take_converted(p);
 }
 
 static void on_complete(exchange *ex) {
         pipeline *p = (pipeline *) ex;
-        char problem[JSON_TREE_PROBLEM_BYTES];
-        hrana_body body;
-        workspace w;
-        rq_err r = workspace_open(&w, &p->hrana->proxy->buffers.memory, p->body.size);
-        if (r >= 0)
-                r = hrana_body_open(w.arena, p->encoding, spool_bytes(&p->body), &body, problem);
-        if (r < 0)
-                refuse_unbuffered(p, workspace_explain(&w, r));
-        else if (problem[0] != '\0')
-                refuse_invalid(p, problem);
-        else if (!p->is_cursor && !body.is_pipeline)
-                refuse_invalid(p, "the body is to be {\"baton\":...,\"requests\":[...]}");
-        else if (!open_stream(p, body.baton))
-                refuse_expired(p);
+        p->space.run = convert_request;
+        p->space.done = on_request_converted;
+        p->space.source_bytes = p->body.size;
+        if (workspace_try(&p->space))
+                take_converted(p);
         else
-                send_stream(p, &w, &body);
-        workspace_close(&w);
+                workspace_queue(&p->space, &p->hrana->converter, p->scope.account);
 }
 
 static void on_body(exchange *ex, rq_bytes piece) {
@@ -370,7 +488,13 @@ static void on_body(exchange *ex, rq_bytes piece) {
                 refuse_unbuffered(p, r);
 }
 
-static void on_gone(exchange *ex) { free_pipeline((pipeline *) ex); }
+static void on_gone(exchange *ex) {
+        pipeline *p = (pipeline *) ex;
+        if (p->space.is_queued)
+                workspace_abandon(&p->space);
+        else
+                free_pipeline(p);
+}
 
 void pipeline_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         static const exchange_events events = { .on_body = on_body, .on_complete = on_complete, .on_gone = on_gone };

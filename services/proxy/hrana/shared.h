@@ -4,12 +4,14 @@
 
 #include "base/keyed_hash.h"
 #include "hrana/kept_texts.h"
+#include "hrana/workspace.h"
 #include "state/proxy.h"
 
 typedef struct hrana_proxy {
         proxy *proxy;
         rq_hash_key key;  /* seals batons; a restart invalidates them */
         kept_texts kept;
+        converter converter;
         rq_list sockets;
         rq_table idle_by_key; /* idle_transactions.h */
         fair_queue idle_by_age;

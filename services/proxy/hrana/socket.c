@@ -24,9 +24,10 @@ static const stream_failure misplaced = {
 
 /* Sends a pipeline without requests. Its status tells whether the node accepts the header lines and the URL. */
 static rq_err start_check(client_socket *s, stream_call_done *done) {
+        rq_buf members = {0};
         s->check.done = done;
-        return stream_call_start(&s->check, &(stream_position) {0}, false, REQUEST_READS,
-                                 rq_bytes_text("\"requests\":[]"));
+        const rq_err r = rq_buf_append_text(&members, "\"requests\":[]");
+        return r < 0 ? r : stream_call_start(&s->check, &(stream_position) {0}, false, REQUEST_READS, &members);
 }
 
 /* --- hello ------------------------------------------------------------------------------ */
@@ -53,9 +54,8 @@ static void refuse_hello(client_socket *s, const call_response *response, const 
 
 /* As on a node, a socket never follows a name to a newer database. */
 static void bind_database(client_socket *s, const call_response *response) {
-        node_response from = { .body = response->body };
         stream_position start = {0};
-        if (s->start.baton[0] == '\0' && !s->scope.is_session_url && node_response_end(&from, start.baton) &&
+        if (s->start.baton[0] == '\0' && !s->scope.is_session_url && node_response_baton(response->body, start.baton) &&
             database_mark_of(rq_bytes_text(start.baton)) != 0 && baton_is_portable(start.baton))
                 s->start = start;
 }
@@ -152,31 +152,72 @@ static void take_hello(client_socket *s, rq_bytes token) {
 
 /* --- messages --------------------------------------------------------------------------- */
 
-static void take_message(client_socket *s, rq_bytes text) {
-        workspace w;
-        hrana_message message;
-        bool is_readable = false;
-        rq_err r = workspace_open(&w, &s->hrana->proxy->buffers.memory, text.size);
-        if (r >= 0)
-                r = hrana_message_read(w.arena, s->encoding, text, &message, &is_readable);
-        if (workspace_explain(&w, r) == RQ_ETOOBIG)
+/* Owns what the thread reads, because the socket may end first. */
+typedef struct large_input {
+        socket_input in;
+        client_socket *socket; /* not valid once the workspace is abandoned; the stored SQL then belongs to this */
+        client_budget *budget;
+        rq_buf frames;
+        quota_hold memory;
+} large_input;
+
+static void take_input(client_socket *s, socket_input *in) {
+        const hrana_message *message = &in->message;
+        if (!in->is_parsed && in->space.err == RQ_ETOOBIG)
                 socket_end(s, WEBSOCKET_TOO_BIG, "a message has too many values: send fewer at a time");
-        else if (r < 0)
+        else if (!in->is_parsed || (message->kind == HRANA_HELLO && in->space.err < 0))
                 socket_end_overloaded(s, no_memory);
-        else if (!is_readable)
+        else if (!in->is_readable)
                 socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                            s->encoding == HRANA_JSON ? "a message isn't JSON" : "a message isn't Protobuf");
-        else if (message.kind == HRANA_HELLO)
-                take_hello(s, message.token);
-        else if (message.kind == HRANA_UNKNOWN || !s->is_greeted)
+        else if (message->kind == HRANA_HELLO)
+                take_hello(s, message->token);
+        else if (message->kind == HRANA_UNKNOWN || !s->is_greeted)
                 socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                            s->is_greeted ? "a message is a hello or a request" : "the first message is a hello");
         else
-                socket_streams_take(s, &w, &message);
-        workspace_close(&w);
-        if (text.size > BUDGET_SMALL_BYTES)
-                (void) socket_charge(s, &s->frame_bytes, websocket_shrink(&s->frames));
-        socket_streams_send(s);
+                socket_streams_take(s, in);
+        rq_buf_done(&in->content);
+}
+
+static void on_converted(workspace *w) {
+        RQ_CLEANUP(rq_freep) large_input *large = RQ_LIST_ENTRY(w, large_input, in.space);
+        client_socket *s = large->socket;
+        rq_buf_done(&large->frames);
+        budget_release(large->budget, &large->memory);
+        if (w->is_abandoned) {
+                hrana_texts_done(&large->in.texts);
+                rq_buf_done(&large->in.content);
+                return;
+        }
+        socket_enter(s);
+        s->converting = NULL;
+        take_input(s, &large->in);
+        socket_leave(s);
+}
+
+static void queue_input(client_socket *s, const socket_input *in) {
+        large_input *large = malloc(sizeof *large);
+        rq_buf frames;
+        if (large == NULL || websocket_detach(&s->frames, in->text, &frames) < 0) {
+                free(large);
+                socket_end_overloaded(s, no_memory);
+                return;
+        }
+        *large = (large_input) { .in = *in, .socket = s, .budget = &s->hrana->proxy->buffers.memory, .frames = frames };
+        (void) socket_charge(s, &s->frame_bytes, websocket_shrink(&s->frames));
+        budget_charge(large->budget, &large->memory, s->scope.account, sizeof *large + frames.size);
+        s->converting = large;
+        workspace_queue(&large->in.space, &s->hrana->converter, s->scope.account);
+}
+
+static void take_message(client_socket *s, rq_bytes text) {
+        socket_input in = { .space = { .run = socket_input_convert, .done = on_converted, .source_bytes = text.size },
+                            .encoding = s->encoding, .text = text, .texts = s->texts };
+        if (workspace_try(&in.space))
+                take_input(s, &in);
+        else
+                queue_input(s, &in);
 }
 
 static void take_frame(client_socket *s, websocket_kind kind, rq_bytes text) {
@@ -192,8 +233,8 @@ static void take_frame(client_socket *s, websocket_kind kind, rq_bytes text) {
 }
 
 static bool takes_messages(client_socket *s) {
-        return !socket_is_blocked(s) && s->check.call == NULL && s->waiting_count < HRANA_SOCKET_REQUESTS_MAX &&
-               s->waiting_bytes.amount < WAITING_BYTES_MAX;
+        return !socket_is_blocked(s) && s->check.call == NULL && s->converting == NULL &&
+               s->waiting_count < HRANA_SOCKET_REQUESTS_MAX && s->waiting_bytes.amount < WAITING_BYTES_MAX;
 }
 
 static size_t unread_bytes(const client_socket *s) {
@@ -228,7 +269,10 @@ static void free_socket(client_socket *s) {
         (void) socket_charge(s, &s->text_bytes, 0);
         (void) socket_charge(s, &s->own_bytes, 0);
         rq_list_remove(&s->node);
-        hrana_texts_done(&s->texts);
+        if (s->converting != NULL)
+                workspace_abandon(&s->converting->in.space);
+        else
+                hrana_texts_done(&s->texts);
         websocket_done(&s->frames);
         scope_done(&s->scope);
         rq_buf_done(&s->suspect);
@@ -236,7 +280,7 @@ static void free_socket(client_socket *s) {
 }
 
 static bool is_idle(const client_socket *s) {
-        return s->check.call == NULL && unread_bytes(s) == 0 && socket_streams_are_idle(s);
+        return s->check.call == NULL && s->converting == NULL && unread_bytes(s) == 0 && socket_streams_are_idle(s);
 }
 
 static void on_leave(client_socket *s) {

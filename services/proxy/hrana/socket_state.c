@@ -66,13 +66,12 @@ void socket_end_overloaded(client_socket *s, const char *why) {
         socket_end(s, WEBSOCKET_TRY_LATER, strcmp(name, DEFAULT_DATABASE_NAME) == 0 ? why : text);
 }
 
-void socket_send(client_socket *s, rq_err r, const rq_buf *message) {
+void socket_send(client_socket *s, rq_err r, rq_buf *message) {
         if (r < 0)
                 socket_end(s, WEBSOCKET_TRY_LATER,
                            "a response could not be encoded: the request may have taken effect");
         else if (s->conn != NULL)
-                websocket_send(s->conn, s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY,
-                               rq_buf_bytes(message));
+                websocket_send_buffer(s->conn, s->encoding == HRANA_JSON ? WEBSOCKET_TEXT : WEBSOCKET_BINARY, message);
 }
 
 void socket_respond(client_socket *s, const hrana_request *request, rq_bytes result) {

@@ -27,6 +27,7 @@ struct client_socket {
         rq_buf suspect;       /* /databases/SEGMENT, if the path's first segment may be a database's name */
         stream_position start; /* of new streams. Its baton binds them to the named database of the first hello */
         websocket frames;
+        struct large_input *converting; /* no other message is taken meanwhile; NULL: none */
         quota_hold own_bytes, frame_bytes, text_bytes, stream_bytes, waiting_bytes;
         bool is_upgraded, is_greeted;
         bool is_held;         /* nothing starts until the client has read */
@@ -34,7 +35,6 @@ struct client_socket {
 
         hrana_texts texts;
         rq_list streams;
-        struct socket_stream *due; /* has queued a request, and has not tried to send it yet */
         uint32_t stream_count, waiting_count;
         uint32_t lost_sequels; /* for the nodes: common/hrana/relayed.h */
 };
@@ -54,8 +54,8 @@ void socket_end_refused(client_socket *s, const holding_loss *loss);
 /* Ends it because memory is short, and names the database. A close frame cuts a long reason. */
 void socket_end_overloaded(client_socket *s, const char *why);
 
-/* r: the result of encoding the message. */
-void socket_send(client_socket *s, rq_err r, const rq_buf *message);
+/* r: the result of encoding the message, whose buffer may be taken. */
+void socket_send(client_socket *s, rq_err r, rq_buf *message);
 
 /* Send the outcome of a request. error: as JSON. */
 void socket_respond(client_socket *s, const hrana_request *request, rq_bytes result);

@@ -3,7 +3,6 @@
 #include "base/cleanup.h"
 #include "cluster/recheck.h"
 #include "core/header_lines.h"
-#include "hrana/node_request.h"
 #include "hrana/node_response.h"
 #include "hrana/relayed.h"
 
@@ -15,12 +14,24 @@ typedef struct waiting_request {
         size_t charged_bytes;  /* its part of the socket's waiting_bytes */
 } waiting_request;
 
+/* The message that a node's response, or a part of a cursor's entries, becomes. */
+typedef struct socket_output {
+        workspace space;
+        struct socket_stream *stream; /* not valid once the workspace is abandoned */
+        hrana_encoding encoding;
+        hrana_request request;
+        spool source;
+        size_t entries_at;
+        rq_buf message;
+} socket_output;
+
 typedef struct socket_stream {
         rq_list node;
         client_socket *socket;
         int32_t id;
         stream_position position;
         stream_call call;      /* for the first request */
+        socket_output *converting; /* the large response to that request; NULL: none */
         waiting_request *first, *last;
         /* A call has failed, and the stream's state is unknown. The client may have sent statements that rely on it. */
         bool is_broken;
@@ -85,6 +96,8 @@ static void free_stream(socket_stream *stream) {
         RQ_CLEANUP(rq_buf_done) rq_buf members = {0};
         client_socket *s = stream->socket;
         stream_call_cancel(&stream->call);
+        if (stream->converting != NULL)
+                workspace_abandon(&stream->converting->space);
         if (baton_has_transaction(stream->position.baton) && rq_buf_append_text(&members, STREAM_CLOSE_MEMBERS) >= 0 &&
             put_relay(stream, &members) >= 0)
                 stream_call_discard(s->hrana, &s->scope, &stream->position, rq_buf_bytes(&members));
@@ -95,6 +108,81 @@ static void free_stream(socket_stream *stream) {
         s->stream_count--;
         (void) socket_charge(s, &s->stream_bytes, s->stream_count * sizeof *stream);
         free(stream);
+}
+
+/* --- messages with results -------------------------------------------------------------- */
+
+static void advance(socket_stream *stream);
+static void break_stream(socket_stream *stream, const call_response *response, const stream_failure *failure);
+
+static rq_err put_result(socket_output *out) {
+        node_response from = { .body = spool_bytes(&out->source) };
+        rq_bytes result;
+        bool failed;
+        if (!node_response_result(&from, &failed, &result) || !node_response_end(&from))
+                return RQ_EINVAL;
+        return failed ? hrana_message_response_error(&out->message, out->encoding, out->request.id, result)
+                      : hrana_message_response(&out->message, out->encoding, &out->request, result);
+}
+
+/* Errors: RQ_EINVAL: the node's response has another form; those of the encoder. */
+static rq_err convert_output(workspace *w) {
+        socket_output *out = RQ_LIST_ENTRY(w, socket_output, space);
+        size_t at = out->entries_at;
+        const rq_err r = out->request.kind != HRANA_FETCH_CURSOR
+                                 ? put_result(out)
+                                 : hrana_message_entries(&out->message, out->encoding, &out->request,
+                                                         spool_bytes(&out->source), &at);
+        if (r < 0)
+                rq_buf_done(&out->message);
+        else
+                out->entries_at = at;
+        return r;
+}
+
+static void send_output(socket_output *out, rq_err r) {
+        socket_stream *stream = out->stream;
+        if (out->request.kind == HRANA_FETCH_CURSOR) {
+                stream->entries = spool_move(&out->source);
+                stream->entries_at = out->entries_at;
+        }
+        spool_done(&out->source); /* before the connection is charged for the message */
+        if (r == RQ_EINVAL)
+                break_stream(stream, NULL, &stream_response_lost);
+        else
+                socket_send(stream->socket, r, &out->message);
+        rq_buf_done(&out->message);
+}
+
+static void on_output_converted(workspace *w) {
+        RQ_CLEANUP(rq_freep) socket_output *out = RQ_LIST_ENTRY(w, socket_output, space);
+        if (w->is_abandoned) {
+                spool_done(&out->source);
+                rq_buf_done(&out->message);
+                return;
+        }
+        socket_stream *stream = out->stream;
+        client_socket *s = stream->socket;
+        socket_enter(s);
+        stream->converting = NULL;
+        send_output(out, w->err);
+        drop_first(stream);
+        advance(stream);
+        socket_leave(s);
+}
+
+/* Responds to the first request, at once or after stream->converting. size: of the part of the source that it gets. */
+static void respond_from(socket_stream *stream, const hrana_request *request, spool *take_source, size_t size) {
+        client_socket *s = stream->socket;
+        socket_output out = { .space = { .run = convert_output, .done = on_output_converted }, .stream = stream,
+                              .encoding = s->encoding, .request = *request, .source = spool_move(take_source),
+                              .entries_at = stream->entries_at };
+        if (size <= WORKSPACE_LOOP_RESPONSE_BYTES || (stream->converting = malloc(sizeof out)) == NULL) {
+                send_output(&out, convert_output(&out.space));
+                return;
+        }
+        *stream->converting = out;
+        workspace_queue(&stream->converting->space, &s->hrana->converter, s->scope.account);
 }
 
 /* --- the first request of a stream ------------------------------------------------------ */
@@ -108,7 +196,7 @@ static void send_first(socket_stream *stream) {
         rq_err r = put_relay(stream, &w->members);
         if (r >= 0)
                 r = stream_call_start(&stream->call, &stream->position, kind == HRANA_OPEN_CURSOR, w->effect,
-                                      rq_buf_bytes(&w->members));
+                                      &w->members);
         rq_buf_done(&w->members);
         if (r == RQ_ETOOBIG)
                 socket_end(stream->socket, WEBSOCKET_TOO_BIG, "rq-proxy could not buffer a request");
@@ -117,18 +205,16 @@ static void send_first(socket_stream *stream) {
 }
 
 static void fetch_entries(socket_stream *stream, const hrana_request *request) {
-        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
         client_socket *s = stream->socket;
         const rq_bytes all = spool_bytes(&stream->entries);
         size_t end = stream->entries_at + HRANA_FETCH_BYTES;
-        end = end >= all.size
-                      ? all.size
-                      : (size_t) ((const uint8_t *) memchr(all.data + end, '\n', all.size - end) - all.data) + 1;
+        const uint8_t *newline = end < all.size ? memchr(all.data + end, '\n', all.size - end) : NULL;
+        end = newline != NULL ? (size_t) (newline - all.data) + 1 : all.size;
         if (!quota_allows(&s->hrana->proxy->buffers.memory.quota, s->scope.account, end - stream->entries_at)) {
                 socket_end_overloaded(s, "rq-proxy has no memory for the entries of a cursor");
                 return;
         }
-        socket_send(s, hrana_message_entries(&message, s->encoding, request, all, &stream->entries_at), &message);
+        respond_from(stream, request, &stream->entries, end - stream->entries_at);
 }
 
 static void respond_for_cursor(socket_stream *stream, const hrana_request *request) {
@@ -152,7 +238,8 @@ static void refuse_broken(client_socket *s, const hrana_request *request) {
 /* The stream may be freed. */
 static void advance(socket_stream *stream) {
         client_socket *s = stream->socket;
-        while (stream->first != NULL && stream->call.call == NULL && !socket_is_blocked(s)) {
+        while (stream->first != NULL && stream->call.call == NULL && stream->converting == NULL &&
+               !socket_is_blocked(s)) {
                 const hrana_request request = stream->first->request;
                 if (request.kind == HRANA_CLOSE_STREAM)
                         s->lost_sequels |= RQ_TAKE(stream->sequels, 0);
@@ -169,7 +256,8 @@ static void advance(socket_stream *stream) {
                         send_first(stream);
                         return;
                 }
-                drop_first(stream);
+                if (stream->converting == NULL)
+                        drop_first(stream);
         }
 }
 
@@ -192,24 +280,17 @@ static bool take_entries(socket_stream *stream, const call_response *response) {
 
 /* false: the response can't be used. */
 static bool take_response(socket_stream *stream, const call_response *response) {
-        RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
-        client_socket *s = stream->socket;
         const hrana_request *request = &stream->first->request;
-        node_response from = { .body = response->body };
-        rq_bytes result = {0};
-        bool failed = false;
-        if (request->kind == HRANA_OPEN_CURSOR
-                    ? !take_entries(stream, response)
-                    : !node_response_result(&from, &failed, &result) ||
-                              !node_response_end(&from, stream->position.baton))
+        const bool is_cursor = request->kind == HRANA_OPEN_CURSOR;
+        if (is_cursor ? !take_entries(stream, response) : !node_response_baton(response->body, stream->position.baton))
                 return false;
         stream->position.node = response->node;
         if (request->kind != HRANA_GET_AUTOCOMMIT && request->kind != HRANA_DESCRIBE)
                 stream->sequels = report_of(response).sequels;
-        const rq_err r = failed ? hrana_message_response_error(&message, s->encoding, request->id, result)
-                                : hrana_message_response(&message, s->encoding, request, result);
-        spool_done(response->spool); /* before the connection makes a third copy */
-        socket_send(s, r, &message);
+        if (is_cursor)
+                socket_respond(stream->socket, request, (rq_bytes) {0});
+        else
+                respond_from(stream, request, response->spool, response->body.size);
         return true;
 }
 
@@ -242,7 +323,8 @@ static void take_outcome(socket_stream *stream, const call_response *response, c
         } else {
                 break_stream(stream, response, failure);
         }
-        drop_first(stream);
+        if (stream->converting == NULL)
+                drop_first(stream);
 }
 
 static void on_done(void *arg, const call_response *response, const stream_failure *failure) {
@@ -291,58 +373,38 @@ static void store_text(client_socket *s, const hrana_request *request) {
         socket_respond(s, request, (rq_bytes) {0});
 }
 
-/* Resolves stored SQL now: the client may close a text while the request waits. */
-static rq_err put_members(const client_socket *s, const hrana_request *request, size_t size_max, rq_buf *members) {
-        if (is_of_cursor(request->kind))
-                return RQ_OK;
-        if (request->kind == HRANA_CLOSE_STREAM)
-                return rq_buf_append_text(members, STREAM_CLOSE_MEMBERS);
-        const bool is_cursor = request->kind == HRANA_OPEN_CURSOR;
-        rq_err r = rq_buf_append_text(members, is_cursor ? "\"batch\":" : "\"requests\":[");
-        if (r >= 0)
-                r = (is_cursor ? node_request_put_batch : node_request_put)(members, size_max, &s->texts, request);
-        return r < 0 || is_cursor ? r : rq_buf_append_text(members, "]");
-}
-
 /* A request that can't be queued ends the socket: later ones must not run without it. */
-static void queue(socket_stream *stream, workspace *space, const hrana_request *request) {
+static void queue(socket_stream *stream, socket_input *in) {
+        const hrana_request *request = &in->message.request;
         client_socket *s = stream->socket;
-        waiting_request *w = calloc(1, sizeof *w);
-        if (w == NULL) {
+        const size_t size = sizeof(waiting_request) + in->content.size;
+        if (in->space.err == RQ_ETOOBIG) {
+                socket_end(s, WEBSOCKET_TOO_BIG, "a request exceeds 64 MiB as JSON with its stored SQL");
+                return;
+        }
+        waiting_request *w = in->space.err >= 0 ? malloc(sizeof *w) : NULL;
+        if (w == NULL || !socket_charge(s, &s->waiting_bytes, s->waiting_bytes.amount + size)) {
+                free(w);
                 socket_end_overloaded(s, "rq-proxy could not buffer a request");
                 return;
         }
-        w->request = (hrana_request) { .kind = request->kind, .id = request->id, .step_count = request->step_count,
-                                       .entries_max = request->entries_max };
+        *w = (waiting_request) {
+                .request = { .kind = request->kind, .id = request->id, .step_count = request->step_count,
+                             .entries_max = request->entries_max },
+                .members = RQ_TAKE(in->content, (rq_buf) {0}), .effect = in->effect, .charged_bytes = size,
+        };
         *(stream->first == NULL ? &stream->first : &stream->last->next) = w;
         stream->last = w;
         s->waiting_count++;
-        const rq_err r = workspace_explain(space, put_members(s, request, workspace_output_max(space, 0), &w->members));
-        w->effect = r >= 0 ? node_request_effect(&s->texts, request, REQUEST_READS) : REQUEST_MAY_WRITE;
-        if (r == RQ_ETOOBIG)
-                socket_end(s, WEBSOCKET_TOO_BIG, "a request exceeds 64 MiB as JSON with its stored SQL");
-        else if (r < 0)
-                socket_end_overloaded(s, "rq-proxy could not buffer a request");
         if (request->kind == HRANA_OPEN_CURSOR || request->kind == HRANA_CLOSE_CURSOR) {
                 stream->has_cursor = request->kind == HRANA_OPEN_CURSOR;
                 stream->cursor = request->cursor;
         }
-        s->due = stream;
-}
-
-void socket_streams_send(client_socket *s) {
-        socket_stream *stream = RQ_TAKE(s->due, NULL);
-        if (stream == NULL)
-                return;
-        const size_t size = sizeof *stream->last + stream->last->members.size;
-        if (socket_charge(s, &s->waiting_bytes, s->waiting_bytes.amount + size))
-                stream->last->charged_bytes = size;
-        else
-                socket_end_overloaded(s, "rq-proxy could not buffer a request");
         advance(stream);
 }
 
-static void take_for_stream(client_socket *s, workspace *space, const hrana_request *request) {
+static void take_for_stream(client_socket *s, socket_input *in) {
+        const hrana_request *request = &in->message.request;
         const bool of_cursor = is_of_cursor(request->kind);
         socket_stream *stream = of_cursor ? find_cursor(s, request->cursor) : find_stream(s, request->stream);
         if (stream != NULL && stream->first != NULL && stream->last->request.kind == HRANA_CLOSE_STREAM)
@@ -351,27 +413,30 @@ static void take_for_stream(client_socket *s, workspace *space, const hrana_requ
                 socket_respond(s, request, (rq_bytes) {0});
         } else if (stream == NULL) {
                 socket_refuse(s, request, of_cursor ? "there is no such cursor" : "this stream is not open");
-        } else if (node_request_lacks_text(&s->texts, request)) {
+        } else if (in->lacks_text) {
                 socket_refuse(s, request, "no text is stored under this \"sql_id\"");
         } else if (stream->is_broken && s->stream_count == 1 && !of_cursor && request->kind != HRANA_CLOSE_STREAM) {
                 /* A driver with one stream per connection recovers only by reconnecting. */
                 refuse_broken(s, request);
                 socket_end(s, WEBSOCKET_TRY_LATER, "the only stream has ended: connect again");
         } else {
-                queue(stream, space, request);
+                queue(stream, in);
         }
 }
 
-void socket_streams_take(client_socket *s, workspace *space, const hrana_message *message) {
+void socket_streams_take(client_socket *s, socket_input *in) {
+        const hrana_message *message = &in->message;
         const hrana_request *request = &message->request;
         if (message->problem[0] != '\0')
                 socket_refuse(s, request, message->problem);
         else if (request->kind == HRANA_OPEN_STREAM)
                 open_stream(s, request);
+        else if (request->kind == HRANA_STORE_SQL && in->space.err < 0)
+                socket_end_overloaded(s, "rq-proxy has no memory for more stored SQL");
         else if (request->kind == HRANA_STORE_SQL || request->kind == HRANA_CLOSE_SQL)
                 store_text(s, request);
         else
-                take_for_stream(s, space, request);
+                take_for_stream(s, in);
 }
 
 /* --- all streams ------------------------------------------------------------------------ */

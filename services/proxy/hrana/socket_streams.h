@@ -3,12 +3,11 @@
 #ifndef RQ_PROXY_HRANA_SOCKET_STREAMS_H
 #define RQ_PROXY_HRANA_SOCKET_STREAMS_H
 
+#include "hrana/socket_input.h"
 #include "hrana/socket_state.h"
-#include "hrana/workspace.h"
 
-/* Responds to a request, or queues a copy. Call socket_streams_send() next, once the original's memory is free. */
-void socket_streams_take(client_socket *s, workspace *space, const hrana_message *message);
-void socket_streams_send(client_socket *s);
+/* Responds to a request, or takes its content and queues it. */
+void socket_streams_take(client_socket *s, socket_input *in);
 
 /* Continues after the client has read. */
 void socket_streams_resume(client_socket *s);

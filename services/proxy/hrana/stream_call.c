@@ -17,16 +17,21 @@ const stream_failure stream_response_lost = {
 
 /* --- requests --------------------------------------------------------------------------- */
 
-static rq_err put_body(spool *body, const stream_position *from, rq_bytes members) {
-        char start[BATON_BYTES + 16] = "{";
+static rq_err put_body(spool *body, const stream_position *from, rq_buf *take_members) {
+        static const char resume[] = "\"" RELAYED_RESUME "\":true,";
+        RQ_CLEANUP(rq_buf_done) rq_buf text = RQ_TAKE(*take_members, (rq_buf) {0});
+        char start[BATON_BYTES + 16 + sizeof resume] = "{";
         if (from->baton[0] != '\0')
-                (void) snprintf(start, sizeof start, "{\"baton\":\"%s\",", from->baton);
-        rq_err r = spool_append(body, rq_bytes_text(start));
-        if (r >= 0 && baton_has_transaction(from->baton))
-                r = spool_append(body, rq_bytes_text("\"" RELAYED_RESUME "\":true,"));
-        if (r >= 0)
-                r = spool_append(body, members);
-        return r < 0 ? r : spool_append(body, rq_bytes_text("}"));
+                (void) snprintf(start, sizeof start, "{\"baton\":\"%s\",%s", from->baton,
+                                baton_has_transaction(from->baton) ? resume : "");
+        if (rq_buf_prepend(&text, rq_bytes_text(start)) < 0 || rq_buf_append_text(&text, "}") < 0)
+                return RQ_ENOMEM;
+        if (text.size > SPOOL_BYTES_MAX)
+                return RQ_ETOOBIG;
+        if (!budget_admits(&body->budget->memory, body->owner, text.size, text.size))
+                return RQ_EFULL;
+        spool_adopt(body, &text);
+        return RQ_OK;
 }
 
 static rq_err put_target(rq_buf *target, const stream_scope *scope, bool is_cursor) {
@@ -118,13 +123,14 @@ static void on_response(void *arg, const call_response *response) {
 }
 
 rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cursor, request_effect effect,
-                         rq_bytes members) {
+                         rq_buf *take_members) {
         static const call_handlers handlers = { .on_response = on_response };
         RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
         proxy *p = c->hrana->proxy;
+        const bool closes = only_closes(rq_buf_bytes(take_members));
         c->from = *from;
         c->body = (spool) { .budget = &p->buffers, .owner = c->scope->account };
-        rq_err r = put_body(&c->body, from, members);
+        rq_err r = put_body(&c->body, from, take_members);
         if (r >= 0)
                 r = put_target(&target, c->scope, is_cursor);
         call_request request = { .method = "POST", .target = rq_buf_bytes(&target), .body = spool_bytes(&c->body),
@@ -132,7 +138,7 @@ rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cu
                                  .spool = &c->body, .owner = c->scope->account };
         const bool may_be_open = baton_has_transaction(from->baton) || c->scope->is_session_url;
         request.only_reads = effect == REQUEST_READS || (effect == REQUEST_MAY_COMMIT && !may_be_open);
-        request.is_ending = may_be_open && (effect == REQUEST_MAY_COMMIT || only_closes(members));
+        request.is_ending = may_be_open && (effect == REQUEST_MAY_COMMIT || closes);
         choose_route(c, &request);
         if (r >= 0)
                 r = call_start(p, &request, &handlers, c, &c->call);
@@ -154,9 +160,10 @@ void stream_call_discard(hrana_proxy *h, const stream_scope *scope, const stream
         RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf fields = {0};
         RQ_CLEANUP(spool_done) spool body = { .budget = &h->proxy->buffers, .owner = scope->account };
+        rq_buf copy = {0};
         call *c;
-        if (put_body(&body, position, members) < 0 || put_target(&target, scope, false) < 0 ||
-            rq_buf_append_bytes(&fields, rq_buf_bytes(&scope->fields)) < 0)
+        if (rq_buf_append_bytes(&copy, members) < 0 || put_body(&body, position, &copy) < 0 ||
+            put_target(&target, scope, false) < 0 || rq_buf_append_bytes(&fields, rq_buf_bytes(&scope->fields)) < 0)
                 return;
         header_remove(&fields, "idempotency-key");
         const call_request request = {

@@ -35,15 +35,16 @@ typedef struct stream_call {
         spool body;
 } stream_call;
 
-/* members: those of the JSON body, without "baton" and the braces; copied. Errors: those of spool_append(). */
+/* take_members: those of the JSON body, without "baton" and the braces; taken even after an error.
+ * Errors: RQ_ETOOBIG (SPOOL_BYTES_MAX), RQ_EFULL (the budget), RQ_ENOMEM. */
 rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cursor, request_effect effect,
-                         rq_bytes members);
+                         rq_buf *take_members);
 
 /* Ends the call, if one is in progress. No handler follows. */
 void stream_call_cancel(stream_call *c);
 
 /* Closes a stream that no client will continue, so that its node releases the transaction and the write lock at once.
- * If this fails, the node's timeouts do it. members: as above. */
+ * If this fails, the node's timeouts do it. members: as above, but copied. */
 void stream_call_discard(hrana_proxy *h, const stream_scope *scope, const stream_position *position, rq_bytes members);
 #define STREAM_CLOSE_MEMBERS "\"requests\":[{\"type\":\"close\"}]"
 

@@ -84,9 +84,11 @@ void spool_adopt(spool *s, rq_buf *take_bytes) {
 
 rq_bytes spool_bytes(const spool *s) { return rq_bytes_of(s->map != NULL ? s->map : s->memory.data, s->size); }
 
+spool spool_move(spool *s) { return RQ_TAKE(*s, ((spool) { .budget = s->budget, .owner = s->owner })); }
+
 spool spool_take(spool *s) {
         budget_charge(&s->budget->memory, &s->hold, s->owner, s->size);
-        return RQ_TAKE(*s, ((spool) { .budget = s->budget, .owner = s->owner }));
+        return spool_move(s);
 }
 
 void spool_done(spool *s) {

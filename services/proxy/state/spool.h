@@ -43,7 +43,8 @@ void spool_adopt(spool *s, rq_buf *take_bytes);
 /* Valid until the next change. */
 rq_bytes spool_bytes(const spool *s);
 
-/* Moves the bytes to a new spool, and leaves this one empty. An unused reservation ends. */
+/* Both move the bytes to a new spool, and leave this one empty. With spool_take(), an unused reservation ends. */
+spool spool_move(spool *s);
 spool spool_take(spool *s);
 
 /* Frees the bytes. The spool is empty and usable afterwards. */

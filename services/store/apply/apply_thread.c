@@ -464,7 +464,7 @@ rq_err apply_thread_new(files *f, const store_state *state, const applier_option
         return RQ_OK;
 }
 
-rq_err apply_thread_submit(apply_thread *t, rq_bytes records, uint32_t count, uint64_t newest_clock_us,
+rq_err apply_thread_submit(apply_thread *t, rq_bytes records, rq_buf *buffer, uint32_t count, uint64_t newest_clock_us,
                            const rq_uuid *disk_uuid) {
         rq_err r = RQ_OK;
         (void) pthread_mutex_lock(&t->mutex);
@@ -481,6 +481,8 @@ rq_err apply_thread_submit(apply_thread *t, rq_bytes records, uint32_t count, ui
         }
         if (b == NULL)
                 r = RQ_ENOMEM;
+        else if (records.size > MERGED_BYTES_MAX && buffer != NULL && buffer->size == records.size)
+                b->records = RQ_TAKE(*buffer, b->records);
         else
                 r = rq_buf_append_bytes(&b->records, records);
         if (r < 0) {

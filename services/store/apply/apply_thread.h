@@ -54,8 +54,9 @@ rq_err apply_thread_new(files *f, const store_state *state, const applier_option
                         rq_wake *wake, apply_thread **ret_thread);
 
 /* Queues a copy of the records: count of them, from the index after the last one submitted.
+ * buffer: has the records, and may be exchanged for an empty one instead; NULL: there is none.
  * newest_clock_us: the highest entry clock among them. disk_uuid: as in applier_options. Errors: RQ_ENOMEM. */
-rq_err apply_thread_submit(apply_thread *t, rq_bytes records, uint32_t count, uint64_t newest_clock_us,
+rq_err apply_thread_submit(apply_thread *t, rq_bytes records, rq_buf *buffer, uint32_t count, uint64_t newest_clock_us,
                            const rq_uuid *disk_uuid);
 
 /* Leaves the entry out: nothing of it is done. To be called before its record is submitted, or

@@ -177,7 +177,7 @@ static bool may_have_applied(const store_state *state, const uint8_t *record) {
         return record_peek_term(record) == state->term && record_peek_clock_us(record) == state->clock_us;
 }
 
-rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, uint64_t *ret_skipped) {
+rq_err database_submit(database *d, rq_bytes records, rq_buf *buffer, const rq_uuid *disk_uuid, uint64_t *ret_skipped) {
         uint64_t newest_clock_us = 0;
         uint32_t count = 0;
         size_t start = 0;
@@ -198,7 +198,7 @@ rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, 
         }
         if (count == 0)
                 return RQ_OK;
-        return apply_thread_submit(d->writer, rq_bytes_of(records.data + start, records.size - start), count,
+        return apply_thread_submit(d->writer, rq_bytes_of(records.data + start, records.size - start), buffer, count,
                                    newest_clock_us, disk_uuid);
 }
 

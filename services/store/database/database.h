@@ -81,8 +81,9 @@ rq_err database_check_extensions(const database *d, bool declared_none);
 rq_err database_start(database *d);
 
 /* Queues whole records for the writer, except those that it had when it was opened. *ret_skipped is raised to the last
- * of those that is no marker. Errors: RQ_ENOMEM, RQ_EDIVERGED (it had other entries than these). */
-rq_err database_submit(database *d, rq_bytes records, const rq_uuid *disk_uuid, uint64_t *ret_skipped);
+ * of those that is no marker. buffer: as in apply_thread_submit().
+ * Errors: RQ_ENOMEM, RQ_EDIVERGED (it had other entries than these). */
+rq_err database_submit(database *d, rq_bytes records, rq_buf *buffer, const rq_uuid *disk_uuid, uint64_t *ret_skipped);
 
 /* How many tables declare foreign keys; < 0: the schema can't be read. */
 int database_keyed_tables(database *d);

@@ -49,7 +49,7 @@ static void put_database(line *l, const Rq__AccessOperation *op) {
 
 /* The permissions, audit flag and privileges of an operation on a role. */
 static void put_rights(line *l, const char *before, const Rq__AccessOperation *op, bool with_privileges) {
-        for (unsigned bit = 0; bit < 32; bit++) {
+        for (unsigned bit = 0; bit < 32 && op->permissions >> bit != 0; bit++) {
                 char name[RQ_PERMISSION_NAMES_BYTES];
                 if (rq_permission_names(op->permissions & (UINT32_C(1) << bit), name)[0] == '\0')
                         continue;

@@ -37,7 +37,7 @@ rq_err registry_submit_default(registry *r, rq_bytes records, uint64_t last_inde
         slot *s = r->main;
         r->disk_uuid = *disk_uuid;
         const rq_err e = s->phase == SLOT_RUNNING && s->pending.size == 0
-                                 ? database_submit(&s->db, records, disk_uuid, &r->skipped_index)
+                                 ? database_submit(&s->db, records, NULL, disk_uuid, &r->skipped_index)
                                  : rq_buf_append_bytes(&s->pending, records);
         if (e >= 0)
                 s->last_index = last_index;

@@ -249,7 +249,8 @@ void slot_submit(slot *s) {
         registry *r = s->registry;
         if (s->phase != SLOT_RUNNING || s->pending.size == 0)
                 return;
-        const rq_err e = database_submit(&s->db, rq_buf_bytes(&s->pending), &r->disk_uuid, &r->skipped_index);
+        const rq_err e = database_submit(&s->db, rq_buf_bytes(&s->pending), &s->pending, &r->disk_uuid,
+                                         &r->skipped_index);
         if (e == RQ_EDIVERGED)
                 slot_fail(s, "it has applied other entries than the log has");
         if (e < 0)

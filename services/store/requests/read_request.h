@@ -5,6 +5,7 @@
 #include "arena.h"
 #include "core/wait_applied.h"
 #include "log/log.h"
+#include "loop/background.h"
 #include "read/read_job.h"
 #include "registry/archive_source.h"
 #include "request.h"
@@ -35,6 +36,7 @@ typedef struct read_request {
         uint64_t timeout_us;      /* for each of those */
         reads *reads;
         rq_arena *arena;
+        struct large_query *decoding; /* has the arena meanwhile; NULL: none */
         uint64_t database, index; /* that it waits for */
         uint64_t survey_index;    /* the other databases are to catch up with it; 0: they don't matter */
         bool in_pool, behind_gate;
@@ -48,6 +50,7 @@ typedef struct read_request {
 struct reads {
         rq_log_limit limit_deadly;
         read_pool *pool;
+        rq_background *decoder;
         rq_wake wake;
         rq_timer deadlines, tend;
         rq_task turn_end;

@@ -4,23 +4,34 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/rng.h"
 #include "base/sql_shape.h"
 #include "execute/crash.h"
 #include "requests/read_request.h"
+#include "wire.h"
 
 enum {
         REQUESTS_MAX       = 32768,              /* the gateway admits fewer: RESOURCE_READS */
         SPARES_MAX         = 64,
+        LOOP_QUERY_BYTES   = 256 * 1024,         /* a larger query is decoded on a thread */
         FIRST_CREDIT_BYTES = 256 * 1024,         /* if the query says nothing */
         WAIT_US            = 10 * 1000 * 1000,   /* likewise */
         TURN_US            = 500,                /* how much of a turn of the loop may go to reads that run on it */
 };
 #define WAIT_US_MAX (UINT64_C(3600) * 1000 * 1000)
 
+typedef struct large_query {
+        rq_job job;
+        read_request *request;
+        read_ask ask;
+        const Rq__Request *query; /* NULL: it can't be decoded */
+        uint8_t bytes[];
+} large_query;
+
 void read_free(reads *r, read_request *q) {
-        rq_assert(q->wait.in == NULL && !q->in_pool);
+        rq_assert(q->wait.in == NULL && !q->in_pool && q->decoding == NULL);
         request_remove(&q->base);
         registry_release(&q->use);
         if (q->archive != NULL) {
@@ -161,42 +172,25 @@ static void on_tend(void *arg) {
                 rq_timer_set(&r->tend, READ_TEND_US);
 }
 
-rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
-        if (request_find(gw, ask->request_id) != NULL)
-                return RQ_OK;
-        if (r->stopping) {
-                reads_send_refusal(r, gw, ask->request_id, RQ__REQUEST_FAILED__REASON__STOPPING, READ_STOPPING_TEXT);
-                return RQ_OK;
-        }
-        if (r->refusal != NULL) {
-                reads_send_refusal(r, gw, ask->request_id, RQ__REQUEST_FAILED__REASON__STORE_FAILED, r->refusal);
-                return RQ_OK;
-        }
-        read_request *q = r->stats.count < REQUESTS_MAX ? request_new(r) : NULL;
-        if (q == NULL) {
-                reads_send_refusal(r, gw, ask->request_id, RQ__REQUEST_FAILED__REASON__OVERLOADED,
-                                   "too many reads are under way");
-                return RQ_OK;
-        }
-        const Rq__Request *query = request_decode(rq_arena_allocator(q->arena), ask->query);
-        if (query == NULL) {
-                read_free(r, q);
-                return RQ_EPROTO;
-        }
-        if (!admit(r, gw, ask->request_id, query)) {
-                read_free(r, q);
-                return RQ_OK;
-        }
-        if (request_add(&q->base, gw, ask->request_id) < 0) {
-                reads_send_refusal(r, gw, ask->request_id, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
-                read_free(r, q);
-                return RQ_OK;
-        }
+/* True: no read is served now, and this one was refused. */
+static inline bool refuses_all(reads *r, gateway *gw, uint64_t id) {
+        if (r->stopping)
+                reads_send_refusal(r, gw, id, RQ__REQUEST_FAILED__REASON__STOPPING, READ_STOPPING_TEXT);
+        else if (r->refusal != NULL)
+                reads_send_refusal(r, gw, id, RQ__REQUEST_FAILED__REASON__STORE_FAILED, r->refusal);
+        else
+                return false;
+        return true;
+}
 
+static void begin(reads *r, read_request *q, const read_ask *ask, const Rq__Request *query) {
+        if (!admit(r, q->base.gateway, ask->request_id, query)) {
+                read_free(r, q);
+                return;
+        }
         uint64_t timeout_us = ask->timeout_us > 0 ? ask->timeout_us : query->timeout_us;
         if (timeout_us == 0)
                 timeout_us = WAIT_US;
-        q->reads = r;
         q->database = query->database;
         q->job.query = query;
         q->asks_router = query->database != DEFAULT_DATABASE || query->kind == RQ__REQUEST__KIND__CATALOG ||
@@ -218,6 +212,72 @@ rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
         q->timeout_us = timeout_us > WAIT_US_MAX ? WAIT_US_MAX : timeout_us;
         if (read_advance(r, q, q->job.asked_us + q->timeout_us))
                 reads_set_deadlines(r);
+}
+
+static void decode(rq_job *job) {
+        large_query *large = RQ_LIST_ENTRY(job, large_query, job);
+        large->query = request_decode(rq_arena_allocator(large->request->arena), large->ask.query);
+}
+
+/* To the rest of the store, the read arrives now. */
+static void on_decoded(rq_job *job) {
+        RQ_CLEANUP(rq_freep) large_query *large = RQ_LIST_ENTRY(job, large_query, job);
+        read_request *q = large->request;
+        reads *r = q->reads;
+        q->decoding = NULL;
+        if (q->base.gateway == NULL || refuses_all(r, q->base.gateway, q->base.id))
+                read_free(r, q);
+        else if (large->query == NULL)
+                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__INVALID, "rq-store cannot decode this request");
+        else
+                begin(r, q, &large->ask, large->query);
+}
+
+static uint64_t database_of(rq_bytes query) {
+        enum { DATABASE_FIELD = 22 };
+        uint32_t field;
+        uint64_t number = 0;
+        rq_bytes bytes;
+        for (size_t at = 0; at < query.size && wire_get_field(query, &at, &field, &number, &bytes);)
+                if (field == DATABASE_FIELD)
+                        return number;
+        return DEFAULT_DATABASE;
+}
+
+/* False: memory is short. */
+static bool decode_later(reads *r, read_request *q, const read_ask *ask) {
+        large_query *large = q->decoding = malloc(sizeof *large + ask->query.size);
+        if (large == NULL)
+                return false;
+        *large = (large_query) { .job = { .run = decode, .done = on_decoded }, .request = q, .ask = *ask };
+        large->ask.query.data = memcpy(large->bytes, ask->query.data, ask->query.size);
+        rq_background_start(r->decoder, &large->job, database_of(ask->query));
+        return true;
+}
+
+rq_err reads_start(reads *r, gateway *gw, const read_ask *ask) {
+        if (request_find(gw, ask->request_id) != NULL || refuses_all(r, gw, ask->request_id))
+                return RQ_OK;
+        read_request *q = r->stats.count < REQUESTS_MAX ? request_new(r) : NULL;
+        if (q == NULL) {
+                reads_send_refusal(r, gw, ask->request_id, RQ__REQUEST_FAILED__REASON__OVERLOADED,
+                                   "too many reads are under way");
+                return RQ_OK;
+        }
+        if (request_add(&q->base, gw, ask->request_id) < 0) {
+                reads_send_refusal(r, gw, ask->request_id, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
+                read_free(r, q);
+                return RQ_OK;
+        }
+        q->reads = r;
+        if (ask->query.size > LOOP_QUERY_BYTES && decode_later(r, q, ask))
+                return RQ_OK;
+        const Rq__Request *query = request_decode(rq_arena_allocator(q->arena), ask->query);
+        if (query == NULL) {
+                read_free(r, q);
+                return RQ_EPROTO;
+        }
+        begin(r, q, ask, query);
         return RQ_OK;
 }
 
@@ -240,6 +300,11 @@ void reads_cancel(reads *r, request *req) {
         read_request *q = RQ_LIST_ENTRY(req, read_request, base);
         r->stats.cancelled++;
         request_remove(&q->base);
+        if (q->decoding != NULL) {
+                if (rq_background_cancel(r->decoder, &q->decoding->job))
+                        on_decoded(&q->decoding->job);
+                return;
+        }
         if (q->wait.in != NULL)
                 wait_applied_remove(q->wait.in, &q->wait);
         if (q->in_pool && !read_pool_cancel(r->pool, &q->job))
@@ -290,6 +355,8 @@ rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads *
         if (e >= 0)
                 e = rq_task_init(&r->turn_end, loop, on_turn_end, r);
         if (e >= 0)
+                e = rq_background_new(loop, "rq-decoder", &r->decoder);
+        if (e >= 0)
                 e = read_pool_new(read_job_run, threads_max, &r->wake, &r->pool);
         if (e < 0)
                 return reads_free(r), e;
@@ -330,6 +397,7 @@ uint32_t reads_count(const reads *r) { return r->stats.count; }
 reads *reads_free(reads *r) {
         if (r == NULL)
                 return NULL;
+        r->decoder = rq_background_free(r->decoder); /* the gateways are gone, so all of its reads are cancelled */
         /* Events that nobody took are lost with the pool. What they would have freed was freed when
          * the gateways were removed, or is freed here. */
         if (r->pool != NULL)

@@ -76,7 +76,7 @@ class Case(hrana_case.Case):
             self.clients.append(stalled(self.proxy, data))
 
     def socket(self):
-        s = FastSocket(self.proxy, timeout=LONG)
+        s = FastSocket(self.proxy, timeout=LONG, path="/?timeout=5m")
         self.clients += [s.file, s.socket]
         s.hello()
         s.ask(OPEN)
@@ -166,6 +166,7 @@ def many_large_reads(c):
         s.ask({"type": "open_cursor", "cursor_id": 1, **cursor})
         while not part.get("done"):
             part = s.ask({"type": "fetch_cursor", "cursor_id": 1, "max_count": 1000})[0]
+            c.check(all(entry["type"] != "step_error" for entry in part["entries"]), "the cursor: %.300s" % part["entries"][-1:])
             count += sum(entry["type"] == "row" for entry in part["entries"])
         s.ask({"type": "close_cursor", "cursor_id": 1})
         return count

@@ -2,9 +2,12 @@
 """Large inputs are parsed off the gateway's loop, with the same results as small ones. No test measures elapsed time."""
 
 import contextlib
+import gzip
 import json
 import os
 import pathlib
+import signal
+import socket
 import struct
 import sys
 import time
@@ -12,17 +15,16 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from access import harness
+from rqnode import HANG
 from tenants.exhaust import new_tenant
 from tenants.exhausters import CLOSE, execute
-from tenants.tenant import MIB
+from tenants.tenant import MIB, numbers
 
 PADDING = [[1, 2.5, "three"]] * 70_000    # ignored by libSQL's protocol, and slow to parse
 
 
 @contextlib.contextmanager
-def off_the_loop(c, node):
-    pid = node.find("rq-gateway")[0].pid
-
+def off_the_loop(c, pid):
     def cpu_ns():
         threads = {int(task.name): int((task / "schedstat").read_text().split()[0]) for task in pathlib.Path("/proc/%d/task" % pid).iterdir()}
         return threads.pop(pid), sum(threads.values())
@@ -30,6 +32,10 @@ def off_the_loop(c, node):
     yield
     loop, others = (now - then for now, then in zip(cpu_ns(), before))
     c.check(others > loop / 2, "the loop has used %d ns, and other threads %d" % (loop, others))
+
+
+def gateway_of(admin):
+    return admin.node.find("rq-gateway")[0].pid
 
 
 def started(c):
@@ -43,7 +49,7 @@ def value_of(result):
 
 def a_large_pipeline(c):
     admin, tenant = started(c)
-    with off_the_loop(c, admin.node):
+    with off_the_loop(c, gateway_of(admin)):
         results = json.loads(tenant.request("POST", "/v2/pipeline", {"padding": PADDING, "requests": [
             execute("SELECT 1"), {"type": "nonsense"}, execute("SELECT 3"), CLOSE, execute("SELECT 5")]}).body)["results"]
     c.check([value_of(results[i]["response"]["result"]) for i in (0, 2)] == ["1", "3"], results)
@@ -65,21 +71,70 @@ def many_steps_without_a_call(c):
 
 def a_large_socket_message_keeps_its_place(c):
     admin, tenant = started(c)
-    socket = tenant.websocket()
-    socket.open_streams(1)
+    s = tenant.websocket()
+    s.open_streams(1)
     large = json.dumps({"type": "request", "request_id": 9, "padding": PADDING, "request": {**execute("UPDATE t SET v = v || 'b'"), "stream_id": 0}}).encode()
-    with off_the_loop(c, admin.node):
-        socket.send([{**execute("UPDATE t SET v = 'a'"), "stream_id": 0}])
-        socket.sock.sendall(struct.pack(">BBQI", 0x81, 0xff, len(large), 0) + large)
-        socket.send([{**execute("UPDATE t SET v = v || 'c'"), "stream_id": 0}])
-        socket.results(3)
+    with off_the_loop(c, gateway_of(admin)):
+        s.send([{**execute("UPDATE t SET v = 'a'"), "stream_id": 0}])
+        s.sock.sendall(struct.pack(">BBQI", 0x81, 0xff, len(large), 0) + large)
+        s.send([{**execute("UPDATE t SET v = v || 'c'"), "stream_id": 0}])
+        s.results(3)
     c.check(admin.within("a").rows("SELECT v FROM t") == [("abc",)], "the order")
+
+
+def large_values_in_sql(c):
+    """From such a value on, the body is parsed on the thread."""
+    admin, tenant = started(c)
+    text, blob = "é" * MIB, "x'%s'" % ("ab" * MIB)
+    names = {"a%d" % (i % 30_000): i for i in range(40_000)}
+    repeated = json.dumps([["SELECT :a0, :a29999", names]]).replace('{"a0"', '{"a0": "dropped", "a29999": "dropped", "a0"').encode()
+    with off_the_loop(c, gateway_of(admin)):
+        results = tenant.post("/db/request", ["DELETE FROM t", ["INSERT INTO t VALUES(?)", text], ["INSERT INTO t VALUES(?)", blob],
+                                              "/**/" * MIB + "SELECT length(v), typeof(v) FROM t"])["results"]
+    c.check(results[3]["values"] == [[MIB, "text"], [MIB, "blob"]], "%.300r" % results)
+    c.check(tenant.post("/db/query", repeated)["results"][0]["values"] == [[30_000, 29_999]], "the last of equal names counts")
+    name = tenant.post("/db/tx", [["INSERT INTO t VALUES(?)", text]])["transaction"]
+    c.check(tenant.post("/db/tx/" + name, [["SELECT count(*) FROM t WHERE v = ?", text]])["results"][0]["values"] == [[2]], "a transaction")
+    tenant.post("/db/tx/%s/commit" % name)
+    for end in (b'", nonsense]', b'\\ud800"]', b'\xff"]', b'", ["SELECT ?", {"a": {}}]]', b""):
+        small, large = (tenant.request("POST", "/db/query", b'["SELECT 1' + b" " * size + end) for size in (1, 2 * MIB))
+        c.check(small.status == large.status == 400 and without_digits(small.body) == without_digits(large.body), "%s and %s" % (small.body, large.body))
+    script = b"INSERT INTO t VALUES(1);" + b"-- a comment\n" * 20_000 + b"INSERT INTO t VALUES(2)"
+    for body, status in ((script, 200), (script + b"\xff", 400)):
+        c.check(tenant.client.request("POST", tenant.base + "/db/execute", body, {"Content-Type": "text/plain"}).status == status, "plain text")
+    c.check(admin.within("a").rows("SELECT count(*) FROM t") == [(5,)], "each row once")
+
+
+def many_savepoints(c):
+    """Each RELEASE once searched all of them, which took hours."""
+    _, tenant = started(c)
+    script = "SELECT nonsense;" + "SAVEPOINT a;" * 300_000 + "RELEASE b;" * 300_000 + "ROLLBACK TO a;" * 300_000 + "COMMIT"
+    c.check(b"no such column" in tenant.request("POST", "/db/request?session", [script]).body, "the script has reached the store")
+
+
+def without_digits(text):
+    return bytes(text).translate(None, b"0123456789")
+
+
+def large_responses(c):
+    _, tenant = started(c)
+    sql, expected = "SELECT i, 'some text' FROM " + numbers(100_000), [[i + 1, "some text"] for i in range(100_000)]
+    for headers in ({}, {"Accept-Encoding": "gzip"}):
+        def post(path, body, headers=headers):
+            response = tenant.client.request("POST", tenant.base + path, json.dumps(body), headers)
+            return gzip.decompress(response.body) if headers else bytes(response.body)
+        results = json.loads(post("/v2/pipeline", {"requests": [execute("SELECT 1"), execute(sql), execute("SELECT 3"), CLOSE]}))["results"]
+        c.check([len(r["response"]["result"]["rows"]) for r in results[:3]] == [1, len(expected), 1], "a pipeline")
+        c.check(len(json.loads(post("/v1/execute", {"stmt": {"sql": sql}}))["result"]["rows"]) == len(expected), "a single request")
+        indented = post("/db/request?session&pretty", ["BEGIN", sql])
+        c.check(json.loads(indented)["results"][1]["values"] == expected and b"\n    " in indented, "a session")
+        c.check(json.loads(post("/db/tx", [sql]))["results"][0]["values"] == expected, "a transaction")
 
 
 def long_rows_are_loaded(c):
     admin, tenant = started(c)
     rows = [{"v": "first"}, {"v": PADDING}, {"v": "last"}]
-    with off_the_loop(c, admin.node):
+    with off_the_loop(c, gateway_of(admin)):
         tenant.post("/db/load?table=j", rows)
     c.check([row[0] for row in admin.within("a").rows("SELECT v FROM j")] == ["first", json.dumps(PADDING, separators=(",", ":")), "last"], "JSON")
     tenant.post("/db/load?table=c&header=yes", b'n,v\n1,"%s"\n2,x\n' % (b"y" * (3 * MIB)))
@@ -98,16 +153,35 @@ def equal_names_are_numbered(c):
     c.check(admin.within("a").rows("SELECT sum(c_2000) FROM many") == [(30,)], "the rows")
 
 
-def clients_leave_meanwhile(c):
-    admin, tenant = started(c)
-    gateway = admin.node.find("rq-gateway")[0].pid
-    for path, body in (("/v2/pipeline", {"padding": PADDING, "requests": []}), ("/db/load?table=j", [{"v": PADDING}])):
+def keep_busy(admin, tenant):
+    """Leaves work of each kind running or waiting, in the gateway and the store."""
+    rows = execute("SELECT i FROM " + numbers(100_000))
+    for path, body in (("/db/query", [["SELECT 1", *range(300_000)]]), ("/v2/pipeline", {"requests": [rows]}),
+                       ("/db/request?session&pretty", ["BEGIN", rows["stmt"]["sql"]]), ("/v2/pipeline", {"padding": PADDING, "requests": []}),
+                       ("/db/load?table=j", [{"v": PADDING}]), ("/db/query", ["/**/" * MIB])):
         data = json.dumps(body).encode()
         for _ in range(3):
-            tenant.begin("POST", path, data)
-        tenant.close()
+            tenant.begin("POST", path, data).sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    data = json.dumps({"format": 1, "jwt_keys": [], "roles": [], "users": [{"name": "u%d" % i, "roles": []} for i in range(4000)]})
+    tenant.connect().sendall(("POST /access/diff HTTP/1.1\r\nHost: rq\r\nAuthorization: %s\r\nContent-Length: %d\r\n\r\n%s"
+                              % (admin.authorization, len(data), data)).encode())
+
+
+def clients_leave_meanwhile(c):
+    admin, tenant = started(c)
+    before = gateway_of(admin), admin.node.find("rq-store")[0].pid
+    keep_busy(admin, tenant)
+    tenant.close()
     c.check(value_of(tenant.post("/v1/execute", {"padding": PADDING, "stmt": {"sql": "SELECT 7"}})["result"]) == "7", "the next request")
-    c.check(admin.node.find("rq-gateway")[0].pid == gateway and admin.node.stop() == 0, "the gateway has stayed, and stops cleanly")
+    c.check((gateway_of(admin), admin.node.find("rq-store")[0].pid) == before and admin.node.stop() == 0, "the services have stayed, and stop cleanly")
+
+
+def the_node_stops_meanwhile(c):
+    admin, tenant = started(c)
+    keep_busy(admin, tenant)
+    os.kill(admin.node.root.pid, signal.SIGTERM)
+    tenant.close()
+    c.check(admin.node.root.wait(HANG) == 0, "it stops cleanly")
 
 
 def an_import_is_refused_while_it_arrives(c):
@@ -125,6 +199,7 @@ def an_import_is_refused_while_it_arrives(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([a_large_pipeline, many_steps_without_a_call, a_large_socket_message_keeps_its_place, long_rows_are_loaded,
-                         equal_names_are_numbered, clients_leave_meanwhile, an_import_is_refused_while_it_arrives],
+    sys.exit(cases.main([a_large_pipeline, many_steps_without_a_call, a_large_socket_message_keeps_its_place, large_values_in_sql,
+                         many_savepoints, large_responses, long_rows_are_loaded, equal_names_are_numbered, clients_leave_meanwhile,
+                         the_node_stops_meanwhile, an_import_is_refused_while_it_arrives],
                         cases.Case, cases.arguments(__doc__).parse_args()))

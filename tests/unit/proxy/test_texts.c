@@ -193,6 +193,23 @@ static void test_json(void **state) {
                         fail_msg("%s counts as one statement", more[i]);
 }
 
+/* The results end with whatever could mislead a walk from the end. */
+static void test_members_after_large_results(void **state) {
+        rq_buf text = {0};
+        (void) state;
+        assert_int_equal(rq_buf_append_text(&text, "{\"results\":["), RQ_OK);
+        for (int i = 0; i < 20000; i++)
+                assert_int_equal(rq_buf_append_text(&text, "{\"t\":\"no\",\"v\":[\"],\\\"t\\\":\\\\\"]},"), RQ_OK);
+        assert_int_equal(rq_buf_append_text(&text, "{}],\"s\": \"yes\",\"error\":\""), RQ_OK);
+        for (int i = 0; i < 100000; i++)
+                assert_int_equal(rq_buf_append_text(&text, "\\\"],"), RQ_OK);
+        assert_int_equal(rq_buf_append_text(&text, "\",\"w\":[\"a\",\"b\"],\"u\":\"last\"}\n"), RQ_OK);
+        assert_text(json_peek_member(rq_buf_bytes(&text), "s"), "yes");
+        assert_text(json_peek_member(rq_buf_bytes(&text), "u"), "last");
+        assert_text(json_peek_member(rq_buf_bytes(&text), "t"), "");
+        rq_buf_done(&text);
+}
+
 static void test_change_events(void **state) {
         static const char *const cases[][3] = {
                 { "data: {\"index\":7}\nid: 7.2\n\n", "7.2", "{\"index\":7}\n" },
@@ -237,7 +254,8 @@ int main(void) {
                 cmocka_unit_test(test_paths_are_classified), cmocka_unit_test(test_whose_position),
                 cmocka_unit_test(test_heads), cmocka_unit_test(test_sql_that_writes_nothing),
                 cmocka_unit_test(test_header_lines_and_numbers), cmocka_unit_test(test_urls),
-                cmocka_unit_test(test_json), cmocka_unit_test(test_change_events),
+                cmocka_unit_test(test_json), cmocka_unit_test(test_members_after_large_results),
+                cmocka_unit_test(test_change_events),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
