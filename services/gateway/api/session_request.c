@@ -136,10 +136,12 @@ static void start_in_transaction(session_request *r, rq_bytes sql, bool is_text)
 static void start_next(session_request *r) {
         exchange *client = r->work.client;
         const bool open = session_in_transaction(r->work.session), whole = client->params.transaction;
-        const size_t cut = open || whole ? r->run.size : find_cut(r->run, r->at);
         rq_bytes sql = {0}, name;
         r->next = r->at;
         (void) statements_next(r->run, &r->next, &sql);
+        /* session_run() gets the last text in any case, and scans it itself. */
+        const bool is_last = r->next == r->run.size && r->work.key.size == 0;
+        const size_t cut = open || whole || is_last ? r->run.size : find_cut(r->run, r->at);
         const bool forgiven = r->work.session->phase == PHASE_COMMIT_FAILED && sql_move_of(sql, &name) == SQL_ROLLBACK;
         /* With parameters something follows the text. */
         const bool is_text = sql.data + sql.size == r->run.data + r->next && !client->params.associative;
