@@ -326,26 +326,34 @@ static void begin_long(http_conn *conn, const http_head *head, rq_buf *take_body
         const bool is_compressed = encoding_wanted(conn, head, take_body->size) && encoding_begin(conn);
         conn->close_after |= is_compressed && !conn->chunked;
         char *p = put_head(conn, head, 0);
-        if (p == NULL)
+        if (p == NULL || (conn->long_body = malloc(sizeof *conn->long_body)) == NULL) {
+                conn_lost(conn);
                 return;
+        }
+        *conn->long_body = (long_body) { .bytes = RQ_TAKE(*take_body, (rq_buf) {0}) };
         conn->answer = ANSWER_STREAMING;
         conn->told = false;
         conn->data = NULL;
-        conn->long_body = RQ_TAKE(*take_body, (rq_buf) {0});
-        conn->long_at = 0;
         commit(conn, is_compressed ? put(p, conn->chunked ? CHUNKED_END : "\r\n")
-                                   : put_length(p, conn->long_body.size));
+                                   : put_length(p, conn_long_size(conn)));
+}
+
+void conn_free_long_body(http_conn *conn) {
+        if (conn->long_body != NULL)
+                rq_buf_done(&conn->long_body->bytes);
+        free(RQ_TAKE(conn->long_body, NULL));
 }
 
 /* Doesn't mark the connection as dirty, so that the loop looks at all sockets before the next slice. */
 void conn_queue_slice(http_conn *conn) {
         const bool has_chunks = encoding_is_on(conn) && conn->chunked;
+        long_body *body = conn->long_body;
         bool is_last;
         do { /* the compressor may keep all that it gets */
-                const size_t left = conn->long_body.size - conn->long_at;
+                const size_t left = body->bytes.size - body->at;
                 is_last = left <= HTTP_SLICE_BYTES;
-                rq_bytes slice = rq_bytes_of(conn->long_body.data + conn->long_at, is_last ? left : HTTP_SLICE_BYTES);
-                conn->long_at += slice.size;
+                rq_bytes slice = rq_bytes_of(body->bytes.data + body->at, is_last ? left : HTTP_SLICE_BYTES);
+                body->at += slice.size;
                 if (encoding_is_on(conn) && encoding_put(conn, slice, (rq_bytes) {0}, is_last, &slice) < 0) {
                         conn_lost(conn);
                         return;
@@ -359,8 +367,7 @@ void conn_queue_slice(http_conn *conn) {
         } while (!is_last && transport_queued(&conn->transport) == 0);
         transport_want_write(&conn->transport);
         if (is_last) {
-                rq_buf_done(&conn->long_body);
-                conn->long_at = 0;
+                conn_free_long_body(conn);
                 conn_answered(conn);
         }
 }

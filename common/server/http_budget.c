@@ -15,8 +15,8 @@ static size_t held_bytes(http_conn *conn) {
         const rq_buf *out = &conn->transport.out;
         if (out->size > conn->out_high_bytes || out->capacity < conn->out_high_bytes)
                 conn->out_high_bytes = out->size;
-        const size_t out_bytes = conn->long_body.size > 0 ? conn->long_body.size + 2 * HTTP_SLICE_BYTES
-                                                          : conn->out_high_bytes;
+        const size_t out_bytes = conn->long_body != NULL ? conn_long_size(conn) + 2 * HTTP_SLICE_BYTES
+                                                         : conn->out_high_bytes;
         return fixed_bytes(conn) + out_bytes + conn->pending.capacity + conn->in.target.capacity +
                2 * conn->in.lines.capacity + (conn->coding.deflater != NULL ? DEFLATER_BYTES : 0) +
                (conn->coding.inflater != NULL ? INFLATER_BYTES + conn->coding.deflated.size : 0);

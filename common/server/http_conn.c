@@ -368,7 +368,7 @@ static bool send_queued(http_conn *conn) {
                 conn_lost(conn);
                 return false;
         }
-        if (conn->long_body.size > 0 && transport_queued(&conn->transport) < HTTP_QUEUE_LOW_BYTES) {
+        if (conn->long_body != NULL && transport_queued(&conn->transport) < HTTP_QUEUE_LOW_BYTES) {
                 conn_queue_slice(conn);
                 if (conn->state == CONN_DEAD)
                         return false;
@@ -513,7 +513,7 @@ void conn_free(http_conn *conn) {
         requests_done(conn);
         (void) encoding_done(conn);
         rq_buf_done(&conn->pending);
-        rq_buf_done(&conn->long_body);
+        conn_free_long_body(conn);
         rq_buf_done(&conn->watched);
         rq_buf_done(&conn->warnings);
         if (server->limits.budget != NULL)

@@ -177,7 +177,7 @@ void http_server_visit_buffers(const http_server *server, size_t least_bytes, ht
         for (rq_list *node = server->conns.next; node != &server->conns; node = node->next) {
                 const http_conn *conn = RQ_LIST_ENTRY(node, http_conn, node);
                 const bool is_streamed = conn->answer == ANSWER_STREAMING && conn->probe == NULL;
-                const size_t size = is_streamed ? conn->long_body.size : conn->transport.out.size;
+                const size_t size = is_streamed ? conn_long_size(conn) : conn->transport.out.size;
                 if (size > least_bytes)
                         visit(arg, conn->owner, size);
         }

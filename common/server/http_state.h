@@ -82,6 +82,12 @@ typedef struct http_coding {
         bool gzip_wanted;        /* the client takes gzip for the answer */
 } http_coding;
 
+/* An answer that leaves in slices. */
+typedef struct long_body {
+        rq_buf bytes;
+        size_t at;
+} long_body;
+
 struct http_conn {
         http_server *server;
         transport transport;
@@ -101,8 +107,7 @@ struct http_conn {
         void *sent_note;         /* see http_conn_await_sent(); NULL: none */
         rq_buf watched;          /* see http_conn_watch(); empty: nobody watches */
 
-        rq_buf long_body;        /* an answer that leaves in slices; while it isn't empty, the transport isn't either */
-        size_t long_at;
+        long_body *long_body;    /* NULL: none. While there is one, the transport isn't empty */
 
         rq_buf pending;          /* bytes that were read and not parsed yet: pipelined requests */
         size_t pending_at;
@@ -195,6 +200,10 @@ void conn_answered(http_conn *conn);
 
 /* http_answer.c: moves the next slice of long_body to the transport. The connection may be lost afterwards. */
 void conn_queue_slice(http_conn *conn);
+void conn_free_long_body(http_conn *conn);
+static inline size_t conn_long_size(const http_conn *conn) {
+        return conn->long_body != NULL ? conn->long_body->bytes.size : 0;
+}
 
 /* http_budget.c; only with http_limits.budget. */
 void conn_update_charge(http_conn *conn);

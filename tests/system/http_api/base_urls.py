@@ -187,6 +187,7 @@ SERVED = {
     "branch": (READS, lambda b: b.ask("POST", "/db/query?branch=" + branch(b), ["SELECT v FROM t"])),
     "branch_changes": (READS, lambda b: b.ask("GET", "/db/branches/%s/changes" % branch(b))),
     "branch_apply": (WRITES, lambda b: b.ask("POST", "/db/branches/%s/apply" % branch(b))),
+    "branch_list": (NEITHER, plain("GET", "/db/branches")),
     "branch_end": (NEITHER, lambda b: b.ask("DELETE", "/db/branches/" + branch(b))),
     "undo_look": (NEITHER, lambda b: b.ask("GET", "/db/undo?from=%d" % touched(b))),
     "undo": (READS, use_undo),
