@@ -9,7 +9,7 @@
 #include "server/http_state.h"
 
 enum {
-        HEAD_BYTES_MAX  = 512,       /* without the values of variable size; an idle connection keeps this much */
+        HEAD_BYTES_MAX  = 416,       /* 380 suffice without the values of variable size; idle connections keep it */
         ERROR_BYTES_MAX = 160,       /* of put_error() */
         LARGE_BYTES_MIN = 32 * 1024, /* a piece from which on it is worth a system call not to copy it */
         LONG_BYTES_MIN  = 2 * HTTP_SLICE_BYTES, /* a whole body from which on it leaves in slices */
