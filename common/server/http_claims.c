@@ -64,18 +64,22 @@ static void evict(http_conn *conn) {
         conn_lost(conn);
 }
 
-/* The claimed connection that has been idle longest. owner: NULL for any. of_larger: not that owner's, but one of an
- * owner that has more, which also must have received its last response. */
-static http_conn *find_idle(const http_server *server, const uint64_t *owner, bool of_larger) {
-        const quota *claims = server->limits.connections;
-        const uint64_t held = owner != NULL ? quota_held(claims, *owner) : 0;
+/* Only the largest holders give way to others: those with more than half as much as the very largest. */
+static uint64_t least_of_large(const quota *q) {
+        uint64_t owner;
+        return quota_largest(q, &owner) / 2 + 1;
+}
+
+/* The claimed connection that has been idle longest. owner: NULL for any. least: unless 0, its owner must hold so many,
+ * and it must have received its last response. */
+static http_conn *find_idle(const http_server *server, const uint64_t *owner, uint64_t least) {
         int looked = 0;
         for (rq_list *at = server->idle.next; at != &server->idle && looked++ < CANDIDATES_MAX; at = at->next) {
                 http_conn *conn = RQ_LIST_ENTRY(at, http_conn, idle_node);
-                const bool matches = of_larger ? quota_held(claims, conn->owner) > held &&
-                                                         transport_queued(&conn->transport) == 0
-                                               : owner == NULL || conn->owner == *owner;
-                if (is_claimed(conn) && matches && !is_waiting(conn))
+                if (is_claimed(conn) && (owner == NULL || conn->owner == *owner) &&
+                    (least == 0 || (quota_held(server->limits.connections, conn->owner) >= least &&
+                                    transport_queued(&conn->transport) == 0)) &&
+                    !is_waiting(conn))
                         return conn;
         }
         return NULL;
@@ -92,13 +96,12 @@ static bool has_had_its_chance(const http_conn *conn) {
  * the server to check its credentials. */
 static http_conn *find_unclaimed(const http_server *server) {
         http_conn *in_use = NULL;
-        uint64_t address;
-        const uint64_t most = quota_largest(&server->addresses, &address);
+        const uint64_t least = least_of_large(&server->addresses);
         int looked = 0;
         for (rq_list *at = server->unclaimed.next; at != &server->unclaimed && looked++ < CANDIDATES_MAX;
              at = at->next) {
                 http_conn *conn = RQ_LIST_ENTRY(at, http_conn, unclaimed_node);
-                if (2 * quota_held(&server->addresses, conn->owner) <= most || conn->held ||
+                if (quota_held(&server->addresses, conn->owner) < least || conn->held ||
                     !has_had_its_chance(conn) || (!conn->is_idle && in_use != NULL) || is_waiting(conn))
                         continue;
                 if (conn->is_idle)
@@ -119,24 +122,28 @@ bool claims_are_full(const http_server *server) {
 void claims_make_room(http_server *server) {
         const quota *claims = server->limits.connections;
         const bool few_unclaimed = server->addresses.used <= (server->is_shared ? claims->reserve / 8 : claims->used);
-        http_conn *conn = few_unclaimed ? find_idle(server, NULL, false) : NULL;
+        http_conn *conn = few_unclaimed ? find_idle(server, NULL, least_of_large(claims)) : NULL;
         if (conn == NULL)
                 conn = find_unclaimed(server);
+        if (conn == NULL && few_unclaimed) /* or no new client could say whose it is */
+                conn = find_idle(server, NULL, 0);
         if (conn != NULL)
                 evict(conn);
 }
 
 static bool take_claim(http_conn *conn, uint64_t owner) {
         http_server *server = conn->server;
-        if (quota_take(server->limits.connections, &conn->claim, owner, 1))
+        quota *claims = server->limits.connections;
+        if (quota_take(claims, &conn->claim, owner, 1))
                 return true;
-        http_conn *idle = find_idle(server, &owner, true);
+        const uint64_t larger = quota_held(claims, owner) + 1, large = least_of_large(claims);
+        http_conn *idle = find_idle(server, NULL, larger > large ? larger : large);
         if (idle == NULL)
-                idle = find_idle(server, &owner, false);
+                idle = find_idle(server, &owner, 0);
         if (idle == NULL)
                 return false;
         evict(idle);
-        quota_charge(server->limits.connections, &conn->claim, owner, 1);
+        quota_charge(claims, &conn->claim, owner, 1);
         return true;
 }
 

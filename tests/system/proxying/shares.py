@@ -84,6 +84,19 @@ def idle_connections_give_way_to_their_own(c: cases.Case) -> None:
             client.close()
 
 
+def a_small_database_keeps_its_idle_connections(c: cases.Case) -> None:
+    """The largest holder has none to give, and a third database asks for more than its reserve."""
+    for server, limit in servers(c, "busy", "calm", "late"):
+        calm = [idle(c, server, "calm") for _ in range(limit // 4)]
+        tried = [begin_body(server, database) for database in ["busy"] * limit + ["late"] * (limit // 4)]
+        c.check(isinstance(tried[limit], socket.socket), "%s admits the third database" % server.node_id)
+        c.check(isinstance(tried[-1], bytes) and b"database late" in tried[-1], "and refuses it above its reserve: %r" % tried[-1])
+        c.check(all(is_served(client, "calm") for client in calm), "%s: the small database keeps every connection" % server.node_id)
+        for client in (*calm, *tried):
+            if isinstance(client, socket.socket):
+                client.close()
+
+
 def silent_clients_give_way(c: cases.Case) -> None:
     """With no request, half a request, or a WebSocket without a hello."""
     for server, limit in servers(c, "calm"):
@@ -180,7 +193,8 @@ def a_commit_passes_the_writes_that_wait_for_it(c: cases.Case) -> None:
 if __name__ == "__main__":
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    sys.exit(cases.main([idle_connections_give_way_to_their_own, silent_clients_give_way, silent_tls_clients_fill_the_memory, websockets_leave_a_reserve,
+    sys.exit(cases.main([idle_connections_give_way_to_their_own, a_small_database_keeps_its_idle_connections,
+                         silent_clients_give_way, silent_tls_clients_fill_the_memory, websockets_leave_a_reserve,
                          without_named_databases_connections_wait, invented_names_get_no_share, a_commit_passes_the_writes_that_wait_for_it],
                         cases.Case, cases.arguments(__doc__).parse_args(),
                         lambda test: "too few open files" if test is silent_tls_clients_fill_the_memory and most < 2 * SILENT_COUNT + 200 else None))
