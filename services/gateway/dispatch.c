@@ -98,11 +98,6 @@ static void refuse_for_now(http_conn *conn, error_code error, const char *text) 
         http_refuse_with(conn, (http_head) { .status = 503, .error = error, .retry_after_s = 1 }, text);
 }
 
-static uint64_t patience_us(const params *p) {
-        return p->has_timeout && p->timeout_ns > 0 ? ((uint64_t) p->timeout_ns + 999) / 1000
-                                                   : TIMEOUT_DEFAULT_S * UINT64_C(1000000);
-}
-
 static void refuse_inflight(gateway *gw, http_conn *conn) {
         gw->metrics.gateway.requests_refused_inflight++;
         refuse_for_now(conn, ERROR_OVERLOADED, FAILURE_BUSY_TEXT);
@@ -166,7 +161,7 @@ static bool new_exchange(gateway *gw, http_conn *conn, const endpoint *e, const 
                 refuse_for_now(conn, ERROR_STOPPING, DRAIN_TEXT);
                 return false;
         }
-        exchange *ex = exchange_open(gw, conn, request->started_ns, patience_us(p));
+        exchange *ex = exchange_open(gw, conn, request->started_ns, exchange_timeout_of(p));
         if (ex == NULL) {
                 refuse_inflight(gw, conn);
                 return false;

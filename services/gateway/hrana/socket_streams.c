@@ -230,7 +230,7 @@ static void go_on(socket_stream *stream) {
                 exchange *client = stream->run.work.client;
                 client->tally.requests = 1;
                 client->started_ns = rq_clock_mono_ns();
-                client->deadline_us = client->started_ns / 1000 + TIMEOUT_DEFAULT_S * UINT64_C(1000000);
+                client->deadline_us = client->started_ns / 1000 + exchange_timeout_of(&client->params);
                 stream->run.as_entries = stream->first->request.kind == HRANA_OPEN_CURSOR;
                 stream->again = false;
                 stream->inside = true;

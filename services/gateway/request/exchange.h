@@ -114,6 +114,11 @@ void exchange_permit_as(exchange *ex, const exchange *client);
 /* Replaces both references. Accepts NULL for either. */
 void exchange_set_identity(exchange *ex, identity *who, database_rights *rights_there);
 
+static inline uint64_t exchange_timeout_of(const params *p) {
+        return p->has_timeout && p->timeout_ns > 0 ? ((uint64_t) p->timeout_ns + 999) / 1000
+                                                   : TIMEOUT_DEFAULT_S * UINT64_C(1000000);
+}
+
 /* The client's whole timeout, and what is left of it. */
 static inline uint64_t exchange_timeout_us(const exchange *ex) { return ex->deadline_us - ex->started_ns / 1000; }
 uint64_t exchange_time_left_us(const exchange *ex);

@@ -263,6 +263,16 @@ def slow_readers(c):
             break
 
 
+def timeouts(c):
+    """The URL's timeout applies to each request."""
+    s = Socket(ready(c), path="/?timeout=1s", timeout=25)    # below the default of 30 s
+    s.hello()
+    s.ask(OPEN)
+    answer = s.ask(execute("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n"))[0]
+    c.check("time" in answer.get("message", ""), "an endless read ends: %s" % answer)
+    c.check("result" in s.ask(execute("SELECT 1"))[0], "the next request has its own time")
+
+
 def idle_connections(c):
     """They keep nobody out."""
     node = c.node("a", "-max-inflight", "4")
@@ -340,4 +350,4 @@ def ends(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((streams, frames, users, users_that_change, slow_readers, idle_connections, silent_clients, pings, stops, ends), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((streams, frames, users, users_that_change, slow_readers, timeouts, idle_connections, silent_clients, pings, stops, ends), cases.Case, cases.arguments(__doc__).parse_args()))
