@@ -19,7 +19,7 @@ from cluster_nodes import led, state_of, wait_for
 from http_api.http_tls import make_certificates
 from rqnode import HANG, Client, Node, free_port
 from rqproxy import Proxy
-from tenants.exhausters import EXHAUSTERS, ReaderThreads, table
+from tenants.exhausters import EXHAUSTERS, REFUSES, ReaderThreads, table
 from tenants.exhausters_proxy import PROXY_EXHAUSTERS
 from tenants.tenant import Tenant
 
@@ -27,6 +27,8 @@ PER_SECOND = 50      # reads, and as many writes
 CLIENTS = 10         # of each kind, so that one slow response doesn't delay the next request
 FILL_SECONDS = 120   # at most; the exhausted time follows
 QUIET = {"/db/query": "SELECT v FROM t", "/db/execute": "UPDATE t SET v = v + 1"}
+
+LOWERED = {"requests": ["-max-inflight", "2000"], "connections": ["-max-connections", "2000"]}    # each unit takes a TLS handshake
 
 
 class RunawayReads(ReaderThreads):
@@ -75,9 +77,10 @@ class Run:
     usage: str = ""
 
 
-def lengthening(flags: tuple[str, ...]) -> list[str]:
+def flags_for(exhauster: Any) -> list[str]:
     """Of an exhauster's flags, those that let it hold on. The others lower a limit."""
-    return [word for pair in zip(flags[::2], flags[1::2]) if pair[0].endswith(("-timeout", "-budget")) for word in pair]
+    pairs = zip(exhauster.flags[::2], exhauster.flags[1::2])
+    return [word for pair in pairs if pair[0].endswith(("-timeout", "-budget")) for word in pair] + LOWERED.get(exhauster.name, [])
 
 
 def spin() -> None:
@@ -86,20 +89,29 @@ def spin() -> None:
 
 
 def exhaust(exhauster: Any, tenant: Tenant, limit: int, is_full: Event) -> None:
-    """Takes the limit, and keeps asking for more."""
+    """Takes the limit, keeps asking for more, and takes again what the server has freed."""
     with contextlib.suppress(*STOPS):
         exhauster.fill(tenant, limit)
     is_full.set()
     while True:
         with contextlib.suppress(*STOPS):
             exhauster.exceed(tenant)
+            if exhauster.beyond == REFUSES:
+                exhauster.take(tenant)
+                continue
         time.sleep(0.1)
+
+
+def in_own_session(function: Callable[..., None], *arguments: Any) -> None:
+    """Linux shares processors between sessions first. In the measuring client's session, a busy process would delay that client."""
+    os.setsid()
+    function(*arguments)
 
 
 @contextlib.contextmanager
 def running(*calls: tuple[Any, ...]) -> Iterator[None]:
     """Each (function, argument, …) in a process of its own, so that it doesn't hold this one's interpreter lock."""
-    processes = [multiprocessing.get_context("fork").Process(target=call[0], args=call[1:], daemon=True) for call in calls]
+    processes = [multiprocessing.get_context("fork").Process(target=in_own_session, args=call, daemon=True) for call in calls]
     try:
         for process in processes:
             process.start()
@@ -198,7 +210,7 @@ class Neighbors:
 
     def next_to_exhauster(self, exhauster: Any) -> Run:
         row = table()[ReaderThreads.name if isinstance(exhauster, RunawayReads) else exhauster.name]
-        with self._cluster(lengthening(exhauster.flags), exhauster.proxy_files) as (admin, quiet, greedy):
+        with self._cluster(flags_for(exhauster), exhauster.proxy_files) as (admin, quiet, greedy):
             proxy = quiet.front
             if not isinstance(exhauster, (RunawayReads, *PROXY_EXHAUSTERS)):    # the proxy would hold many of these in the node's place
                 greedy = Tenant(admin.node, greedy.name, greedy.token, greedy.tls)
