@@ -16,6 +16,7 @@
 #include "json/json_writer.h"
 #include "messages/statement.h"
 #include "request/endpoint.h"
+#include "request/scanning.h"
 #include "request/tally.h"
 #include "store.pb-c.h"
 
@@ -24,6 +25,8 @@ extern const endpoint_functions execute_endpoint, query_endpoint, sql_endpoint;
 typedef struct data_request {
         sql_body body;          /* the first member: sql_body.h */
         bool all_may_be_read;   /* by the first words of its statements */
+        request_plan plan;      /* only if needs_plan() */
+        void (*after_plan)(exchange *ex);
 } data_request;
 
 _Static_assert(sizeof(data_request) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
@@ -75,6 +78,39 @@ static bool take_statements(exchange *ex) {
                 return false;
         }
         return true;
+}
+
+static const request_plan *plan_of(exchange *ex) { return &((const data_request *) exchange_own(ex))->plan; }
+
+static bool needs_plan(const exchange *ex) {
+        return ex->params.has_session || ex->params.named.size > 0 || ex->op->attempt > 1;
+}
+
+static void scan_request(rq_bytes run, void *plan) { plan_request(run, plan); }
+
+static void on_planned(void *arg, void *plan) {
+        data_request *request = exchange_own(arg);
+        request->plan = *(const request_plan *) plan;
+        request->after_plan(arg);
+}
+
+/* Takes the statements and plans them. Unless it responds, it calls next, at once or later. */
+static void prepare(exchange *ex, void (*next)(exchange *ex)) {
+        data_request *request = exchange_own(ex);
+        rq_buf *statements = &ex->op->statements;
+        if (!take_statements(ex))
+                return;
+        if (needs_plan(ex)) {
+                request->plan = (request_plan) { .has_token = ex->params.has_session };
+                request->after_plan = next;
+                if (statements->size > SCANNING_LOOP_BYTES_MAX &&
+                    scanning_start(ex, &(scanning) { .input = statements, .state = &request->plan,
+                                                     .state_bytes = sizeof request->plan, .scan = scan_request,
+                                                     .done = on_planned, .arg = ex }))
+                        return;
+                plan_request(rq_buf_bytes(statements), &request->plan);
+        }
+        next(ex);
 }
 
 /* --- responses -------------------------------------------------------------- */
@@ -181,7 +217,7 @@ static bool take_session(exchange *ex) {
         if (node_view_lacks_sessions(&ex->gw->node))
                 api_refuse(ex, 503, ERROR_UPGRADE_PENDING, API_NO_SESSIONS);
         else if (!operation_enter_session(ex, ex->params.session) &&
-                 (ex->params.has_branch || !session_request_is_needed(ex)))
+                 (ex->params.has_branch || !session_request_is_needed(ex, plan_of(ex))))
                 api_refuse_invalid(ex, API_BAD_SESSION);
         else
                 return true;
@@ -198,23 +234,16 @@ static bool goes_to_session(exchange *ex, bool as_query) {
                 api_refuse_invalid(ex, "rows come as JSON within a session: for CSV and NDJSON leave it out");
         else if (http_conn_request(ex->conn)->idempotency_key.size > HTTP_KEY_BYTES_MAX)
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
-        else if (ex->params.has_branch || (ex->params.named.size == 0 && !session_request_is_needed(ex)))
+        else if (ex->params.has_branch || (ex->params.named.size == 0 && !session_request_is_needed(ex, plan_of(ex))))
                 return false;
         else
-                session_request_start(ex, as_query);
+                session_request_start(ex, *plan_of(ex), as_query);
         return true;
 }
 
 /* Whether a request that looks like a read must go through the log, because its key may have a record. */
-static bool may_have_record(const exchange *ex) {
-        const rq_bytes run = rq_buf_bytes(&ex->op->statements);
-        rq_bytes sql;
-        if (ex->op->more.size == 0 || ex->op->attempt == 1)
-                return false;
-        bool may = ex->op->attempt == 0;
-        for (size_t at = 0; !may && statements_next(run, &at, &sql);)
-                may = !sql_only_reads(sql);
-        return may;
+static bool may_have_record(exchange *ex) {
+        return ex->op->more.size > 0 && (ex->op->attempt == 0 || (ex->op->attempt > 1 && !plan_of(ex)->only_reads));
 }
 
 /* A request whose first words are all reads counts as a read until the store says otherwise. */
@@ -234,9 +263,9 @@ static void serve(exchange *ex) {
         redirect_or_start(ex);
 }
 
-static void complete_execute(exchange *ex) {
+static void start_execute(exchange *ex) {
         gateway *gw = ex->gw;
-        if (!take_statements(ex) || !take_session(ex) || goes_to_session(ex, false) || !take_key(ex))
+        if (!take_session(ex) || goes_to_session(ex, false) || !take_key(ex))
                 return;
         if (is_queued(ex)) {
                 queue_accept(ex);
@@ -247,9 +276,9 @@ static void complete_execute(exchange *ex) {
         serve(ex);
 }
 
-static void complete_request(exchange *ex) {
+static void start_request(exchange *ex) {
         gateway *gw = ex->gw;
-        if (!take_statements(ex) || !take_session(ex) || goes_to_session(ex, false) || !take_key(ex))
+        if (!take_session(ex) || goes_to_session(ex, false) || !take_key(ex))
                 return;
         gw->metrics.http.requests++;
         gw->metrics.http.request_stmts_rx += ex->op->statement_count;
@@ -257,13 +286,13 @@ static void complete_request(exchange *ex) {
         serve(ex);
 }
 
-static void complete_query(exchange *ex) {
+static void start_query(exchange *ex) {
         gateway *gw = ex->gw;
-        if (!check_form(ex) || !take_statements(ex) || !take_session(ex))
+        if (!take_session(ex))
                 return;
         gw->metrics.http.queries++;
         gw->metrics.http.query_stmts_rx += ex->op->statement_count;
-        if (ex->params.has_branch && ex->params.has_session && session_request_needs_writer(ex)) {
+        if (ex->params.has_branch && ex->params.has_session && session_request_needs_writer(ex, plan_of(ex))) {
                 ex->params.branch_step = BRANCH_WRITE;
                 ex->op->request_mode = ex->op->as_query = true;
         }
@@ -271,6 +300,14 @@ static void complete_query(exchange *ex) {
                 api_refuse_busy(ex);
         else if (!goes_to_session(ex, true))
                 serve(ex);
+}
+
+static void complete_execute(exchange *ex) { prepare(ex, start_execute); }
+static void complete_request(exchange *ex) { prepare(ex, start_request); }
+
+static void complete_query(exchange *ex) {
+        if (check_form(ex))
+                prepare(ex, start_query);
 }
 
 static void complete_sql(exchange *ex) {

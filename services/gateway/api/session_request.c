@@ -14,7 +14,6 @@
 #include "messages/statement.h"
 #include "request/answers.h"
 #include "request/conversion.h"
-#include "session/cut.h"
 #include "session/named.h"
 #include "state/gateway.h"
 
@@ -27,6 +26,8 @@ typedef struct session_request {
         bool is_failed_over;     /* a proxy has sent the token of a transaction that this node does not hold */
         rq_bytes run;            /* its statements, */
         size_t at, next;         /* and those at hand */
+        size_t cut;              /* step_plan.cut */
+        request_plan plan;
         rq_buf results;          /* "{...},{...}" */
         rq_buf error;            /* of the request as a whole, as a JSON string; empty: none */
         error_code code;         /* of that error, or of the refusal */
@@ -47,65 +48,6 @@ _Static_assert(sizeof(own_state) <= EXCHANGE_OWN_BYTES, "it has its place in the
 
 /* --- statements ------------------------------------------------------------------------ */
 
-/* The place of the statement that begins a transaction which the rest of the request doesn't end; else its end. */
-static size_t find_cut(rq_bytes run, size_t at) {
-        RQ_CLEANUP(cut_state_done) cut_state state = {0};
-        size_t begun = run.size, next = at;
-        for (rq_bytes sql; statements_next(run, &next, &sql); at = next) {
-                const bool was_open = state.open;
-                cut_pass(&state, sql);
-                if (state.open && !was_open)
-                        begun = at;
-        }
-        return state.open ? begun : run.size;
-}
-
-/* Behind those that a transaction goes on with, and that can be one call. *ret_sql: the first that may write, if one
- * does. */
-static size_t find_end(rq_bytes run, size_t at, rq_bytes *ret_sql) {
-        rq_bytes sql, place, name;
-        for (size_t next = at; statements_next(run, &next, &sql); at = next) {
-                sql_walk walk = { .rest = sql };
-                sql_move move = SQL_BEGIN;
-                while (sql_next_statement(&walk, &place, &move, &name) && move == SQL_STAYS)
-                        ;
-                if (move != SQL_STAYS) /* or it is empty */
-                        break;
-                if (sql_may_be_read(*ret_sql) && !sql_may_be_read(sql))
-                        *ret_sql = sql;
-        }
-        return at;
-}
-
-static bool holds_for_all(rq_bytes run, bool (*holds)(rq_bytes sql)) {
-        rq_bytes sql;
-        bool all = true;
-        for (size_t at = 0; all && statements_next(run, &at, &sql);)
-                all = holds(sql);
-        return all;
-}
-
-static bool all_may_be_read(rq_bytes run) { return holds_for_all(run, sql_may_be_read); }
-
-/* Whether the text does nothing but begin or end transactions and savepoints. */
-static bool only_moves(rq_bytes sql) {
-        sql_walk walk = { .rest = sql };
-        rq_bytes place, name;
-        sql_move move = SQL_STAYS;
-        while (sql_next_statement(&walk, &place, &move, &name))
-                if (move == SQL_STAYS)
-                        return false;
-        return move != SQL_STAYS;
-}
-
-static bool is_one_setting(rq_bytes run) {
-        sql_setting_act act = SQL_ASKS;
-        rq_bytes sql = {0};
-        size_t next = 0;
-        return statements_next(run, &next, &sql) && next == run.size && sql_setting_of(sql, &act) != SQL_SETTINGS &&
-               act != SQL_ASKS;
-}
-
 static rq_bytes at_hand(const session_request *r) { return rq_bytes_of(r->run.data + r->at, r->next - r->at); }
 
 static rq_err put(session_work *work) {
@@ -115,56 +57,44 @@ static rq_err put(session_work *work) {
 static void refuse_all(session_request *r, unsigned status, error_code code, const char *text) {
         r->status = status;
         r->code = code;
-        r->next = r->run.size;
+        r->at = r->next = r->run.size;
         r->work.no_memory |= rq_buf_append_text(&r->refusal, text) < 0;
 }
 
-/* One call, outside of a transaction. */
-static void start_together(session_request *r, size_t end) {
-        r->next = end;
-        r->work.client->may_write = r->may_write && !r->work.client->op->as_query;
-        session_run_together(&r->work, (call) { .may_be_read = all_may_be_read(at_hand(r)),
-                                                .all_or_nothing = r->work.client->params.transaction });
-}
-
-static void start_in_transaction(session_request *r, rq_bytes sql, bool is_text) {
-        const size_t end = find_end(r->run, r->at, &sql);
-        r->next = end > r->next ? end : r->next;
-        session_run(&r->work, sql, is_text);
-}
-
-static void start_next(session_request *r) {
+static void start_step(session_request *r, const step_plan *step) {
         exchange *client = r->work.client;
-        const bool open = session_in_transaction(r->work.session), whole = client->params.transaction;
-        rq_bytes sql = {0}, name;
-        r->next = r->at;
-        (void) statements_next(r->run, &r->next, &sql);
-        /* session_run() gets the last text in any case, and scans it itself. */
-        const bool is_last = r->next == r->run.size && r->work.key.size == 0;
-        const size_t cut = open || whole || is_last ? r->run.size : find_cut(r->run, r->at);
-        const bool forgiven = r->work.session->phase == PHASE_COMMIT_FAILED && sql_move_of(sql, &name) == SQL_ROLLBACK;
+        const bool whole = client->params.transaction, has_key = r->work.key.size > 0;
+        const bool forgiven = r->work.session->phase == PHASE_COMMIT_FAILED && step->is_rollback;
         /* With parameters something follows the text. */
-        const bool is_text = sql.data + sql.size == r->run.data + r->next && !client->params.associative;
+        const bool is_text = step->sql.data + step->sql.size == r->run.data + step->next && !client->params.associative;
+        r->next = step->next;
+        r->cut = step->cut;
+        r->work.share.gathered_bytes = r->results.size;
         /* A query may commit what other requests have written. */
-        client->may_write = r->may_write && (!client->op->as_query || only_moves(sql));
-        if (open && whole)
+        client->may_write = r->may_write && (!step->as_query || step->only_moves);
+        if (step->open && whole) {
                 refuse_all(r, 400, ERROR_INVALID_REQUEST,
                            "a transaction is open in this session: `transaction` can't begin another one");
-        else if (r->work.key.size > 0 && (open || cut < r->run.size))
+        } else if (has_key && (step->open || step->cut < r->run.size)) {
                 refuse_all(r, 400, client->op->attempt != 0 ? ERROR_UNSUPPORTED : ERROR_INVALID_REQUEST,
                            "an Idempotency-Key is for a whole write: send BEGIN, the statements and COMMIT in one "
                            "request");
-        else if (r->results.size > SESSION_RESULTS_BYTES_MAX && sql_move_of(sql, &name) != SQL_ROLLBACK)
+        } else if (step->only_rollback && !step->is_rollback) {
                 session_refuse(&r->work, "not done: the answers before it are larger than 64 MiB together",
                                ERROR_SQLITE_TOOBIG);
-        else if (open && sql_is_empty(sql))
-                return; /* it has no result */
-        else if (open)
-                start_in_transaction(r, sql, is_text);
-        else if ((cut > r->next && !forgiven) || whole || (r->work.key.size > 0 && !is_one_setting(r->run)))
-                start_together(r, cut);
-        else
-                session_run(&r->work, sql, is_text);
+        } else if (step->is_empty) {
+                r->at = r->next; /* it has no result */
+        } else if (step->open) {
+                r->next = step->end;
+                session_run(&r->work, step->writer.size > 0 ? step->writer : step->sql, is_text);
+        } else if ((step->end > step->next && !forgiven) || whole || (has_key && !r->plan.is_one_setting)) {
+                r->next = step->end;
+                client->may_write = r->may_write && !step->as_query;
+                session_run_together(&r->work,
+                                     (call) { .may_be_read = step->writer.size == 0, .all_or_nothing = whole });
+        } else {
+                session_run(&r->work, step->sql, is_text);
+        }
 }
 
 /* --- answers ---------------------------------------------------------------------------- */
@@ -333,16 +263,41 @@ static void on_database_checked(exchange *ex, const failure_answer *refusal) {
                 respond(((own_state *) exchange_own(ex))->request);
 }
 
+static void resume(session_work *work);
+
+static void scan_step(rq_bytes run, void *step) { (void) plan_step(run, run.size, step); }
+
+static void on_step_planned(void *arg, void *step) {
+        session_request *r = arg;
+        session_scan_done(&r->work);
+        start_step(r, step);
+        if (!r->work.waiting)
+                resume(&r->work);
+}
+
+/* A step that reaches beyond the limit is planned on the thread. So is one after many that made no call, to give the
+ * loop a pause. */
 static void resume(session_work *work) {
+        enum { STEPS_MAX = 1000 };
         session_request *r = (session_request *) work;
-        while (r->at < r->run.size) {
-                work->share.gathered_bytes = r->results.size;
-                start_next(r);
+        exchange *ex = work->client;
+        const size_t limit = r->at + SCANNING_LOOP_BYTES_MAX;
+        for (unsigned steps = 0; r->at < r->run.size; steps++) {
+                step_plan step = { .at = r->at, .open = session_in_transaction(work->session), .cut = r->cut,
+                                   .needs_cut = work->key.size > 0, .as_query = ex->op->as_query,
+                                   .only_rollback = r->results.size > SESSION_RESULTS_BYTES_MAX };
+                if (steps >= STEPS_MAX || !plan_step(r->run, limit, &step)) {
+                        if (session_scan(work, &(scanning) { .input = &ex->op->statements, .state = &step,
+                                                             .state_bytes = sizeof step, .scan = scan_step,
+                                                             .done = on_step_planned, .arg = r }))
+                                return;
+                        scan_step(r->run, &step);
+                }
+                start_step(r, &step);
                 if (work->waiting)
                         return;
-                r->at = r->next;
         }
-        database_check_hint(work->client, on_database_checked); /* a new session's text names the database */
+        database_check_hint(ex, on_database_checked); /* a new session's text names the database */
 }
 
 /* --- the request -------------------------------------------------------------------------- */
@@ -361,20 +316,14 @@ static void on_free(exchange *ex) {
         free(r);
 }
 
-bool session_request_needs_writer(const exchange *ex) {
-        return session_has_temporary(ex->params.session) || is_one_setting(rq_buf_bytes(&ex->op->statements));
+bool session_request_needs_writer(const exchange *ex, const request_plan *plan) {
+        return session_has_temporary(ex->params.session) || plan->is_one_setting;
 }
 
-bool session_request_is_needed(const exchange *ex) {
-        const rq_bytes run = rq_buf_bytes(&ex->op->statements), text = ex->params.session;
+bool session_request_is_needed(const exchange *ex, const request_plan *plan) {
+        const rq_bytes text = ex->params.session;
         session_notes notes;
-        if (text.size > 0 && (!session_notes_read(text, &notes) || notes.temporary != 0))
-                return true;
-        if (holds_for_all(run, sql_only_changes_rows))
-                return false;
-        if (find_cut(run, 0) < run.size || (!all_may_be_read(run) && session_may_make_temporary(run)))
-                return true;
-        return is_one_setting(run); /* it needs no entry in the log */
+        return plan->needs_session || (text.size > 0 && (!session_notes_read(text, &notes) || notes.temporary != 0));
 }
 
 bool session_request_has_private_state(const exchange *ex) {
@@ -404,7 +353,7 @@ static void enter(exchange *ex, session_request *r) {
         hrana_claim_take(&r->claim, &r->work, text, supersede);
         if (ex->params.named.size > 0) {
                 named_session *n = named_find_for(ex, ex->params.named, &refusal);
-                const named_need need = holds_for_all(r->run, sql_only_reads) ? NAMED_ONLY_READS : NAMED_MAY_WRITE;
+                const named_need need = r->plan.only_reads ? NAMED_ONLY_READS : NAMED_MAY_WRITE;
                 if (n != NULL)
                         named_acquire(n, &r->lock, &r->work, need, on_granted);
                 else
@@ -418,15 +367,14 @@ static void enter(exchange *ex, session_request *r) {
         }
 }
 
-static bool confirm_ending(exchange *ex) {
+static bool confirm_ending(exchange *ex, bool only_ends) {
         rq_uuid id;
-        return ending_confirm(ex, holds_for_all(rq_buf_bytes(&ex->op->statements), sql_ends_transaction),
-                              hrana_transaction_of(ex, ex->params.session, &id) ? &id : NULL);
+        return ending_confirm(ex, only_ends, hrana_transaction_of(ex, ex->params.session, &id) ? &id : NULL);
 }
 
-void session_request_start(exchange *ex, bool as_query) {
+void session_request_start(exchange *ex, request_plan plan, bool as_query) {
         static const session_protocol protocol = { .put = put, .on_result = on_result, .resume = resume };
-        if (ending_is_unconfirmed(ex) && !confirm_ending(ex))
+        if (ending_is_unconfirmed(ex) && !confirm_ending(ex, plan.only_ends))
                 return;
         session_request *r = calloc(1, sizeof *r);
         if (r == NULL) {
@@ -441,6 +389,8 @@ void session_request_start(exchange *ex, bool as_query) {
         ex->params.pretty = false; /* the calls' documents are put together before that */
         r->work.key = http_conn_request(ex->conn)->idempotency_key;
         r->run = rq_buf_bytes(&ex->op->statements);
+        r->cut = ex->params.transaction ? r->run.size : CUT_UNKNOWN;
+        r->plan = plan;
         ex->on_free = on_free;
         ((own_state *) exchange_own(ex))->request = r;
         enter(ex, r);

@@ -1,5 +1,7 @@
 #include "hrana/look_ahead.h"
 
+#include "request/scanning.h"
+
 /* Each of a million statements may name the same stored text, so a long one is not looked at. */
 static bool is_known(const hrana_stream *s, const hrana_statement *statement, rq_bytes *ret_sql) {
         enum { STORED_BYTES_MAX = 4096 };
@@ -10,7 +12,8 @@ static bool is_known(const hrana_stream *s, const hrana_statement *statement, rq
 static bool heeds(const hrana_stream *s, const hrana_statement *statement) {
         sql_setting_act act;
         rq_bytes sql;
-        return !is_known(s, statement, &sql) || sql_setting_of(sql, &act) == SQL_SETTINGS;
+        return !is_known(s, statement, &sql) || sql.size > SCANNING_LOOP_BYTES_MAX ||
+               sql_setting_of(sql, &act) == SQL_SETTINGS;
 }
 
 static bool writes(const hrana_stream *s, const hrana_statement *statement) {
@@ -67,9 +70,10 @@ bool hrana_request_lacks_text(const hrana_stream *s, const hrana_request *reques
 }
 
 bool hrana_is_followed(const hrana_run *run, uint32_t step) {
+        enum { STEPS_MAX = 64 }; /* each setting of a batch may ask; after so many, something follows in any case */
         const hrana_request *request = run->request;
         for (uint32_t i = step; i < request->step_count; i++)
-                if (heeds(run->stream, &request->steps[i].statement))
+                if (i - step == STEPS_MAX || heeds(run->stream, &request->steps[i].statement))
                         return true;
         return run->goes_on == NULL || run->goes_on(run);
 }

@@ -134,10 +134,20 @@ static rq_bytes sql_at(const hrana_run *run, uint32_t i) {
         return hrana_stream_sql(run->stream, &statement_at(run, i)->sql, &sql) ? sql : (rq_bytes) {0};
 }
 
+/* As sql_move_of(). A long text counts as a savepoint, and so runs alone, unless its first word excludes any move. */
+static sql_move move_of(rq_bytes sql) {
+        rq_bytes first, name;
+        if (sql.size <= SCANNING_LOOP_BYTES_MAX)
+                return sql_move_of(sql, &name);
+        sql_walk walk = { .rest = rq_bytes_of(sql.data, SCANNING_LOOP_BYTES_MAX) };
+        sql_move move;
+        const bool has_word = sql_next_statement(&walk, &first, &move, &name) && first.size >= sizeof "savepoint";
+        return has_word && move == SQL_STAYS ? SQL_STAYS : SQL_SAVEPOINT;
+}
+
 static sql_move move_at(const hrana_run *run, uint32_t i) {
-        rq_bytes name;
         const rq_bytes sql = sql_at(run, i);
-        return sql.size > 0 ? sql_move_of(sql, &name) : SQL_SAVEPOINT;
+        return sql.size > 0 ? move_of(sql) : SQL_SAVEPOINT;
 }
 
 /* Whether the condition would hold if the steps before i were done, and step i came to o. */
@@ -371,14 +381,14 @@ static void start_batch_transaction(hrana_run *run, rq_bytes begin) {
 }
 
 static void start_step(hrana_run *run) {
-        rq_bytes sql, name;
+        rq_bytes sql;
         run->until = 0;
         if (!hrana_stream_sql(run->stream, &statement_at(run, run->step)->sql, &sql)) {
                 step_refused(run, "a statement needs its text as \"sql\", or the \"sql_id\" of a stored one",
                              ERROR_SQLITE_ERROR, ERROR_INVALID_REQUEST);
                 return;
         }
-        const sql_move move = sql_move_of(sql, &name);
+        const sql_move move = move_of(sql);
         if (run->gathered + run->answer.size > SESSION_RESULTS_BYTES_MAX && move != SQL_ROLLBACK) {
                 step_refused(run,
                              "not done: the answers before it are larger than 64 MiB together; use LIMIT, or send "

@@ -2,11 +2,18 @@
 
 #include "base/cleanup.h"
 #include "core/sql_hint.h"
+#include "messages/statement.h"
 #include "session/savepoints.h"
 
 enum { MISSED_BYTES_MAX = 8 * 1024 * 1024 };
 
-void cut_state_done(cut_state *state) { rq_buf_done(&state->savepoints); }
+typedef struct cut_state {
+        bool open;
+        rq_buf savepoints;   /* as session.savepoints */
+        size_t missed_bytes; /* of savepoints that were searched in vain */
+} cut_state;
+
+static void cut_state_done(cut_state *state) { rq_buf_done(&state->savepoints); }
 
 /* A search that succeeds removes what it has passed. Those that fail could take quadratic time, so after many of them
  * names are no longer looked up. Each is an error in SQLite, too. */
@@ -43,18 +50,26 @@ static void pass(cut_state *s, sql_move move, rq_bytes name) {
         }
 }
 
-void cut_pass(cut_state *state, rq_bytes text) {
-        sql_walk walk = { .rest = text };
-        rq_bytes at, name;
-        for (sql_move move; sql_next_statement(&walk, &at, &move, &name);)
-                pass(state, move, name);
+size_t cut_run(rq_bytes run, size_t at) {
+        RQ_CLEANUP(cut_state_done) cut_state state = {0};
+        size_t begun = run.size, next = at;
+        for (sql_walk walk = {0}; statements_next(run, &next, &walk.rest); at = next) {
+                const bool was_open = state.open;
+                rq_bytes statement, name;
+                walk.in_trigger = false;
+                for (sql_move move; sql_next_statement(&walk, &statement, &move, &name);)
+                        pass(&state, move, name);
+                if (state.open && !was_open)
+                        begun = at;
+        }
+        return state.open ? begun : run.size;
 }
 
-bool cut_text(rq_bytes text, bool open, const rq_buf *savepoints, rq_bytes *ret_first, rq_bytes *ret_later) {
+bool cut_text(rq_bytes text, bool open, rq_bytes savepoints, rq_bytes *ret_first, rq_bytes *ret_later) {
         RQ_CLEANUP(cut_state_done) cut_state state = { .open = open };
         sql_walk walk = { .rest = text };
         rq_bytes first = {0}, at, name, cut = {0}, behind = {0};
-        if (savepoints->size > 0 && rq_buf_append_bytes(&state.savepoints, rq_buf_bytes(savepoints)) < 0)
+        if (savepoints.size > 0 && rq_buf_append_bytes(&state.savepoints, savepoints) < 0)
                 return false;
         for (sql_move move; (!open || state.open) && sql_next_statement(&walk, &at, &move, &name);) {
                 const bool was_open = state.open;

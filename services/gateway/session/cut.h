@@ -7,19 +7,12 @@
 
 #include "base/bytes.h"
 
-typedef struct cut_state {
-        bool open;
-        rq_buf savepoints;       /* as session.savepoints */
-        size_t missed_bytes; /* of savepoints that were searched in vain */
-} cut_state;
-
-void cut_state_done(cut_state *state);
-
-/* Goes over a text of any number of statements. */
-void cut_pass(cut_state *state, rq_bytes text);
+/* The offset of the statement in a run (messages/statement.h) that begins a transaction which the rest of the run does
+ * not end; else run.size. No transaction is open at the offset `at`. */
+size_t cut_run(rq_bytes run, size_t at);
 
 /* Cuts a text of several statements where it ends the transaction that is open before it; or, without such a one, where
  * it begins one that it leaves open. That statement comes alone. false: it can be run as it is. */
-bool cut_text(rq_bytes text, bool open, const rq_buf *savepoints, rq_bytes *ret_first, rq_bytes *ret_later);
+bool cut_text(rq_bytes text, bool open, rq_bytes savepoints, rq_bytes *ret_first, rq_bytes *ret_later);
 
 #endif

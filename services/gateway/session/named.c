@@ -98,8 +98,9 @@ void named_end(gateway *gw, named_session *n) {
         rq_list_remove(&n->node);
         quota_release(&n->slot);
         n->ended = true;
-        /* A WebSocket or a waiting request keeps the session. Its next statement finds the transaction lost. */
-        if (is_used(n) && n->holder == NULL && n->session.phase == PHASE_OPEN)
+        /* A WebSocket, or a request that is not in a step, keeps the session. Its next statement finds the transaction
+         * lost. */
+        if (is_used(n) && n->session.phase == PHASE_OPEN)
                 call_discard(gw, n->session.database, &n->session.transaction);
         free_unused(n);
 }

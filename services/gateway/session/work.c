@@ -9,6 +9,7 @@
 #include "routing_hint.h"
 #include "result_outline.h"
 #include "session/cut.h"
+#include "session/plan.h"
 #include "session/savepoints.h"
 
 static void check(session_work *w, rq_err r) { w->no_memory |= r < 0; }
@@ -189,6 +190,11 @@ static void complete(session_work *w, const call_result *done) {
                 respond(w, DO_REPORT, done);
 }
 
+static void resume_unless_waiting(session_work *w) {
+        if (!w->in_call_start && !w->waiting)
+                w->protocol->resume(w);
+}
+
 static void on_call_done(void *arg, const call_result *done) {
         session_work *w = arg;
         w->session->database = w->client->params.database;
@@ -196,30 +202,21 @@ static void on_call_done(void *arg, const call_result *done) {
                 check(w, w->protocol->after_call(w, done));
         w->waiting = false;
         complete(w, done);
-        if (!w->in_call_start && !w->waiting)
-                w->protocol->resume(w);
+        resume_unless_waiting(w);
 }
 
 /* --- calls --------------------------------------------------------------------------- */
 
-bool session_may_make_temporary(rq_bytes statements) {
-        rq_bytes sql;
-        bool may = false;
-        for (size_t at = 0; !may && statements_next(statements, &at, &sql);)
-                may = sql_may_make_temporary(sql);
-        return may;
+bool session_scan(session_work *w, const scanning *s) {
+        w->waiting = w->is_scanning = scanning_start(w->client, s);
+        return w->waiting;
 }
+
+void session_scan_done(session_work *w) { w->waiting = w->is_scanning = false; }
 
 /* Whether a write leaves something that a later statement can use. */
 static bool is_remembered(const session_work *w) {
         return !node_view_lacks_sessions(&w->session->gw->node) && is_followed(w);
-}
-
-/* Temporary tables are at this node's store, which runs whatever needs them. A statement that creates one for no later
- * statement takes the usual route, and is refused. */
-static bool needs_temporary(const session_work *w, const call *c) {
-        return session_has_temporary(rq_bytes_text(w->session->state)) ||
-               (!c->may_be_read && is_remembered(w) && session_may_make_temporary(rq_buf_bytes(&w->statements)));
 }
 
 static bool needs_state(const session_work *w, const call *c) {
@@ -246,10 +243,6 @@ static void put_settings(session_work *w) {
 
 static void fill_call(session_work *w, call *c) {
         const session *s = w->session;
-        if (c->kind == CALL_REQUEST || c->kind == CALL_BEGIN || c->kind == CALL_RUN)
-                check(w, w->text.size > 0 ? statement_put(&w->statements, w->text) : w->protocol->put(w));
-        if (c->kind == CALL_REQUEST && needs_temporary(w, c))
-                c->kind = CALL_TEMPORARY;
         if (c->kind != CALL_REQUEST)
                 c->transaction = s->transaction;
         c->statements = rq_buf_bytes(&w->statements);
@@ -265,13 +258,11 @@ static bool may_leave_open(session_work *w) {
         return w->has_url || w->protocol->is_self_contained == NULL || !w->protocol->is_self_contained(w);
 }
 
-static void start_call(session_work *w, call_kind kind, call *c) {
+static void send_call(session_work *w, call *c) {
         session *s = w->session;
         call_result supplied;
-        s->database = w->client->params.database;
-        c->kind = kind;
+        const call_kind kind = w->kind = c->kind;
         fill_call(w, c);
-        w->kind = c->kind;
         int r = w->no_memory ? RQ_ENOMEM : RQ_OK;
         if (r >= 0 && w->protocol->before_call != NULL)
                 r = w->protocol->before_call(w, c, &supplied);
@@ -289,7 +280,7 @@ static void start_call(session_work *w, call_kind kind, call *c) {
         } else if (kind == CALL_RESOLVE) { /* members before version 0.3 know a transaction by one key only */
                 c->key = node_view_lacks_sessions(&s->gw->node) ? rq_buf_bytes(&s->commit_key) : (rq_bytes) {0};
         }
-        w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE || (kind == CALL_REQUEST && !c->may_be_read);
+        w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE || (!call_is_step(kind) && !c->may_be_read);
         if (w->may_be_logged && w->client->conn != NULL) /* a half-closed client still gets the outcome */
                 http_conn_keep_on_eof(w->client->conn);
         if ((kind == CALL_BEGIN || kind == CALL_RUN) && w->client->conn != NULL && may_leave_open(w))
@@ -298,6 +289,38 @@ static void start_call(session_work *w, call_kind kind, call *c) {
         w->waiting = w->in_call_start = true;
         call_start(w->client, c, on_call_done, w);
         w->in_call_start = was_in_call_start;
+}
+
+static void scan_for_temporary(rq_bytes statements, void *state) {
+        call *c = state;
+        if (plan_may_make_temporary(statements))
+                c->kind = CALL_TEMPORARY;
+}
+
+static void on_temporary_known(void *arg, void *state) {
+        session_work *w = arg;
+        session_scan_done(w);
+        send_call(w, state);
+        resume_unless_waiting(w);
+}
+
+/* Temporary tables are at this node's store, which runs whatever needs them. A statement that creates one for no later
+ * statement takes the usual route, and is refused. */
+static void start_call(session_work *w, call_kind kind, call *c) {
+        w->session->database = w->client->params.database;
+        c->kind = kind;
+        if (kind == CALL_REQUEST || kind == CALL_BEGIN || kind == CALL_RUN)
+                check(w, w->text.size > 0 ? statement_put(&w->statements, w->text) : w->protocol->put(w));
+        if (kind == CALL_REQUEST && session_has_temporary(rq_bytes_text(w->session->state))) {
+                c->kind = CALL_TEMPORARY;
+        } else if (kind == CALL_REQUEST && !c->may_be_read && !w->no_memory && is_remembered(w)) {
+                if (w->statements.size > SCANNING_LOOP_BYTES_MAX &&
+                    session_scan(w, &(scanning) { .input = &w->statements, .state = c, .state_bytes = sizeof *c,
+                                                  .scan = scan_for_temporary, .done = on_temporary_known, .arg = w }))
+                        return;
+                scan_for_temporary(rq_buf_bytes(&w->statements), c);
+        }
+        send_call(w, c);
 }
 
 /* --- commands ------------------------------------------------------------------------ */
@@ -347,8 +370,7 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
 }
 
 /* Below the level of concurrent transactions all writers are alike, and older nodes know only one such baton. */
-static sql_begin_mode begin_mode_of(const session_work *w, rq_bytes sql) {
-        const sql_begin_mode mode = w->move == SQL_BEGIN ? sql_begin_mode_of(sql) : SQL_BEGINS_DEFERRED;
+static sql_begin_mode supported_mode(const session_work *w, sql_begin_mode mode) {
         const node_view *node = &w->session->gw->node;
         return sql_begins_to_write(mode) && node->known && node->feature_level < ID_FLOORS_LEVEL ? SQL_BEGINS_IMMEDIATE
                                                                                                  : mode;
@@ -407,8 +429,7 @@ static void on_keys_known(void *arg, const call_result *done) {
                 respond(w, DO_REPORT, done);
         else
                 change_setting(w, SQL_FOREIGN_KEYS, false);
-        if (!w->in_call_start && !w->waiting)
-                w->protocol->resume(w);
+        resume_unless_waiting(w);
 }
 
 /* PRAGMA foreign_keys=OFF for no statement is harmless unless the database enforces them, which only the store knows.
@@ -439,10 +460,8 @@ static bool lacks_privilege(const session_work *w, sql_setting setting, sql_sett
 
 /* PRAGMA foreign_keys and the like. Outside of a transaction the session handles them, and this returns true. Inside
  * of one it remembers them, and the store runs them, too. */
-static bool run_setting(session_work *w, rq_bytes sql) {
+static bool run_setting(session_work *w, sql_setting setting, sql_setting_act act) {
         session *s = w->session;
-        sql_setting_act act = SQL_ASKS;
-        const sql_setting setting = sql_setting_of(sql, &act);
         const bool was_set = (s->settings & 1u << setting) != 0, on = act == SQL_SETS_ON;
         if (setting == SQL_SETTINGS || (act == SQL_ASKS && !was_set) || lacks_privilege(w, setting, act))
                 return false;
@@ -462,36 +481,89 @@ static bool run_setting(session_work *w, rq_bytes sql) {
         return true;
 }
 
-static bool refuses_begin(session_work *w, rq_bytes sql) {
-        char text[SQL_BEGIN_ERROR_BYTES];
-        if (!sql_begin_has_error(sql, text))
-                return false;
-        session_refuse(w, text, ERROR_SQLITE_ERROR);
-        return true;
+static void run_planned(session_work *w, const text_plan *plan) {
+        const session *s = w->session;
+        w->move = plan->move;
+        w->savepoint = plan->savepoint;
+        if (run_setting(w, plan->setting, plan->act))
+                return;
+        if (plan->is_mistyped) {
+                session_refuse(w, plan->begin_error, ERROR_SQLITE_ERROR);
+                return;
+        }
+        w->sequel = w->sequel == SEQUEL_SETTING ? SEQUEL_NONE : w->sequel;
+        const bool needs_pragmas = s->settings != 0 && node_view_lacks_sessions(&s->gw->node) && !plan->is_plain_read;
+        const call c = { .may_be_read = !w->client->may_write || (plan->may_be_read && !needs_pragmas),
+                         .writes = w->move == SQL_STAYS && !plan->may_be_read,
+                         .in_session = plan->may_set_keys, /* the setting must not be lost */
+                         .mode = supported_mode(w, plan->mode) };
+        dispatch(w, command_of(w, c.mode), c, !c.may_be_read);
+}
+
+static void take_cut(session_work *w, rq_bytes first, rq_bytes rest) {
+        w->sequel = session_in_transaction(w->session) ? SEQUEL_NONE : SEQUEL_TRANSACTION;
+        w->text = first;
+        w->rest = rest;
+}
+
+/* The thread gets a copy of the text, followed by the session's savepoints, because the client may leave first. */
+typedef struct large_text {
+        rq_bytes sql;
+        bool may_cut, is_inside;
+        rq_bytes first, rest; /* empty: it is not cut */
+        text_plan plan;
+} large_text;
+
+static void scan_text(rq_bytes copy, void *state) {
+        large_text *t = state;
+        const rq_bytes sql = rq_bytes_of(copy.data, t->sql.size),
+                       savepoints = rq_bytes_of(copy.data + sql.size, copy.size - sql.size);
+        const bool is_cut = t->may_cut && cut_text(sql, t->is_inside, savepoints, &t->first, &t->rest);
+        plan_text(is_cut ? t->first : sql, &t->plan);
+}
+
+static rq_bytes in_original(const large_text *t, const rq_buf *copy, rq_bytes part) {
+        return part.size > 0 ? rq_bytes_of(t->sql.data + (part.data - copy->data), part.size) : (rq_bytes) {0};
+}
+
+static void on_text_planned(void *arg, void *state) {
+        session_work *w = arg;
+        large_text *t = state;
+        session_scan_done(w);
+        if (t->rest.size > 0)
+                take_cut(w, in_original(t, &w->statements, t->first), in_original(t, &w->statements, t->rest));
+        t->plan.savepoint = in_original(t, &w->statements, t->plan.savepoint);
+        run_planned(w, &t->plan); /* its call reuses the copy's memory */
+        rq_buf_done(&w->statements);
+        resume_unless_waiting(w);
+}
+
+/* False: out of memory. */
+static bool plan_on_thread(session_work *w, rq_bytes sql, bool may_cut) {
+        const rq_bytes savepoints = rq_buf_bytes(&w->session->savepoints);
+        const bool is_inside = session_in_transaction(w->session);
+        const large_text t = { .sql = sql, .may_cut = may_cut && (is_inside || is_followed(w)),
+                               .is_inside = is_inside };
+        w->statements.size = 0;
+        return rq_buf_reserve(&w->statements, sql.size + savepoints.size) >= 0 &&
+               rq_buf_append_bytes(&w->statements, sql) >= 0 && rq_buf_append_bytes(&w->statements, savepoints) >= 0 &&
+               session_scan(w, &(scanning) { .input = &w->statements, .state = &t, .state_bytes = sizeof t,
+                                             .scan = scan_text, .done = on_text_planned, .arg = w });
 }
 
 static void run(session_work *w, rq_bytes sql, bool may_cut) {
-        session *s = w->session;
-        const bool is_inside = session_in_transaction(s);
-        rq_bytes first, rest;
-        if (may_cut && cut_text(sql, is_inside, &s->savepoints, &first, &rest) && (is_inside || is_followed(w))) {
-                w->sequel = is_inside ? SEQUEL_NONE : SEQUEL_TRANSACTION;
-                sql = w->text = first;
-                w->rest = rest;
-        }
-        w->move = sql_move_of(sql, &w->savepoint);
-        if (run_setting(w, sql) || (w->move == SQL_BEGIN && refuses_begin(w, sql)))
+        if (sql.size > SCANNING_LOOP_BYTES_MAX && plan_on_thread(w, sql, may_cut))
                 return;
-        w->sequel = w->sequel == SEQUEL_SETTING ? SEQUEL_NONE : w->sequel;
-        const bool reads = sql_may_be_read(sql),
-                   needs_pragmas = s->settings != 0 && node_view_lacks_sessions(&s->gw->node) &&
-                                   !sql_is_plain_read(sql);
-        const call c = { .may_be_read = !w->client->may_write || (reads && !needs_pragmas),
-                         .writes = w->move == SQL_STAYS && !reads,
-                         /* A text that begins with a pragma looks like a read, and its setting must not be lost. */
-                         .in_session = reads && !sql_is_plain_read(sql) && sql_mentions(sql, "foreign_keys"),
-                         .mode = begin_mode_of(w, sql) };
-        dispatch(w, command_of(w, c.mode), c, !c.may_be_read);
+        const bool is_inside = session_in_transaction(w->session);
+        rq_bytes first, rest;
+        text_plan plan;
+        if (may_cut && cut_text(sql, is_inside, rq_buf_bytes(&w->session->savepoints), &first, &rest) &&
+            (is_inside || is_followed(w))) {
+                take_cut(w, first, rest);
+                sql = first;
+        }
+        plan_text(sql, &plan);
+        run_planned(w, &plan);
 }
 
 static void begin_statement(session_work *w) {
@@ -525,9 +597,22 @@ void session_work_init(session_work *w, const session_protocol *protocol, sessio
         client->op->share = &w->share;
 }
 
+/* Earlier statements of the request may have run, so a later COMMIT must not succeed. */
+static void abandon_scan(session *s) {
+        if (!phase_is_active(s->phase))
+                return;
+        if (s->phase == PHASE_OPEN && !s->gw->stopping)
+                call_discard(s->gw, s->database, &s->transaction);
+        (void) session_fire(s, ON_STATEMENT);
+        (void) session_fire(s, ON_ABANDON);
+}
+
 void session_work_done(session_work *w) {
         response_release(w->client->gw, &w->share);
-        if (RQ_TAKE(w->waiting, false)) {
+        if (w->is_scanning) {
+                session_scan_done(w);
+                abandon_scan(w->session);
+        } else if (RQ_TAKE(w->waiting, false)) {
                 call_cancel(w->client, !w->session->gw->stopping);
                 if (w->may_be_logged && !call_is_step(w->kind))
                         session_lose_counters(w->session);

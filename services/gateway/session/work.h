@@ -3,6 +3,7 @@
 #ifndef RQ_GATEWAY_SESSION_WORK_H
 #define RQ_GATEWAY_SESSION_WORK_H
 
+#include "request/scanning.h"
 #include "session/calls.h"
 #include "session/response_budget.h"
 #include "session/session.h"
@@ -62,7 +63,7 @@ struct session_work {
         session_sequel sequel;
         call_kind kind;          /* of the current call */
         uint32_t part;           /* of a text that is cut, from 0 */
-        bool waiting;            /* on_result() is still to come */
+        bool waiting;            /* on_result() is still to come, after a call or a scan */
         bool no_memory;          /* the protocol sets it, too */
 
         /* Private. */
@@ -70,7 +71,7 @@ struct session_work {
         rq_bytes savepoint;      /* that it names */
         rq_bytes text, rest;     /* SQL that replaces put(), and what is left of a text that was cut */
         bool may_be_logged;      /* the current call may become a log entry */
-        bool in_call_start;
+        bool in_call_start, is_scanning;
 };
 
 /* With more results than this waiting to be sent, no further statement is started. */
@@ -90,11 +91,13 @@ void session_run_together(session_work *work, call options);
 /* Issues a command without looking at any SQL: ON_STATEMENT, ON_DESCRIBE, ON_COMMIT or ON_ROLLBACK. */
 void session_command(session_work *work, session_event command);
 
+/* Waits for a scan as for a step: if the work ends meanwhile, its transaction is lost. The session keeps its phase,
+ * because only its work fires events. s->done must call session_scan_done() first. False: out of memory. */
+bool session_scan(session_work *work, const scanning *s);
+void session_scan_done(session_work *work);
+
 /* Fails the current statement. */
 void session_refuse(session_work *work, const char *text, error_code code);
-
-/* Whether one of the statements (messages/statement.h) may create a temporary object. */
-bool session_may_make_temporary(rq_bytes statements);
 
 /* Frees its memory. A call in progress is cancelled unless it may be in the log, and the session is told. */
 void session_work_done(session_work *work);

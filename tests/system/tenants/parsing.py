@@ -112,6 +112,83 @@ def many_savepoints(c):
     c.check(b"no such column" in tenant.request("POST", "/db/request?session", [script]).body, "the script has reached the store")
 
 
+SCRIPTS = [    # each @ becomes a comment, and each list is one request
+    [["@INSERT INTO t VALUES(1); BEGIN@; INSERT INTO t VALUES(2)@"], ["INSERT INTO t VALUES(3)@; COMMIT; @BEGIN; DELETE FROM t"], ["ROLLBACK@"]],
+    [["SAVEPOINT @a; INSERT INTO t VALUES(1); SAVEPOINT b@"], ["INSERT INTO t VALUES(2)@; RELEASE @A; INSERT INTO t VALUES(3)"], ["ROLLBACK"]],
+    [["INSERT INTO t VALUES(1)@", "@SELECT 2", "BEGIN@", "@", "SELECT 3@", "INSERT INTO t VALUES(4)@", "SAVEPOINT a@", "DELETE FROM t", "ROLLBACK TO @a"], ["@COMMIT"]],
+    [["BEGIN @EXCLUSIV", "INSERT INTO t VALUES(1)@", "SELECT 2", "SAVEPOINT a", "INSERT INTO t VALUES(3)@", "RELEASE a", "BEGIN@", "DELETE FROM t"], ["ROLLBACK"]],
+    [["BEGIN@; INSERT INTO t VALUES(1); SELECT nonsense; COMMIT@"], ["@COMMIT"]],
+    [["@CREATE TEMP TABLE n(v); INSERT INTO n VALUES(1)@"], ["INSERT INTO t SELECT * FROM n@"]],
+    [["PRAGMA recursive_triggers=ON@"], ["@PRAGMA recursive_triggers"]],
+]
+
+
+def outcomes(admin, tenant, script, protocol, comment):
+    """The results of its statements, without counters, and the rows that it leaves."""
+    tenant.post("/db/execute", ["DELETE FROM t"])
+    token, seen = None, []
+    url = "/session/" + tenant.post("/session")["session"] if protocol == "url" else ""
+    for texts in script:
+        texts = [text.replace("@", comment) for text in texts]
+        if protocol == "libsql":
+            requests = [*({"type": "sequence", "sql": text} for text in texts), {"type": "get_autocommit"}]
+            response = json.loads(tenant.request("POST", "/v3/pipeline", {"baton": token, "requests": requests}).body)
+            token = response["baton"]
+        else:
+            response = json.loads(tenant.request("POST", url + "/db/request" + ("" if url else "?session=" + (token or "")), texts).body)
+            token = response.get("session")
+        seen.append([result.get("error") or result.get("response") or result.get("values") for result in response["results"]])
+    return seen, admin.within("a").rows("SELECT v FROM t")
+
+
+def large_scripts_in_sessions(c):
+    """Above 256 KiB they are scanned on the thread."""
+    admin, tenant = started(c)
+    rows = [[1, 2, 3], [1, 2, 3], [1, 4], [1, 3], [], [1], []]
+    for script, expected in zip(SCRIPTS, rows):
+        for protocol in ("token", "url", "libsql"):
+            small, large = (outcomes(admin, tenant, script, protocol, " /*%s*/ " % (" " * size)) for size in (1, 300_000))
+            c.check(small == large and [row[0] for row in large[1]] == expected, "%s, %s: %.500r and %.500r" % (script, protocol, small, large))
+    with off_the_loop(c, gateway_of(admin)):
+        tenant.request("POST", "/db/request?session", ["SELECT nonsense;" + "SAVEPOINT a;RELEASE a;" * 200_000])
+
+
+def many_refused_statements(c):
+    """Each once caused a scan of all that follow, which took hours."""
+    _, tenant = started(c)
+    results = json.loads(tenant.request("POST", "/db/request?session&timeout=10m", ["BEGIN EXCLUSIV"] * 200_000 + ["SELECT 1"]).body)["results"]
+    c.check(len(results) == 200_001 and "syntax error" in results[-2]["error"] and results[-1]["values"] == [[1]], results[-2:])
+    batch = {"type": "batch", "batch": {"steps": [{"stmt": {"sql": "PRAGMA recursive_triggers=ON"}}] * 100_000}}
+    c.check(len(tenant.pipeline(batch, CLOSE)["results"][0]["response"]["result"]["step_results"]) == 100_000, "settings")
+
+
+def long_texts_in_a_batch(c):
+    """A long COMMIT ends the transaction as a short one does, so the failure after it undoes nothing."""
+    admin, tenant = started(c)
+    padding = "/*%s*/" % (" " * 300_000)
+    for middle, count in (("COMMIT" + padding, 1), (padding + "COMMIT", 1), ("SELECT 1" + padding, 0), (padding + "SELECT 1", 0)):
+        texts = ["DELETE FROM t", "BEGIN", "INSERT INTO t VALUES(1)", middle, "SELECT nonsense", "COMMIT"]
+        steps = [{"stmt": {"sql": sql}, "condition": {"type": "ok", "step": i - 1} if i > 0 else None} for i, sql in enumerate(texts)]
+        steps.append({"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": 5}}})
+        tenant.request("POST", "/v2/pipeline", {"requests": [{"type": "batch", "batch": {"steps": steps}}, CLOSE]})
+        c.check(admin.within("a").rows("SELECT count(*) FROM t") == [(count,)], middle.replace(padding, "@"))
+
+
+def a_client_leaves_within_a_script(c):
+    """Whenever it does, a COMMIT keeps all of the request or nothing."""
+    admin, tenant = started(c)
+    url = "/session/" + tenant.post("/session")["session"]
+    script = ["INSERT INTO t VALUES('begun')", "BEGIN", "INSERT INTO t VALUES('first')", "SAVEPOINT a", "/**/" * (2 * MIB) + "INSERT INTO t VALUES('last')"]
+    tenant.begin("POST", url + "/db/request", script).sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    deadline = time.monotonic() + HANG
+    while not admin.within("a").rows("SELECT 1 FROM t WHERE v = 'begun'"):
+        c.need(time.monotonic() < deadline, "the script has not begun")
+    time.sleep(0.01)    # most likely, its last statement is being scanned then
+    tenant.close()
+    tenant.request("POST", url + "/db/request", ["COMMIT"])
+    c.check(admin.within("a").rows("SELECT count(*) FROM t WHERE v IN ('first', 'last')") in ([(0,)], [(2,)]), "a part was committed")
+
+
 def without_digits(text):
     return bytes(text).translate(None, b"0123456789")
 
@@ -156,9 +233,11 @@ def equal_names_are_numbered(c):
 def keep_busy(admin, tenant):
     """Leaves work of each kind running or waiting, in the gateway and the store."""
     rows = execute("SELECT i FROM " + numbers(100_000))
+    sequence = {"type": "sequence", "sql": "BEGIN;" + "SAVEPOINT a;" * 50_000}
     for path, body in (("/db/query", [["SELECT 1", *range(300_000)]]), ("/v2/pipeline", {"requests": [rows]}),
                        ("/db/request?session&pretty", ["BEGIN", rows["stmt"]["sql"]]), ("/v2/pipeline", {"padding": PADDING, "requests": []}),
-                       ("/db/load?table=j", [{"v": PADDING}]), ("/db/query", ["/**/" * MIB])):
+                       ("/db/load?table=j", [{"v": PADDING}]), ("/db/query", ["/**/" * MIB]),
+                       ("/db/request?session", ["BEGIN", "SAVEPOINT a;" * 50_000]), ("/v2/pipeline", {"requests": [sequence]})):
         data = json.dumps(body).encode()
         for _ in range(3):
             tenant.begin("POST", path, data).sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -200,6 +279,7 @@ def an_import_is_refused_while_it_arrives(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([a_large_pipeline, many_steps_without_a_call, a_large_socket_message_keeps_its_place, large_values_in_sql,
-                         many_savepoints, large_responses, long_rows_are_loaded, equal_names_are_numbered, clients_leave_meanwhile,
-                         the_node_stops_meanwhile, an_import_is_refused_while_it_arrives],
+                         many_savepoints, large_scripts_in_sessions, many_refused_statements, a_client_leaves_within_a_script,
+                         long_texts_in_a_batch, large_responses, long_rows_are_loaded, equal_names_are_numbered,
+                         clients_leave_meanwhile, the_node_stops_meanwhile, an_import_is_refused_while_it_arrives],
                         cases.Case, cases.arguments(__doc__).parse_args()))

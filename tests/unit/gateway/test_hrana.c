@@ -234,10 +234,10 @@ static void texts_that_are_cut(void **state) {
                 { "SAVEPOINT a; SAVEPOINT b; RELEASE A", false, NULL, NULL },
                 { "SELECT 1; RELEASE a", true, NULL, NULL },
         };
-        const rq_buf none = {0};
+        const rq_bytes none = {0};
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
                 rq_bytes first, later;
-                if (cut_text(rq_bytes_text(cases[i].sql), cases[i].open, &none, &first, &later) !=
+                if (cut_text(rq_bytes_text(cases[i].sql), cases[i].open, none, &first, &later) !=
                     (cases[i].first != NULL))
                         fail_msg("%s", cases[i].sql);
                 if (cases[i].first == NULL)
@@ -248,9 +248,10 @@ static void texts_that_are_cut(void **state) {
         rq_buf open = {0};
         rq_bytes first, later;
         assert_int_equal(savepoints_add(&open, rq_bytes_text("a")), RQ_OK);
-        assert_true(cut_text(rq_bytes_text("SELECT 1; RELEASE a; SELECT 2"), true, &open, &first, &later));
+        assert_true(cut_text(rq_bytes_text("SELECT 1; RELEASE a; SELECT 2"), true, rq_buf_bytes(&open), &first,
+                             &later));
         check_text(first, "SELECT 1; ");
-        assert_true(cut_text(later, true, &open, &first, &later));
+        assert_true(cut_text(later, true, rq_buf_bytes(&open), &first, &later));
         check_text(later, "SELECT 2");
         rq_buf_done(&open);
 }
