@@ -20,6 +20,13 @@ static void check(writer *w, rq_err r) {
 
 static void put(writer *w, const char *text) { check(w, rq_buf_append_text(w->out, text)); }
 
+/* Appends the start of a member, after a comma unless it is the first of its object. */
+static void put_member(writer *w, const char *start) {
+        if (w->err >= 0 && w->out->data[w->out->size - 1] != '{')
+                put(w, ",");
+        put(w, start);
+}
+
 /* Appends valid UTF-8 as the inside of a string. json_text_append() also escapes HTML, and so could make a request six
  * times as large as the client sent it. */
 static void put_characters(writer *w, rq_bytes text) {
@@ -76,16 +83,17 @@ static void put_value(writer *w, const value *v) {
         put(w, "}");
 }
 
-/* Appends the members that give the SQL, each with a comma before it. */
 static void put_sql(writer *w, const hrana_sql *sql) {
         rq_bytes text = sql->text;
         const bool is_known = hrana_texts_sql(w->texts, sql, &text);
         if (is_known || sql->has_text) {
-                put(w, ",\"sql\":");
+                put_member(w, "\"sql\":");
                 put_string(w, text);
         }
-        if (!is_known && sql->has_id)
-                check(w, rq_buf_printf(w->out, ",\"sql_id\":%" PRId32, sql->id));
+        if (!is_known && sql->has_id) {
+                put_member(w, "\"sql_id\":");
+                check(w, rq_buf_printf(w->out, "%" PRId32, sql->id));
+        }
 }
 
 /* The parsers remove one prefix character from a name, so it gets one back: the rest may begin with another. */
@@ -106,7 +114,7 @@ static void put_arguments(writer *w, const hrana_statement *s, bool named) {
                 if (any)
                         put(w, ",");
                 else
-                        put(w, named ? ",\"named_args\":[" : ",\"args\":[");
+                        put_member(w, named ? "\"named_args\":[" : "\"args\":[");
                 any = true;
                 if (named)
                         put_named(w, argument);
@@ -117,8 +125,9 @@ static void put_arguments(writer *w, const hrana_statement *s, bool named) {
                 put(w, "]");
 }
 
+/* Defaults are left out: a node limits the number of values, and must not count more than the client has sent. */
 static void put_statement(writer *w, const hrana_statement *s) {
-        put(w, s->drops_rows ? "\"stmt\":{\"want_rows\":false" : "\"stmt\":{\"want_rows\":true");
+        put(w, s->drops_rows ? "\"stmt\":{\"want_rows\":false" : "\"stmt\":{");
         put_sql(w, &s->sql);
         put_arguments(w, s, false);
         put_arguments(w, s, true);

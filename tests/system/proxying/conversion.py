@@ -91,6 +91,17 @@ def bodies_match_a_node(c: Case) -> None:
     c.check(post(c.proxy, "/v3/pipeline", dense) == post(c.direct, "/v3/pipeline", dense), "a conversion that needs more memory")
 
 
+def a_step_gets_no_further_values(c: Case) -> None:
+    """Otherwise a batch that is just within a node's limit of JSON values would exceed it."""
+    proxy, faults = c.tapped([c.direct])
+    statements = [{"sql": "SELECT 1"}, {"sql": "SELECT 2", "want_rows": False}, {"sql_id": 9}, {}, {"args": [{"type": "null"}]},
+                  {"sql": "SELECT ?, :a", "args": [{"type": "null"}], "named_args": [{"name": ":a", "value": {"type": "null"}}]}]
+    request = {"type": "batch", "batch": {"steps": [{"stmt": statement} for statement in statements]}}
+    c.check(Stream(proxy).send(request) == Stream(c.direct).send(request), "the results")
+    sent = json.loads(faults.requests[-1].partition(b"\r\n\r\n")[2])
+    c.check(sent == {"requests": [request]}, "the node gets %s" % sent)
+
+
 def a_stream_continues(c: Case) -> None:
     stream = Stream(c.proxy)
     stream.send(execute("BEGIN"), execute("INSERT INTO t VALUES(0)"))
@@ -152,5 +163,5 @@ def it_stops_meanwhile(c: Case) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([bodies_match_a_node, a_stream_continues, socket_messages_keep_their_order, clients_leave_meanwhile, it_stops_meanwhile],
-                        Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([bodies_match_a_node, a_step_gets_no_further_values, a_stream_continues, socket_messages_keep_their_order,
+                         clients_leave_meanwhile, it_stops_meanwhile], Case, cases.arguments(__doc__).parse_args()))
