@@ -74,6 +74,13 @@ class Response:
         return values[0] if values else None
 
 
+def is_readable(sock):
+    """Also for a descriptor above 1023, unlike select()."""
+    poller = select.poll()
+    poller.register(sock, select.POLLIN)
+    return bool(poller.poll(0))
+
+
 class Client:
     """A keep-alive HTTP/1.1 connection with one deadline per request.
 
@@ -127,7 +134,7 @@ class Client:
 
     def _connect(self, deadline):
         # A server that was killed has closed its connections: seen here, nothing has been sent.
-        if self._sock is not None and select.select([self._sock], [], [], 0)[0]:
+        if self._sock is not None and is_readable(self._sock):
             try:
                 closed = self.tls is not None or not self._sock.recv(1, socket.MSG_PEEK)
             except OSError:

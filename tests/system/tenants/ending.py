@@ -1,23 +1,29 @@
 #!/usr/bin/env python3
-"""A database that has used up its requests or connections can still end its transactions, at a node and through rq-proxy."""
+"""A database that has used up its requests, connections or pending writes can still end its transactions, at a node and through rq-proxy."""
 
 import contextlib
+import itertools
 import json
 import os
+import resource
+import signal
 import sys
+import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import replace
 from http.client import HTTPConnection
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from access import harness
-from cluster_nodes import leader_of, wait_for
+from cluster_nodes import leader_of, processes, signal_all, wait_for
 from rqnode import Response
-from tenants.exhaust import LONG, new_proxy, new_tenant, refusal
-from tenants.exhausters import CLOSE, NEVER, execute
+from tenants.exhaust import LONG, new_proxy, new_tenant, refusal, usage
+from tenants.exhausters import CLOSE, NEVER, execute, table
 from tenants.exhausters_proxy import FEW_FILES
 from tenants.freed import PATIENT
-from tenants.tenant import Tenant
+from tenants.tenant import MIB, Tenant
 
 LIMIT = 4
 WRITE = "UPDATE t SET v = v + 1"
@@ -198,6 +204,97 @@ def a_refused_request_stays_with_its_node(c: cases.Case) -> None:
     tenant.close()
 
 
+def leader_of_two(c: cases.Case, *flags: str) -> harness.Caller:
+    """It stays the leader, and accepts tokens, while the other node is paused."""
+    flags = (*PATIENT, "-raft-heartbeat-timeout", "1m", "-raft-election-timeout", "1m", "-access-staleness", "1h", *flags)
+    admin = harness.started(c, flags=flags)
+    follower = harness.add_node(c, "n2", *flags, "-join", f"127.0.0.1:{admin.node.raft_port}")
+    follower.wait_ready(LONG)
+    return replace(admin, nodes=(admin.node, follower))
+
+
+@contextlib.contextmanager
+def without_quorum(admin: harness.Caller) -> Iterator[None]:
+    paused = processes(admin.nodes[1], "all")
+    signal_all(paused, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        signal_all(paused, signal.SIGCONT)
+
+
+def row_of(admin: harness.Caller, name: str) -> dict[str, int]:
+    return usage(admin, admin.node, table()[name])
+
+
+def commit_at_limit(pool: ThreadPoolExecutor, admin: harness.Caller, name: str, step: Step) -> Future[str | None]:
+    """Sends COMMIT, and returns once the log has refused it. rq-proxy retries a libSQL request, and so responds only later."""
+    before = row_of(admin, name)["refusals"]
+    commit = pool.submit(refusal, step, "COMMIT")
+    wait_for("the refusal", LONG, lambda: row_of(admin, name)["refusals"] > before or commit.done())
+    return commit
+
+
+def check_rolled_back(c: cases.Case, tenant: Tenant, form: Callable[[Tenant], Opened], commit: Future[str | None]) -> None:
+    text = commit.result() or ""
+    c.check(("rolled back" in text or "none of it was committed" in text) and "run it again" in text, f"{form.__name__} at {tenant.front.node_id}: {text}")
+
+
+def lock_holders_at_the_limit_of_pending_writes(c: cases.Case) -> None:
+    """Writes wait for the lock before they become pending. The fence of a retried request doesn't, so those use up the limit."""
+    admin = leader_of_two(c, "-max-inflight", "6000", "-max-connections", "6000")
+    admin.json("PUT", "/databases/neighbor")
+    admin.sql("CREATE TABLE t(v)", "INSERT INTO t VALUES(1)")
+    token = admin.member("app", harness.grant("select,update")).token    # a fence in a named database would wait to confirm the name
+    direct, crowd, far = (Tenant(front, "default", token) for front in (admin.node, admin.node, new_proxy(c, admin, None)))
+    keys, limit = itertools.count(), table()["pending_writes"].limit
+    skipped = {"type": "batch", "batch": {"steps": [{"stmt": {"sql": WRITE}, "condition": {"type": "ok", "step": 0}}]}}
+
+    def retry() -> HTTPConnection:
+        crowd.headers.update({"Idempotency-Key": str(next(keys)), "X-Rq-Attempt": "2", "X-Rq-Deadline": str(int((time.time() + 3600) * 1e6))})
+        return crowd.begin("POST", "/v2/pipeline?timeout=10m", {"requests": [skipped, CLOSE]})
+
+    for tenant, form, commits in ((direct, by_name, True), (far, by_baton, True), (far, by_session_text, False)):
+        before = value(tenant)
+        step, roll_back = form(tenant)
+        with ThreadPoolExecutor() as pool, without_quorum(admin):
+            retries = [retry() for _ in range(limit)]
+            wait_for("the limit", LONG, lambda: row_of(admin, "pending_writes")["used"] == limit)
+            commit = commit_at_limit(pool, admin, "pending_writes", step) if commits else roll_back()
+        if commits:
+            check_rolled_back(c, tenant, form, commit)
+        for request in retries:
+            request.getresponse()
+        crowd.close()
+        form(tenant)[0]("COMMIT")    # needs the lock
+        c.check(value(tenant) == before + 1, f"{form.__name__}: only the second transaction is applied")
+    for tenant in (direct, far):
+        tenant.close()
+
+
+def at_the_limit_of_memory_for_pending_writes(c: cases.Case) -> None:
+    """The transactions lose the lock, and their statements are larger than the memory that the writes leave."""
+    admin = leader_of_two(c, "-transaction-turn-timeout", "20ms")
+    direct, proxy = new_tenant(admin, "shop"), new_proxy(c, admin, None)
+    clients = [(Tenant(front, "shop", direct.token), form) for front in (admin.node, proxy) for form in FORMS]
+    rolled_back, committed = ([form(tenant) for tenant, form in clients] for _ in range(2))
+    for step, _ in rolled_back + committed:
+        step(WRITE.ljust(100_000))
+    with ThreadPoolExecutor(len(clients)) as pool, without_quorum(admin):
+        writes = [direct.begin("POST", "/db/execute?timeout=10m", [WRITE.ljust(MIB - 1024)]) for _ in range(16)]
+        wait_for("the limit", LONG, lambda: row_of(admin, "pending_write_bytes")["used"] > 15 * MIB)
+        for (_, form), (step, roll_back) in zip(clients, rolled_back):
+            _ = roll_back() if form is by_name else step("ROLLBACK")
+        commits = [commit_at_limit(pool, admin, "pending_write_bytes", step) for step, _ in committed]
+    for (tenant, form), commit in zip(clients, commits):
+        check_rolled_back(c, tenant, form, commit)
+        tenant.close()
+    c.check({write.getresponse().status for write in writes} == {200}, "the pending writes")
+    c.check(value(direct) == 1 + len(writes), "nothing of the transactions is applied")
+    wait_for("no transaction is open", LONG, lambda: row_of(admin, "transactions")["used"] == 0)
+    direct.close()
+
+
 def the_limit_of_streams_is_named(c: cases.Case) -> None:
     admin = harness.started(c)
     for name, front in (("near", None), ("far", new_proxy(c, admin, None))):
@@ -209,7 +306,9 @@ def the_limit_of_streams_is_named(c: cases.Case) -> None:
 
 
 TESTS = [at_the_request_limit_of_a_node, at_the_connection_limit_of_a_node, at_the_connection_limit_of_the_proxy,
-         at_the_limit_of_connections_to_a_node, through_the_proxy, a_refused_request_stays_with_its_node, the_limit_of_streams_is_named]
+         at_the_limit_of_connections_to_a_node, through_the_proxy, a_refused_request_stays_with_its_node,
+         lock_holders_at_the_limit_of_pending_writes, at_the_limit_of_memory_for_pending_writes, the_limit_of_streams_is_named]
 
 if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
