@@ -4,15 +4,18 @@
 No request through rq-proxy may fail, and a direct request only while its own node restarts.
 """
 
+import itertools
 import os
 import re
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
 from access import harness
-from cluster_nodes import PATIENT, Cluster, ask, execute, query, state_of, wait_for, wait_links
+from access.credentials import Signer
+from cluster_nodes import PATIENT, Cluster, ask, document, execute, query, state_of, wait_for, wait_links
 from replication.divergence import compare_now, equal_everywhere, make_leader, set_aside, status_nodes, verdicts
 from replication.graceful import Client
 from replication.upgrade import RELEASED, WithHeaders, build_released, check_clients, manage, rows_of, upgrade
@@ -116,6 +119,24 @@ def from_0_4(c):
     upgrade_under_load(c, old_cluster(c, "0.4"), lambda _: {}, lambda: None)
 
 
+def check_jwts(c: cases.Case, cluster: Cluster, valid: harness.Caller, revoked: harness.Caller) -> None:
+    """Version 0.6 sends a hash of the claim jti with a request's rights, where version 0.5 has only the ids of tokens."""
+    insert, count = "INSERT INTO signed VALUES(1)", "SELECT count(*) FROM signed"
+    ((expected,),) = valid.rows(count)
+    for node in cluster:
+        who = valid.on(node)
+        who.sql(insert)
+        who.sql(insert, params="queue&wait")
+        path = "/db/tx/" + document(who.request("POST", "/db/tx?write", [insert]))["transaction"]
+        document(who.request("POST", path, [insert]))
+        document(who.request("POST", path + "/commit"))
+        expected += 4
+        found = [valid.on(reader).rows(count, "level=" + level) for reader in cluster for level in ("linearizable", "strong", "weak", "none")]
+        c.check(found == [[(expected,)]] * 12, "after writes with a JWT at %s, %d rows are expected: %s" % (node.node_id, expected, found))
+        c.check(who.denied("DELETE FROM signed"), "a JWT exceeds its role at " + node.node_id)
+        c.check(revoked.on(node).request("POST", "/db/execute", [insert]).status == 401, "a revoked JWT at " + node.node_id)
+
+
 def from_0_5_with_tokens(c):
     cluster = old_cluster(c, "0.5", with_users=True)
     admin = harness.Caller(cluster[0])
@@ -126,10 +147,20 @@ def from_0_5_with_tokens(c):
     manage(cluster[0], "POST", "shop/fork/dropped")
     manage(cluster[0], "DELETE", "dropped")
     execute(cluster[0], "CREATE TABLE matches(found)")
+    execute(cluster[0], "CREATE TABLE signed(v)", base="/databases/shop")
+    signer, serial = Signer(cluster[0].work_dir, "web"), itertools.count()
+    admin.json("PUT", "/access/jwt-keys/web", {"public_key": signer.public, "role": "shop"})
+
+    def jwt(jti):
+        return admin.using(signer.sign({"sub": "ann", "jti": jti, "exp": int(time.time()) + 3600})).within("shop")
 
     def check_tokens():
         found = [caller.on(node).request("POST", "/db/query", ["SELECT 1"]).status for node in cluster for caller in (owners["default"], revoked)]
         c.check(found == [200, 401] * 3, "a token, and a revoked one, at each node: %s" % found)
+        jti = "stolen-%d" % next(serial)
+        jwt(jti).sql("INSERT INTO signed VALUES(0)")
+        admin.json("POST", "/access/jwt-keys/web/revoke", {"jti": jti})
+        check_jwts(c, cluster, jwt("valid"), jwt(jti))
 
     def while_mixed():
         check_tokens()
