@@ -85,9 +85,17 @@ bool node_response_baton(rq_bytes body, char ret_baton[static BATON_BYTES]) {
         return false;
 }
 
+/* An intermediary may have ended a truncated response as if it were complete. Takes a body that ends with a newline. */
+static bool ends_within_step(rq_bytes body) {
+        const uint8_t *newline = memrchr(body.data, '\n', body.size - 1);
+        node_response last = { .body = body, .at = newline != NULL ? (size_t) (newline - body.data) + 1 : 0 };
+        return take(&last, "{\"type\":\"row\"") || take(&last, "{\"type\":\"step_begin\"");
+}
+
 bool node_response_cursor(rq_bytes body, char ret_baton[static BATON_BYTES], rq_bytes *ret_entries) {
         node_response r = { .body = body };
-        if (!take(&r, "{") || !take_stream(&r, ret_baton) || !take(&r, "\n") || body.data[body.size - 1] != '\n')
+        if (!take(&r, "{") || !take_stream(&r, ret_baton) || !take(&r, "\n") || body.data[body.size - 1] != '\n' ||
+            ends_within_step(body))
                 return false;
         *ret_entries = rq_bytes_of(body.data + r.at, body.size - r.at);
         return true;

@@ -248,6 +248,8 @@ static void advance(socket_stream *stream) {
                         socket_respond(s, &request, (rq_bytes) {0});
                         return;
                 }
+                if (request.kind == HRANA_OPEN_CURSOR)
+                        drop_entries(stream); /* if it fails, it must not have those of an earlier cursor */
                 if (is_of_cursor(request.kind)) {
                         respond_for_cursor(stream, &request);
                 } else if (stream->is_broken) {
@@ -269,7 +271,6 @@ static socket_report report_of(const call_response *response) {
 
 static bool take_entries(socket_stream *stream, const call_response *response) {
         rq_bytes entries;
-        drop_entries(stream);
         if (!node_response_cursor(response->body, stream->position.baton, &entries))
                 return false;
         stream->has_entries = true;
