@@ -54,11 +54,13 @@ static bool is_mistyped_mode(rq_bytes word) {
         return is_mistyped;
 }
 
-/* After TRANSACTION, any word may be the transaction's name. */
+/* After TRANSACTION, any word may be the transaction's name. Comparing is slow, so only the first words count. */
 bool sql_begin_has_error(rq_bytes sql, char ret_message[static SQL_BEGIN_ERROR_BYTES]) {
+        unsigned words_left = 16;
         bool has_mode = false;
         (void) next_word(&sql);
-        for (rq_bytes word; (word = next_word(&sql)).size > 0 && !sql_word_is(word, "transaction");) {
+        for (rq_bytes word; words_left-- > 0 && (word = next_word(&sql)).size > 0 &&
+                            !sql_word_is(word, "transaction");) {
                 const bool is_mode = begin_mode_index(word) < BEGIN_MODES;
                 if (is_mode ? has_mode : is_mistyped_mode(word)) {
                         (void) snprintf(ret_message, SQL_BEGIN_ERROR_BYTES,

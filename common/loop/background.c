@@ -41,20 +41,23 @@ static void *work(void *arg) {
         return NULL;
 }
 
-static rq_job *take_finished(rq_background *b) {
-        rq_job *job = NULL;
+/* Jobs that finish meanwhile wake the loop again. Otherwise a job that restarts itself could keep it here. */
+static void on_wake(void *arg) {
+        rq_background *b = arg;
+        rq_list due;
+        rq_list_init(&due);
         (void) pthread_mutex_lock(&b->lock);
-        if (!rq_list_empty(&b->finished)) {
-                job = RQ_LIST_ENTRY(b->finished.next, rq_job, finished);
-                rq_list_remove(&job->finished);
+        while (!rq_list_empty(&b->finished)) {
+                rq_list *node = b->finished.next;
+                rq_list_remove(node);
+                rq_list_append(&due, node);
         }
         (void) pthread_mutex_unlock(&b->lock);
-        return job;
-}
-
-static void on_wake(void *arg) {
-        for (rq_job *job; (job = take_finished(arg)) != NULL;)
+        while (!rq_list_empty(&due)) {
+                rq_job *job = RQ_LIST_ENTRY(due.next, rq_job, finished);
+                rq_list_remove(&job->finished);
                 job->done(job);
+        }
 }
 
 rq_err rq_background_new(rq_loop *loop, const char *name, rq_background **ret_background) {

@@ -1,10 +1,13 @@
 /* A loop is woken by each signal that it hasn't seen yet, and sleeps otherwise. */
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
 
+#include "loop/background.h"
 #include "loop/loop.h"
 
 typedef struct woken {
@@ -46,7 +49,44 @@ static void test_signals(void **state) {
         (void) rq_loop_free(loop);
 }
 
+static struct {
+        rq_loop *loop;
+        rq_background *thread;
+        rq_job jobs[2];
+        atomic_int runs;
+        int done;
+} chain;
+
+static void count_run(rq_job *job) {
+        (void) job;
+        chain.runs++;
+}
+
+static void restart_once(rq_job *job) {
+        if (chain.done++ > 0)
+                return;
+        rq_background_start(chain.thread, job, 0);
+        rq_background_start(chain.thread, &chain.jobs[1], 0);
+        while (chain.runs < 3) /* then the first of the two has finished */
+                (void) sched_yield();
+        rq_loop_stop(chain.loop);
+}
+
+static void a_restarted_job_is_done_in_a_later_iteration(void **state) {
+        (void) state;
+        assert_int_equal(rq_loop_new(&chain.loop), RQ_OK);
+        assert_int_equal(rq_background_new(chain.loop, "test", &chain.thread), RQ_OK);
+        chain.jobs[0] = chain.jobs[1] = (rq_job) { .run = count_run, .done = restart_once };
+        rq_background_start(chain.thread, &chain.jobs[0], 0);
+        rq_loop_run(chain.loop);
+        assert_int_equal(chain.done, 1);
+        (void) rq_background_free(chain.thread);
+        assert_int_equal(chain.done, 3);
+        (void) rq_loop_free(chain.loop);
+}
+
 int main(void) {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_signals) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_signals),
+                                            cmocka_unit_test(a_restarted_job_is_done_in_a_later_iteration) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
