@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Named databases against their targets. Takes about 35 minutes, and 4 GB of disk. Exits with 1 if a target is missed.
+"""Named databases against their targets. Takes about 26 minutes, and 4 GB of disk. Exits with 1 if a target is missed.
 
 costs.py checks the remaining target: the instruction budgets of the default database.
 """
