@@ -129,7 +129,7 @@ static bool is_permitted(exchange *ex, uint64_t now) {
                 return true;
         ex->op->trip.rights_index = ex->rights->now.catalog_index;
         if (ex->identity->is_audited && !ex->op->has_own_sql && !RQ_TAKE(ex->op->trip.was_audited, true))
-                audit_statements(ex, rq_buf_bytes(&ex->op->statements));
+                audit_statements(ex, rq_buf_bytes(&ex->op->statements), ex->op->interactive.step);
         return true;
 }
 

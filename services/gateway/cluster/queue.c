@@ -590,7 +590,7 @@ static rq_err admit(queue_state *q, exchange *ex) {
                 w->rights = ex->rights;
                 w->rights->holders++;
                 if (ex->identity->is_audited)
-                        audit_statements(ex, rq_buf_bytes(&w->statements));
+                        audit_statements(ex, rq_buf_bytes(&w->statements), STEP_NONE);
         }
         gw->metrics.queue.objects_rx += ex->op->statement_count > 0; /* a mark is none */
         gw->metrics.http.queued_executions_num_stmts_rx += ex->op->statement_count;

@@ -400,10 +400,12 @@ static void begin_script(script *s, const exchange *ex) {
         }
 }
 
-void audit_statements(const exchange *ex, rq_bytes run) {
+void audit_statements(const exchange *ex, rq_bytes run, message_step step) {
         script s = {0};
         rq_bytes sql;
         begin_script(&s, ex);
+        if (step == STEP_BEGIN)
+                add_statement(&s, rq_bytes_text("BEGIN"));
         for (size_t at = 0; statements_next(run, &at, &sql);) {
                 size_t size;
                 bool is_open;
@@ -412,6 +414,8 @@ void audit_statements(const exchange *ex, rq_bytes run) {
                         sql = rq_bytes_of(sql.data + size, sql.size - size);
                 }
         }
+        if (step == STEP_COMMIT || step == STEP_ROLLBACK)
+                add_statement(&s, rq_bytes_text(step == STEP_COMMIT ? "COMMIT" : "ROLLBACK"));
         flush(&s);
 }
 

@@ -3,6 +3,7 @@
 #ifndef RQ_GATEWAY_AUDIT_H
 #define RQ_GATEWAY_AUDIT_H
 
+#include "messages/message.h"
 #include "request/exchange.h"
 
 /* A request that may have no exchange yet. */
@@ -40,8 +41,9 @@ void audit_denied_queued_write(gateway *gw, const identity *who, const database_
 /* The same for each statement that failed with SQLITE_AUTH in this part of a result. */
 void audit_denied_statements(const exchange *ex, rq_bytes result);
 
-/* Journals all statements of a run (messages/statement.h) without their values. The exchange has rights. */
-void audit_statements(const exchange *ex, rq_bytes run);
+/* Journals all statements of a run (messages/statement.h) without their values, and a step that begins or ends a
+ * transaction. The exchange has rights. */
+void audit_statements(const exchange *ex, rq_bytes run, message_step step);
 
 /* Journals the SQL of a load as it is sent: each distinct statement once, up to a limit. */
 typedef struct audit_load audit_load;

@@ -97,6 +97,10 @@ def every_audited_statement_is_logged(c: cases.Case) -> None:
     for name, send in PROTOCOLS.items():
         send(shop, f"INSERT INTO t SELECT 1 AS {name}")
         records(admin, *origin, "AS " + name, ", branch " if name == "branch" else "")
+    pipeline(shop, "BEGIN", "INSERT INTO t VALUES(1)", "COMMIT", "BEGIN", "INSERT INTO t VALUES(2)", "ROLLBACK", "SELECT 1 AS last")
+    records(admin, *origin, "AS last")
+    bounds = [found[1] for line in records(admin, *origin) if (found := re.search(": (BEGIN|COMMIT|ROLLBACK) ", line))]
+    c.check(bounds == ["BEGIN", "COMMIT", "BEGIN", "ROLLBACK"] * 2, f"the bounds of /db/tx's and libSQL's transactions: {bounds}")
     trigger = "CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT ?; SELECT ?; END;"
     shop.sql("".join(f"CREATE TABLE migration_{i}(id INTEGER PRIMARY KEY, name TEXT NOT NULL); " for i in range(30)) + trigger.replace("?", "'hidden'") + " DROP TABLE t")
     records(admin, *origin, ": DROP TABLE t ")
