@@ -33,6 +33,12 @@ void control_requests(control *c, int count, char **words) {
         const json_value *omitted = json_member(root, "omitted");
         if (omitted != NULL)
                 session_warning(s, "%.*s more requests are not listed", TEXT_OF(omitted->text));
+        if (s->json_errors)
+                return;
+        char place[512];
+        (void) fflush(s->out);
+        (void) fprintf(stderr, "Only the requests at %s are listed. Select another node with -H. rq-proxy prefers "
+                               "the leader, which rqctl status names.\n", http_place(&s->http, place, sizeof place));
 }
 
 void control_cancel(control *c, int count, char **words) {

@@ -386,6 +386,8 @@ def requests(t, c):
         code, out, _err = c.run("queries", "--json")
         return [r for r in json.loads(out) if r["first statement"] == slow and r["state"] == "running"] if code == 0 else []
     t.check(wait_for(found), "queries: %s" % (c.run("queries"),))
+    _code, out, err = c.run("queries")
+    t.check("Only the requests at " in err and "-H" in err and "Only" not in out, "queries names its node: %r" % err)
     for request, code in ((found()[0]["request"], 0), ("1", 1), ("nonsense", 1)):
         t.check(c.run("cancel", request)[0] == code, "cancel %s" % request)
     out, err = shell.communicate(timeout=60)
