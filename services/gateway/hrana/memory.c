@@ -293,6 +293,7 @@ rq_err hrana_memory_note(hrana_memory *m, const call_result *result) {
         rq_bytes document = result->document;
         /* These leave no record of their own, so the next write records them. */
         const bool did_nothing = result->fields.error == ERROR_TRANSACTION_CONFLICT ||
+                                 result->fields.error == ERROR_OVERLOADED ||
                                  result->fields.request_error == ERROR_DISK_FULL,
                    has_record = result->via_log && !(m->keeps_order && did_nothing);
         m->told.size = has_record ? 0 : m->told_before; /* without the word on the write that it wasn't */

@@ -344,9 +344,18 @@ static void stop(hrana_run *run, const call_result *result) {
                 run->stop.text.size = 0;
 }
 
+/* Whether the refusal has ended the transaction of an earlier request. Another attempt would only find it gone, and
+ * could not tell why. */
+static bool is_refused_commit(const hrana_run *run, const call_result *result) {
+        return run->work.kind == CALL_COMMIT && result->ended && !result->unknown &&
+               result->fields.error == ERROR_OVERLOADED && run->memory != NULL &&
+               rq_uuid_equal(&run->memory->inherited, &run->work.session->transaction);
+}
+
 static rq_err after_call(session_work *work, const call_result *result) {
         hrana_run *run = (hrana_run *) work;
-        if (run->is_retried ? is_transient(work->kind, result) || result->fields.error == ERROR_SUPERSEDED
+        const bool may_differ = is_transient(work->kind, result) && !is_refused_commit(run, result);
+        if (run->is_retried ? may_differ || result->fields.error == ERROR_SUPERSEDED
                             : idempotency_is_refusal(result->fields.error))
                 stop(run, result);
         return run->memory == NULL || work->kind == CALL_RESOLVE ? RQ_OK : hrana_memory_note(run->memory, result);

@@ -79,21 +79,27 @@ static void look_through(hrana_streams *streams, uint64_t now_us) {
                 expire(streams, kept_at(streams->kept.next));
 }
 
-/* Expires the least recently used streams of its database until the newest fits that one's share, or is the last. */
-static void take_share(const exchange *client, kept_stream *newest) {
+static bool fits_share(const exchange *client, kept_stream *k) {
+        return share_take(client, RESOURCE_KEPT_STREAMS, &k->slot, 1) &&
+               share_take(client, RESOURCE_STORED_SQL_BYTES, &k->texts, k->stream.texts.bytes);
+}
+
+/* Expires the least recently used streams of its database that have a transaction, or those that have none.
+ * True: the newest fits that database's share now, or has expired too. */
+static bool make_space(const exchange *client, kept_stream *newest, bool in_transaction) {
         hrana_streams *streams = client->gw->hrana;
-        rq_list *at = streams->kept.next;
-        while (!share_take(client, RESOURCE_KEPT_STREAMS, &newest->slot, 1) ||
-               !share_take(client, RESOURCE_STORED_SQL_BYTES, &newest->texts, newest->stream.texts.bytes)) {
-                while (kept_at(at)->stream.session.database != client->params.database)
-                        at = at->next;
-                kept_stream *oldest = kept_at(at);
-                const bool is_last = oldest == newest;
-                at = at->next;
-                expire(streams, oldest);
-                if (is_last)
-                        return;
+        for (rq_list *at = streams->kept.next, *next; at != &streams->kept; at = next) {
+                kept_stream *k = kept_at(at);
+                const bool is_last = k == newest;
+                next = at->next;
+                if (k->stream.session.database != client->params.database ||
+                    session_in_transaction(&k->stream.session) != in_transaction)
+                        continue;
+                expire(streams, k);
+                if (is_last || fits_share(client, newest))
+                        return true;
         }
+        return false;
 }
 
 static uint64_t owner_of(const exchange *client) { return client->identity != NULL ? client->identity->owner : 0; }
@@ -326,7 +332,8 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
         rq_list_append(&streams->kept, &k->kept);
         *take_stream = (hrana_stream) { .session = { .gw = gw } };
         look_through(streams, k->since_us);
-        take_share(client, k);
+        if (!fits_share(client, k) && !make_space(client, k, false))
+                (void) make_space(client, k, true);
         return RQ_OK;
 }
 

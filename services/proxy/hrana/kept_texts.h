@@ -15,8 +15,8 @@ typedef struct kept_texts {
         rq_table by_name;
         rq_list by_age;
         client_budget *budget;
-        fair_queue by_owner;
-        quota streams, bytes; /* beyond its share of either, an owner's least recently used stream expires */
+        fair_queue by_owner[2]; /* the streams without a transaction, and those with one */
+        quota streams, bytes;   /* beyond its share of either, an owner loses its oldest stream, in that order */
         uint64_t last_name;
 } kept_texts;
 
@@ -26,9 +26,11 @@ size_t kept_texts_size(const hrana_texts *texts);
 void kept_texts_init(kept_texts *kept, client_budget *budget);
 void kept_texts_done(kept_texts *kept);
 
-/* Takes the texts, which the budget has admitted.
+/* Takes the texts, which the budget has admitted. They expire at once if they would displace a transaction's, and their
+ * stream has none.
  * *ret_name is never 0. Errors: RQ_ENOMEM (the caller still owns them). */
-rq_err kept_texts_put(kept_texts *kept, const holder *by, hrana_texts *take_texts, uint64_t now_us, uint64_t *ret_name);
+rq_err kept_texts_put(kept_texts *kept, const holder *by, bool in_transaction, hrana_texts *take_texts, uint64_t now_us,
+                      uint64_t *ret_name);
 
 /* false: they have expired, or were taken before. */
 bool kept_texts_take(kept_texts *kept, uint64_t name, uint64_t now_us, hrana_texts *ret_texts);

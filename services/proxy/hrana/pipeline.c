@@ -42,6 +42,8 @@ typedef enum stream_state {
         STREAM_NAMED,   /* position and texts_name are those of the baton */
         STREAM_OPEN,
         STREAM_EXPIRED,
+        STREAM_ENDING,  /* its stored SQL has expired, but its transaction can still commit or roll back */
+        STREAM_CLOSING, /* the request wanted more than that, so the proxy rolls back instead */
 } stream_state;
 
 typedef struct pipeline {
@@ -150,6 +152,16 @@ static void refuse_expired(pipeline *p) {
                                     "streams that are no longer used" });
 }
 
+/* The baton may be one that was used before, even for a COMMIT. */
+static void refuse_rolled_back(pipeline *p) {
+        p->position = (stream_position) {0};
+        fail(p, &(stream_failure) { 404, ERROR_SESSION_EXPIRED, "STREAM_EXPIRED",
+                                    "this baton was used or has expired, and its stored SQL is gone. Its transaction "
+                                    "was rolled back, unless an earlier request committed it: run it again on a new "
+                                    "stream. A database loses stored SQL above its share of proxy_streams or "
+                                    "proxy_stored_sql: keep fewer transactions open" });
+}
+
 /* --- responses -------------------------------------------------------------------------- */
 
 /* Sends the node's status and header lines with a body in the client's encoding, which replaces the node's. */
@@ -184,13 +196,14 @@ static void respond_refusal(pipeline *p, const call_response *response) {
 static rq_err keep_stream(pipeline *p, char sealed[static BATON_SEALED_BYTES], const char **ret_baton) {
         hrana_proxy *h = p->hrana;
         const char *baton = p->position.baton;
-        uint64_t name = 0;
-        if (baton[0] == '\0' || (p->texts.count == 0 && baton_is_portable(baton))) {
+        uint64_t name = p->state == STREAM_ENDING ? p->texts_name : 0; /* it stays expired */
+        if (baton[0] == '\0' || (name == 0 && p->texts.count == 0 && baton_is_portable(baton))) {
                 *ret_baton = baton[0] == '\0' ? NULL : baton;
                 return RQ_OK;
         }
         const holder by = scope_holder(&p->scope, h->proxy);
-        if (p->texts.count > 0 && kept_texts_put(&h->kept, &by, &p->texts, rq_clock_mono_us(), &name) < 0)
+        if (name == 0 && p->texts.count > 0 &&
+            kept_texts_put(&h->kept, &by, baton_has_transaction(baton), &p->texts, rq_clock_mono_us(), &name) < 0)
                 return RQ_ENOMEM;
         baton_seal(&h->key, scope_owner(&p->scope, &h->key), &p->position, name, sealed);
         *ret_baton = sealed;
@@ -285,6 +298,8 @@ static void on_done(void *arg, const call_response *response, const stream_failu
         p->scope.accepted_us = response->status == 200 ? exchange_started_us(p->conn) : 0;
         if (response->status != 200)
                 respond_refusal(p, response);
+        else if (p->state == STREAM_CLOSING)
+                refuse_rolled_back(p);
         else
                 respond_success(p, response);
 }
@@ -388,7 +403,7 @@ static void open_stream(pipeline *p) {
         p->texts_expired = !kept_texts_take(&h->kept, p->texts_name, rq_clock_mono_us(), &p->texts);
         budget_charge(&h->proxy->buffers.memory, &p->memory, p->scope.account, own_size(p));
         if (p->texts_expired && http_conn_request(p->conn)->idempotency_key.size == 0)
-                p->state = STREAM_EXPIRED;
+                p->state = baton_has_transaction(p->position.baton) ? STREAM_ENDING : STREAM_EXPIRED;
 }
 
 /* The thread cannot get at the stream's stored SQL. It stops, and starts again once the loop has opened the stream. */
@@ -428,6 +443,15 @@ static rq_err send_request(pipeline *p) {
         return r < 0 ? r : stream_call_start(&p->call, &p->position, p->is_cursor, c->effect, &c->members);
 }
 
+static rq_err send_rollback(pipeline *p) {
+        rq_buf *members = &p->request.members;
+        p->state = STREAM_CLOSING;
+        members->size = 0;
+        spool_done(&p->body);
+        const rq_err r = rq_buf_append_text(members, STREAM_CLOSE_MEMBERS);
+        return r < 0 ? r : stream_call_start(&p->call, &p->position, false, REQUEST_READS, members);
+}
+
 static bool may_end(const pipeline *p) {
         const converted *c = &p->request;
         return c->effect != REQUEST_MAY_WRITE && (c->effect == REQUEST_MAY_COMMIT || c->is_closed) &&
@@ -441,6 +465,7 @@ static void take_converted(pipeline *p) {
                 "had stored is gone. Send it again with the same key and baton, and with \"sql\" in place of each "
                 "\"sql_id\"",
         };
+        const bool rolls_back = p->state == STREAM_ENDING && (p->request.lacks_text || !may_end(p));
         rq_err r = p->space.err;
         /* A refusal would lose the stored SQL. */
         if (!may_end(p) && p->texts_name == 0 && !exchange_keeps_connection(p->hrana->proxy, p->conn))
@@ -449,9 +474,9 @@ static void take_converted(pipeline *p) {
                 refuse_invalid(p, p->request.problem);
         else if (r >= 0 && p->state == STREAM_EXPIRED)
                 refuse_expired(p);
-        else if (r >= 0 && p->request.lacks_text)
+        else if (r >= 0 && p->request.lacks_text && !rolls_back)
                 fail(p, &cannot_replay);
-        else if (r < 0 || (r = send_request(p)) < 0)
+        else if (r < 0 || (r = rolls_back ? send_rollback(p) : send_request(p)) < 0)
                 refuse_unbuffered(p, r);
 }
 
@@ -464,7 +489,7 @@ static void on_request_converted(workspace *w) {
         }
         if (p->state == STREAM_NAMED)
                 open_stream(p);
-        if (is_incomplete && p->state == STREAM_OPEN)
+        if (is_incomplete && p->state != STREAM_EXPIRED)
                 workspace_queue(w, &p->hrana->converter, p->scope.account);
         else
                 take_converted(p);

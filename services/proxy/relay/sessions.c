@@ -112,7 +112,8 @@ static void learn_token(proxy *p, const holder *by, const traffic *t, const call
                 affinity_forget(&p->owners, t->state_key);
 }
 
-static void learn_from_success(proxy *p, const holder *by, const traffic *t, const call_response *response) {
+static void learn_from_success(proxy *p, const holder *by, const traffic *t, const call_request *request,
+                               const call_response *response) {
         if (t->has_session || t->state == STATE_TRANSACTION)
                 learn_token(p, by, t, response);
         if (t->kind == TRAFFIC_TX_BEGIN)
@@ -121,7 +122,7 @@ static void learn_from_success(proxy *p, const holder *by, const traffic *t, con
                 learn_name(p, by, response, STATE_SESSION_URL, "session");
         else if (t->kind == TRAFFIC_BRANCH_NEW)
                 learn_name(p, by, response, STATE_BRANCH, "branch");
-        else if (t->kind == TRAFFIC_TX_COMMIT || t->kind == TRAFFIC_TX_ROLLBACK || t->kind == TRAFFIC_SESSION_END)
+        else if (t->kind == TRAFFIC_TX_COMMIT || strcmp(request->method, "DELETE") == 0)
                 affinity_forget(&p->owners, t->state_key);
         else if (t->kind != TRAFFIC_LOOKUP &&
                  (t->state == STATE_TRANSACTION || t->state == STATE_SESSION_URL || t->state == STATE_BRANCH))
@@ -151,7 +152,7 @@ bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const cal
         affinity_mark mark;
         if (response->failure == ERROR_NONE && response->status == 200 && !response->is_partial &&
             (t->state != STATE_NONE || sessions_read_response(t)))
-                learn_from_success(p, &by, t, response);
+                learn_from_success(p, &by, t, request, response);
         if (t->state != STATE_NONE && (response->status == 200 || response->error == ERROR_NOT_COMMITTED))
                 affinity_hold(&p->owners, t->state_key, &by); /* as on a node, the latest credentials count */
         if (t->state == STATE_SESSION_TRANSACTION && reports_loss(response))

@@ -228,7 +228,7 @@ def row_of(admin: harness.Caller, name: str) -> dict[str, int]:
 
 
 def commit_at_limit(pool: ThreadPoolExecutor, admin: harness.Caller, name: str, step: Step) -> Future[str | None]:
-    """Sends COMMIT, and returns once the log has refused it. rq-proxy retries a libSQL request, and so responds only later."""
+    """Sends COMMIT, and returns once the log has refused it."""
     before = row_of(admin, name)["refusals"]
     commit = pool.submit(refusal, step, "COMMIT")
     wait_for("the refusal", LONG, lambda: row_of(admin, name)["refusals"] > before or commit.done())
@@ -237,7 +237,7 @@ def commit_at_limit(pool: ThreadPoolExecutor, admin: harness.Caller, name: str, 
 
 def check_rolled_back(c: cases.Case, tenant: Tenant, form: Callable[[Tenant], Opened], commit: Future[str | None]) -> None:
     text = commit.result() or ""
-    c.check(("rolled back" in text or "none of it was committed" in text) and "run it again" in text, f"{form.__name__} at {tenant.front.node_id}: {text}")
+    c.check("waiting for the log" in text and "rolled back: run it again" in text, f"{form.__name__} at {tenant.front.node_id}: {text}")
 
 
 def lock_holders_at_the_limit_of_pending_writes(c: cases.Case) -> None:
@@ -295,6 +295,64 @@ def at_the_limit_of_memory_for_pending_writes(c: cases.Case) -> None:
     direct.close()
 
 
+def store(size: int) -> dict[str, object]:
+    return {"type": "store_sql", "sql_id": 1, "sql": WRITE.ljust(size)}
+
+
+STORED = {"type": "execute", "stmt": {"sql_id": 1}}
+
+
+def streams_without_a_transaction_expire_first(c: cases.Case) -> None:
+    admin = harness.started(c, flags=PATIENT)
+    for resource_name, front in (("stored_sql_bytes", None), ("proxy_stored_sql", new_proxy(c, admin, None))):
+        tenant = new_tenant(admin, "far" if front else "near", front)
+        baton = tenant.pipeline(execute("BEGIN IMMEDIATE"), store(0), STORED)["baton"]
+        others = [tenant.pipeline(store(8 * MIB))["baton"] for _ in range(table()[resource_name].limit // (8 * MIB) + 1)]
+        c.check("STREAM_EXPIRED" in (refusal(lambda t=tenant, b=others[0]: t.pipeline(CLOSE, baton=b)) or ""), f"{resource_name}: the limit")
+        tenant.pipeline(STORED, execute("COMMIT"), baton=baton)
+        c.check(value(tenant) == 3, f"{resource_name}: the commit")
+        tenant.close()
+
+
+def a_transaction_ends_without_its_stored_sql(c: cases.Case) -> None:
+    """Only newer transactions displace it at the proxy."""
+    admin = harness.started(c, flags=PATIENT)
+    tenant = new_tenant(admin, "shop", new_proxy(c, admin, None))
+    size, count = 8 * MIB, table()["proxy_stored_sql"].limit // (8 * MIB)
+
+    def begin(sql: str) -> str:
+        return str(tenant.pipeline(execute("BEGIN"), execute(sql), store(size))["baton"])
+
+    def sent(baton: str, *requests: object) -> str:
+        return refusal(lambda: tenant.pipeline(*requests, baton=baton)) or "ok"
+
+    committed, rolled_back, *continued = [begin(WRITE), *(begin("SELECT v FROM t") for _ in range(3))]
+    newer = [begin("SELECT v FROM t") for _ in range(count - 1)]
+    c.check("STREAM_EXPIRED" in sent(tenant.pipeline(store(size))["baton"], CLOSE), "a stream without a transaction displaces none")
+    c.check("STREAM_EXPIRED" in sent(tenant.pipeline(execute("COMMIT"), baton=committed)["baton"], STORED), "the stream expires after its commit")
+    c.check(sent(rolled_back, execute("ROLLBACK")) == "ok", "a rollback")
+    for baton, requests in zip(continued, ([execute(WRITE)], [STORED, execute("COMMIT")])):
+        c.check("transaction was rolled back" in (text := sent(baton, *requests)), text)
+        c.check(sent(baton, execute("COMMIT")) != "ok", "a commit after that rollback")
+    c.check(sent(newer[0], STORED, execute("ROLLBACK")) == "ok", "a newer transaction has its stored SQL")
+    wait_for("the others have ended at the node", LONG, lambda: row_of(admin, "transactions")["used"] == len(newer) - 1)
+    c.check(value(tenant) == 2, "only the commit is applied")
+    tenant.close()
+
+
+def the_branches_at_the_limit_are_listed(c: cases.Case) -> None:
+    """Another node would have space for more."""
+    _, tenant = cluster_with_proxy(c)
+    made = {tenant.post("/db/branches")["branch"] for _ in range(table()["branches"].limit)}
+    c.check("GET /db/branches" in (refusal(tenant.post, "/db/branches") or ""), "the refusal names the list")
+    c.check({b["branch"] for b in json.loads(tenant.request("GET", "/db/branches").body)["branches"]} == made, "the list")
+    for branch in made:
+        delete(tenant, "/db/branches/" + branch)
+    c.check(tenant.front.status()["resources"]["proxy_routes"]["used"] == 0, "deleted branches have no routes")
+    tenant.post("/db/branches")
+    tenant.close()
+
+
 def the_limit_of_streams_is_named(c: cases.Case) -> None:
     admin = harness.started(c)
     for name, front in (("near", None), ("far", new_proxy(c, admin, None))):
@@ -307,7 +365,8 @@ def the_limit_of_streams_is_named(c: cases.Case) -> None:
 
 TESTS = [at_the_request_limit_of_a_node, at_the_connection_limit_of_a_node, at_the_connection_limit_of_the_proxy,
          at_the_limit_of_connections_to_a_node, through_the_proxy, a_refused_request_stays_with_its_node,
-         lock_holders_at_the_limit_of_pending_writes, at_the_limit_of_memory_for_pending_writes, the_limit_of_streams_is_named]
+         lock_holders_at_the_limit_of_pending_writes, at_the_limit_of_memory_for_pending_writes, the_limit_of_streams_is_named,
+         streams_without_a_transaction_expire_first, a_transaction_ends_without_its_stored_sql, the_branches_at_the_limit_are_listed]
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
