@@ -276,7 +276,8 @@ static int try_send(call *c, uint64_t now_us) {
                 return ROSTER_WAIT;
         const slot_set excluded = c->retry.tried | c->retry.refused;
         /* A broken connection or overload is no reason to leave the preferred node: a commit fails at any other. */
-        bool insists = c->request.pinned || c->last.end != ATTEMPT_RESPONDED || c->last.error == ERROR_OVERLOADED;
+        bool insists = c->request.pinned || c->last.end != ATTEMPT_RESPONDED ||
+                       (c->last.error == ERROR_OVERLOADED && !c->request.needs_slot);
         if (c->request.is_queued) {
                 c->request.node = c->p->calls->queue_node;
                 insists = c->last.error != ERROR_STOPPING && c->retry.refused == 0;

@@ -5,7 +5,8 @@ static bool is_repeatable(const retry *r) { return r->mode != RETRY_ONCE && r->m
 
 /* Whether this attempt had no effect, and another node may do better than a later attempt at this one. */
 static bool is_wrong_node(const retry *r, const attempt_result *a) {
-        if (a->error == ERROR_UPGRADE_PENDING || a->error == ERROR_DISK_FULL)
+        if (a->error == ERROR_UPGRADE_PENDING || a->error == ERROR_DISK_FULL ||
+            (a->error == ERROR_OVERLOADED && r->needs_slot))
                 return a->status >= 500 && is_repeatable(r);
         return a->status == 421 || (r->searches && a->status == 404) || (r->is_stream && a->status == 410);
 }
@@ -14,8 +15,6 @@ static bool is_wrong_node(const retry *r, const attempt_result *a) {
 static bool is_transient(const retry *r, const attempt_result *a) {
         if (a->error == ERROR_WRONG_EPOCH)
                 return a->status == 409 && a->has_own_epoch;
-        if (a->error == ERROR_OVERLOADED && r->needs_slot)
-                return false;
         if (!is_repeatable(r))
                 return r->mode == RETRY_ONCE && a->status == 503 &&
                        (a->error == ERROR_STOPPING ? !r->is_bound : a->error == ERROR_OVERLOADED && r->is_ending);

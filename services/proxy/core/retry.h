@@ -25,7 +25,7 @@ typedef struct retry {
         bool is_bound;     /* only one node may get the request, and it is known */
         bool searches;     /* the request refers to state on a node that is not known: 404 is not final */
         bool is_stream;    /* of changes: 410 is not final, and a 200 with an error code is a refusal */
-        bool needs_slot;   /* takes a long-lived slot, which must be listed where it is refused: OVERLOADED is final */
+        bool needs_slot;   /* takes one of a node's few, long-lived slots: waiting out OVERLOADED is futile */
         bool is_ending;    /* ends a transaction or a session: OVERLOADED is waited out, whatever the mode */
         bool only_reads;   /* has no effect, whatever the mode */
         bool is_uncertain; /* an attempt may have taken effect */

@@ -340,16 +340,18 @@ def a_transaction_ends_without_its_stored_sql(c: cases.Case) -> None:
     tenant.close()
 
 
-def the_branches_at_the_limit_are_listed(c: cases.Case) -> None:
-    """Another node would have space for more."""
-    _, tenant = cluster_with_proxy(c)
-    made = {tenant.post("/db/branches")["branch"] for _ in range(table()["branches"].limit)}
+def the_branches_at_the_limit_can_be_freed(c: cases.Case) -> None:
+    """As in version 0.5, they fill every node."""
+    admin, tenant = cluster_with_proxy(c)
+    limit = table()["branches"].limit
+    made = {tenant.post("/db/branches")["branch"] for _ in range(limit * len(admin.nodes))}
     c.check("GET /db/branches" in (refusal(tenant.post, "/db/branches") or ""), "the refusal names the list")
-    c.check({b["branch"] for b in json.loads(tenant.request("GET", "/db/branches").body)["branches"]} == made, "the list")
-    for branch in made:
+    listed = [b["branch"] for b in json.loads(tenant.request("GET", "/db/branches").body)["branches"]]
+    c.need(len(listed) == limit and made.issuperset(listed), "the list has one node's: %s" % listed)
+    delete(tenant, "/db/branches/" + listed[0])
+    for branch in made - {listed[0]} | {tenant.post("/db/branches")["branch"]}:
         delete(tenant, "/db/branches/" + branch)
     c.check(tenant.front.status()["resources"]["proxy_routes"]["used"] == 0, "deleted branches have no routes")
-    tenant.post("/db/branches")
     tenant.close()
 
 
@@ -366,7 +368,7 @@ def the_limit_of_streams_is_named(c: cases.Case) -> None:
 TESTS = [at_the_request_limit_of_a_node, at_the_connection_limit_of_a_node, at_the_connection_limit_of_the_proxy,
          at_the_limit_of_connections_to_a_node, through_the_proxy, a_refused_request_stays_with_its_node,
          lock_holders_at_the_limit_of_pending_writes, at_the_limit_of_memory_for_pending_writes, the_limit_of_streams_is_named,
-         streams_without_a_transaction_expire_first, a_transaction_ends_without_its_stored_sql, the_branches_at_the_limit_are_listed]
+         streams_without_a_transaction_expire_first, a_transaction_ends_without_its_stored_sql, the_branches_at_the_limit_can_be_freed]
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
