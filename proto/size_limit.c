@@ -3,6 +3,7 @@
 #include "base/sql_scan.h"
 
 enum { SHORT_BYTES = 32 }; /* no keyword or number is longer */
+enum { PRIVATE_EXTRA_BYTES = 2 * 1024 * 1024 };
 
 typedef enum phase { AT_START, IN_WITH, IN_ALTER, IN_HARMLESS, IN_GROWING, IN_VALUES } phase;
 
@@ -90,4 +91,9 @@ bool size_limit_refuses(rq_bytes sql) {
         sql_growth g = {0};
         (void) sql_growth_read(&g, sql, true);
         return g.may_grow;
+}
+
+uint64_t size_limit_private_bytes(uint64_t limit, uint64_t bytes) {
+        const uint64_t larger = limit > bytes ? limit : bytes;
+        return limit == 0 || larger > UINT64_MAX / 4 ? UINT64_MAX : 2 * larger + PRIVATE_EXTRA_BYTES;
 }

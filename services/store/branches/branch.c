@@ -11,6 +11,7 @@
 #include "execute/request_run.h"
 #include "record.h"
 #include "request.h"
+#include "size_limit.h"
 #include "sqlite/connection.h"
 #include "sqlite/cpu_slots.h"
 #include "sqlite/sqlite_memory.h"
@@ -18,6 +19,7 @@
 #include "sqlite/temporary_image.h"
 
 enum { CACHE_KIBIBYTES = 2048, FLUSH_BYTES = 32 * 1024 };
+enum { TEMPORARY_EXTRA_BYTES = 32 * 1024 * 1024 }; /* a session's temporary tables, and their journal */
 
 static const char *const header_pragmas[] = { "PRAGMA user_version", "PRAGMA application_id" };
 enum { HEADER_PRAGMAS = sizeof header_pragmas / sizeof header_pragmas[0] };
@@ -31,6 +33,8 @@ struct branch {
         entry_context context;
         uint64_t index, clock_us; /* of its last request */
         int header_values[HEADER_PRAGMAS];
+        uint64_t first_bytes;     /* of the state that it began with */
+        uint64_t size_limit, own_bytes_max;
 
         /* For the request at hand. */
         request_run run;
@@ -112,6 +116,8 @@ rq_err branch_new(files *f, const applier *a, past_db *take_db, branch **ret_bra
                 return RQ_ENOMEM;
         }
         b->db = take_db;
+        b->first_bytes = past_db_bytes(b->db);
+        b->own_bytes_max = BRANCH_OWN_BYTES_MAX;
         b->folder_fd = files_folder_fd(f);
         b->memory_failures = sqlite_memory_failures();
         sqlite3 *db = past_db_connection(b->db);
@@ -147,7 +153,19 @@ branch *branch_free(branch *b) {
 
 void branch_set_foreign_keys(branch *b, bool enforced) { entry_set_foreign_keys(&b->context, enforced); }
 
+static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+void branch_set_size_limit(branch *b, uint64_t limit) {
+        if (limit == b->size_limit)
+                return;
+        b->size_limit = limit;
+        b->own_bytes_max = lower(size_limit_private_bytes(limit, b->first_bytes), BRANCH_OWN_BYTES_MAX);
+        past_db_limit(b->db, b->own_bytes_max, lower(b->own_bytes_max + TEMPORARY_EXTRA_BYTES, BRANCH_OWN_BYTES_MAX));
+        change_log_limit(b->changes, 2 * b->own_bytes_max); /* an update records the old row and the new one */
+}
+
 past_db *branch_db(const branch *b) { return b->db; }
+uint64_t branch_bytes(const branch *b) { return past_db_own_bytes(b->db) + change_log_span_get(b->changes).bytes; }
 change_log *branch_changes(const branch *b) { return b->changes; }
 rq_bytes branch_answer(const branch *b) { return json_bytes(b->context.json); }
 const result_status *branch_status(const branch *b) { return json_status(b->context.json); }
@@ -155,7 +173,14 @@ const char *branch_problem(const branch *b) { return b->problem; }
 
 /* --- requests ------------------------------------------------------------------------------------ */
 
-static const char *why_broken(rq_err r) {
+static bool has_outgrown_limit(const branch *b, rq_err r) {
+        return r == RQ_ETOOBIG && b->own_bytes_max < BRANCH_OWN_BYTES_MAX;
+}
+
+static const char *why_broken(const branch *b, rq_err r) {
+        if (has_outgrown_limit(b, r))
+                return "it has changed more than twice the database's size limit, or needed as much for temporary "
+                       "files";
         switch (r) {
         case RQ_ECANCELED: return "this node's history no longer has the state that it was created from";
         case RQ_ETOOBIG: return "it has changed more than 4 GiB, or needed as much for temporary files";
@@ -167,9 +192,11 @@ static const char *why_broken(rq_err r) {
 
 const char *branch_why_overdue(const branch *b) {
         if (past_is_gone(past_db_past(b->db)))
-                return why_broken(RQ_ECANCELED);
-        const uint64_t bytes = past_db_own_bytes(b->db) + change_log_span_get(b->changes).bytes;
-        return bytes > FREE_ROOM_TRIFLE_BYTES && free_room_ends_branches(b->folder_fd) ? why_broken(RQ_ENOSPC) : NULL;
+                return why_broken(b, RQ_ECANCELED);
+        if (past_db_own_bytes(b->db) > b->own_bytes_max) /* the limit was lowered */
+                return why_broken(b, RQ_ETOOBIG);
+        const bool gives_way = branch_bytes(b) > FREE_ROOM_TRIFLE_BYTES && free_room_ends_branches(b->folder_fd);
+        return gives_way ? why_broken(b, RQ_ENOSPC) : NULL;
 }
 
 const char *branch_wake(branch *b, const Rq__Request *query) {
@@ -178,7 +205,7 @@ const char *branch_wake(branch *b, const Rq__Request *query) {
         const rq_err r = past_db_failure(b->db) ?: past_check(past_db_past(b->db));
         b->clock_us = now_us > b->clock_us ? now_us : b->clock_us + 1;
         set_clock(b, b->clock_us);
-        return r < 0 ? why_broken(r) : branch_why_overdue(b);
+        return r < 0 ? why_broken(b, r) : branch_why_overdue(b);
 }
 
 static bool flush(void *arg, json_writer *w) {
@@ -284,7 +311,26 @@ static rq_err settle(branch *b) {
         return r;
 }
 
+/* As for the database, free pages don't count. If SQLite cannot tell their number, they do. */
+static bool is_above_limit(const branch *b) {
+        const uint64_t bytes = past_db_bytes(b->db);
+        if (b->size_limit == 0 || bytes <= b->size_limit)
+                return false;
+        const int free_pages = connection_get_number(b->context.db, "PRAGMA freelist_count");
+        const uint64_t unused = free_pages > 0 ? (uint64_t) free_pages * past_page_size(past_db_past(b->db)) : 0;
+        return bytes > b->size_limit + unused;
+}
+
+static bool may_grow(const Rq__Request *query) {
+        for (size_t i = 0; i < query->n_statements && !request_reads_only(query); i++)
+                if (size_limit_refuses(rq_bytes_of(query->statements[i]->sql.data, query->statements[i]->sql.len)))
+                        return true;
+        return false;
+}
+
 branch_outcome branch_write(branch *b, const Rq__Request *query, const atomic_bool *stop, branch_send send, void *arg) {
+        if (is_above_limit(b) && may_grow(query))
+                return BRANCH_FULL;
         b->query = query;
         b->stop = stop;
         b->send = send;
@@ -307,7 +353,9 @@ branch_outcome branch_write(branch *b, const Rq__Request *query, const atomic_bo
                 put_session(b);
                 r = b->run.error < 0 ? b->run.error : json_failed(b->context.json) ? RQ_ENOMEM : RQ_OK;
         }
-        if (r < 0)
-                b->problem = why_broken(r);
-        return r < 0 ? BRANCH_BROKEN : stopped ? BRANCH_STOPPED : b->problem != NULL ? BRANCH_REFUSED : BRANCH_DONE;
+        if (r < 0) {
+                b->problem = why_broken(b, r);
+                return has_outgrown_limit(b, r) ? BRANCH_OUTGREW : BRANCH_BROKEN;
+        }
+        return stopped ? BRANCH_STOPPED : b->problem != NULL ? BRANCH_REFUSED : BRANCH_DONE;
 }

@@ -24,7 +24,11 @@ branch *branch_free(branch *b);
 /* For the writes that follow. */
 void branch_set_foreign_keys(branch *b, bool enforced);
 
+/* The database's limit; 0: none. It bounds the branch's pages, temporary files and recorded changes. */
+void branch_set_size_limit(branch *b, uint64_t limit);
+
 past_db *branch_db(const branch *b);
+uint64_t branch_bytes(const branch *b); /* of its own pages and its recorded changes */
 
 /* The branch's requests that write are its entries, and count from 1. Any thread. */
 change_log *branch_changes(const branch *b);
@@ -37,6 +41,8 @@ typedef enum branch_outcome {
         BRANCH_STOPPED, /* by send or by *stop. Statements before that one may be done */
         BRANCH_REFUSED, /* likewise, by a limit of the request: branch_problem() */
         BRANCH_BROKEN,  /* the branch is of no use any more: branch_problem() */
+        BRANCH_FULL,    /* nothing has run: the branch is above the size limit, and the request may add data */
+        BRANCH_OUTGREW, /* as BRANCH_BROKEN, by a bound that follows from the size limit */
 } branch_outcome;
 
 /* Runs the statements of /db/execute, or with request_mode those of /db/request. A session has its notes and

@@ -28,6 +28,7 @@ typedef struct slot {
         const char *why_ended; /* for this reason; NULL: the slot was never used */
         quota_hold share;      /* while it has a branch */
         uint64_t made_us, used_us;
+        uint64_t bytes;        /* on disk, when it was last given back */
         uint32_t waiters;
         bool taken;
 } slot;
@@ -154,11 +155,13 @@ rq_err branches_take(branches *all, rq_bytes id, rq_bytes asker, const atomic_bo
 
 void branches_give_back(branches *all, branch *b, const char *why_ended) {
         slot *s = all->slots;
+        const uint64_t bytes = branch_bytes(b);
         past_rest(past_db_past(branch_db(b)));
         (void) pthread_mutex_lock(&all->mutex);
         while (s->branch != b)
                 s++;
         s->taken = false;
+        s->bytes = bytes;
         s->used_us = rq_clock_mono_us();
         branch *ended = why_ended != NULL ? end(all, s, why_ended) : NULL;
         (void) pthread_mutex_unlock(&all->mutex);
@@ -183,6 +186,9 @@ static const char *overdue(const slot *s, const database_catalog *catalog, uint6
                 return NULL;
         if (rq_clock_mono_us() - s->used_us > IDLE_US)
                 return "it had no request for an hour";
+        const catalog_entry *entry = catalog_find(catalog, database);
+        if (entry != NULL)
+                branch_set_size_limit(s->branch, entry->size_limit);
         return owner_why_gone(&s->owner, catalog, database) ?: branch_why_overdue(s->branch);
 }
 
@@ -210,11 +216,11 @@ static int by_age(const void *a, const void *b) {
 
 static json_t *describe(const slot *s, uint64_t now_us) {
         json_t *subject = s->owner.size > 0 ? json_stringn((const char *) s->owner.name, s->owner.size) : NULL;
-        return json_pack("{s:s#, s:o?, s:I, s:I, s:o*}", "branch", s->id, (int) ID_BYTES,
+        return json_pack("{s:s#, s:o?, s:I, s:I, s:I, s:o*}", "branch", s->id, (int) ID_BYTES,
                          "user", s->user[0] != '\0' ? json_string(s->user) : NULL,
                          "age_seconds", (json_int_t) ((now_us - s->made_us) / 1000000),
                          "idle_seconds", (json_int_t) (s->taken ? 0 : (now_us - s->used_us) / 1000000),
-                         "subject", subject);
+                         "bytes", (json_int_t) s->bytes, "subject", subject);
 }
 
 json_t *branches_json(branches *all) {

@@ -32,14 +32,14 @@ void branches_give_back(branches *all, branch *b, const char *why_ended);
  * *ret_base: the last entry of the database that the branch contains. */
 change_log *branches_hold_changes(branches *all, rq_bytes id, rq_bytes asker, uint64_t *ret_base);
 
-/* Ends branches that are idle for too long, whose state the history has lost, or whose database or user the catalog
- * has lost. To be called about each second. */
+/* Ends branches that are idle for too long or too large for a new size limit, whose state the history has lost, or
+ * whose database or user the catalog has lost. To be called about each second. */
 void branches_tend(branches *all, const database_catalog *catalog, uint64_t database);
 
 uint32_t branches_count(branches *all);
 
-/* An array with `branch`, `user`, `age_seconds` and `idle_seconds` of each, the oldest first. That of a user of the
- * catalog also has its `subject` (proto/access.h). NULL: out of memory. */
+/* An array with `branch`, `user`, `age_seconds`, `idle_seconds` and `bytes` of each, the oldest first. That of a user
+ * of the catalog also has its `subject` (proto/access.h). NULL: out of memory. */
 json_t *branches_json(branches *all);
 
 #endif

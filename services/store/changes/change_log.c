@@ -665,6 +665,13 @@ void change_log_shrink(change_log *log, uint64_t disk_bytes) {
         }
 }
 
+void change_log_limit(change_log *log, uint64_t bytes_max) {
+        (void) pthread_mutex_lock(&log->mutex);
+        set_limit(log, bytes_max < log->options.bytes_max ? bytes_max : log->options.bytes_max);
+        (void) pthread_mutex_unlock(&log->mutex);
+        change_log_shrink(log, log->bytes_max);
+}
+
 void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us) {
         const uint64_t first_us = log->count > 0 ? segment_clock(&log->files, last_segment(log)) : 0;
         const bool was_set_back = log->newest_us > CHANGE_LOG_NO_PAST && first_us > log->newest_us;

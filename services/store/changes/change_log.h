@@ -53,6 +53,9 @@ void change_log_end(change_log *log);
  * fails. */
 void change_log_use(change_log *log, uint64_t from, uint64_t history_bytes_max);
 
+/* Replaces the limit, and deletes the oldest changes beyond it. Between transactions. */
+void change_log_limit(change_log *log, uint64_t bytes_max);
+
 /* Deletes the segments that were last written before that time. The last one is ended if its first change is older
  * than end_us. Also deletes the oldest ones while the disk has no room to spare. Between transactions. */
 void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us);

@@ -9,11 +9,13 @@
 #include "database/totals.h"
 #include "disk/aside.h"
 #include "disk/restored_needs.h"
+#include "disk/vfs.h"
 #include "disk/wanted.h"
 #include "log/log.h"
 #include "sqlite/declared_keys.h"
 #include "log/log_fields.h"
 #include "record.h"
+#include "size_limit.h"
 #include "sqlite/schema_needs.h"
 #include "transfer/cuts.h"
 
@@ -200,6 +202,11 @@ rq_err database_submit(database *d, rq_bytes records, rq_buf *buffer, const rq_u
                 return RQ_OK;
         return apply_thread_submit(d->writer, rq_bytes_of(records.data + start, records.size - start), buffer, count,
                                    newest_clock_us, disk_uuid);
+}
+
+void database_set_size_limit(database *d, uint64_t limit) {
+        atomic_store(&d->size_limit, limit);
+        vfs_limit_views(files_vfs(d->files), size_limit_private_bytes(limit, applier_used_bytes(d->applier)));
 }
 
 void database_tend(database *d, const database_catalog *catalog) {

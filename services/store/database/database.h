@@ -49,6 +49,7 @@ typedef struct database {
         const applier *applier;     /* shared; the writer's, which includes the change log */
         transactions *transactions; /* shared */
         struct branches *branches;  /* shared */
+        _Atomic uint64_t size_limit; /* shared; as of database_set_size_limit() */
         struct {                    /* of the service's watchdog */
                 uint64_t index, since_us; /* the write that ran at the last tick, and since when; 0: none ran */
                 uint64_t tell_us;         /* the journal tells of that write when it has run so long */
@@ -90,6 +91,9 @@ int database_keyed_tables(database *d);
 /* A named database for which this is true when it stops has an empty file of that name. */
 bool database_has_unenforced_keys(database *d);
 #define UNENFORCED_KEYS_MARK_NAME "unenforced-keys"
+
+/* Applies the catalog's size limit to transactions and branches; 0: none. To be called before each of their jobs. */
+void database_set_size_limit(database *d, uint64_t limit);
 
 /* Ends transactions and branches that have expired, or whose database or user is dropped. To be called about each
  * second. */

@@ -47,6 +47,7 @@ struct vfs {
         pin_set *pins; /* NULL for a view, and without a database */
         atomic_uint_fast64_t clock_us;
         atomic_int failure;
+        atomic_uint_fast64_t view_bytes_max;
 
         vfs *of;               /* for a view: the VFS that it is a view of; */
         pin pin;               /* the state that it sees; */
@@ -231,6 +232,12 @@ static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t off
         if (v->of == NULL && !wal_room_is_left(&file->room, v->database_fd, data, size, offset)) {
                 wal_frame_drop(&v->frame);
                 return record(file, ENOSPC, SQLITE_IOERR_WRITE);
+        }
+        const uint64_t bytes_max = v->of != NULL ? atomic_load(&v->of->view_bytes_max) : 0;
+        if (bytes_max != 0 && offset + size > bytes_max) {
+                wal_frame_drop(&v->frame);
+                atomic_store(&v->failure, VFS_TOO_MUCH);
+                return SQLITE_IOERR_WRITE;
         }
         const rq_err r = wal_frame_write(&v->frame, v->io, file->fd, data, size, offset);
         if (r < 0) {
@@ -733,6 +740,8 @@ bool vfs_wal_exceeds(vfs *v, uint64_t bytes) {
 void vfs_wal_resized(vfs *v) { v->wal_bytes = UINT64_MAX; }
 
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max) { v->temporary_bytes_max = bytes_max; }
+
+void vfs_limit_views(vfs *v, uint64_t bytes_max) { atomic_store(&v->view_bytes_max, bytes_max); }
 
 vfs_failure vfs_failed(vfs *v, bool clear) {
         return (vfs_failure) (clear ? atomic_exchange(&v->failure, VFS_OK) : atomic_load(&v->failure));

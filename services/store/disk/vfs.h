@@ -60,6 +60,9 @@ void vfs_wal_resized(vfs *v);
  * that a branch may take (VFS_FULL). */
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max);
 
+/* The WAL of each view of v may have so many bytes (VFS_TOO_MUCH); 0: any number. Any thread. */
+void vfs_limit_views(vfs *v, uint64_t bytes_max);
+
 /* The first failure of the writer's files since the last call with clear. */
 vfs_failure vfs_failed(vfs *v, bool clear);
 

@@ -5,6 +5,7 @@
 
 #include "request.h"
 #include "share/global_quota.h"
+#include "size_limit.h"
 
 static rq_err say(past_job *job, rq_err r, const char *before, const char *problem) {
         (void) snprintf(job->problem, sizeof job->problem, "%s%s", before, problem);
@@ -103,6 +104,11 @@ static rq_err write_to(const database *d, past_job *job, branch *b, const char *
         case BRANCH_BROKEN:
                 *ret_why_ended = branch_problem(b);
                 return say_ended(job, branch_problem(b));
+        case BRANCH_FULL:
+                return say(job, RQ_EACCES, "", SIZE_LIMIT_EXCEEDED_TEXT);
+        case BRANCH_OUTGREW:
+                *ret_why_ended = branch_problem(b);
+                return say(job, RQ_EACCES, SIZE_LIMIT_EXCEEDED_TEXT, ". The branch grew too large, and was discarded");
         case BRANCH_STOPPED:
                 break;
         }
@@ -116,6 +122,7 @@ static rq_err use_branch(const database *d, past_job *job) {
         rq_err r = branches_take(d->branches, id_of(job), request_rights(job->query), job->stop, &b, &problem);
         if (r < 0)
                 return r == RQ_ENOENT ? say_ended(job, problem) : say(job, r, "", problem);
+        branch_set_size_limit(b, atomic_load(&d->size_limit));
         const bool ends = step == RQ__BRANCH_OPERATION__STEP__END;
         const char *why_ended = ends ? "it was deleted" : branch_wake(b, job->query);
         if (ends)

@@ -18,7 +18,8 @@ typedef struct past_job {
 } past_job;
 
 /* RQ_OK: read or answer was called. RQ_EAGAIN: it was stopped. Other errors, with a problem: RQ_ENOENT (no history, or
- * no such branch), RQ_ECANCELED (no such state), RQ_EINVAL, RQ_EFULL, and those of the machine. */
+ * no such branch), RQ_ECANCELED (no such state), RQ_EINVAL, RQ_EFULL, RQ_EACCES (the size limit), and those of the
+ * machine. */
 rq_err past_job_run(database *d, past_job *job);
 
 #endif

@@ -111,6 +111,7 @@ static read_event *run_past(read_worker *w, read_job *job) {
                                      : r == RQ_ECANCELED ? READ_GONE
                                      : r == RQ_EINVAL    ? READ_INVALID
                                      : r == RQ_EFULL     ? READ_BUSY
+                                     : r == RQ_EACCES    ? READ_FULL
                                                          : READ_FAILED;
         return failure(job, kind, task.problem);
 }

@@ -67,6 +67,7 @@ typedef enum read_event_kind {
         READ_BUSY,       /* text: why nothing was done for now */
         READ_NOT_FOUND,  /* text: no history is kept, or there is no such branch */
         READ_GONE,       /* text: why this node doesn't have the past state */
+        READ_FULL,       /* text: why the size limit refuses a branch's write */
         READ_NO_TRANSACTION, /* text: why there is no such transaction any more */
 } read_event_kind;
 

@@ -95,6 +95,7 @@ void read_send_event(reads *r, read_request *q, read_event *e) {
         case READ_BUSY:
         case READ_NOT_FOUND:
         case READ_GONE:
+        case READ_FULL:
         case READ_NO_TRANSACTION: {
                 static const Rq__RequestFailed__Reason reasons[] = {
                         [READ_FAILED] = RQ__REQUEST_FAILED__REASON__STORE_FAILED,
@@ -103,6 +104,7 @@ void read_send_event(reads *r, read_request *q, read_event *e) {
                         [READ_BUSY] = RQ__REQUEST_FAILED__REASON__OVERLOADED,
                         [READ_NOT_FOUND] = RQ__REQUEST_FAILED__REASON__NOT_FOUND,
                         [READ_GONE] = RQ__REQUEST_FAILED__REASON__GONE,
+                        [READ_FULL] = RQ__REQUEST_FAILED__REASON__DATABASE_FULL,
                         [READ_NO_TRANSACTION] = RQ__REQUEST_FAILED__REASON__NO_TRANSACTION,
                 };
                 char text[300];

@@ -144,6 +144,9 @@ static bool advance_in_database(reads *r, read_request *q, uint64_t index, uint6
         if (as_of != NULL && as_of->index > d->state.index && as_of->index <= router_catalog(r->router)->index &&
             registry_is_applied(&q->use, as_of->index))
                 as_of->index = d->state.index;
+        const catalog_entry *entry = registry_entry(r->registry, q->database);
+        if (entry != NULL)
+                database_set_size_limit(d, entry->size_limit);
         q->job.database = d;
         q->job.readers = registry_readers(&q->use);
         read_run(r, q);

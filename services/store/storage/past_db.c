@@ -274,6 +274,11 @@ uint64_t past_db_bytes(const past_db *d) { return (uint64_t) d->pages * d->page_
 uint64_t past_db_own_bytes(const past_db *d) { return d->own_bytes; }
 void past_db_set_clock(past_db *d, uint64_t clock_us) { vfs_set_clock(d->own_vfs, clock_us); }
 
+void past_db_limit(past_db *d, uint64_t own_bytes_max, uint64_t temporary_bytes_max) {
+        d->own_bytes_max = own_bytes_max;
+        vfs_limit_temporary(d->own_vfs, temporary_bytes_max);
+}
+
 rq_err past_db_failure(const past_db *d) {
         const vfs_failure other = d->own_vfs != NULL ? vfs_failed(d->own_vfs, false) : VFS_OK;
         return d->failure < 0          ? d->failure

@@ -30,6 +30,9 @@ rq_err past_db_read(past_db *d, uint64_t offset, void *data, size_t size);
 
 uint64_t past_db_own_bytes(const past_db *d); /* of the pages that were written */
 
+/* Replaces both limits of one that may write. */
+void past_db_limit(past_db *d, uint64_t own_bytes_max, uint64_t temporary_bytes_max);
+
 void past_db_set_clock(past_db *d, uint64_t clock_us); /* of the date functions, if it may write */
 
 /* Why a read or write of SQLite has failed: as past_read(), RQ_ENOSPC, or RQ_ETOOBIG (own_bytes_max). RQ_OK: none

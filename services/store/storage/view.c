@@ -58,7 +58,7 @@ uint64_t view_bytes(const view *v) { return vfs_view_bytes(v->vfs); }
 
 rq_err view_failure(view *v) {
         switch (vfs_failed(v->vfs, false)) {
-        case VFS_TOO_MUCH:
+        case VFS_TOO_MUCH: return RQ_ETOOBIG;
         case VFS_FULL: return RQ_ENOSPC;
         case VFS_IO:   return RQ_EIO;
         case VFS_OK:   break;

@@ -22,7 +22,8 @@ void view_end(view *v); /* no transaction may be open */
 
 sqlite3 *view_connection(const view *v);
 void view_set_clock(view *v, uint64_t clock_us);
-/* Whether storage or memory has failed since view_forgive(): RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
+/* Whether storage or memory has failed since view_forgive(): RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, or RQ_ETOOBIG
+ * (vfs_limit_views()). */
 rq_err view_failure(view *v);
 void view_forgive(view *v);
 uint64_t view_bytes(const view *v); /* what it has written */

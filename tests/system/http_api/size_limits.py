@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """A size limit applies to every kind of write and load, and always admits deletion: directly and through rq-proxy."""
 
+import contextlib
+import glob
 import gzip
 import json
 import os
@@ -9,9 +11,10 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
-from cluster_nodes import wait_for
+from cluster_nodes import processes, wait_for
 from http_api.base_urls import READ, WRITE, Base, refusal, started
 from http_api.lifecycle import BLOBS, made
+from rqnode import Node
 
 LIMIT, FULL, VALUE = 200_000, (507, "DATABASE_FULL"), "v" * 10_000
 
@@ -22,8 +25,8 @@ def loads(b, rows):
 
     def branch():
         name = b.json("POST", "/db/branches")["branch"]
-        b.execute(BLOBS % rows, params="branch=" + name)
-        return b.ask("POST", "/db/branches/%s/apply" % name)
+        written = b.ask("POST", "/db/execute?branch=" + name, [BLOBS % rows])
+        return b.ask("POST", "/db/branches/%s/apply" % name) if written.status == 200 else written
     return {"SQL": lambda: b.ask("POST", "/db/load", sql), "gzip": lambda: b.ask("POST", "/db/load", gzip.compress(sql.encode())),
             "CSV": lambda: b.ask("POST", "/db/load?table=t", "v\n" + (VALUE + "\n") * rows),
             "JSON": lambda: b.ask("POST", "/db/load?table=t", json.dumps([{"v": VALUE}] * rows)), "branch": branch}
@@ -89,8 +92,11 @@ def a_full_database_admits_only_deletion(c):
     for name, at in (("direct", node), ("proxied", rqproxy.started(c, [node]))):
         b = made(at, name, size_limit=LIMIT)
         b.execute(BLOBS % 10, "CREATE TABLE wide(a, b)")
+        early = b.json("POST", "/db/branches")["branch"]
+        b.execute(WRITE, params="branch=" + early)
         index = write(b, BLOBS % 50)
         wait_until_full(b)
+        c.check(refusal(b.ask("POST", "/db/branches/%s/apply" % early)) == FULL, name + ": an earlier branch is refused")
         for kind, load in loads(b, 1).items():
             c.check(refusal(load()) == FULL, "%s: %s is refused" % (name, kind))
         tx = b.json("POST", "/db/tx", [WRITE])["transaction"]
@@ -118,7 +124,46 @@ def the_next_write_sees_the_size(c):
     c.check(seen == {(200, 507, 200)}, "only the write after the large one is refused: %s" % seen)
 
 
-TESTS = [the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
+def unnamed_bytes(node: Node) -> int:
+    """The size of the store's files that have no name, such as those of branches and transactions."""
+    total = 0
+    for path in glob.glob("/proc/%d/fd/*" % processes(node, "rq-store")[0].pid):
+        with contextlib.suppress(OSError):
+            status = os.stat(path)
+            total += status.st_size if status.st_nlink == 0 and os.readlink(path).startswith(os.path.realpath(node.data_dir)) else 0
+    return total
+
+
+def branches_and_transactions_are_bounded(c: cases.Case) -> None:
+    node = started(c)
+    b = made(node, "shop", size_limit=LIMIT)
+
+    def branch() -> str:
+        return "/db/execute?branch=" + b.json("POST", "/db/branches")["branch"]
+    path = branch()
+    seen = [refusal(b.ask("POST", path, [sql])) for sql in (BLOBS % 30, WRITE, "DELETE FROM t", BLOBS % 10)]
+    c.check(seen == [(200, None), FULL, (200, None), (200, None)], "a branch above the limit admits only deletion: %s" % seen)
+    for _ in range(10):
+        b.json("POST", path, ["UPDATE t SET v = randomblob(10000)"] * 20)
+    c.check(LIMIT < unnamed_bytes(node) < 12 << 20, "40 MB of changes take %d bytes" % unnamed_bytes(node))
+    c.check(LIMIT < b.json("GET", "/db/branches")["branches"][0]["bytes"] < 12 << 20, "the list has the branch's size")
+    c.check(b.ask("POST", "/db/branches/%s/apply" % path.split("=")[1]).status == 409 and count(b) == 0, "they are never applied in part")
+    path = branch()
+    c.check(refusal(b.ask("POST", path, [BLOBS % 1000])) == FULL, "one large statement")
+    c.check(b"size limit" in b.ask("POST", path, [WRITE]).body, "it has ended its branch")
+    tx = "/db/tx/" + b.json("POST", "/db/tx", [WRITE])["transaction"]
+    response = b.ask("POST", tx, [BLOBS % 1000])
+    c.check(response.status == 404 and b"size limit" in response.body, "a large transaction: %s" % response.body)
+    tx = "/db/tx/" + b.json("POST", "/db/tx", [BLOBS % 220])["transaction"]
+    c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 220, "the next one may exceed the limit, as a write may")
+    Base(node).json("PUT", "/databases/shop/size-limit", {"size_limit": 0})
+    path = branch()
+    b.json("POST", path, [BLOBS % 2000])
+    Base(node).json("PUT", "/databases/shop/size-limit", {"size_limit": LIMIT})
+    wait_for("a new limit to end a large branch", 60, lambda: unnamed_bytes(node) < 12 << 20)
+
+
+TESTS = [branches_and_transactions_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -330,7 +330,7 @@ def branches_can_be_listed(c: cases.Case) -> None:
     c.check(b"GET /db/branches" in shop.request("POST", "/db/branches").body, "the refusal names the list")
     found = [listed_for(who) for who in (admin.within("shop"), filed, shop, namesake, blog, admin)]
     c.check(found == [made, made[:1], made[1:], [], [], []], f"the lists: {found}")
-    c.check(set(shop.json("GET", "/db/branches")["branches"][0]) == {"branch", "user", "age_seconds", "idle_seconds"}, "the fields")
+    c.check(set(shop.json("GET", "/db/branches")["branches"][0]) == {"branch", "user", "age_seconds", "idle_seconds", "bytes"}, "the fields")
     shop.json("DELETE", "/db/branches/" + listed_for(shop)[0][1])
     made.append(("shop", shop.json("POST", "/db/branches")["branch"]))
     c.check(listed_for(shop) == made[2:], "the remedy works")
