@@ -93,10 +93,23 @@ static bool has_virtual_tables(applier *a) {
         return a->virtual.found;
 }
 
+/* Only a recovery could undo the commits of an entry that makes several. */
+static bool must_abandon(const applier *a) {
+        const uint64_t at_us = atomic_load_explicit(&a->abandon_us, memory_order_relaxed);
+        return at_us != 0 && applier_running_index(a) != 0 && !applier_may_take_long(a) &&
+               applier_hi(a) <= a->state.index && rq_clock_mono_us() >= at_us;
+}
+
+void applier_abandon_at(applier *a, uint64_t at_us) { atomic_store(&a->abandon_us, at_us); }
+bool applier_has_abandoned(const applier *a) { return a->entry.abandoned; }
+
 /* Interrupts a long entry that shares its transaction with earlier ones, so that those are committed first. Other
  * nodes may have acknowledged them already, and reads here would wait for the long entry (decision 0122). */
 static int yields(void *arg) {
         applier *a = arg;
+        a->entry.abandoned |= must_abandon(a);
+        if (a->entry.abandoned)
+                return true;
         if (a->yield.from_us != 0 && !a->entry.yielded) {
                 const uint64_t now_us = rq_clock_mono_us();
                 a->entry.yielded = now_us >= a->yield.from_us && now_us < a->yield.from_us + YIELD_WITHIN_US;

@@ -83,6 +83,11 @@ applier *applier_free(applier *a);
 rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wanted_arg,
                    apply_output *out, size_t *ret_applied, size_t *ret_bytes);
 
+/* From this monotonic time on, a running SQL entry is interrupted and rolled back, unless a part of it is committed.
+ * applier_run() then fails, and must not be called again. Any thread. */
+void applier_abandon_at(applier *a, uint64_t at_us);
+bool applier_has_abandoned(const applier *a);
+
 /* To be called first whenever another thread may have made the calls before. Also takes note of forks that have
  * ended. */
 void applier_resume(applier *a);

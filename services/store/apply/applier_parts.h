@@ -34,6 +34,7 @@ struct applier {
                 uint64_t index;     /* the last entry that did */
                 uint64_t step_budget; /* of the entry at hand, if its steps are uncertain; else 0 */
         } yield;
+        _Atomic uint64_t abandon_us; /* applier_abandon_at() */
         struct {
                 bool is_known, found; /* found: the schema has had one since the connection was opened */
                 uint64_t schema_index;

@@ -304,7 +304,8 @@ static rq_err apply_step(apply_thread *t, batch *b) {
         if (r >= 0)
                 r = checkpoint(t, false);
         if (r < 0) {
-                on_failure(t, r);
+                if (!applier_has_abandoned(t->applier))
+                        on_failure(t, r);
                 return r;
         }
         on_success(t);
@@ -405,7 +406,7 @@ static uint32_t step(apply_thread *t) {
         }
         const rq_err r = apply_step(t, o.batch);
         const bool more = give_back_batch(t, o.batch);
-        if (files_swapped(t->files) || (o.finish && r < 0))
+        if (files_swapped(t->files) || applier_has_abandoned(t->applier) || (o.finish && r < 0))
                 return end(t);
         if (r < 0)
                 return RETRY_US / 1000;
@@ -636,6 +637,7 @@ void apply_thread_finish(apply_thread *t, uint64_t limit_us) {
         (void) pthread_mutex_lock(&t->mutex);
         t->finish = true;
         t->finish_by_us = rq_clock_mono_us() + limit_us;
+        applier_abandon_at(t->applier, t->finish_by_us);
         (void) pthread_mutex_unlock(&t->mutex);
         pool_task_wake(&t->task);
 }

@@ -109,7 +109,8 @@ bool apply_thread_digest(apply_thread *t, digest_result *ret_result);
 const applier *apply_thread_applier(const apply_thread *t);
 
 /* Tells the thread to apply what is queued, make a checkpoint and end; the condition is APPLY_ENDED
- * then. When limit_us has passed, the thread stops applying at the end of a batch. Doesn't wait. */
+ * then. When limit_us has passed, the thread stops applying, and abandons the running entry if it can
+ * (applier_abandon_at()). Doesn't wait. */
 void apply_thread_finish(apply_thread *t, uint64_t limit_us);
 
 /* Ends the writer after the transaction at hand, and moves the records that it hasn't applied to the end of `records`.

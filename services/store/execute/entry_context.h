@@ -66,6 +66,7 @@ typedef struct entry_context {
         uint64_t index;             /* the entry that is committed next, or the last one of its batch */
         _Atomic uint64_t hi;        /* readers may see no commit of a later entry */
         bool yielded;               /* the entry at hand was interrupted, and will run again in the next transaction */
+        bool abandoned;             /* it was interrupted because the writer ends: nothing is committed any more */
         bool analyzed;              /* ANALYZE has run since the last COMMIT */
         bool schema_of_transaction; /* the schema in memory was read amid the transaction at hand */
         /* This statement exceeded its step budget before, and isn't run again. */
@@ -99,7 +100,7 @@ rq_err entry_context_init(entry_context *c, sqlite3 *db, files *f, const obstacl
 rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *home, const obstacle *o,
                              const entry_options *options);
 static inline rq_err entry_failure(const entry_context *c) {
-        const rq_err r = c->home.failure(c->home.arg);
+        const rq_err r = c->abandoned ? RQ_ETIMEOUT : c->home.failure(c->home.arg);
         return r < 0 || c->capture == NULL ? r : capture_failure(c->capture);
 }
 void entry_context_done(entry_context *c);

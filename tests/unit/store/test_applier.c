@@ -714,6 +714,59 @@ static void test_records_must_fit(void **state) {
                          RQ_ECORRUPT);
 }
 
+#define MANY_ROWS "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 3000) SELECT x FROM c"
+
+/* Returns the outcome hash, and in *ret_content the rows. */
+static uint64_t run_long_entry(const request *q, bool abandons, char **ret_content) {
+        bench *b = bench_new();
+        bench_open(b);
+        entry(b, "CREATE TABLE t(v)", "CREATE VIRTUAL TABLE f USING fts5(v)");
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        free(answers(b));
+        if (abandons) {
+                const uint64_t clock_us = b->clock_us;
+                entry_of(b, q);
+                applier_abandon_at(b->applier, 1);
+                assert_int_equal(run_queued(b, 0), RQ_ETIMEOUT);
+                assert_true(applier_has_abandoned(b->applier) && b->out.count == 0 && !files_broken(b->files));
+                assert_int_equal(files_checkpoint(b->files, applier_state(b->applier), true), RQ_OK);
+                bench_close(b);
+                bench_open(b);
+                assert_int_equal(b->next_index, 2);
+                b->clock_us = clock_us;
+        }
+        entry_of(b, q);
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        const uint64_t hash = applier_state(b->applier)->outcome_hash;
+        *ret_content = content(b);
+        bench_free(b);
+        return hash;
+}
+
+static void test_an_abandoned_entry_leaves_no_trace(void **state) {
+        const request requests[] = {
+                { .sql = { "INSERT INTO t VALUES(0)", "INSERT INTO t " MANY_ROWS, "INSERT INTO t VALUES(1)" } },
+                { .sql = { "INSERT INTO t VALUES(0)", "INSERT INTO f " MANY_ROWS }, .transaction = true },
+                { .sql = { MANY_ROWS, "INSERT INTO t VALUES(1)" }, .request_mode = true },
+        };
+        (void) state;
+        for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
+                char *repeated, *direct;
+                assert_int_equal(run_long_entry(&requests[i], true, &repeated),
+                                 run_long_entry(&requests[i], false, &direct));
+                assert_string_equal(repeated, direct);
+                free(repeated);
+                free(direct);
+        }
+}
+
+static void test_a_partly_committed_entry_is_not_abandoned(void **state) {
+        bench *b = *state;
+        entry(b, "CREATE TABLE t(v)", "VACUUM", "INSERT INTO t " MANY_ROWS);
+        applier_abandon_at(b->applier, 1);
+        assert_answers(b, "{\"results\":[{},{},{\"last_insert_id\":3000,\"rows_affected\":3000}]\n");
+}
+
 static void test_allow_lists_are_sorted_and_known(void **state) {
         (void) state;
         assert_true(allowed_function("ABS") && allowed_function("zeroblob") && allowed_function("->>"));
@@ -981,6 +1034,8 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_a_rolled_back_analyze_leaves_no_trace, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_instr_and_replace_are_sqlites, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_large_wal_is_given_back, setup, teardown),
+                cmocka_unit_test(test_an_abandoned_entry_leaves_no_trace),
+                cmocka_unit_test_setup_teardown(test_a_partly_committed_entry_is_not_abandoned, setup, teardown),
                 cmocka_unit_test(test_allow_lists_are_sorted_and_known),
         };
         return cmocka_run_group_tests_name("applier", tests, NULL, NULL);
