@@ -316,6 +316,12 @@ static void on_stale_rights(exchange *ex) {
 
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece) {
         writers_end_write(ex);
+        if (result->status.error == ERROR_NO_DATABASE && !ex->op->of_catalog &&
+            result->status.request_error == ERROR_GONE) {
+                ex->params.database_is_hint = false; /* its database took it, and was purged: never repeat it */
+                on_no_database(ex);
+                return;
+        }
         if (result->status.request_error == ERROR_NO_DATABASE && !ex->op->of_catalog) {
                 on_no_database(ex);
                 return;

@@ -27,7 +27,7 @@ typedef enum slot_event {
         SLOT_ON_LOADED,   /* a load has replaced its file */
         SLOT_ON_VACATED,  /* no use is entered any more */
         SLOT_ON_SNAPSHOT, /* a snapshot replaces all databases */
-        SLOT_ON_PURGED,   /* it is purged, and the disk is too full to finish its work */
+        SLOT_ON_PURGED,   /* it is purged, and gives up its remaining work */
         SLOT_ON_DAMAGED,
         SLOT_EVENTS,
 } slot_event;

@@ -48,8 +48,13 @@ static bool may_restart(const registry *r) {
 
 static void fail_if_source_has_failed(slot *s) {
         const slot *source = slot_awaits_source(s) ? slot_find(s->registry, s->entry.source) : NULL;
-        if (source != NULL && source->phase == SLOT_FAILED)
-                slot_fail(s, "it is a fork of a database that is damaged");
+        if (source == NULL || source->phase != SLOT_FAILED)
+                return;
+        if (!slot_is_needed(s) && !s->is_shed) {
+                slot_refuse_pending(s);
+                atomic_store(&s->stop, true);
+        }
+        slot_fail(s, "it is a fork of a database that is damaged");
 }
 
 /* Its task then fails instead of trying again. A fork releases the checkpoints of its source. */
@@ -79,7 +84,7 @@ static void release_purged(registry *r) {
                 cancel_if_purged(s);
                 fail_if_source_has_failed(s);
                 if (s->phase == SLOT_FAILED && s->gone_index == 0 && slot_is_gone(s))
-                        s->gone_index = r->catalog->index;
+                        s->gone_index = s->abandoned_index ?: r->catalog->index;
                 needed = s->gone_index > needed ? s->gone_index : needed;
         }
         if (needed == 0 || floor_of_the_rest(r) < needed)

@@ -102,6 +102,8 @@ rq_err registry_create(registry *r, const catalog_entry *entry, const record_hea
         if (e < 0 || source == NULL)
                 return e;
         source->forked_index = entry->number;
+        if (exists)
+                source->copied_index = entry->number;
         if (s->phase == SLOT_FORKING && source->applied_index >= entry->number)
                 slot_fail(s, PASSED_FORK);
         const bool copies = s->phase == SLOT_FORKING;

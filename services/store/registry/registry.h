@@ -151,6 +151,9 @@ typedef struct registry_summary {
 } registry_summary;
 void registry_summarize(const registry *r, registry_summary *ret_summary);
 
+/* Ends the writers of purged databases that have unapplied entries, and then closes those. To be called about each
+ * second. may_begin: no snapshot or backup keeps directories. Returns whether it has told a writer to end. */
+bool registry_abandon_purged(registry *r, bool may_begin);
 /* For a full disk: begins to close the purged databases. Adds the numbers of all databases whose files must stay to
  * `kept`, as keys. Errors: RQ_ENOMEM. */
 rq_err registry_discard_purged(registry *r, rq_table *kept);

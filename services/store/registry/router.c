@@ -161,6 +161,8 @@ void router_tick(router *r) {
         registry_tick(r->registry, &r->last);
         if (r->durable == NULL)
                 return;
+        if (!r->halted && registry_abandon_purged(r->registry, r->keep_count == 0))
+                r->wanted_floor = r->catalog.index;
         if (wants_floor(r))
                 registry_checkpoint(r->registry, r->wanted_floor);
         if (durable_catalog_wants_sweep(r->durable) && !durable_catalog_is_busy(r->durable) && r->keep_count == 0 &&

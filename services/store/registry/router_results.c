@@ -77,3 +77,11 @@ rq_err router_result_no_database(apply_output *out, const rq_uuid *disk_uuid, ui
         result.request_id = chunk.request_id;
         return add(out, &result, rq_buf_printf(&out->json, "%c" NO_DATABASE_TEXT, LOAD_REFUSED));
 }
+
+rq_err router_result_purged(apply_output *out, const rq_uuid *disk_uuid, uint64_t index, const database_record *inner) {
+        const size_t count = out->count;
+        const rq_err r = router_result_no_database(out, disk_uuid, index, inner);
+        if (out->count > count)
+                out->results[count].status.request_error = ERROR_GONE;
+        return r;
+}

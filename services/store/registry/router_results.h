@@ -14,4 +14,8 @@ rq_err router_result_of_change(apply_output *out, const rq_uuid *disk_uuid, uint
 rq_err router_result_no_database(apply_output *out, const rq_uuid *disk_uuid, uint64_t index,
                                  const database_record *inner);
 
+/* Of a record that its database took, and that a purge has ended. Another node may have applied it, so the gateway must
+ * not repeat it in the name's next database: its request_error is ERROR_GONE. */
+rq_err router_result_purged(apply_output *out, const rq_uuid *disk_uuid, uint64_t index, const database_record *inner);
+
 #endif

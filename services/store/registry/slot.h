@@ -38,7 +38,9 @@ typedef struct slot {
         uint64_t applied_index, durable_index;
         uint64_t busy_index, dirty_index; /* the first record since it last had all applied; and all durable */
         uint64_t forked_index;            /* of the last routed fork of it */
+        uint64_t copied_index;            /* of the last one that was copied before a restart: it has earlier entries */
         uint64_t gone_index;              /* failed: the routed position when it was first seen purged; else 0 */
+        uint64_t abandoned_index;         /* the routed position when its writer was told to end for a purge; else 0 */
         uint64_t purged_index;            /* it has a tombstone: the log purges it by this index; else 0 */
 
         database db;
@@ -145,6 +147,8 @@ rq_err slot_brief_writer(const slot *s);
 
 /* purged.c. Whether it exists, or an unfinished fork that descends from it does. */
 bool slot_is_needed(const slot *s);
+/* Tells the clients of its pending records that it is purged. These then count as applied, but never as durable. */
+void slot_refuse_pending(slot *s);
 /* Makes a failed slot for each tombstone. Errors: RQ_EIO, RQ_ENOMEM. */
 rq_err registry_read_tombstones(registry *r);
 

@@ -46,6 +46,7 @@ static struct {
         rq_buf records;
         size_t ends[ENTRIES_MAX];
         error_code errors[ENTRIES_MAX];
+        uint64_t targets[ENTRIES_MAX]; /* the database of each write */
         uint64_t last, idle_us;
         uint16_t level;           /* of the next records; 0: the latest */
         expected databases[ENTRIES_MAX]; /* by number */
@@ -96,6 +97,7 @@ static rq_buf writer_rights(void) {
 }
 
 static void append_sql(uint64_t number, const char *sql) {
+        model.targets[model.last + 1] = number;
         static uint8_t packed[LARGE_BYTES + 512];
         rq_buf principal = writer_rights();
         const error_code error = writer_is_stale() ? ERROR_STALE_RIGHTS : ERROR_NONE;
@@ -275,8 +277,13 @@ typedef struct world {
 
 static void on_output(void *arg, database *d, apply_output *out) {
         (void) d;
-        for (size_t i = 0; i < out->count; i++)
-                CHECK(out->results[i].status.error == model.errors[out->results[i].request_id]);
+        for (const apply_result *r = out->results; r != NULL && r < out->results + out->count; r++) {
+                const uint64_t target = model.targets[r->request_id];
+                if (r->status.request_error == ERROR_GONE)
+                        CHECK(target != DEFAULT_DATABASE && model.databases[target].state == ABSENT);
+                else
+                        CHECK(r->status.error == model.errors[r->request_id]);
+        }
         ((world *) arg)->results += out->count;
 }
 
@@ -530,12 +537,10 @@ static void run_to_the_end(const setup *s, const uint64_t *stops, size_t count) 
         world_close(&w);
 }
 
-static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
+static void crash_at_every_point(const uint64_t *stops, size_t count) {
         const uint64_t seed = test_seed();
         const uint64_t stride = SHORT_OR(41, 1);
-        uint64_t stops[4], hash = 0, point = 1 + seed % stride;
-        const size_t count = crash_log(stops);
-        (void) state;
+        uint64_t hash = 0, point = 1 + seed % stride;
         for (int code = TREE_CRASH_EXIT; code == TREE_CRASH_EXIT; point += stride) {
                 const tree_crash how = (tree_crash) ((seed + point) % TREE_CRASHES);
                 int recovered;
@@ -559,6 +564,34 @@ static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
                 hash = told->hash;
         }
         assert_true(point > 100);
+}
+
+static void test_every_crash_point_of_create_fork_drop_and_purge(void **state) {
+        uint64_t stops[4];
+        const size_t count = crash_log(stops);
+        (void) state;
+        crash_at_every_point(stops, count);
+}
+
+/* Only the purge ends the second write after the fork. */
+static void test_every_crash_point_of_a_purge_with_a_backlog(void **state) {
+        uint64_t stops[2];
+        (void) state;
+        begin_log();
+        const uint64_t a = create("a", NULL);
+        stops[0] = model.last;
+        write_to(a);
+        const uint64_t b = create("b", "a");
+        write_to(a);
+        append_sql(a, "UPDATE t SET v = (WITH RECURSIVE c(x) AS (VALUES(1) UNION ALL SELECT x FROM c) "
+                      "SELECT count(*) FROM c)");
+        write_to(a);
+        write_to(b);
+        drop("a");
+        purge("a");
+        write_to(DEFAULT_DATABASE);
+        stops[1] = model.last;
+        crash_at_every_point(stops, 2);
 }
 
 static registry_summary summary_of(const world *w) {
@@ -932,6 +965,7 @@ int main(int argc, char **argv) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_random_entries_come_to_the_same_with_any_threads),
                 cmocka_unit_test(test_every_crash_point_of_create_fork_drop_and_purge),
+                cmocka_unit_test(test_every_crash_point_of_a_purge_with_a_backlog),
                 cmocka_unit_test(test_purge_releases_a_fork_that_lacks_space),
                 cmocka_unit_test(test_a_full_disk_discards_only_what_nobody_needs),
                 cmocka_unit_test(test_a_blocked_fork_leaves_its_writes_in_the_log),
