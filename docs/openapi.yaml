@@ -1531,7 +1531,7 @@ paths:
       security: [{basic: [branch]}, {token: [branch]}]
       responses:
         '200':
-          description: The member branches has the id, user, age and idle time of each
+          description: The member branches has the id, user, age, idle time and size of each
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
