@@ -33,8 +33,8 @@ size_t sql_growth_read(sql_growth *g, rq_bytes sql, bool is_last);
 /* Whether a database above its limit refuses this SQL. */
 bool size_limit_refuses(rq_bytes sql);
 
-/* How many bytes of pages a branch or an open transaction may write: enough to rewrite all of a database that has
- * `bytes`, and to exceed its limit as an accepted write may. UINT64_MAX if the limit is 0. */
+/* How many bytes of pages a branch may write, or an open transaction on a nearly full disk: enough to rewrite all of a
+ * database that has `bytes`, and to exceed its limit as an accepted write may. UINT64_MAX if the limit is 0. */
 uint64_t size_limit_private_bytes(uint64_t limit, uint64_t bytes);
 
 #endif

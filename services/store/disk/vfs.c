@@ -234,7 +234,7 @@ static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t off
                 return record(file, ENOSPC, SQLITE_IOERR_WRITE);
         }
         const uint64_t bytes_max = v->of != NULL ? atomic_load(&v->of->view_bytes_max) : 0;
-        if (bytes_max != 0 && offset + size > bytes_max) {
+        if (bytes_max != 0 && offset + size > bytes_max && !free_room_lets_branch_grow(file->fd, offset, size)) {
                 wal_frame_drop(&v->frame);
                 atomic_store(&v->failure, VFS_TOO_MUCH);
                 return SQLITE_IOERR_WRITE;

@@ -60,7 +60,8 @@ void vfs_wal_resized(vfs *v);
  * that a branch may take (VFS_FULL). */
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max);
 
-/* The WAL of each view of v may have so many bytes (VFS_TOO_MUCH); 0: any number. Any thread. */
+/* Beyond so many bytes, the WAL of a view of v gets only the room that a branch may take (VFS_TOO_MUCH); 0: no bound.
+ * Any thread. */
 void vfs_limit_views(vfs *v, uint64_t bytes_max);
 
 /* The first failure of the writer's files since the last call with clear. */

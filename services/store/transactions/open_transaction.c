@@ -367,8 +367,8 @@ static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Reques
                 return break_off(t, late ? "the step took longer than db_timeout: the transaction was rolled back"
                                          : t->over);
         if (view_failure(t->view) == RQ_ETOOBIG)
-                return break_off(t, "the transaction has changed more than twice the database's size limit: it was "
-                                    "rolled back");
+                return break_off(t, "the transaction has changed more than twice the database's size limit, and the "
+                                    "disk is low on free space: it was rolled back");
         if (t->run.error < 0 || json_failed(t->context.json)) {
                 char problem[TRANSACTION_PROBLEM_BYTES];
                 (void) snprintf(problem, sizeof problem, "the transaction was rolled back: %s",

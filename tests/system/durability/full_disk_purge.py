@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A drop and a purge work on a full disk, and free the space. Each node's data is on a tmpfs, which needs root."""
+"""Tenants on a full disk: a drop and a purge work, and free the space. Each node's data is on a tmpfs, which needs root."""
 
 import contextlib
 import glob
@@ -14,7 +14,7 @@ import rqproxy
 from cluster_net import mounts_missing
 from cluster_nodes import led, wait_for
 from http_api.base_urls import WRITE, Base, refusal
-from http_api.lifecycle import made
+from http_api.lifecycle import BLOBS, made
 from replication import snapshots
 
 LONG, MIB = 60.0, 1 << 20
@@ -165,7 +165,16 @@ def a_join_while_a_silent_load_keeps_the_tombstone(c):
     recovers(c, [node, joiner], "shop")
 
 
-TESTS = [another_writer_is_stalled, the_default_writer_is_stalled_after_a_restart, its_own_writer_is_stalled_on_three_nodes,
+def a_transaction_above_its_size_limit_leaves_space(c):
+    node, = c.on_small_disks(1)
+    b = made(node, "shop", size_limit=MIB)
+    small, large = (b.ask("POST", "/db/tx", [BLOBS % rows]) for rows in (1000, 10000))
+    c.check(small.status == 200 and b"error" not in small.body, "10 MB have space: %s" % small.body)
+    c.check(large.status == 404 and b"size limit" in large.body, "100 MB don't: %d %s" % (large.status, large.body))
+    tenant([node], "other", 3)
+
+
+TESTS = [a_transaction_above_its_size_limit_leaves_space, another_writer_is_stalled, the_default_writer_is_stalled_after_a_restart, its_own_writer_is_stalled_on_three_nodes,
          three_nodes_after_a_restart, only_the_log_is_full_behind_a_proxy, a_crash_before_the_catalog_file_has_the_purge,
          a_join_while_a_silent_load_keeps_the_tombstone]
 

@@ -134,7 +134,7 @@ def unnamed_bytes(node: Node) -> int:
     return total
 
 
-def branches_and_transactions_are_bounded(c: cases.Case) -> None:
+def branches_are_bounded(c: cases.Case) -> None:
     node = started(c)
     b = made(node, "shop", size_limit=LIMIT)
 
@@ -151,19 +151,16 @@ def branches_and_transactions_are_bounded(c: cases.Case) -> None:
     path = branch()
     c.check(refusal(b.ask("POST", path, [BLOBS % 1000])) == FULL, "one large statement")
     c.check(b"size limit" in b.ask("POST", path, [WRITE]).body, "it has ended its branch")
-    tx = "/db/tx/" + b.json("POST", "/db/tx", [WRITE])["transaction"]
-    response = b.ask("POST", tx, [BLOBS % 1000])
-    c.check(response.status == 404 and b"size limit" in response.body, "a large transaction: %s" % response.body)
-    tx = "/db/tx/" + b.json("POST", "/db/tx", [BLOBS % 220])["transaction"]
-    c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 220, "the next one may exceed the limit, as a write may")
     Base(node).json("PUT", "/databases/shop/size-limit", {"size_limit": 0})
     path = branch()
     b.json("POST", path, [BLOBS % 2000])
     Base(node).json("PUT", "/databases/shop/size-limit", {"size_limit": LIMIT})
     wait_for("a new limit to end a large branch", 60, lambda: unnamed_bytes(node) < 12 << 20)
+    tx = "/db/tx/" + b.json("POST", "/db/tx", [BLOBS % 1000])["transaction"]
+    c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 1000, "a transaction may exceed the limit, as a write may")
 
 
-TESTS = [branches_and_transactions_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
+TESTS = [branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
