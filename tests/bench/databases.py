@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Named databases against their targets. Takes about 26 minutes, and 4 GB of disk. Exits with 1 if a target is missed.
+"""Named databases against their targets. Takes about 30 minutes, and 4 GB of disk. Exits with 1 if a target is missed.
 
 costs.py checks the remaining target: the instruction budgets of the default database.
 """
@@ -205,11 +205,12 @@ def measure_throughput(args, nodes):
 def measure_neighbors(args, nodes):
     """A quiet database's requests while another one exhausts a resource, compared with those next to two busy loops."""
     bench = Neighbors(args, nodes)
-    control = bench.next_to_busy_loops()
-    print("%-52s p99 %.1f ms, %d failed, %d elections" % ("control: two busy loops", p99(control.times), len(control.failures), control.elections), flush=True)
+    controls = sorted(p99(bench.next_to_busy_loops().times) for _ in range(3))    # one slow run would excuse every scenario
+    control = controls[1]
+    print("%-52s p99 %.1f, %.1f and %.1f ms" % ("control: two busy loops", *controls), flush=True)
     for name in args.resource or RESOURCES:
         run = bench.next_to_exhauster(RESOURCES[name]())
-        yield report(name + ": p99 compared with the control", p99(run.times) / p99(control.times), "times", 3,
+        yield report(name + ": p99 compared with the control", p99(run.times) / control, "times", 3,
                      "%.1f ms, and %.1f ms once it is full; %s" % (p99(run.times), p99(run.times_once_full), run.usage))
         yield report("  failed requests of %d" % len(run.times), len(run.failures), "", 0, "".join(run.failures[:1])[:200])
         yield report("  elections", run.elections, "", 0)
