@@ -211,7 +211,7 @@ def gateway_has_layers():
     check(not found, "\n".join(found))
 
 
-SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "database_sockets.py", "named_form.py", "proxy_form.py",
+SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "database_sockets.py", "guide_form.py", "named_form.py", "proxy_form.py",
                   "quick-cc", "rqnode.py", "rqproxy.py", "wire.c"}
 
 

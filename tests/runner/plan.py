@@ -53,10 +53,20 @@ def proxy_form(row: dict[str, Any]) -> dict[str, Any]:
     return {**{key: row[key] for key in row if key not in ("long", "part")}, "run": row["run"] + " --proxy", "name": row["name"] + " (through rq-proxy)", "tier": row["proxy"]}
 
 
+def guide_forms(row: dict[str, Any]) -> list[dict[str, Any]]:
+    """The suite on the guide's setup, and its second run on a plain node, which --long does not extend."""
+    plain = {key: row[key] for key in row if key not in ("long", "part", "named", "proxy")}
+    plain |= {"name": row["name"] + " (plain node)", "tier": row["plain"]}
+    if row["plain"] == "long":
+        plain["part"] = row.get("part", "clients")
+    return [row | {key: row[key] + " --guide" for key in ("run", "long") if key in row}, plain]
+
+
 def read_suites() -> dict[str, Any]:
     with open(ROOT / "tests/suites.toml", "rb") as f:
         table = tomllib.load(f)
     table["suite"] += [form(row) for key, form in (("named", named_form), ("proxy", proxy_form)) for row in table["suite"] if key in row]
+    table["suite"] = [form for row in table["suite"] for form in (guide_forms(row) if "plain" in row else [row])]
     return table
 
 

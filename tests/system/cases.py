@@ -9,6 +9,7 @@ import threading
 import time
 import traceback
 
+import guide_form
 import named_form
 import proxy_form
 from cluster_nodes import Cluster, Refused
@@ -101,7 +102,7 @@ class Case:
         for node in self.nodes:
             node.kill_tree()
         if named_form.is_on and self.nodes and not failed:
-            misuse = named_form.misuse(self.nodes)
+            misuse = named_form.misuse(self.nodes, may_be_empty=guide_form.is_on())
             failed = not self.check(misuse is None, "--named: %s" % misuse)
         for node in self.nodes:
             if failed:
@@ -135,6 +136,7 @@ def arguments(doc):
     parser.add_argument("--flag", action="append", default=[], help="passed to the servers")
     parser.add_argument("--named", action="store_true", help="run against a named database, not the default one")
     proxy_form.add_switch(parser)
+    guide_form.add_switch(parser)
     return parser
 
 

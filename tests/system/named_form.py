@@ -69,8 +69,8 @@ def _has_tables(nodes, pattern):
     return False
 
 
-def misuse(nodes):
+def misuse(nodes, may_be_empty):
     """What shows that a case did not run against the named database, or None. The nodes have stopped."""
     if _has_tables(nodes, "store"):
         return "the default database has tables"
-    return None if _has_tables(nodes, "store/databases/*") else "no named database has a table"
+    return None if may_be_empty or _has_tables(nodes, "store/databases/*") else "no named database has a table"

@@ -88,9 +88,9 @@ class Client:
     left, and it refuses the malformed requests that the contract tests need.
     """
 
-    def __init__(self, port, timeout=HANG, host=HOST, source=None, tls=None, headers=None):
-        """tls: an SSLContext. headers: defaults for every request."""
-        self.tls, self.headers = tls, headers or {}
+    def __init__(self, port, timeout=HANG, host=HOST, source=None, tls=None, headers=None, credentials=None):
+        """tls: an SSLContext. headers: defaults for every request. credentials: returns the default Authorization for a target."""
+        self.tls, self.headers, self.credentials = tls, headers or {}, credentials
         self.source = source and (source, 0)
         self.port = port
         self.host = host
@@ -107,7 +107,7 @@ class Client:
     def request(self, method, target, body=None, headers=None, timeout=None):
         if isinstance(body, str):
             body = body.encode("utf-8")
-        headers = {**self.headers, **(headers or {})}
+        headers = {**({"Authorization": self.credentials(target)} if self.credentials else {}), **self.headers, **(headers or {})}
         deadline = time.monotonic() + (timeout or self.timeout)
         lines = ["%s %s HTTP/1.1" % (method, named_form.target(target)), "Host: " + headers.pop("Host", "%s:%d" % (self.host, self.port))]
         if body is not None and not any(h.lower() == "transfer-encoding" for h in headers):
@@ -335,8 +335,9 @@ class Node:
     network namespace of their own; data_dir for one on another disk.
     """
 
-    front_class = None      # set by --proxy: see proxy_form.py
-    tls = headers = None    # for its clients
+    front_class = None      # set by --proxy and --guide: see proxy_form.py
+    tls = headers = credentials = None      # for its clients
+    proxy_flags = ()        # what a proxy needs to reach it
 
     def __init__(self, binary, parent_dir=None, flags=(), node_id="n1", host=HOST, ports=None,
                  prefix=(), data_dir=None):
@@ -385,7 +386,8 @@ class Node:
                 try:
                     response = client.request("GET", "/readyz")
                     if response.status == 200 and self._lacks_database:
-                        response = named_form.create(client, "-fk" in self.command)
+                        create = self.front.create_database if self.front else named_form.create
+                        response = create(client, "-fk" in self.command)
                         self._lacks_database = response.status != 200
                     if response.status == 200:
                         if self.front:
@@ -545,11 +547,17 @@ class Node:
     def address(self):
         return "%s:%d" % (self.host, self.http_port)
 
+    def own_url(self):
+        """Not its proxy's."""
+        return "%s://%s" % ("https" if self.tls else "http", self.own_address)
+
     def raft_address(self):
         return "%s:%d" % (self.host, self.raft_port)
 
     def client(self, timeout=HANG):
-        return self.front.node_client(timeout) if self.front else Client(self.http_port, timeout, self.host, tls=self.tls, headers=self.headers)
+        if self.front:
+            return self.front.node_client(timeout)
+        return Client(self.http_port, timeout, self.host, tls=self.tls, headers=self.headers, credentials=self.credentials)
 
     def log(self):
         """All that it has said since it was first started."""

@@ -39,9 +39,11 @@ class Proxy(Node):
         super().__init__(binary, parent_dir, node_id="proxy", host=host, ports=(port or free_port(), 0))
         self.port = self.http_port
         self.url = "http://" + self.address()
-        urls = [node if isinstance(node, str) else "http://" + node.own_address for node in nodes]
+        urls = [node if isinstance(node, str) else node.own_url() for node in nodes]
+        first = next((node for node in nodes if isinstance(node, Node)), self)
+        self.credentials = first.credentials
         self.command = [*prefix, self.binary, "-listen", self.address(), "-nodes", ",".join(urls),
-                        "-buffer-dir", self.work_dir, *flags]
+                        "-buffer-dir", self.work_dir, *first.proxy_flags, *flags]
 
     def status(self):
         """The document of /proxy/status."""
