@@ -293,7 +293,7 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         if (c->reads_records)
                 operation_read_committed(op, READ_LINEARIZABLE);
         op->begin_mode = c->mode;
-        op->writes = c->kind == CALL_BEGIN ? c->writes : !c->may_be_read;
+        op->writes = c->kind == CALL_BEGIN ? c->writes : !c->may_be_read && ex->may_write;
         if (c->in_session)
                 (void) operation_enter_session(ex, c->session);
         rq_err r = RQ_OK;

@@ -280,7 +280,8 @@ static void send_call(session_work *w, call *c) {
         } else if (kind == CALL_RESOLVE) { /* members before version 0.3 know a transaction by one key only */
                 c->key = node_view_lacks_sessions(&s->gw->node) ? rq_buf_bytes(&s->commit_key) : (rq_bytes) {0};
         }
-        w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE || (!call_is_step(kind) && !c->may_be_read);
+        w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE ||
+                           (!call_is_step(kind) && !c->may_be_read && w->client->may_write);
         if (w->may_be_logged && w->client->conn != NULL) /* a half-closed client still gets the outcome */
                 http_conn_keep_on_eof(w->client->conn);
         if ((kind == CALL_BEGIN || kind == CALL_RUN) && w->client->conn != NULL && may_leave_open(w))
@@ -313,7 +314,8 @@ static void start_call(session_work *w, call_kind kind, call *c) {
                 check(w, w->text.size > 0 ? statement_put(&w->statements, w->text) : w->protocol->put(w));
         if (kind == CALL_REQUEST && session_has_temporary(rq_bytes_text(w->session->state))) {
                 c->kind = CALL_TEMPORARY;
-        } else if (kind == CALL_REQUEST && !c->may_be_read && !w->no_memory && is_remembered(w)) {
+        } else if (kind == CALL_REQUEST && !c->may_be_read && !w->no_memory && !w->client->op->as_query &&
+                   is_remembered(w)) {
                 if (w->statements.size > SCANNING_LOOP_BYTES_MAX &&
                     session_scan(w, &(scanning) { .input = &w->statements, .state = c, .state_bytes = sizeof *c,
                                                   .scan = scan_for_temporary, .done = on_temporary_known, .arg = w }))
@@ -492,12 +494,13 @@ static void run_planned(session_work *w, const text_plan *plan) {
                 return;
         }
         w->sequel = w->sequel == SEQUEL_SETTING ? SEQUEL_NONE : w->sequel;
-        const bool needs_pragmas = s->settings != 0 && node_view_lacks_sessions(&s->gw->node) && !plan->is_plain_read;
-        const call c = { .may_be_read = !w->client->may_write || (plan->may_be_read && !needs_pragmas),
+        const bool may_write = w->client->may_write,
+                   needs_pragmas = s->settings != 0 && node_view_lacks_sessions(&s->gw->node) && !plan->is_plain_read;
+        const call c = { .may_be_read = plan->may_be_read && !needs_pragmas,
                          .writes = w->move == SQL_STAYS && !plan->may_be_read,
                          .in_session = plan->may_set_keys, /* the setting must not be lost */
                          .mode = supported_mode(w, plan->mode) };
-        dispatch(w, command_of(w, c.mode), c, !c.may_be_read);
+        dispatch(w, command_of(w, c.mode), c, may_write && !c.may_be_read);
 }
 
 static void take_cut(session_work *w, rq_bytes first, rq_bytes rest) {
@@ -582,7 +585,7 @@ void session_run_together(session_work *w, call options) {
         const bool may_write = w->client->may_write && !options.reads_only;
         begin_statement(w);
         w->sequel = SEQUEL_NONE;
-        options.may_be_read |= !may_write;
+        options.may_be_read |= options.reads_only;
         dispatch(w, ON_STATEMENT, options, may_write);
 }
 

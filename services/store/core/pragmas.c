@@ -29,6 +29,7 @@ static const struct {
         const char *answer; /* column of the row that setting it answers; of DOES: the query */
         const char *word;
         const char *instead;
+        bool shows_data;    /* its result depends on rows */
 } pragmas[] = {
         { "analysis_limit", .rule = RULE_TUNES, .answer = "analysis_limit" },
         { "application_id", .first = FIRST_STORES, .rule = RULE_STORES },
@@ -43,16 +44,16 @@ static const struct {
         { "collation_list", .rule = RULE_READS },
         { "compile_options", .rule = RULE_READS },
         { "count_changes", .rule = RULE_OFF, .instead = "the answer has rows_affected" },
-        { "data_version", .first = FIRST_READS, .rule = RULE_READS },
+        { "data_version", .first = FIRST_READS, .rule = RULE_READS, .shows_data = true },
         { "database_list", .rule = RULE_READS },
         { "default_cache_size", .rule = RULE_TUNES },
         { "defer_foreign_keys", .rule = RULE_SETS, .setting = SETTING_DEFER_FOREIGN_KEYS },
         { "empty_result_callbacks", .rule = RULE_OFF, .instead = "an answer without rows has its columns, too" },
         { "encoding", .first = FIRST_READS, .rule = RULE_WORD, .word = "UTF-8", .instead = "all text here is UTF-8" },
-        { "foreign_key_check", .first = FIRST_READS_NAMED, .rule = RULE_READS },
+        { "foreign_key_check", .first = FIRST_READS_NAMED, .rule = RULE_READS, .shows_data = true },
         { "foreign_key_list", .first = FIRST_READS_NAMED, .rule = RULE_READS },
         { "foreign_keys", .first = FIRST_FOREIGN_KEYS, .rule = RULE_SETS, .setting = SETTING_FOREIGN_KEYS },
-        { "freelist_count", .first = FIRST_READS, .rule = RULE_READS },
+        { "freelist_count", .first = FIRST_READS, .rule = RULE_READS, .shows_data = true },
         { "full_column_names", .rule = RULE_OFF,
           .instead = "name columns by AS, or use the parameter 'qualify_columns'" },
         { "fullfsync", .rule = RULE_TUNES },
@@ -63,7 +64,7 @@ static const struct {
         { "index_info", .first = FIRST_READS_NAMED, .rule = RULE_READS },
         { "index_list", .first = FIRST_READS_NAMED, .rule = RULE_READS },
         { "index_xinfo", .first = FIRST_READS_NAMED, .rule = RULE_READS },
-        { "integrity_check", .first = FIRST_READS_NAMED, .rule = RULE_READS },
+        { "integrity_check", .first = FIRST_READS_NAMED, .rule = RULE_READS, .shows_data = true },
         { "journal_mode", .first = FIRST_READS, .rule = RULE_WORD, .answer = "journal_mode", .word = "wal",
           .instead = "leave it out" },
         { "journal_size_limit", .rule = RULE_TUNES, .answer = "journal_size_limit" },
@@ -74,11 +75,11 @@ static const struct {
         { "mmap_size", .rule = RULE_TUNES, .answer = "mmap_size" },
         { "module_list", .rule = RULE_READS },
         { "optimize", .rule = RULE_DOES },
-        { "page_count", .first = FIRST_READS, .rule = RULE_READS },
+        { "page_count", .first = FIRST_READS, .rule = RULE_READS, .shows_data = true },
         { "page_size", .first = FIRST_READS, .rule = RULE_TUNES },
         { "pragma_list", .rule = RULE_READS },
         { "query_only", .rule = RULE_OFF, .instead = "send reads to /db/query" },
-        { "quick_check", .first = FIRST_READS_NAMED, .rule = RULE_READS },
+        { "quick_check", .first = FIRST_READS_NAMED, .rule = RULE_READS, .shows_data = true },
         { "read_uncommitted", .rule = RULE_TUNES },
         { "recursive_triggers", .rule = RULE_SETS, .setting = SETTING_RECURSIVE_TRIGGERS },
         { "reverse_unordered_selects", .rule = RULE_OFF, .instead = "use ORDER BY" },
@@ -89,7 +90,7 @@ static const struct {
           .instead = "name columns by AS, or use the parameter 'qualify_columns'" },
         { "shrink_memory", .rule = RULE_DOES },
         { "soft_heap_limit", .rule = RULE_TUNES, .answer = "soft_heap_limit" },
-        { "stats", .rule = RULE_READS },
+        { "stats", .rule = RULE_READS, .shows_data = true },
         { "synchronous", .first = FIRST_READS, .rule = RULE_TUNES },
         { "table_info", .first = FIRST_READS_NAMED, .rule = RULE_READS },
         { "table_list", .first = FIRST_READS_NAMED, .rule = RULE_READS },
@@ -114,6 +115,11 @@ static size_t find(const char *name) {
 }
 
 bool pragma_is_known(const char *name) { return find(name) < PRAGMA_COUNT; }
+
+bool pragma_shows_no_data(const char *name) {
+        const size_t place = find(name);
+        return place < PRAGMA_COUNT && !pragmas[place].shows_data && pragmas[place].rule != RULE_DOES;
+}
 
 pragma_of_first pragma_first(const char *name) {
         const size_t place = find(name);

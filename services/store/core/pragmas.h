@@ -58,6 +58,8 @@ typedef enum pragma_of_first {
 } pragma_of_first;
 pragma_of_first pragma_first(const char *name);
 bool pragma_is_known(const char *name);
+/* Whether it is known to show only the schema or a setting, and nothing that depends on rows. */
+bool pragma_shows_no_data(const char *name);
 
 /* Whether one of the text's statements would change how the database file is written. Then the
  * whole request is refused, as clients of rqlite expect. reads_hex: 0x1 means on, as in SQLite. */

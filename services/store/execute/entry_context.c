@@ -132,7 +132,7 @@ void entry_context_done(entry_context *c) {
 
 void entry_follow_level(entry_context *c, uint32_t level) {
         c->functions.hides_seed = level >= SQL_RULES_0_5;
-        statements_list_answers(c->statements, level < SQL_RULES_0_5);
+        statements_follow_level(c->statements, level);
 }
 
 rq_err entry_set_level(entry_context *c, uint32_t level) {

@@ -248,7 +248,7 @@ static void judge_setting(const request_run *r, const statement *st, rq_bytes re
                                 "PRAGMA foreign_keys=%s can't be done while a row misses the one that it refers to",
                                 value);
         else if ((s->said & 1u << st->setting) == 0 && !r->c->open.in_steps && r->notes == NULL &&
-                 !anything_follows(r, rest))
+                 !anything_follows(r, rest) && !(r->no_writes != NULL && st->setting_on)) /* reads don't miss it */
                 (void) snprintf(problem, RUN_PROBLEM_BYTES,
                                 "PRAGMA %s=%s holds until its request ends: send it in one request with the statements "
                                 "that it is for, or use the parameter 'session'%s",
@@ -289,13 +289,13 @@ static run_next run_setting(request_run *r, statement *st, rq_bytes rest) {
  * run alone: only outside a transaction can temporary tables be ended, with everything that belongs
  * to them. */
 static run_next begin_temporary(request_run *r, statement *st, rq_bytes rest) {
-        if (!r->alone) {
+        if (!r->alone && !r->is_nested) {
                 r->again_alone = true;
                 return RUN_AGAIN_ALONE;
         }
         r->c->has_temporary = true;
         if (!st->makes_temporary || !statements_blank(rest) || r->number + 1 < r->count || r->c->open.in_steps ||
-            r->temporary != NULL)
+            r->temporary != NULL || (r->is_nested && r->notes != NULL))
                 return RUN_GOES_ON;
         statements_release(r->c->statements, st);
         return refuse(r, "what is temporary lasts until its request ends: send it in one request with the statements "
@@ -395,7 +395,7 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         if (result->against_rules && st->changes_rows)
                 writer_functions_undone(&c->functions);
         r->ended = sqlite3_get_autocommit(c->db) != 0;
-        r->again_alone = r->ended && !r->alone;
+        r->again_alone = r->ended && !r->alone && !r->is_nested;
         judge_by_our_rules(r, st, result);
         /* Only for a constraint does OR FAIL keep what came before. Whatever else ends a statement undoes all of it, by
          * our savepoint: SQLite keeps no journal for an end that it takes for impossible, such as a wrong type in a
@@ -494,7 +494,7 @@ run_next perform_statement(request_run *r, statement *st, parameter_cursor *curs
 /* VACUUM never works in place, which would give rows other ids than on a node that got the database
  * by a copy (hazard 9). A vacuumed copy replaces the database, in a transaction of its own. */
 run_next perform_vacuum(request_run *r, bool last) {
-        const bool refused = r->transaction || r->c->open.open || r->c->home.is_branch;
+        const bool refused = r->transaction || r->c->open.open || r->c->home.is_branch || r->is_nested;
         char problem[DB_COPY_PROBLEM_BYTES] = "cannot VACUUM from within a transaction";
         if (r->c->home.is_branch) /* it would copy the whole database, three times */
                 (void) strcpy(problem, "cannot VACUUM a branch");

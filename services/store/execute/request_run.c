@@ -63,6 +63,14 @@ static const write_refusal *refusal_of_writes(const request_run *r) {
         return r->no_writes == NULL && r->c->open.reads_only ? &write_in_read_transaction : r->no_writes;
 }
 
+/* Temporary tables need no right to write. If such a statement reaches the database through a temporary trigger, it
+ * changes only the view, which this user cannot commit. */
+static bool may_write(const request_run *r, const statement *st) {
+        return refusal_of_writes(r) == NULL ||
+               (r->no_writes == &write_without_permission && r->c->home.is_view && !r->c->open.reads_only &&
+                (st->writes_temporary || st->is_void));
+}
+
 static run_next refuse_write(request_run *r) {
         const write_refusal *refusal = refusal_of_writes(r);
         request_run_count(r, refusal->code, 0, 0);
@@ -90,7 +98,7 @@ static const char *denial_of_settings(const entry_context *c) {
 /* Whether the request must become an entry of the log: only temporary tables may be written here, and this statement
  * writes to the database, or may. st: NULL: SQLite doesn't know the statement. */
 static bool stops_for_log(request_run *r, const statement *st) {
-        if (!r->only_temporary || r->no_writes != NULL)
+        if (!r->only_temporary)
                 return false;
         r->needs_log = st == NULL || st->control != CONTROL_NONE || (!st->readonly && !st->writes_temporary);
         r->stopped_at_rows = r->needs_log && st != NULL && st->changes_rows && !st->finds_tables;
@@ -142,8 +150,7 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
         r->writes |= !st->readonly;
         r->prepared_count++;
         const bool writes = !st->readonly && st->control == CONTROL_NONE && st->setting == SETTING_NONE;
-        run_next next = writes && refusal_of_writes(r) != NULL ? refuse_write(r)
-                                                               : perform_statement(r, st, cursor, rest);
+        run_next next = writes && !may_write(r, st) ? refuse_write(r) : perform_statement(r, st, cursor, rest);
         /* A view checks deferred keys only at its end. In an entry, this statement's own end checks them. */
         if (next == RUN_GOES_ON && writes && r->only_temporary && unit_misses_keys(c)) {
                 r->needs_log = true;
@@ -349,6 +356,15 @@ const char *request_run_all(request_run *r) {
         const char *problem = run_one(r);
         request_run_note_session(r);
         end_request(r);
+        return problem;
+}
+
+const char *request_run_nested(request_run *r) {
+        r->alone = false;
+        r->is_nested = true;
+        const char *problem = run_one(r);
+        r->alone = true;
+        r->is_nested = false;
         return problem;
 }
 

@@ -36,6 +36,7 @@ typedef struct request_run {
         json_writer *json;   /* NULL: nobody waits for the answers of single statements */
         stmt_rows_flush flush; /* called after each row of the answer, with the run as arg */
         bool alone;
+        bool is_nested;      /* it isn't alone, but the transaction around it is private: request_run_nested() */
         size_t group;        /* the number of the group at hand; */
         size_t first, count; /* its statements in the entry; */
         size_t number;       /* and the one of them that is at hand */
@@ -85,6 +86,14 @@ static inline run_next run_next_of(const request_run *r, bool failed) {
 
 /* Runs the group at hand. Returns a problem of the group as a whole, or NULL. */
 const char *request_run_all(request_run *r);
+
+/* Runs it inside the caller's transaction, which no other request shares and which is never committed to the database.
+ * The caller enters the session before, and ends the request afterwards with request_run_end(). If a statement has
+ * rolled that transaction back, request_run_lost_nest() is true. */
+const char *request_run_nested(request_run *r);
+static inline bool request_run_lost_nest(const request_run *r) {
+        return r->again_alone || sqlite3_get_autocommit(r->c->db) != 0;
+}
 
 /* Makes the connection what the session remembers, behind writer_functions_begin_entry(); and notes what it has become.
  * request_run_all() does both. */

@@ -7,7 +7,7 @@ const write_refusal write_in_query = { SQLITE_ERROR, ERROR_WRITE_IN_QUERY, STATE
 const write_refusal write_in_read_transaction = {
         SQLITE_READONLY, ERROR_NONE, "attempt to write in a read-only transaction: begin it without READONLY"
 };
-static const write_refusal write_without_permission = { SQLITE_AUTH, ERROR_NONE, STATEMENTS_READS_ONLY };
+const write_refusal write_without_permission = { SQLITE_AUTH, ERROR_NONE, STATEMENTS_READS_ONLY };
 
 const write_refusal *write_refusal_of(const Rq__Request *request) {
         if (!request_reads_only(request))

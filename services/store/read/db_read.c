@@ -281,6 +281,7 @@ static bool has_disallowed_pragma(const db_reader *r, const Rq__Request *q) {
 
 typedef struct scan {
         bool changes;      /* a statement isn't readonly, or readers may not run it */
+        bool needs_view;   /* that statement changes only what belongs to the connection */
         size_t rows_at;    /* the number of the last statement that has columns; SIZE_MAX: none has */
 } scan;
 
@@ -294,11 +295,13 @@ static rq_err scan_text(db_reader *r, rq_bytes sql, scan *ret_scan) {
                         return e;
                 if (st.problem != NULL) {
                         s.changes = st.code == SQLITE_AUTH && !st.denied;
+                        s.needs_view = st.needs_view;
                         s.rows_at = SIZE_MAX; /* the answer will be the error */
                         break;
                 }
                 if (st.stmt != NULL) {
                         s.changes = !st.readonly;
+                        s.needs_view = st.is_void;
                         if (sqlite3_column_count(st.stmt) > 0)
                                 s.rows_at = i;
                 }
@@ -308,17 +311,19 @@ static rq_err scan_text(db_reader *r, rq_bytes sql, scan *ret_scan) {
         return RQ_OK;
 }
 
-static rq_err needs_log(db_reader *r, bool *ret_needed) {
-        bool needed = false;
-        for (size_t i = 0; i < r->query->n_statements && !needed; i++) {
+/* Finds out whether a request that may mix reads and writes must run elsewhere. DB_READ_DONE: it runs here. */
+static db_read_outcome choose_place(db_reader *r) {
+        const write_refusal *no_writes = write_refusal_of(r->query);
+        if (no_writes != NULL && (no_writes != &write_without_permission || r->past != NULL))
+                return DB_READ_DONE;
+        for (size_t i = 0; i < r->query->n_statements; i++) {
                 scan s;
-                rq_err e = scan_text(r, sql_of(r->query->statements[i]), &s);
-                if (e < 0)
-                        return e;
-                needed = s.changes;
+                if (scan_text(r, sql_of(r->query->statements[i]), &s) < 0)
+                        return DB_READ_FAILED;
+                if (no_writes == NULL ? s.changes : s.needs_view)
+                        return no_writes == NULL ? DB_READ_NEEDS_LOG : DB_READ_NEEDS_VIEW;
         }
-        *ret_needed = needed;
-        return RQ_OK;
+        return DB_READ_DONE;
 }
 
 /* --- running ------------------------------------------------------------------- */
@@ -646,14 +651,12 @@ static db_read_outcome answer_file(db_reader *r) {
 /* --- all in one transaction ------------------------------------------------------ */
 
 static db_read_outcome run_in_snapshot(db_reader *r) {
-        bool needed = false;
         if (r->query->kind == RQ__REQUEST__KIND__EXPORT)
                 return answer_file(r);
         const bool describe = r->query->render != NULL && r->query->render->describe;
-        if (r->query->request_mode && !request_reads_only(r->query) && !describe && needs_log(r, &needed) < 0)
-                return fail(r, "out of memory");
-        if (needed)
-                return DB_READ_NEEDS_LOG;
+        const db_read_outcome place = r->query->request_mode && !describe ? choose_place(r) : DB_READ_DONE;
+        if (place != DB_READ_DONE)
+                return place == DB_READ_FAILED ? fail(r, "out of memory") : place;
         transaction_stack_begin(&r->open, false);
         r->late_problem[0] = '\0';
         for (size_t i = 0; i < r->query->n_statements && r->over == NULL; i++) {

@@ -32,6 +32,7 @@ typedef enum db_read_outcome {
         DB_READ_DONE,      /* the rest of the answer is in db_reader_json() */
         DB_READ_STOPPED,   /* by send or by *stop */
         DB_READ_NEEDS_LOG, /* request_mode, and a statement isn't readonly: nothing was run */
+        DB_READ_NEEDS_VIEW, /* likewise for a read-only user's temporary tables or settings */
         DB_READ_FAILED,    /* db_reader_problem() says why */
         DB_READ_INVALID,   /* likewise, and the statement is to blame */
         DB_READ_DENIED,    /* likewise, and the statement of an export lacks a privilege */

@@ -12,6 +12,17 @@ static read_event *failure(read_job *job, read_event_kind kind, const char *text
 
 /* --- queries and exports ---------------------------------------------------------------------- */
 
+static read_event *run_step(read_worker *w, read_job *job, const Rq__Request *query);
+
+/* As for any read, only its timeouts limit it. */
+static read_event *run_on_view(read_worker *w, read_job *job) {
+        Rq__Interactive once = RQ__INTERACTIVE__INIT;
+        Rq__Request query = *job->query;
+        once.step = RQ__INTERACTIVE__STEP__ONCE;
+        query.interactive = &once;
+        return run_step(w, job, &query);
+}
+
 static read_event *run_query(read_worker *w, read_job *job, db_reader *reader) {
         uint64_t index = 0;
         if (request_export_content(job->query) == RQ__EXPORT__CONTENT_BACKUP && job->query->exported->backup->window)
@@ -26,6 +37,8 @@ static read_event *run_query(read_worker *w, read_job *job, db_reader *reader) {
                 return read_worker_finish(w, index, db_reader_json(reader), db_reader_status(reader));
         case DB_READ_NEEDS_LOG:
                 return read_event_new(job, READ_NEEDS_LOG, index, (rq_bytes) {0});
+        case DB_READ_NEEDS_VIEW:
+                return run_on_view(w, job);
         case DB_READ_FAILED:
                 return failure(job, READ_FAILED, db_reader_problem(reader));
         case DB_READ_INVALID:
@@ -40,11 +53,11 @@ static read_event *run_query(read_worker *w, read_job *job, db_reader *reader) {
 
 /* --- transactions ----------------------------------------------------------------------------- */
 
-static read_event *run_step(read_worker *w, read_job *job) {
+static read_event *run_step(read_worker *w, read_job *job, const Rq__Request *query) {
         transactions *all = job->database->transactions;
         read_event *e = NULL;
         step_result result;
-        switch (transactions_step(all, job->query, &job->stop, read_worker_send, w, &result)) {
+        switch (transactions_step(all, query, &job->stop, read_worker_send, w, &result)) {
         case STEP_DONE:
         case STEP_ENDED:
                 e = read_worker_finish(w, result.index, result.answer, &result.status);
@@ -121,7 +134,7 @@ static read_event *run_past(read_worker *w, read_job *job) {
 read_event *read_job_run(read_worker *w, read_job *job) {
         sqlite_memory_read_for(job->database->options.number, job->database->options.name);
         if (job->query->kind == RQ__REQUEST__KIND__TRANSACTION_STEP)
-                return run_step(w, job);
+                return run_step(w, job, job->query);
         if (job->archive != NULL)
                 return archive_job_run(w, job);
         /* A branch operation, or a read or an export of another state than the current one. */

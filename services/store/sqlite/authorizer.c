@@ -38,6 +38,7 @@ static bool is_temp(const char *schema) { return schema != NULL && strcasecmp(sc
 
 /* Judges the use of the schema temp, whose tables belong to the request (applier_entry.c). */
 static int on_temporary(authorizer *a, bool makes) {
+        a->needs_view = a->rules == STATEMENTS_READER;
         if (a->rules == STATEMENTS_READER || a->level < SQL_RULES_0_2)
                 return refuse(a, "%s", temp_refused);
         a->seen.writes_temporary = a->seen.ddl = true;
@@ -103,7 +104,9 @@ static int on_pragma(authorizer *a, const char *name, const char *value, const c
                 return on_pragma_1(a, name, value);
         pragma_verdict verdict = pragma_judge(name, value, reads, a->foreign_keys);
         a->seen.asks_pragma = true;
-        if (reads && a->has_settings && pragma_judge(name, value, false, a->foreign_keys).act == PRAGMA_SET)
+        a->needs_view = reads && (a->has_settings || verdict.act == PRAGMA_DENY) &&
+                        pragma_judge(name, value, false, a->foreign_keys).act == PRAGMA_SET;
+        if (a->needs_view && a->has_settings)
                 return refuse(a, "PRAGMA %s=%.20s changes the session, which only who may write can do", name, value);
         switch (verdict.act) {
         case PRAGMA_RUN:
@@ -400,7 +403,7 @@ void authorizer_set_level(authorizer *a, sqlite3 *db, uint32_t level) {
 
 void authorizer_begin(authorizer *a) {
         a->preparing = true;
-        a->refused = a->missing = a->is_write = false;
+        a->refused = a->missing = a->is_write = a->needs_view = false;
         a->seen = (statement_traits) {0};
 }
 

@@ -18,7 +18,7 @@ enum { REFUSAL_BYTES = 1024 };
 /* What one statement does. */
 typedef struct statement_traits {
         bool ddl, inserts, changes, uses_changes, writes_statistics, analyzes;
-        bool writes_temporary, makes_temporary;
+        bool writes_temporary, makes_temporary, is_void;
         bool skews; /* it may leave SQLite with other estimates than a restart would bring */
         bool lengthy; /* it may not run on the loop */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
@@ -50,6 +50,7 @@ typedef struct authorizer {
         bool refused;      /* it may not run: why is in refusal, */
         bool missing;      /* and for a client of version 0.1 what it names doesn't exist */
         bool is_write;     /* or it is a write on a connection that reads */
+        bool needs_view;   /* or it would change such a connection's temporary tables or settings */
         char refusal[REFUSAL_BYTES];
         bool skewed;       /* a statement skews; stays true until the owner sets it back */
         /* Its own: */

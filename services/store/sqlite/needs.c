@@ -55,18 +55,17 @@ static bool is_among(const char *name, const char *const *names) {
         return false;
 }
 
-/* Whether a pragma shows only the schema or the connection's settings, and nothing that depends on rows. */
-static bool is_schema_pragma(const char *name) {
-        static const char *const names[] = {
+static bool is_public_pragma(const needs_recorder *r, const char *name) {
+        static const char *const of_0_5[] = {
                 "application_id", "collation_list", "compile_options", "database_list", "defer_foreign_keys",
                 "encoding", "foreign_key_list", "foreign_keys", "ignore_check_constraints", "index_info", "index_list",
                 "index_xinfo", "journal_mode", "legacy_alter_table", "recursive_triggers", "schema_version",
                 "table_info", "table_list", "table_xinfo", "user_version", NULL,
         };
-        return is_among(name, names);
+        return r->as_0_5 ? is_among(name, of_0_5) : pragma_shows_no_data(name);
 }
 
-static unsigned needed_by_pragma(const char *name, const char *value) {
+static unsigned needed_by_pragma(const needs_recorder *r, const char *name, const char *value) {
         const pragma_verdict verdict = pragma_judge(name, value, false, false);
         if (verdict.act == PRAGMA_SET && verdict.setting == SETTING_FOREIGN_KEYS)
                 return 0; /* the writes that follow are checked instead (decision 0179) */
@@ -77,17 +76,17 @@ static unsigned needed_by_pragma(const char *name, const char *value) {
                 return 0;
         if (value != NULL && pragma_first(name) == FIRST_STORES)
                 return PRIVILEGE_SCHEMA;
-        return is_schema_pragma(name) ? 0 : PRIVILEGE_SELECT;
+        return is_public_pragma(r, name) ? 0 : PRIVILEGE_SELECT;
 }
 
-static void note_table_function(needs *n, const char *name, unsigned privileges) {
+static void note_table_function(needs_recorder *r, const char *name, unsigned privileges) {
         static const char *const pure[] = {
                 "generate_series", "json_each", "json_tree", "jsonb_each", "jsonb_tree", NULL,
         };
         if (strcasecmp(name, "vector_top_k") == 0)
-                n->searches_vectors = true;
-        else if (!is_among(name, pure) && !(strncasecmp(name, "pragma_", 7) == 0 && is_schema_pragma(name + 7)))
-                n->database |= privileges;
+                r->seen.searches_vectors = true;
+        else if (!is_among(name, pure) && !(strncasecmp(name, "pragma_", 7) == 0 && is_public_pragma(r, name + 7)))
+                r->seen.database |= privileges;
 }
 
 static void note_table(needs_recorder *r, const char *name, unsigned privileges, int flags) {
@@ -96,7 +95,7 @@ static void note_table(needs_recorder *r, const char *name, unsigned privileges,
         if (flags & USE_IN_TEMP) /* the session may have had more rights when it made a virtual table */
                 n->database |= flags & USE_VIRTUAL ? PRIVILEGE_SCHEMA : 0;
         else if (flags & USE_EPONYMOUS)
-                note_table_function(n, name, privileges);
+                note_table_function(r, name, privileges);
         else if (strncasecmp(name, "sqlite_", 7) != 0)
                 need_on_table(r, name, privileges);
         else if (strcasecmp(name, "sqlite_master") != 0 || privileges != PRIVILEGE_SELECT)
@@ -164,7 +163,7 @@ int needs_note(needs_recorder *r, int use, const char *name, const char *second,
         else if (use == SQLITE_CREATE_INDEX || use == SQLITE_DROP_INDEX)
                 note_table(r, second, PRIVILEGE_SCHEMA, flags);
         else if (use == SQLITE_PRAGMA)
-                n->database |= needed_by_pragma(name, second);
+                n->database |= needed_by_pragma(r, name, second);
         else if (use == USE_FUNCTION)
                 note_function(n, name);
         else if (use == SQLITE_RECURSIVE) /* whether it ends may depend on a value */

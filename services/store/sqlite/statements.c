@@ -31,7 +31,7 @@ struct statements {
         authorizer authorizer;
         statement_cache cache;
         bool own_tables;
-        bool lists_answers;
+        uint32_t followed_level;
         char problem[REFUSAL_BYTES];
         cached_statement *loose; /* a prepared statement that isn't cached; it is finalized at release */
         bool trusted_only;
@@ -49,6 +49,7 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const extensions *e, 
         if (s == NULL)
                 return RQ_ENOMEM;
         s->db = db;
+        s->followed_level = RECORD_FEATURE_LEVEL;
         statement_cache_init(&s->cache);
         rq_err r = authorizer_init(&s->authorizer, db, rules, e);
         if (r >= 0 && sqlite3_set_clientdata(db, client_data_name, s, NULL) != SQLITE_OK)
@@ -89,10 +90,12 @@ void statements_set_foreign_keys(statements *s, bool enforced) {
 
 void statements_hide_answers(statements *s, bool hides) { s->authorizer.hides_answers = hides; }
 
-void statements_list_answers(statements *s, bool lists) {
-        if (s->lists_answers != lists)
-                statements_forget(s);
-        s->lists_answers = lists;
+void statements_follow_level(statements *s, uint32_t level) {
+        if (s->followed_level == level)
+                return;
+        statements_forget(s);
+        s->followed_level = level;
+        s->authorizer.recorder.as_0_5 = level < SQL_RULES_0_6;
 }
 
 void statements_note_settings(statements *s, bool has_settings) {
@@ -176,11 +179,15 @@ static void fail(statements *s, statement *ret, int code, const char *format, ..
         ret->extended_code = code;
 }
 
+static bool begins_with(rq_bytes sql, const char *keyword) {
+        const rq_bytes word = sql_text_first_word(sql);
+        return word.size == strlen(keyword) && strncasecmp((const char *) word.data, keyword, word.size) == 0;
+}
+
 /* Refuses statements that SQLite would refuse at run time. Its own words would be about its
  * transactions, which are not those of the client. */
 static bool refused_by_name(statements *s, rq_bytes sql, statement *ret) {
-        rq_bytes word = sql_text_first_word(sql);
-        if (word.size != 6 || strncasecmp((const char *) word.data, "vacuum", 6) != 0)
+        if (!begins_with(sql, "vacuum"))
                 return false;
         if (is_denied(s, &(const needs) { .database = PRIVILEGE_SCHEMA }, ret))
                 return true;
@@ -191,20 +198,10 @@ static bool refused_by_name(statements *s, rq_bytes sql, statement *ret) {
         return true;
 }
 
-static bool begins_with_analyze(rq_bytes sql) {
-        rq_bytes word = sql_text_first_word(sql);
-        return word.size == 7 && strncasecmp((const char *) word.data, "analyze", 7) == 0;
-}
-
 /* Whether the text can be an INSERT. While our statement is prepared, virtual tables prepare
  * statements of their own, and the authorizer sees those, too. */
 static bool may_insert(rq_bytes sql) {
-        static const char *const words[] = { "insert", "replace", "with" };
-        rq_bytes word = sql_text_first_word(sql);
-        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-                if (word.size == strlen(words[i]) && strncasecmp((const char *) word.data, words[i], word.size) == 0)
-                        return true;
-        return false;
+        return begins_with(sql, "insert") || begins_with(sql, "replace") || begins_with(sql, "with");
 }
 
 /* The text behind the statement. To SQLite a NUL ends the text, and what is behind it would never
@@ -222,7 +219,7 @@ static int prepare_piecewise(statements *s, rq_bytes sql, sqlite3_stmt **ret_stm
         /* This reads the schema, if it isn't in memory, and so not at the expense of the statement. If it fails, so
          * does the statement. */
         (void) sqlite3_table_column_metadata(s->db, "main", "sqlite_schema", NULL, NULL, NULL, NULL, NULL, NULL);
-        const unsigned flags = SQLITE_PREPARE_PERSISTENT | (s->lists_answers ? 0 : PREPARE_HIDE);
+        const unsigned flags = SQLITE_PREPARE_PERSISTENT | (s->followed_level < SQL_RULES_0_5 ? 0 : PREPARE_HIDE);
         for (size_t size = PIECE_BYTES;; size *= 4) {
                 bool whole = size >= sql.size;
                 size_t given = whole ? sql.size : size;
@@ -294,6 +291,7 @@ static rq_err explain_failure(statements *s, rq_bytes sql, int code, uint64_t me
                 ret->place = offset >= 0 && (size_t) offset <= sql.size ? sql.data + offset : NULL;
         }
         ret->is_write = a->is_write;
+        ret->needs_view = a->needs_view;
         return RQ_OK;
 }
 
@@ -338,6 +336,8 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
         c->consumed = consumed;
         c->traits = *seen;
         c->traits.inserts = seen->inserts && may_insert(sql);
+        c->traits.is_void = !seen->ddl && !seen->changes && sqlite3_stmt_readonly(stmt) == 0 &&
+                            (begins_with(sql, "drop") || begins_with(sql, "create"));
         c->figure = statement_figure_take(s->cache.figures, rq_bytes_of(sql.data, consumed),
                                           is_writer(s) && sqlite3_stmt_readonly(stmt) == 0);
         if (remember)
@@ -374,7 +374,7 @@ static rq_err prepare_text(statements *s, rq_bytes sql, statement *ret, cached_s
         if (stmt != NULL) {
                 statement_traits *seen = &s->authorizer.seen;
                 /* ANALYZE sqlite_schema reads statistics anew, but the authorizer hears of no ANALYZE. */
-                if (s->authorizer.level >= SQL_RULES_0_2 && begins_with_analyze(sql))
+                if (s->authorizer.level >= SQL_RULES_0_2 && begins_with(sql, "analyze"))
                         seen->analyzes = seen->ddl = true;
                 if (refused_as_whole(s, rq_bytes_of(sql.data, consumed), ret)) {
                         (void) sqlite3_finalize(stmt);
@@ -428,6 +428,7 @@ static statement describe(const cached_statement *c) {
         st.uses_changes = traits->uses_changes;
         st.writes_temporary = traits->writes_temporary && !st.readonly;
         st.makes_temporary = traits->makes_temporary && !st.readonly;
+        st.is_void = traits->is_void;
         st.finds_tables = traits->finds_tables;
         st.analyzes = traits->analyzes;
         st.sets_header = traits->sets_header;

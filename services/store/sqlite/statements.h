@@ -34,8 +34,9 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const struct extensio
  * (record.h). Before the first call, and on readers always, the rules of this build hold. */
 void statements_set_level(statements *s, uint32_t level);
 
-/* Whether sqlite_schema lists the table of idempotency records to statements that don't name it. False at first. */
-void statements_list_answers(statements *s, bool lists);
+/* The part of a level that an open transaction must share with its commit: whether sqlite_schema lists the table of
+ * idempotency records, and which pragmas need a privilege. At first it is that of this build. */
+void statements_follow_level(statements *s, uint32_t level);
 /* Whether the database enforces foreign keys, for judging PRAGMA foreign_keys. It starts as on the connection. */
 void statements_set_foreign_keys(statements *s, bool enforced);
 /* Drops what is prepared: a reader's connection has the settings of a session from now on, or not any more. */
@@ -70,6 +71,7 @@ typedef struct statement {
         bool makes_vector_index; /* CREATE INDEX with libsql_vector_idx(), not the form that the schema stores */
         bool writes_temporary; /* it changes the schema temp (tables, triggers...) or rows there, */
         bool makes_temporary; /* and creates something there */
+        bool is_void;         /* CREATE … IF NOT EXISTS or DROP … IF EXISTS that has found nothing to do */
         bool local;           /* its rows may differ between nodes: they show page numbers, pragmas or plans */
         bool brief;           /* it calls only functions that are brief (core/allowed.h) */
         /* BEGIN, SAVEPOINT and the like: the statement must not be stepped, the caller does what it
@@ -86,6 +88,7 @@ typedef struct statement {
         int code;             /* SQLite's primary code of that problem (SQLITE_AUTH: refused by our rules) */
         int extended_code;    /* and its extended code */
         bool is_write;        /* the problem is that it writes, and this connection reads */
+        bool needs_view;      /* the problem is that a reader has no temporary tables or settings of its own */
         bool denied;          /* the problem is a missing privilege, and valid until the next denial */
 } statement;
 

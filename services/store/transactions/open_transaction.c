@@ -337,7 +337,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->no_writes = write_refusal_of(query);
         r->answers = 0;
         r->writes = r->needs_log = r->inserted = false;
-        r->only_temporary = t->once;
+        r->only_temporary = t->once && r->no_writes == NULL;
         r->transaction = t->once && query->transaction;
         t->context.exhausted_index = UINT64_MAX; /* this was about the step before */
         entry_follow_level(&t->context, feature_level_of(t, query));
@@ -346,7 +346,11 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         json_begin(r->json, &options);
         crash_reading(query->n_statements > 0 ? query : NULL);
         id_floors_begin(&t->ids, t->context.db, query->interactive->floors, query->interactive->n_floors);
-        request_run_step(r);
+        t->request_problem = NULL;
+        if (t->once && !r->only_temporary) /* it can't become an entry, so its BEGIN and COMMIT run here, too */
+                t->request_problem = request_run_nested(r);
+        else
+                request_run_step(r);
         id_floors_end(t->context.db);
         crash_reading(NULL);
         t->vm_steps += t->context.functions.steps;
@@ -375,7 +379,9 @@ static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Reques
                                 rq_err_text(t->run.error < 0 ? t->run.error : RQ_ENOMEM));
                 return break_off(t, problem);
         }
-        json_end(t->context.json, NULL);
+        if (t->request_problem != NULL)
+                json_note_cause(t->context.json, t->run.request_code);
+        json_end(t->context.json, t->request_problem);
         put_session(t);
         if (t->once)
                 return TRANSACTION_GOES_ON;
@@ -482,8 +488,9 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request
                 return outcome;
         /* The view is one transaction. A statement that ends it (OR ROLLBACK) has undone the statements before it,
          * and the later ones haven't run. Only in an entry does each stand for itself. */
-        const bool ended = !request_run_is_open(&t->run);
-        if (ended && (query->transaction || (query->n_statements == 1 && t->run.prepared_count == 1))) {
+        const bool ended = request_run_lost_nest(&t->run);
+        if (ended && !t->run.again_alone &&
+            (query->transaction || (query->n_statements == 1 && t->run.prepared_count == 1))) {
                 open_transaction_roll_back(t);
                 return outcome;
         }

@@ -27,6 +27,7 @@ struct open_transaction {
         session_notes notes;     /* of its session, if run.notes isn't NULL */
         session_tables tables;
         bool once;               /* the statements stand for themselves, and may yet become an entry */
+        const char *request_problem; /* of such statements as a whole, or NULL */
         char problem[TRANSACTION_PROBLEM_BYTES];
         bool answer_is_entry;
 

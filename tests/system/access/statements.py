@@ -125,6 +125,70 @@ def other_paths(c):
     c.check(found == [404, 200], f"applying a branch, by another user and by its own: {found}")
 
 
+def routes_of(who):
+    """By name, functions that send texts over one connection, and return the results as JSON."""
+    def in_session(texts):
+        path = who.json("POST", "/session")["path"]
+        return [who.json("POST", path + "db/request", [text]) for text in texts]
+
+    def with_text(texts):
+        results = [{"session": ""}]
+        for text in texts:
+            results.append(who.json("POST", "/db/request?session=" + results[-1]["session"], [text]))
+        return results
+
+    def on_socket(texts):
+        socket = streams.opened(who)
+        return [streams.run(socket, text) for text in texts]
+
+    def in_tx(texts):
+        path = "/db/tx/" + who.json("POST", "/db/tx")["transaction"]
+        return [*(who.json("POST", path, [text]) for text in texts), who.json("POST", path + "/commit")]
+    routes = {"request": lambda texts: who.json("POST", "/db/request", texts), "one text": lambda texts: who.json("POST", "/db/request", [";".join(texts)]),
+              "?transaction": lambda texts: who.json("POST", "/db/request?transaction", texts),
+              "BEGIN": lambda texts: who.json("POST", "/db/request", ["BEGIN", *texts, "COMMIT"]),
+              "session URL": in_session, "session text": with_text, "socket": on_socket, "/db/tx": in_tx, "pipeline": lambda texts: pipeline(who, *texts),
+              "stream transaction": lambda texts: pipeline(who, "BEGIN IMMEDIATE", *texts, "COMMIT")}
+    return {name: lambda texts, send=send: json.dumps(send(texts)) for name, send in routes.items()}
+
+
+def drivers_can_connect(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    of_rows = ["data_version", "foreign_key_check", "freelist_count", "integrity_check", "page_count", "quick_check"]
+    shown = ["PRAGMA " + name for name, in admin.rows("PRAGMA pragma_list") if name not in of_rows]
+    settings = ["PRAGMA " + text for text in ("read_uncommitted = 0", "busy_timeout = 5000", "foreign_keys = ON", "journal_mode = WAL", "synchronous = NORMAL",
+                                              "cache_size = -2000", "recursive_triggers = ON", "query_only = 0", "temp_store = MEMORY")]
+    for user, privileges in (("writer", "select,insert"), ("reader", "select")):
+        who = admin.member(user, grant(privileges, table="t"))
+        for name, send in routes_of(who).items():
+            said = send([*shown, *settings, "SELECT 1001"])
+            c.check('"error"' not in said and "1001" in said, f"{user}, {name}: {said[said.find('error'):][:300]}")
+        c.check(all(who.denied("PRAGMA " + name) and who.denied("SELECT * FROM pragma_" + name) for name in of_rows), f"{user}: pragmas that depend on rows")
+    c.check("error" not in json.dumps(who.json("POST", "/db/request", ["PRAGMA foreign_keys = ON"])), "a reader's setting for no statement")
+
+
+def readers_have_temporary_tables(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)", "INSERT INTO t VALUES(1000), (200)", "CREATE TABLE secret(x)", "INSERT INTO secret VALUES('hidden')")
+    reader = admin.member("reader", grant("select", table="t"))
+    index = admin.sql("SELECT 1", params="raft_index")["raft_index"]
+    work = ["DROP TABLE IF EXISTS mine", "CREATE TEMP TABLE mine AS SELECT * FROM t", "CREATE INDEX i ON mine(x)", "CREATE INDEX IF NOT EXISTS i ON mine(x)",
+            "INSERT INTO mine VALUES(30), (5), (7)", "UPDATE mine SET x = 4 WHERE x = 5", "DELETE FROM mine WHERE x = 7",
+            "CREATE TEMP VIEW total AS SELECT sum(x) FROM mine"]
+    for name, send in routes_of(reader).items():
+        said = send([*work, "SELECT * FROM total"]) + send([*work, "DROP VIEW total", "DROP TABLE mine"])
+        c.check('"error"' not in said and "1234" in said, f"{name}: {said}")
+        for sql in ("INSERT INTO mine SELECT * FROM secret", "INSERT INTO t SELECT * FROM mine", "DROP TABLE IF EXISTS t", "CREATE TABLE other(x)",
+                    "CREATE TEMP TRIGGER g AFTER INSERT ON mine BEGIN DELETE FROM t; END"):
+            said = send([work[1], sql, "SELECT * FROM mine"])
+            c.check("SQLITE_AUTH" in said and "hidden" not in said, f"{name}, {sql}: {said}")
+    said = reader.json("POST", "/db/request", [work[1], "BEGIN", "DELETE FROM mine", "ROLLBACK", "SELECT count(*) FROM mine", "BEGIN"])
+    c.check(said["results"][4]["values"] == [[2]] and "left a transaction open" in said["error"], f"a request's own transactions: {said}")
+    c.check("error" in reader.json("POST", "/db/query", work[1:2] * 2)["results"][0], "/db/query only reads")
+    c.check(admin.sql("SELECT 1", params="raft_index")["raft_index"] == index + 1, "nothing was added to the log")
+
+
 NAMES = "abc"
 ROW_PRIVILEGES = ["select", "insert", "update", "delete"]
 CREATIONS = {
@@ -217,7 +281,8 @@ def replicas_agree(c):
     c.check(min(counts.values()) > 0, f"denied and allowed statements: {counts}")
 
 
-TESTS = [constraints_stay_on, a_migration_fails_only_if_nothing_is_committed, other_paths, replicas_agree]
+TESTS = [constraints_stay_on, a_migration_fails_only_if_nothing_is_committed, other_paths, drivers_can_connect, readers_have_temporary_tables,
+         replicas_agree]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
