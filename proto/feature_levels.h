@@ -23,6 +23,7 @@ enum {
         CLOCK_LEVEL            = 7, /* the entry clock jumps or falls only at an entry that sets it (steady_clock.h) */
         ID_FLOORS_LEVEL        = 7, /* steps may have floors for generated ids (id_floor.h) */
         KEPT_LOCK_LEVEL        = 7, /* gateways say when a write waits, so a node may keep the write lock unused */
+        SHORT_TOKENS_LEVEL     = 7, /* all gateways accept tokens of the short form (gateway/auth/token_text.h) */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

@@ -252,7 +252,7 @@ static void on_database_known(exchange *ex, const failure_answer *refusal) {
         }
         const bool was_held = RQ_TAKE(ex->awaits_database, false);
         if (refusal == NULL) {
-                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE && ex->endpoint->functions != &status_endpoint &&
+                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE && !ex->rule.admits_tenants &&
                     ex->endpoint->functions != &readyz_endpoint)
                         ex->params.database = DEFAULT_DATABASE;
                 begin_endpoint(ex);

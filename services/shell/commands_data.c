@@ -285,6 +285,7 @@ bool node_can_import(session *s) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         const http_request request = { .method = "GET", .path = rq_bytes_text("status?key=services") };
         http_send(&s->http, &request, &answer);
-        return answer.status == 401 || (answer.status == 200 && answer.body.size > 2 &&
-                                        memchr(answer.body.data, '{', answer.body.size) != NULL);
+        return answer.status == 401 || answer.status == 403 ||
+               (answer.status == 200 && answer.body.size > 2 &&
+                memchr(answer.body.data, '{', answer.body.size) != NULL);
 }

@@ -32,7 +32,7 @@ static bool greet(session *s) {
         const json_value *build = NULL;
         char place[256];
         http_send(&s->http, &request, &answer);
-        if (answer.status == 401) { /* perhaps the user may query, and no more */
+        if (answer.status == 401 || answer.status == 403) { /* perhaps the user may query, and no more */
                 RQ_CLEANUP(http_answer_done) http_answer second = {0};
                 RQ_CLEANUP(answer_tree_done) answer_tree rows = {0};
                 (void) node_sql_read(s, rq_bytes_text("SELECT 1"), false, &second, &rows);

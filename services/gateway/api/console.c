@@ -14,6 +14,7 @@
 #include "auth/access.h"
 #include "base/cleanup.h"
 #include "core/basic_auth.h"
+#include "core/database_path.h"
 #include "figures/past_watch.h"
 #include "json/json_writer.h"
 #include "request/endpoint.h"
@@ -43,6 +44,13 @@ static void write_user(json_writer *w, rq_bytes header) {
         explicit_bzero(&auth, sizeof auth);
 }
 
+/* The database that the address selects: by its host name, or as that of an rq-proxy with -database. */
+static void write_database(json_writer *w, const http_request *request) {
+        database_path found;
+        if (database_path_read((rq_bytes) {0}, request->namespaces, false, &found) == NULL && found.name.size > 0)
+                writer_string(w, "database", found.name);
+}
+
 /* Translates the rights in the default database into permissions of the -auth file. */
 static rq_permissions permissions_of(identity *who) {
         const database_rights *r = identity_rights(who, DEFAULT_DATABASE, DEFAULT_DATABASE_NAME);
@@ -65,6 +73,7 @@ static void answer_session(gateway *gw, http_conn *conn) {
         writer_open(&w, NULL, '{');
         writer_text(&w, "node", gw->config->node_id);
         writer_text(&w, "version", RQ_VERSION);
+        write_database(&w, http_conn_request(conn));
         writer_bool(&w, "users", access_is_on(gw->access));
         writer_bool(&w, "pending", client.is_pending);
         if (client.identity != NULL)
@@ -173,4 +182,4 @@ static void answer_bare(gateway *gw, http_conn *conn, rq_bytes path) {
 }
 
 const endpoint_functions console_endpoint = { .answer = answer }, console_bare_endpoint = { .answer = answer_bare },
-                         root_endpoint = { .answer = answer_root };
+                         home_endpoint = { .answer = answer_root }, root_endpoint = { .answer = answer_root };

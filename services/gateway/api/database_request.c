@@ -8,6 +8,8 @@
 #include "database_mark.h"
 #include "session/named.h"
 
+extern const endpoint_functions console_endpoint;
+
 /* A client need not send the header again when it follows a redirect. */
 static rq_err put_base_first(rq_buf *location, rq_bytes name) {
         RQ_CLEANUP(rq_buf_done) rq_buf target = RQ_TAKE(*location, (rq_buf) {0});
@@ -46,7 +48,8 @@ bool database_request_check(http_conn *conn, const endpoint *e, const params *p)
                             "this path is not about one database: send it without /databases/NAME and X-Namespace, "
                             "to an address that selects no database. An rq-proxy with -database always selects one: "
                             "use a node's address instead");
-        else if (param_warnings_refuse(p, e->functions == &backup_endpoint, problem))
+        else if (e->functions != &console_endpoint && /* its page reads ?database= */
+                 param_warnings_refuse(p, e->functions == &backup_endpoint, problem))
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
         else
                 return true;

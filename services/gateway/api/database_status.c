@@ -26,7 +26,11 @@ static bool may_see(const exchange *ex) {
         return r != NULL && (r->now.database & PRIVILEGE_SELECT) != 0;
 }
 
-static void ask_again(exchange *ex) { documents_ask(ex, ex->endpoint->waits_for, ex->go_on); }
+void database_status_ask(exchange *ex, void (*then)(exchange *ex)) {
+        documents_ask(ex, DOCUMENT_OF_CONSENSUS | DOCUMENT_OF_STORE | DOCUMENT_OF_BACKUP, then);
+}
+
+static void ask_again(exchange *ex) { database_status_ask(ex, ex->go_on); }
 
 static const exchange_wait for_opening = { .on_deadline = ask_again };
 

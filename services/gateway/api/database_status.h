@@ -7,8 +7,11 @@
 
 #include "request/exchange.h"
 
+/* Asks all services for their documents. */
+void database_status_ask(exchange *ex, void (*then)(exchange *ex));
+
 /* The store describes only an open database. If the request's database is closed, this opens it and asks for the
- * endpoint's documents again. Calls `then` once, also if the database does not open in time. */
+ * documents again. Calls `then` once, also if the database does not open in time. */
 void database_status_await(exchange *ex, void (*then)(exchange *ex));
 
 /* store: the member of /status, with the store's document merged into it. Replaces the default database's sections.

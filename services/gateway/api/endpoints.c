@@ -25,6 +25,7 @@
 /* Rules (core/route.h). GRANT: the endpoint or the store must check each table that the request reaches. */
 #define ANYBODY             { .kind = RULE_ANYBODY }
 #define CLUSTER(permission) { .kind = RULE_CLUSTER, .permissions = MAY(permission) }
+#define TENANT(permission)  { .kind = RULE_CLUSTER, .permissions = MAY(permission), .admits_tenants = true }
 #define GRANT               { .kind = RULE_DATABASE }
 #define DB(privileges_)     { .kind = RULE_DATABASE, .privileges = (privileges_) }
 #define P(privilege)        PRIVILEGE_##privilege
@@ -150,9 +151,9 @@
         ROW(demote,                  "/demote",               EXACT,  POST,                         \
             MAY(DEMOTE),                 CLUSTER(DEMOTE),         TEXT, 4096,      NOTHING)         \
         ROW(status,                  "/status",               PREFIX, GET | HEAD,                   \
-            MAY(STATUS),                 CLUSTER(STATUS),         JSON, BODY_NONE, SERVICES)        \
+            MAY(STATUS),                 TENANT(STATUS),          JSON, BODY_NONE, NOTHING)         \
         ROW(nodes,                   "/nodes",                PREFIX, GET,                          \
-            MAY(STATUS),                 CLUSTER(STATUS),         JSON, BODY_NONE, MEMBERS)         \
+            MAY(STATUS),                 TENANT(STATUS),          JSON, BODY_NONE, MEMBERS)         \
         ROW(readyz,                  "/readyz",               PREFIX, GET | HEAD,                   \
             MAY(READY),                  CLUSTER(READY),          TEXT, BODY_NONE, NOTHING)         \
         ROW(boot,                    "/boot",                 EXACT,  POST | PUT,                   \
@@ -192,9 +193,9 @@
         ROW(console_bare,            "/console",              EXACT,  ANY,                          \
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(console_rights,          "/console/rights",       EXACT,  GET,                          \
-            MAY(UI),                     CLUSTER(UI),             TEXT, BODY_NONE, NOTHING)         \
+            MAY(UI),                     ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(console,                 "/console",              PREFIX, GET | HEAD,                   \
-            MAY(UI),                     CLUSTER(UI),             TEXT, BODY_NONE, NOTHING)         \
+            MAY(UI),                     TENANT(UI),              TEXT, BODY_NONE, NOTHING)         \
         ROW(embedded_info,           "/info",                 EXACT,  GET,                          \
             MAY(QUERY),                  ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(embedded_export,         "/export/",              PREFIX, GET,                          \
@@ -203,7 +204,9 @@
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(server_version,          "/version",              EXACT,  GET | HEAD,                   \
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
-        ROW(root,                    "/",                     EXACT,  ANY & ~POST,                  \
+        ROW(home,                    "/",                     EXACT,  GET,                          \
+            EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(root,                    "/",                     EXACT,  ANY & ~(GET | POST),          \
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(hrana_statements,        "/",                     EXACT,  POST,                         \
             MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
@@ -290,6 +293,8 @@ static const struct {
         SCOPE(database_show, CATALOG),    SCOPE(database_change, CATALOG),
         SCOPE(namespaces, CATALOG),       SCOPE(access_me, NODE),
         SCOPE(concurrent, DATABASE),      SCOPE(branch_list, DATABASE),
+        SCOPE(home, NODE),                SCOPE(console_bare, NODE),
+        SCOPE(console, NODE),             SCOPE(console_rights, NODE),
 #undef SCOPE
 };
 

@@ -11,6 +11,7 @@
 #include "json/json_seconds.h"
 #include "json/json_writer.h"
 #include "request/endpoint.h"
+#include "request/permit.h"
 #include "server/fields.h"
 #include "server/namespace.h"
 
@@ -44,8 +45,21 @@ static const char *url_for_client(const exchange *ex, const char *address, char 
         return gateway_url(address, url);
 }
 
+static void put_health(json_writer *w, const node_element *e) {
+        char seconds[JSON_SECONDS_BYTES], duration[32];
+        if (e->reachable) {
+                (void) json_seconds(e->took_ns, seconds);
+                writer_raw(w, "time", seconds);
+                writer_text(w, "time_s", rq_duration_text((int64_t) e->took_ns, duration, sizeof duration));
+        }
+        if (e->lag != NULL)
+                put_integer(w, "lag", json_integer_value(e->lag));
+        if (e->error[0] != '\0')
+                writer_text(w, "error", e->error);
+}
+
 static void put_element(json_writer *w, const exchange *ex, const char *key, const node_element *e) {
-        char url[GATEWAY_URL_BYTES], seconds[JSON_SECONDS_BYTES], duration[32];
+        char url[GATEWAY_URL_BYTES];
         writer_open(w, key, '{');
         writer_text(w, "id", e->id);
         if (e->api_addr[0] != '\0')
@@ -57,15 +71,8 @@ static void put_element(json_writer *w, const exchange *ex, const char *key, con
                 writer_bool(w, "witness", true);
         writer_bool(w, "reachable", e->reachable);
         writer_bool(w, "leader", e->leader);
-        if (e->reachable) {
-                (void) json_seconds(e->took_ns, seconds);
-                writer_raw(w, "time", seconds);
-                writer_text(w, "time_s", rq_duration_text((int64_t) e->took_ns, duration, sizeof duration));
-        }
-        if (e->lag != NULL)
-                put_integer(w, "lag", json_integer_value(e->lag));
-        if (e->error[0] != '\0')
-                writer_text(w, "error", e->error);
+        if (!permit_is_tenant(ex))
+                put_health(w, e);
         writer_close(w, '}');
 }
 

@@ -9,6 +9,7 @@
 
 #include "alarms/alarm_watch.h"
 #include "alarms/cluster_alarms.h"
+#include "api/database_request.h"
 #include "api/database_status.h"
 #include "api/familiar.h"
 #include "base/cleanup.h"
@@ -160,18 +161,21 @@ static void add_os(json_t *root) {
         set_text(runtime, "version", "gcc " __VERSION__);
 }
 
-/* Adds the processes that this node is made of, as their launcher knows them. */
-static void add_services(json_t *root, const gateway *gw) {
-        json_t *services = run_file_json(gw->run_dir_fd, "launcher.json");
-        if (services == NULL)
-                services = json_object();
-        if (json_object_set_new(root, "services", services) != 0)
-                return;
+static void add_links(json_t *services, const gateway *gw) {
         json_t *links = add_object(services, "links");
         set_text(links, "rq-consensus", ipc_connector_link(gw->consensus) != NULL ? "up" : "down");
         set_text(links, "rq-store", ipc_connector_link(gw->store) != NULL ? "up" : "down");
         if (gw->backup != NULL)
                 set_text(links, "rq-backup", ipc_connector_link(gw->backup) != NULL ? "up" : "down");
+}
+
+/* Adds the processes that this node is made of, as their launcher knows them. */
+static void add_services(json_t *root, const gateway *gw) {
+        json_t *services = run_file_json(gw->run_dir_fd, "launcher.json");
+        if (services == NULL)
+                services = json_object();
+        if (json_object_set_new(root, "services", services) == 0)
+                add_links(services, gw);
 }
 
 static void merge_document(json_t *store, json_t *root, const char *service, json_t *document) {
@@ -189,9 +193,20 @@ static void merge_document(json_t *store, json_t *root, const char *service, jso
         }
 }
 
+/* The keys by which clients find the leader are always there, and current: the documents may be older than the last
+ * change. */
+static void add_leader(json_t *store, const gateway *gw) {
+        const node_view *view = &gw->node;
+        set_text(store, "node_id", gw->config->node_id);
+        set_text(store, "addr", gw->config->raft_adv_addr);
+        json_t *leader = add_object(store, "leader");
+        set_text(leader, "node_id", view->known ? view->leader_id : "");
+        set_text(leader, "addr", view->known ? view->leader_raft_addr : "");
+        (void) json_object_set_new(store, "ready", json_boolean(view->known && view->ready));
+}
+
 static void add_store(json_t *root, const exchange *ex) {
         const gateway *gw = ex->gw;
-        const node_view *view = &gw->node;
         json_t *store = add_object(root, "store"), *extensions;
 
         merge_document(store, root, "consensus", documents_of(ex, DOCUMENT_OF_CONSENSUS));
@@ -204,14 +219,7 @@ static void add_store(json_t *root, const exchange *ex) {
         static const char *const derived[] = { "db_conf", "dir_size", "dir_size_friendly", "snapshot_store" };
         for (size_t i = 0; !is_described && i < sizeof derived / sizeof derived[0]; i++)
                 (void) json_object_del(store, derived[i]);
-        /* The keys by which clients find the leader are always there, and current: the documents may be older than the
-         * last change. */
-        set_text(store, "node_id", gw->config->node_id);
-        set_text(store, "addr", gw->config->raft_adv_addr);
-        json_t *leader = add_object(store, "leader");
-        set_text(leader, "node_id", view->known ? view->leader_id : "");
-        set_text(leader, "addr", view->known ? view->leader_raft_addr : "");
-        (void) json_object_set_new(store, "ready", json_boolean(view->known && view->ready));
+        add_leader(store, gw);
         if (json_object_get(store, "nodes") == NULL)
                 (void) json_object_set_new(store, "nodes", json_array());
         if (json_object_get(store, "open") == NULL)
@@ -311,7 +319,33 @@ static void respond(exchange *ex) {
         api_answer_tree(ex, found != NULL ? found : nothing, JSON_ENCODE_ANY | JSON_SORT_KEYS);
 }
 
-static void complete(exchange *ex) { database_status_await(ex, respond); }
+/* A tenant gets only the fields that clients need to connect. None comes from the services' documents, so no new field
+ * can leak. rqsql recognizes rq by `services`. */
+static void respond_to_tenant(exchange *ex) {
+        json_auto_t *root = json_pack("{s:b,s:{s:s}}", "reduced", true, "build", "version", RQ_VERSION);
+        json_t *store = add_object(root, "store");
+        add_leader(store, ex->gw);
+        if (ex->params.database_name.size > 0)
+                set_text(store, "database_name", database_request_name(ex));
+        add_links(add_object(root, "services"), ex->gw);
+
+        json_t *found = ex->params.has_key ? find_key(root, ex->params.key) : root;
+        if (found != NULL) {
+                api_answer_tree(ex, found, JSON_ENCODE_ANY | JSON_SORT_KEYS);
+                return;
+        }
+        const failure_answer refusal = permit_deny(ex->identity, "the permission status");
+        api_refuse_failed(ex, &refusal);
+}
+
+static void on_documents(exchange *ex) { database_status_await(ex, respond); }
+
+static void complete(exchange *ex) {
+        if (permit_is_tenant(ex))
+                respond_to_tenant(ex);
+        else
+                database_status_ask(ex, on_documents);
+}
 
 const endpoint_functions status_endpoint = { .begin = begin, .complete = complete };
 

@@ -139,6 +139,10 @@ static bool check_cached(access_control *a, rq_hash128 shown, rq_permissions nee
 
 /* The file decides for every name that it has. */
 static access_answer check_new(access_control *a, client_credentials c, rq_permissions needed, access_stage stage) {
+        if (c.basic != NULL && c.basic->user.size == 0 && token_text_is_valid(c.basic->password)) {
+                c.token = c.basic->password; /* it names its user */
+                c.basic = NULL;
+        }
         const bool has_file = a->users != NULL, has_name = c.basic != NULL;
         const rq_user *user = has_file && has_name ? rq_users_find(a->users, c.basic->user) : NULL,
                       *hashed = has_file ? rq_users_any_hashed(a->users) : NULL;

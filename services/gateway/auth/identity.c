@@ -128,7 +128,7 @@ typedef struct roles {
         char *const *names;
         size_t count;
         rq_permissions may;
-        bool is_audited;
+        bool is_audited, has_grants;
 } roles;
 
 static bool find_roles_of_key(const identity *who, const Rq__AccessCatalog *c, roles *ret_roles) {
@@ -164,6 +164,7 @@ static roles find_roles(identity *who) {
                 const Rq__AccessRole *role = access_find_role(c, rq_bytes_text(found.names[i]));
                 found.may |= role != NULL ? role->permissions : 0;
                 found.is_audited |= role != NULL && role->audit;
+                found.has_grants |= role != NULL && role->n_grants > 0;
         }
         return found;
 }
@@ -174,6 +175,7 @@ __attribute__((cold, noinline)) static void follow_catalog(identity *who) {
         const rq_permissions harmless = rq_permissions_cover(found.may, RQ_MAY_READY) ? RQ_MAY_READY : 0;
         who->may = is_narrowed ? harmless : found.may;
         who->is_audited = found.is_audited;
+        who->has_grants = found.has_grants;
         who->generation = who->all->copy->generation;
 }
 

@@ -55,6 +55,7 @@ typedef struct identity {
         /* As of the last identity_check(): */
         rq_permissions may;      /* of the cluster */
         bool is_audited;
+        bool has_grants;         /* in any database */
 
         /* Private. */
         identities *all;

@@ -30,6 +30,7 @@ access_order *access_order_new(const exchange *client) {
                 return access_order_free(o);
         rq__access_change__init(&o->change);
         o->date_us = gateway_date_us(client->gw);
+        o->feature_level = client->gw->node.feature_level;
         o->change.author = copy_bytes(o, client->identity != NULL ? rq_bytes_text(client->identity->label)
                                                                   : rq_buf_bytes(&client->user));
         return o;
@@ -88,7 +89,7 @@ Rq__AccessOperation *access_order_add(access_order *o, Rq__AccessOperation__Kind
 
 Rq__AccessOperation *access_order_add_token(access_order *o, const char *user, uint64_t expires_us) {
         token_digest digest = {0};
-        o->lacks_memory |= token_text_new(o->token, &digest) < 0;
+        o->lacks_memory |= token_text_new(o->feature_level, o->token, &digest) < 0;
         Rq__AccessOperation *op = access_order_add(o, ACCESS_KIND(CREATE_TOKEN), digest.id);
         op->user = access_order_text(o, user);
         op->sha256.data = (uint8_t *) copy_bytes(o, rq_bytes_of(digest.sha256, sizeof digest.sha256));

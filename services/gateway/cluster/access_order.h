@@ -15,6 +15,7 @@ typedef struct access_order {
         Rq__AccessChange change;
         char token[TOKEN_TEXT_SIZE + 1]; /* of access_order_add_token() */
         uint64_t date_us;                /* of the request */
+        uint32_t feature_level;
         char *effect;                    /* a JSON object with what it adds and removes; NULL: not described */
         bool lacks_memory;
         char problem[FAILURE_TEXT_BYTES]; /* the text of a 400; empty: none */

@@ -2,7 +2,7 @@
 import { h, fill } from "./base/dom.js";
 import { checkDatabaseName, databaseName } from "./base/database.js";
 import { ApiError, json } from "./base/api.js";
-import { databaseSelector, openGrantedDatabase, rememberForLogin, resumeAfterLogin } from "./base/database_selector.js";
+import { databaseSelector, leaveBaseUrl, openGrantedDatabase, rememberForLogin, resumeAfterLogin } from "./base/database_selector.js";
 import { poll } from "./base/poll.js";
 import { grantedDatabases, may, openSession, session } from "./base/session.js";
 import { sqlPage } from "./sql/page.js";
@@ -81,7 +81,7 @@ function keepOut(event) {
 
 async function start() {
   const state = h("span.state", { role: "status" }), notice = h("div.notice", { role: "alert", hidden: true });
-  if (resumeAfterLogin()) return;
+  if (leaveBaseUrl() || resumeAfterLogin()) return;
   checkDatabaseName();
   await openSession();
   if (openGrantedDatabase()) return;

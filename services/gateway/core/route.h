@@ -24,6 +24,9 @@ typedef enum rule_kind {
 /* What a user of the access catalog needs. The store checks statements against its rights. */
 typedef struct route_rule {
         uint8_t kind;
+        /* With RULE_CLUSTER: a grant replaces the permissions. It must be in the database that the request names, if it
+         * names one. The endpoint must check permit_is_tenant(), and show such a user nothing of other databases. */
+        bool admits_tenants;
         uint16_t privileges;  /* proto/rights.h */
         rq_permissions permissions;
 } route_rule;

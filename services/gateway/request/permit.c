@@ -38,7 +38,12 @@ __attribute__((cold, noinline)) static bool deny_cluster(const identity *who, ro
 bool permit_check_cluster(const identity *who, route_rule rule, failure_answer *ret_refusal) {
         if (rule.kind != RULE_NOBODY && (rule.permissions == 0 || rq_permissions_cover(who->may, rule.permissions)))
                 return true;
-        return deny_cluster(who, rule, ret_refusal);
+        return (rule.admits_tenants && who->has_grants) || deny_cluster(who, rule, ret_refusal);
+}
+
+bool permit_is_tenant(const exchange *ex) {
+        return ex->rule.admits_tenants && ex->identity != NULL &&
+               !rq_permissions_cover(ex->identity->may, ex->rule.permissions);
 }
 
 void permit_admit(exchange *ex, const access_answer *answer, rq_bytes user, route_rule rule) {
@@ -110,7 +115,9 @@ bool permit_check(exchange *ex, uint64_t now_us, failure_answer *ret_refusal) {
                 return true;
         if (!update_rights(ex))
                 return refuse(503, ERROR_OVERLOADED, FAILURE_BUSY_TEXT, ret_refusal);
-        return ex->rule.kind != RULE_DATABASE || check_database(ex, ret_refusal);
+        if (ex->rule.kind != RULE_DATABASE && !(permit_is_tenant(ex) && ex->params.database_name.size > 0))
+                return true;
+        return check_database(ex, ret_refusal);
 }
 
 bool permit_enter_database(exchange *ex, const char *name, failure_answer *ret_refusal) {

@@ -8,6 +8,9 @@
 /* Whether the identity has the rule's cluster permissions. If not, *ret_refusal names what it lacks. */
 bool permit_check_cluster(const identity *who, route_rule rule, failure_answer *ret_refusal);
 
+/* Whether the request was admitted only because of route_rule.admits_tenants. */
+bool permit_is_tenant(const exchange *ex);
+
 /* Records a granted answer in the exchange. user: the name, if it is a user of the file. */
 void permit_admit(exchange *ex, const access_answer *answer, rq_bytes user, route_rule rule);
 

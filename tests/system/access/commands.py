@@ -16,7 +16,7 @@ from access.management import is_admitted, key_pair, raw_key
 from cluster_nodes import processes, signal_all
 from operating.guide import Reader, blocks
 
-TOKEN = r"rq_[0-9a-f]{16}_[0-9a-f]{64}"
+TOKEN = r"rq_[0-9a-f]{16}_[0-9A-Za-z]{22}"
 
 
 class Terminal:

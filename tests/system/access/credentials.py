@@ -31,8 +31,10 @@ def passwords_and_tokens(c):
     admin.user("bob", "alice", password="bob's password")
     admin.user(ADMIN, "alice", password="of the catalog")
     token, wrong = alice.token, alice.token[:-1] + "01"[alice.token[-1] == "0"]
+    c.check(len(basic("x" * 14, token)) <= len("Basic ") + 76, "pyrqlite would break the header's line")
     for header, expected in ((bearer(token), 200), ("bearer  " + token, 200), (basic("alice", token), 200), (basic("bob", "bob's password"), 200),
                              (basic("bob", "bob's password").replace("Basic", "Bearer"), 200), (basic("bob", token), 401), (basic("alice", ""), 401),
+                             (basic("", token), 200), (basic("", wrong), 401), (basic("", "bob's password"), 401),
                              (bearer(wrong), 401), (bearer(token + "0"), 401), (bearer(token.upper()), 401), (basic("bob", "wrong"), 401),
                              (basic("nobody", "bob's password"), 401), ("Basic " + token, 401), (bearer("a.b.c"), 401), (None, 401),
                              (basic(ADMIN, "of the catalog"), 401)):

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from access import streams
-from access.harness import ADMIN, ADMIN_PASSWORD, FILE_USERS, Caller, add_node, basic, grant, started
+from access.harness import ADMIN, ADMIN_PASSWORD, FILE_USERS, Caller, add_node, basic, grant, started, tool
 from cluster_nodes import processes, signal_all, wait_for
 
 ID = "00000000-0000-4000-8000-000000000000"
@@ -55,13 +55,13 @@ DOORS = [
     ("namespaces", "POST", "/v1/namespaces/other/create", {}, "all"),
     ("remove", "DELETE", "/remove", {"id": "nobody"}, "remove"), ("promote", "POST", "/promote", {"id": "nobody"}, "promote"),
     ("demote", "POST", "/demote", {"id": "nobody"}, "demote"),
-    ("status", "GET", "/status", None, "status"), ("nodes", "GET", "/nodes", None, "status"), ("readyz", "GET", "/readyz", None, "ready"),
+    ("status", "GET", "/status?key=store.raft", None, "status"), ("nodes", "GET", "/nodes", None, ANYBODY), ("readyz", "GET", "/readyz", None, "ready"),
     ("clock_reset", "POST", "/clock/reset", None, "all"), ("clock_confirm", "POST", "/clock/confirm", None, "all"),
     ("snapshot", "POST", "/snapshot", None, "snapshot"), ("reap", "POST", "/reap", None, "snapshot"),
     ("leader", "GET", "/leader", None, "leader-ops"), ("stepdown", "POST", "/leader", b"{", "leader-ops"), ("drain", "DELETE", "/drain", None, "leader-ops"),
     ("comparison", "GET", "/consistency", None, "status"), ("compare", "POST", "/consistency", None, "status snapshot"),
     ("requests", "GET", "/requests", None, "all"), ("licenses", "GET", "/licenses", None, "status"), ("vars", "GET", "/debug/vars", None, "status"),
-    ("metrics", "GET", "/metrics", None, "status"), ("console", "GET", "/console/", None, "ui"), ("console_rights", "GET", "/console/rights", None, "ui"),
+    ("metrics", "GET", "/metrics", None, "status"), ("console", "GET", "/console/", None, ANYBODY), ("console_rights", "GET", "/console/rights", None, ANYBODY),
     ("embedded_info", "GET", "/info", None, ANYBODY), ("embedded_export", "GET", "/export/1", None, ANYBODY),
     ("access_me", "GET", "/access/me", None, ANYBODY), ("access_check", "GET", "/access/check", None, "access"),
     *[("access_read", "GET", "/access" + path, None, "access") for path in ("", "/users", "/export")],
@@ -69,7 +69,7 @@ DOORS = [
     ("requests", "DELETE", "/requests/1", None, "all"), ("database_change", "DELETE", "/databases/absent", None, "all"),
     ("load", "POST", "/db/load?fmt=csv&table=t", b"x\n1\n", "load"), ("load", "POST", "/db/load?fmt=json&table=t", b'[{"x":1}]', "load"),
 ]
-OPEN_ROWS = {"hrana_socket", "hrana_version", "console_bare", "server_version", "health", "root"}
+OPEN_ROWS = {"hrana_socket", "hrana_version", "console_bare", "server_version", "health", "home", "root"}
 ONLY_ADMIN = [{"username": "admin", "password": "the admin's password", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}]
 IMPLYING = {"select": {"schema", "load", "past", "branch", "backup"}, "schema": {"load"}}
 
@@ -219,6 +219,36 @@ def the_status_of_a_database_needs_select(c):
         shown = {"changes", "history", "space", "foreign_keys", "db_conf", "named_database"} & set(store)
         c.check(len(shown) == 5 * sees and ("db_size" in store["sqlite3"]) == sees and "raft" in store,
                 f"{name}: {shown}, {store['sqlite3'].get('error')}")
+
+
+def an_owner_sees_no_other_tenant(c):
+    admin = started(c, users=ONLY_ADMIN)
+    for name in ("shop", "blog"):
+        admin.json("PUT", "/databases/" + name)
+    owner, nobody = admin.member("shop", grant("schema,load", "shop")), admin.member("nobody")
+    proxy = rqproxy.started(c, [admin.node], "-database", "shop")
+    for where, who, named in (("the node", owner, False), ("the base URL", owner.within("shop"), True), ("the proxy", owner.on(proxy), True)):
+        found = who.json("GET", "/status")
+        store = found["store"]
+        c.check(set(found) == {"reduced", "build", "services", "store"} and set(found["services"]) == {"links"} and store["leader"]["node_id"] == "n1"
+                and set(store) == {"node_id", "addr", "leader", "ready"} | ({"database_name"} if named else set()), f"/status at {where}: {found}")
+        node = who.json("GET", "/nodes")["n1"]
+        c.check(set(node) == {"id", "api_addr", "addr", "version", "voter", "reachable", "leader"} and node["leader"]
+                and node["api_addr"].endswith(who.node.address()), f"/nodes at {where}: {node}")
+        found = [who.request("GET", path).status for path in ("/", "/console", "/console/", "/console/?database=shop", "/console/rights", "/console/figures/0")]
+        c.check(found == [302, 301, 200, 200, 200, 403], f"the console at {where}: {found}")
+        session = who.json("GET", "/console/session")
+        c.check(session["user"] == "shop" and not session["may"]["status"] and session.get("database") == ("shop" if who.node is proxy else None),
+                f"the console's session at {where}: {session}")
+    for who, path in (*itertools.product([nobody], ("/status", "/nodes", "/console/")), *itertools.product([owner.within("blog")], ("/status", "/nodes")),
+                      *itertools.product([owner], ("/status?key=store.all_databases", "/metrics", "/debug/vars"))):
+        c.check(refusal(who.request("GET", path)) == (403, "SQLITE_AUTH"), f"{who.base}{path} was not refused")
+    with open(os.path.join(admin.node.work_dir, "rows.csv"), "w") as f:
+        f.write("x\n1\n")
+    done = tool(c, admin.node, "rqsql", "--database", "shop", ".import rows.csv t", env={"RQSQL_TOKEN": owner.token})
+    c.check(done.returncode == 0 and owner.within("shop").rows("SELECT count(*) FROM t") == [(1,)], f".import: {done.stderr}")
+    done = tool(c, admin.node, "rqctl", "status", env={"RQSQL_TOKEN": owner.token})
+    c.check(done.returncode != 0 and "permission status" in done.stdout + done.stderr, f"rqctl status: {done.stdout} {done.stderr}")
 
 
 def changes(c):
@@ -494,6 +524,7 @@ def every_change_is_logged(c):
 
 
 TESTS = [every_route, statements, statements_through_the_proxy, statistics_are_not_public, the_status_of_a_database_needs_select, changes,
+         an_owner_sees_no_other_tenant,
          a_revocation_while_the_proxy_resumes_a_stream, changes_of_the_schema_and_of_virtual_tables, ownership, downloads, audit,
          owners_through_the_proxy, shared_connections, monitoring_shows_no_rows, a_proxied_download_is_cut,
          a_flood_of_denials_hides_no_other, every_change_is_logged]

@@ -53,7 +53,7 @@ def objects(c):
     c.check(admin.json("GET", "/access/users") == {"users": [{"name": "al@example.org", "roles": ["app"], "has_password": True}]}, "an escaped name")
     made = admin.json("POST", "/access/tokens", {"user": "al@example.org", "expires": "2099-01-31T12:00:00+01:00", "comment": "ci"})
     token = made.pop("token")
-    c.check(re.fullmatch("rq_%s_[0-9a-f]{64}" % made["id"], token) and made["expires"] == "2099-01-31T11:00:00Z" and made.pop("index") > 0, made)
+    c.check(re.fullmatch("rq_%s_[0-9A-Za-z]{22}" % made["id"], token) and made["expires"] == "2099-01-31T11:00:00Z" and made.pop("index") > 0, made)
     c.check(admin.json("GET", "/access/users/al@example.org/tokens") == admin.json("GET", "/access/tokens") == {"tokens": [made]}, "the list has no secret")
     by_password, by_token = admin.using(basic("al@example.org", PASSWORD)), admin.using(bearer(token))
     for al in (by_password, by_token):

@@ -178,6 +178,7 @@ SERVED = {
     "history": (NEITHER, switch("/db/history")),
     "forget": (NEITHER, plain("POST", "/db/history/forget")),
     "access_me": (NEITHER, plain("GET", "/access/me")),
+    "console_rights": (NEITHER, plain("GET", "/console/rights")),
     "changes_switch": (NEITHER, switch("/db/changes")),
     "changes": (READS, lambda b: b.ask("GET", "/db/changes?once&from=%d" % touched(b))),
     "foreign_keys": (NEITHER, plain("GET", "/db/foreign-keys")),
@@ -213,8 +214,8 @@ SERVED = {
     "leader": (NEITHER, plain("GET", "/leader")),
 }
 PATH_ENDS = {"session_end": "/1", "branch_changes": "0" * 36 + "/changes", "branch_apply": "0" * 36 + "/apply", "branch_end": "0" * 36}
-# They say which protocols the server speaks, before any database is looked up.
-CONSTANT = {"health", "hrana_version", "server_version", "embedded_info", "embedded_export"}
+# They serve the console or say which protocols the server speaks, before any database is looked up.
+CONSTANT = {"health", "hrana_version", "server_version", "embedded_info", "embedded_export", "home", "console_bare", "console"}
 # With the header they are served, since their paths name their databases.
 CATALOG = {"database_list", "database_show", "database_change", "namespaces"}
 

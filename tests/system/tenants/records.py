@@ -163,10 +163,11 @@ def records_say_what_was_acted_on(c: cases.Case) -> None:
         records(admin, f"shop requested {method} /databases/shop{shown}: status {status}", "RQ_DATABASE=shop", f"RQ_TOKEN_ID={shop.token_id}")
     admin.request("PUT", "/databases/shop/size-limit", {"size_limit": 0})
     admin.request("PUT", "/db/changes")
-    admin.request("DELETE", "/access/tokens/" + tenant(admin, "blog").token)
+    token = tenant(admin, "blog").token
+    admin.request("DELETE", "/access/tokens/" + token)
     records(admin, "admin requested PUT /databases/shop/size-limit", "RQ_DATABASE=shop")
     records(admin, "admin requested PUT /db/changes", "RQ_DATABASE=default")
-    c.check(not re.search("[0-9a-f]{64}", records(admin, "requested DELETE /access/tokens/")[0]), "the log has a token's secret")
+    c.check(token.split("_")[2] not in records(admin, "requested DELETE /access/tokens/")[0], "the log has a token's secret")
 
     admin.within("shop").sql("CREATE TABLE cards(x)", "CREATE TABLE keys(x)")
     sam = admin.member("sam", grant("select,insert", "shop", "t"), grant("select", "blog")).within("shop")

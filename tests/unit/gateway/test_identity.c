@@ -65,7 +65,8 @@ static int set_up(void **state) {
         char text[TOKEN_TEXT_SIZE + 1];
         bench *b = *state = calloc(1, sizeof *b);
         assert_non_null(b);
-        assert_int_equal(token_text_new(text, &b->token), RQ_OK);
+        assert_int_equal(token_text_new(SHORT_TOKENS_LEVEL - 1, text, &b->token), RQ_OK);
+        assert_int_equal(strspn(text + 20, "0123456789abcdef"), 64); /* as version 0.5 requires */
         b->copy.staleness_us = 10 * SECOND_US;
         identities_init(&b->all, &b->copy);
         return 0;

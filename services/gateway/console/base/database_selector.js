@@ -2,7 +2,7 @@
 import { h, fill } from "./dom.js";
 import { json } from "./api.js";
 import { databaseName, searchFor } from "./database.js";
-import { grantedDatabases, may } from "./session.js";
+import { grantedDatabases, may, session } from "./session.js";
 
 const BEFORE_LOGIN = "rq.login.database";
 
@@ -21,15 +21,27 @@ export function databaseSelector() {
     select.hidden = names.size === 1 && current === "default";
   };
   offer(granted ?? []);
-  if (granted === null && may("query")) json("/databases?level=none").then(({ databases }) => offer(databases.map((/** @type {any} */ d) => d.name)), () => {});
+  if (session.database) fill(select, h("option", { value: current }, current));
+  else if (granted === null && may("query")) json("/databases?level=none").then(({ databases }) => offer(databases.map((/** @type {any} */ d) => d.name)), () => {});
   return select;
 }
 
-/** Sends a user without grants on the default database to another one. Returns whether the page is being replaced. */
+/** Goes from /databases/NAME/console/ to the console's own URL for that database. Returns whether the page is being replaced. */
+export function leaveBaseUrl() {
+  const found = /^(.*)\/databases\/([^/]+)\/+console\/$/.exec(window.location.pathname);
+  if (found) window.location.replace(`${window.location.origin}${found[1]}/console/${searchFor(found[2])}${window.location.hash}`);
+  return found !== null;
+}
+
+/**
+ * Opens the only database that this address serves, or sends a user without grants on the default database to another one.
+ * Returns whether the page is being replaced.
+ */
 export function openGrantedDatabase() {
-  const granted = grantedDatabases();
-  if (databaseName !== "" || !granted?.length || granted.includes("default")) return false;
-  window.location.replace(`${window.location.pathname}${searchFor(granted[0])}${window.location.hash}`);
+  const granted = grantedDatabases(), current = databaseName || "default";
+  const wanted = session.database ?? (current === "default" && granted?.length && !granted.includes(current) ? granted[0] : current);
+  if (wanted === current) return false;
+  window.location.replace(`${window.location.pathname}${searchFor(wanted)}${window.location.hash}`);
   return true;
 }
 

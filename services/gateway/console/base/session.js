@@ -11,7 +11,7 @@ import { sameName } from "../sql/scan.js";
 
 const WRITES = ["insert", "update", "delete"];
 
-/** @type {{node: string, version: string, users: boolean, pending: boolean, user?: string, may: Record<string, boolean>}} */
+/** @type {{node: string, version: string, users: boolean, pending: boolean, user?: string, database?: string, may: Record<string, boolean>}} */
 export const session = { node: "", version: "", users: false, pending: false, may: {} };
 
 /** @type {Grant[] | null} null: grants don't restrict this user, whose permissions apply to all databases */
