@@ -13,12 +13,17 @@
 #include "base/cleanup.h"
 
 enum { ROOM = 16 }; /* addresses that may come between two questions */
+enum { LINK_LOCAL_NET = 169 << 8 | 254 };
 
-/* Looks through the addresses of all devices. */
+static bool is_routable(const struct in_addr *address) {
+        return ntohl(address->s_addr) >> 24 != IN_LOOPBACKNET && ntohl(address->s_addr) >> 16 != LINK_LOCAL_NET;
+}
+
+/* Looks through the addresses of all devices for this one, or for any routable one if it is NULL. */
 static bool has_v4(const struct in_addr *wanted) {
         struct ifconf all = {0}; /* without room it tells how much it needs */
         RQ_CLEANUP(rq_closep) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-        if (ntohl(wanted->s_addr) >> 24 == IN_LOOPBACKNET)
+        if (wanted != NULL && ntohl(wanted->s_addr) >> 24 == IN_LOOPBACKNET)
                 return true;
         if (fd < 0 || ioctl(fd, SIOCGIFCONF, &all) != 0)
                 return false;
@@ -30,7 +35,8 @@ static bool has_v4(const struct in_addr *wanted) {
         for (size_t i = 0; i < (size_t) all.ifc_len / sizeof list[0]; i++) {
                 struct sockaddr_in one;
                 memcpy(&one, &list[i].ifr_addr, sizeof one);
-                if (one.sin_family == AF_INET && one.sin_addr.s_addr == wanted->s_addr)
+                if (one.sin_family == AF_INET &&
+                    (wanted != NULL ? one.sin_addr.s_addr == wanted->s_addr : is_routable(&one.sin_addr)))
                         return true;
         }
         return false;
@@ -62,6 +68,8 @@ bool rq_address_is_own(const struct sockaddr *address) {
         memcpy(&v4, address, sizeof v4);
         return has_v4(&v4.sin_addr);
 }
+
+bool rq_machine_has_ipv4(void) { return has_v4(NULL); }
 
 bool rq_host_is_own(const char *host) {
         const struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM,

@@ -9,7 +9,10 @@
  * it, that works for every address. False also if it can't be known. */
 bool rq_address_is_own(const struct sockaddr *address);
 
-/* The same of "10.0.0.1" or "fd00::1". False for a name. */
+/* Whether it has an IPv4 address other than a loopback or link-local one. Some IPv6-only pods have the latter. */
+bool rq_machine_has_ipv4(void);
+
+/* rq_address_is_own() of "10.0.0.1" or "fd00::1". False for a name. */
 bool rq_host_is_own(const char *host);
 
 /* Whether the kernel refuses to listen at "10.0.0.1:4002", because the machine lacks that IP address. False for a name,

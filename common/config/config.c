@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "base/own_address.h"
 #include "config/line.h"
 #include "config/values.h"
 
@@ -68,6 +69,18 @@ static rq_err rename_credentials(rq_config *config) {
         return RQ_OK;
 }
 
+/* "+:PORT" is the image's default. It stays IPv4-only wherever IPv4 exists: a firewall may not cover IPv6. */
+static rq_err choose_wildcard(rq_config *config, const char *flag) {
+        char **text = &config->values[flag_index(flag)].text, *chosen = NULL;
+        if (strncmp(*text, "+:", 2) != 0)
+                return RQ_OK;
+        if (asprintf(&chosen, "%s%s", rq_machine_has_ipv4() ? "0.0.0.0" : "", *text + 1) < 0)
+                return RQ_ENOMEM;
+        free(*text);
+        *text = chosen;
+        return RQ_OK;
+}
+
 /* Clients are told the first TCP address: they can't call a socket of this machine. */
 static void derive_http_adv_addr(rq_config *config) {
         char address[RQ_ADDRESS_BYTES_MAX];
@@ -103,6 +116,10 @@ static rq_err load(loader *l, const char *program, int argc, char **argv, rq_con
                 r = config_read_file(l);
         if (r == RQ_OK)
                 r = rename_credentials(c);
+        if (r == RQ_OK)
+                r = choose_wildcard(c, "http-addr");
+        if (r == RQ_OK)
+                r = choose_wildcard(c, "raft-addr");
         if (r == RQ_OK)
                 r = derive_folders(c, &l->problem);
         derive_http_adv_addr(c);

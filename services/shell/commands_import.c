@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/temporary.h"
 #include "commands.h"
 #include "core/first_line.h"
 #include "core/answer_tree.h"
@@ -114,8 +115,7 @@ static rq_err add_separator(session *s, import *m) {
 
 /* Its beginning is looked at first. */
 static rq_err spool_program(session *s, import *m) {
-        const char *folder = getenv("TMPDIR");
-        const int fd = asprintf(&m->spooled, "%s/rqsql-XXXXXX", folder != NULL ? folder : "/tmp") >= 0
+        const int fd = asprintf(&m->spooled, "%s/rqsql-XXXXXX", rq_temporary_directory()) >= 0
                                ? mkostemp(m->spooled, O_CLOEXEC)
                                : -1;
         FILE *to = fd >= 0 ? fdopen(fd, "w") : NULL,

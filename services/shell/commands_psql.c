@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/temporary.h"
 #include "commands.h"
 #include "input.h"
 #include "node_sql.h"
@@ -64,13 +65,12 @@ static bool let_edit(session *s, const char *path, int fd) {
 
 void command_edit(session *s, int count, char **words) {
         RQ_CLEANUP(rq_freep) char *path = NULL;
-        const char *folder = getenv("TMPDIR");
         (void) count, (void) words;
         if (!s->interactive || s->source != NULL) {
                 session_error(s, "\\e is for people at a terminal");
                 return;
         }
-        const int fd = asprintf(&path, "%s/rqsql-XXXXXX.sql", folder != NULL ? folder : "/tmp") >= 0
+        const int fd = asprintf(&path, "%s/rqsql-XXXXXX.sql", rq_temporary_directory()) >= 0
                                ? mkostemps(path, 4, O_CLOEXEC)
                                : -1;
         if (fd < 0) {

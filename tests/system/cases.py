@@ -154,7 +154,8 @@ def main(tests, make, args, skip=lambda test: None):
             print("SKIP %s: %s" % (test.__name__.replace("_", " "), why), flush=True)
             skipped += 1
             continue
-        run(test, make, args, tally)
+        with guide_form.form_of(test):
+            run(test, make, args, tally)
     unknown = [o for o in args.only if not any(o.replace(" ", "_") in t.__name__ for t in tests)]
     if unknown or not wanted:
         tally.check(False, "no such test: %s" % ", ".join(unknown))

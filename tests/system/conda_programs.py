@@ -22,7 +22,7 @@ def _find_or_install(name, package, setting, folder):
     if not found and not shutil.which("micromamba"):
         return None, "no %s, and no micromamba, which would install it (or set %s)" % (name, setting)
     if not found:
-        made = subprocess.run(["micromamba", "create", "-y", "-q", "-p", own, "-c", "conda-forge", package], capture_output=True, text=True, check=False)
+        made = subprocess.run(["micromamba", "create", "-y", "-q", "-p", own, "-c", "conda-forge", *package.split()], capture_output=True, text=True, check=False)
         found = shutil.which(name, path=os.path.join(own, "bin"))
         if not found:
             return None, "micromamba can't install %s: %s" % (name, (made.stderr.strip().splitlines() or ["no reason was said"])[-1])

@@ -8,6 +8,7 @@ the administrator elsewhere. The functions here also work without the switch.
 import argparse
 import atexit
 import base64
+import contextlib
 import functools
 import json
 import os
@@ -95,6 +96,34 @@ class Switch(argparse.Action):
         named_form.is_on = args.named = True
 
 
+def plain(test):
+    """Marks a case that is about a direct connection to a node. With the switch, it still gets plain nodes and the default database."""
+    test.is_plain = True
+    return test
+
+
+def also_plain(*tests):
+    """These cases, and with the switch each of them again on plain nodes."""
+    def copy(test):
+        def again(c):
+            test(c)
+        again.__name__ = test.__name__ + "_on_plain_nodes"
+        return plain(again)
+    return [*tests, *(map(copy, tests) if is_on() else ())]
+
+
+@contextlib.contextmanager
+def form_of(test):
+    is_suspended = is_on() and getattr(test, "is_plain", False)
+    if is_suspended:
+        Node.front_class, named_form.is_on = None, False
+    try:
+        yield
+    finally:
+        if is_suspended:
+            Node.front_class, named_form.is_on = Front, True
+
+
 def add_switch(parser):
     parser.add_argument("--guide", action=Switch, nargs=0, help="use a secure cluster, a named database, its owner's token and rq-proxy")
 
@@ -111,6 +140,11 @@ def url(server, scheme="http"):
 def token(node):
     """The owner's token, once the node has been ready. Empty without the switch."""
     return node.front.token if is_on() else ""
+
+
+def environment(node):
+    """For a program that connects as the owner."""
+    return {**os.environ, "DATABASE_USER": OWNER if is_on() else "", "DATABASE_TOKEN": token(node)}
 
 
 def administrator(node):

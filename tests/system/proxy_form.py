@@ -25,7 +25,7 @@ HIDES_NODES = "the proxy removes the nodes' URLs"
 class SplitClient(Client):
     def __init__(self, front, timeout):
         super().__init__(front.port, timeout, front.host, credentials=front.credentials)
-        self.direct = Client(front.node_port, timeout, front.host, tls=front.node_tls, credentials=front.credentials)
+        self.direct = Client(front.node_port, timeout, front.node_host, tls=front.node_tls, credentials=front.credentials)
 
     def request(self, method, target, *more, **named):
         return (self.direct if NODE_ROUTES.match(target) else super()).request(method, target, *more, **named)
@@ -38,7 +38,7 @@ class SplitClient(Client):
 class Front(Proxy):
     def __init__(self, node):
         super().__init__(node.binary, [node], node.work_dir, ["-probe-timeout", "10s"])
-        self.node_port, self.node_tls, self.node_url = node.http_port, node.tls, node.own_url()
+        self.node_host, self.node_port, self.node_tls, self.node_url = node.host, node.http_port, node.tls, node.own_url()
 
     def create_database(self, client, foreign_keys):
         return named_form.create(client, foreign_keys)

@@ -336,6 +336,7 @@ class Node:
     """
 
     front_class = None      # set by --proxy and --guide: see proxy_form.py
+    front = None
     tls = headers = credentials = None      # for its clients
     proxy_flags = ()        # what a proxy needs to reach it
 
@@ -545,7 +546,7 @@ class Node:
     # -- for people
 
     def address(self):
-        return "%s:%d" % (self.host, self.http_port)
+        return self.front.address() if self.front else "%s:%d" % (self.host, self.http_port)
 
     def own_url(self):
         """Not its proxy's."""

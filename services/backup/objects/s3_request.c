@@ -115,6 +115,7 @@ static const known_code codes[] = {
         { "RequestTimeTooSkewed", RQ_EACCES, "; set this machine's clock (NTP)" },
         { "ExpiredToken", RQ_EACCES, "; the credentials have expired" },
         { "InvalidToken", RQ_EACCES, "; the session token is wrong" },
+        { "AuthorizationHeaderMalformed", RQ_EIO, "; check \"region\"" },
         { "AccessDenied", RQ_EACCES, "; the access key lacks permission for this operation" },
         { "QuotaExceeded", RQ_ENOSPC, "" },
         { "XMinioStorageFull", RQ_ENOSPC, "" },
@@ -183,9 +184,10 @@ rq_err s3_judge(const s3_store *store, const s3_request *q, const http_exchange 
         (void) snprintf(why, sizeof why, "%s%s%s (HTTP %ld)",
                         code[0] != '\0' ? code : words_of_status(x->response.status),
                         message[0] != '\0' ? ": " : "", message, x->response.status);
+        if (!rq_http_header(&x->response.headers, "x-amz-bucket-region", region, sizeof region))
+                xml_first(xml, "Region", region, sizeof region);
         if ((x->response.status == 301 || x->response.status == 307 || x->response.status == 400) &&
-            rq_http_header(&x->response.headers, "x-amz-bucket-region", region, sizeof region) &&
-            strcmp(region, store->region) != 0) {
+            region[0] != '\0' && strcmp(region, store->region) != 0) {
                 (void) snprintf(remedy, sizeof remedy, "; the bucket is in another region: set \"region\": \"%s\"",
                                 region);
                 return complain(store, q, RQ_ECONFIG, why, remedy, problem);

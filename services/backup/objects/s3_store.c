@@ -203,13 +203,28 @@ static rq_err get(object_store *store, const char *key, object_meta *ret_meta, o
         return download_run(&d, problem);
 }
 
+/* A response to HEAD has no body. If GET is refused in the same way, its reason replaces the problem after `said`. */
+static void ask_for_reason(s3_store *store, const char *key, size_t said, rq_buf *problem) {
+        const s3_request q = { .method = "GET", .key = key, .query = "", .range = "bytes=0-0" };
+        RQ_CLEANUP(rq_buf_done) rq_buf reason = {0};
+        http_exchange x = {0};
+        if (s3_run(store, &q, &x, &reason) < 0 && x.response.status == 400 && reason.size > 0) {
+                problem->size = said;
+                (void) rq_buf_printf(problem, "%s", (const char *) reason.data);
+        }
+        http_exchange_done(&x);
+}
+
 static rq_err head(object_store *store, const char *key, object_meta *ret_meta, rq_buf *problem) {
         const s3_request q = { .method = "HEAD", .key = key, .query = "" };
+        const size_t said = problem->size;
         char version[VERSION_BYTES];
         http_exchange x = {0};
         const rq_err r = s3_run((s3_store *) store, &q, &x, problem);
         if (r >= 0)
                 read_headers(&x, ret_meta, version);
+        else if (r == RQ_EIO && x.response.status == 400)
+                ask_for_reason((s3_store *) store, key, said, problem);
         http_exchange_done(&x);
         return r;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/temporary.h"
 #include "config/backup_file.h"
 #include "config/config.h"
 #include "continuous/folder_maker.h"
@@ -336,12 +337,12 @@ static void job_done(job *j) {
 
 /* The beginning of the names of temporary files: next to the result, or in TMPDIR if the command has none. */
 static void temporary_prefix(const restore_options *o, const char *data_dir, char *prefix, size_t capacity) {
-        const char *made = o->to != NULL ? o->to : data_dir, *tmp = getenv("TMPDIR");
+        const char *made = o->to != NULL ? o->to : data_dir;
         size_t size = made != NULL ? strlen(made) : 0;
         while (size > 1 && made[size - 1] == '/')
                 size--;
         if (made == NULL)
-                (void) snprintf(prefix, capacity, "%s/rqd-verify-", tmp != NULL && tmp[0] == '/' ? tmp : "/var/tmp");
+                (void) snprintf(prefix, capacity, "%s/rqd-verify-", rq_temporary_directory());
         else
                 (void) snprintf(prefix, capacity, "%.*s.part-", (int) size, made);
 }

@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "base/duration.h"
 #include "base/edit_distance.h"
+#include "base/temporary.h"
 #include "catalog.h"
 #include "core/lineage.h"
 #include "core/query.h"
@@ -293,15 +294,13 @@ static rq_err read_user(reader *in) {
 
 static rq_err read_values(reader *in) {
         proxy_config *c = in->config;
-        const char *const *v = in->values, *temporary = getenv("TMPDIR");
+        const char *const *v = in->values;
         c->listen_tls = (rq_tls_options) { .flag_names = { "cert", "key" }, .cert_file = v[FLAG_CERT],
                                            .key_file = v[FLAG_KEY], .resumption = true };
         c->node_tls = (rq_tls_options) { .flag_names = { "node-cert", "node-key", "ca-cert" }, .only_connects = true,
                                          .cert_file = v[FLAG_NODE_CERT], .key_file = v[FLAG_NODE_KEY],
                                          .ca_file = v[FLAG_CA_CERT], .server_name = v[FLAG_SERVER_NAME] };
-        c->buffer_dir = is_given(in, FLAG_BUFFER_DIR)                 ? v[FLAG_BUFFER_DIR]
-                        : temporary != NULL && temporary[0] != '\0' ? temporary
-                                                                      : "/var/tmp";
+        c->buffer_dir = is_given(in, FLAG_BUFFER_DIR) ? v[FLAG_BUFFER_DIR] : rq_temporary_directory();
         if (is_given(in, FLAG_CERT) != is_given(in, FLAG_KEY))
                 return complain(in, "-cert and -key are both needed");
         if (is_given(in, FLAG_CLUSTER_ID) && !lineage_read_id(rq_bytes_text(v[FLAG_CLUSTER_ID]), &c->cluster_id))

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/temporary.h"
 #include "base/whole_io.h"
 #include "io/http.h"
 
@@ -21,10 +22,9 @@ static bool fail(archive_file *f, const char *what, const char *why) {
 
 /* Replaces *fd with a file that has everything which it gives. */
 static bool spool(archive_file *f, int *fd, uint8_t *chunk) {
-        static const char cannot[] = "cannot keep a temporary copy in $TMPDIR or /var/tmp: ";
-        const char *directory = getenv("TMPDIR");
+        static const char cannot[] = "cannot keep a temporary copy (set TMPDIR to another directory): ";
         char path[PATH_MAX];
-        (void) snprintf(path, sizeof path, "%s/rqctl-XXXXXX", directory != NULL && *directory ? directory : "/var/tmp");
+        (void) snprintf(path, sizeof path, "%s/rqctl-XXXXXX", rq_temporary_directory());
         RQ_CLEANUP(rq_closep) int copy = mkostemp(path, O_CLOEXEC);
         if (copy < 0 || unlink(path) < 0)
                 return fail(f, cannot, strerror(errno));

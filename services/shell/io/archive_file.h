@@ -17,7 +17,7 @@ typedef struct archive_file {
         uint64_t position;              /* and the offset in it */
 } archive_file;
 
-/* name: "-" is stdin. A pipe is first copied to an unlinked file in $TMPDIR or /var/tmp. */
+/* name: "-" is stdin. A pipe is first copied to an unlinked temporary file. */
 bool archive_file_open(archive_file *f, const char *name);
 void archive_file_done(archive_file *f);
 

@@ -8,9 +8,10 @@
 #include <unistd.h>
 #include <wchar.h>
 
+#include "base/temporary.h"
+
 FILE *pager_file(void) {
-        const char *folder = getenv("TMPDIR");
-        const int fd = open(folder != NULL ? folder : "/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+        const int fd = open(rq_temporary_directory(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
         return fd >= 0 ? fdopen(fd, "w+") : tmpfile();
 }
 

@@ -236,6 +236,9 @@ def check_faults(s):
     elsewhere = (301, [("x-amz-bucket-region", "eu-west-1")], "<Error><Code>PermanentRedirect</Code></Error>")
     proxy.faults = [Fault("PUT /backups/far", answer=elsewhere)]
     s.fails('"region": "eu-west-1"', config, "put", "far", content=b"x")
+    garage = (400, [], "<Error><Code>AuthorizationHeaderMalformed</Code><Region>garage</Region></Error>")
+    proxy.faults = [Fault("HEAD /backups/far", answer=garage), Fault("GET /backups/far", answer=garage)]
+    s.fails('"region": "garage"', config, "head", "far")
     proxy.faults = []
 
 

@@ -500,6 +500,7 @@ static void test_what_has_no_effect_is_named(void **state) {
         without_effect("-raft-log-level info -join-attempts=6 -raft-remove-shutdown=true d", "rqd",
                        "-raft-log-level, -raft-remove-shutdown");
         without_effect("-join localhost:4002 -bootstrap-expect 1 -raft-commit-timeout 7ms d", "rqd", "");
+        without_effect("-query-log stderr d", "rqd", "-query-log");
         without_effect("-raft-apply-timeout 9s d", "rq-consensus", "-raft-apply-timeout");
         without_effect("-raft-apply-timeout 9s d", "rq-gateway", "");
         refused("-raft-log-level loud d", "-raft-log-level: \"loud\" is not one of");
