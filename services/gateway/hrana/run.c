@@ -542,8 +542,8 @@ void hrana_run_start(hrana_run *run, const hrana_request *request) {
                 break;
         case HRANA_CLOSE:
                 /* A client that opens a stream for each statement of a named session closes it behind BEGIN, too. */
-                if (run->lock.named != NULL && run->is_continued)
-                        named_close_stream(&run->lock);
+                if (run->lock.named != NULL)
+                        named_close_stream(&run->lock, !run->is_continued);
                 hrana_stream_end(run->stream);
                 break;
         default:

@@ -399,9 +399,9 @@ rq_err named_suspend_stream(named_lock *lock, session *own) {
         return RQ_OK;
 }
 
-void named_close_stream(named_lock *lock) {
+void named_close_stream(named_lock *lock, bool share) {
         if (has_own_transaction(lock))
-                end_ownership(lock->named, true);
+                end_ownership(lock->named, !share);
 }
 
 void named_drop_stream(named_session *n, const session *own, bool share) {

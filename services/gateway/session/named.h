@@ -93,8 +93,8 @@ void named_unlock(named_lock *lock);
 void named_resume_stream(named_lock *lock, session *own);
 /* Call before it unlocks, if the stream stays open. Errors: RQ_ENOMEM. */
 rq_err named_suspend_stream(named_lock *lock, session *own);
-/* The stream is closed while it holds the lock: rolls back its transaction, but never a shared one. */
-void named_close_stream(named_lock *lock);
+/* The stream is closed while it holds the lock: as named_drop_stream(). */
+void named_close_stream(named_lock *lock, bool share);
 /* The stream ends without the lock. A transaction that it owns is rolled back, or becomes shared if `share` is set. */
 void named_drop_stream(named_session *n, const session *own, bool share);
 

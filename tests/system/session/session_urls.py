@@ -99,6 +99,17 @@ def transactions(c):
     c.check(url.run("SELECT count(*) FROM t", "ROLLBACK")[0] == [[4]], "a stream that its client went on with, and closed, leaves its transaction open")
 
 
+def a_stream_for_each_statement(c):
+    """As execute() of @libsql/client over a WebSocket: the transaction outlives the stream that began it."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v)")
+    socket = Socket(node, path=Url(node).path)
+    socket.hello()
+    for ending, kept in (("ROLLBACK", []), ("COMMIT", [(1,)])):
+        said = [socket.ask(OPEN, execute(sql), {"type": "close_stream"})[1] for sql in ("BEGIN", "INSERT INTO t VALUES(1)", ending)]
+        c.check(codes(said) == [None] * 3 and query(node, "SELECT v FROM t") == kept, "%s: %s" % (ending, said))
+
+
 class SocketStream:
     """A stream on a WebSocket of its own, with the interface of Stream."""
 
@@ -311,4 +322,4 @@ def other_nodes(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((settings, queries_without_a_body, transactions, streams_own_their_transactions, owners_that_go_away, across_a_failover, refusals, turns, owners, other_nodes), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((settings, queries_without_a_body, transactions, a_stream_for_each_statement, streams_own_their_transactions, owners_that_go_away, across_a_failover, refusals, turns, owners, other_nodes), cases.Case, cases.arguments(__doc__).parse_args()))
