@@ -39,13 +39,16 @@ target_link_libraries(rq_config PUBLIC rq_base PRIVATE rq_sqlite)
 add_library(rq_database STATIC database/function_table.c database/integrity.c database/page_stream.c database/regexp.c database/uuid_functions.c)
 target_link_libraries(rq_database PUBLIC rq_base rq_sqlite PRIVATE rq_pcre2)
 
+add_library(rq_validity STATIC tls/validity.c)
+target_link_libraries(rq_validity PUBLIC rq_base PRIVATE PkgConfig::OPENSSL)
+
 add_library(rq_tls STATIC tls/tls.c tls/tls_watch.c)
-target_link_libraries(rq_tls PUBLIC rq_base rq_loop PRIVATE rq_log PkgConfig::OPENSSL)
+target_link_libraries(rq_tls PUBLIC rq_base rq_loop rq_validity PRIVATE rq_log PkgConfig::OPENSSL)
 
 add_library(rq_http STATIC http/client.c http/fields.c http/trust.c http/url.c)
-target_link_libraries(rq_http PUBLIC rq_base PRIVATE PkgConfig::CURL PkgConfig::OPENSSL Threads::Threads)
+target_link_libraries(rq_http PUBLIC rq_base rq_validity PRIVATE PkgConfig::CURL PkgConfig::OPENSSL Threads::Threads)
 
-add_library(rq_service STATIC service/service.c service/startup.c service/supervisor.c)
+add_library(rq_service STATIC service/advertised.c service/service.c service/startup.c service/supervisor.c)
 target_link_libraries(rq_service PUBLIC rq_base rq_loop rq_config PRIVATE rq_log Threads::Threads)
 if(RQ_LIBSYSTEMD)
   target_sources(rq_service PRIVATE service/supervisor_systemd.c)

@@ -93,3 +93,38 @@ bool rq_address_is_refused(const char *address) {
         freeaddrinfo(a);
         return is_refused;
 }
+
+enum { FAMILY_V4 = 1, FAMILY_V6 = 2, FAMILY_BOTH = 3 };
+
+/* Both, if it is unknown. */
+static unsigned families_of(const char *host, int flags) {
+        const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = flags };
+        struct addrinfo *list = NULL;
+        unsigned families = 0;
+        if (host[0] == '\0' || getaddrinfo(host, NULL, &hints, &list) != 0)
+                return FAMILY_BOTH;
+        for (const struct addrinfo *a = list; a != NULL; a = a->ai_next)
+                families |= a->ai_family == AF_INET6 ? FAMILY_V6 : FAMILY_V4;
+        freeaddrinfo(list);
+        return families;
+}
+
+bool rq_address_misses_family(const char *kind, const char *listened, const char *advertised,
+                              rq_family_finding *ret_finding) {
+        char address[RQ_ADDRESS_BYTES_MAX], host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX], other[RQ_PORT_BYTES_MAX];
+        unsigned open = 0;
+        for (size_t at = 0; rq_address_next(listened, &at, address);)
+                if (rq_address_split(address, host, port) >= 0)
+                        open |= families_of(host, AI_NUMERICHOST);
+        if (open == 0 || open == FAMILY_BOTH || rq_address_split(advertised, host, other) < 0 ||
+            (families_of(host, 0) & open) != 0)
+                return false;
+        const char *has = open == FAMILY_V4 ? "IPv4" : "IPv6", *lacks = open == FAMILY_V4 ? "IPv6" : "IPv4";
+        (void) snprintf(ret_finding->cause, sizeof ret_finding->cause,
+                        "-%s-adv-addr %s resolves only to %s, but -%s-addr %.100s listens only on %s", kind, advertised,
+                        lacks, kind, listened, has);
+        (void) snprintf(ret_finding->remedy, sizeof ret_finding->remedy,
+                        "set -%s-addr to an %s address, or to :%s for all addresses, and restart the node", kind, lacks,
+                        port);
+        return true;
+}

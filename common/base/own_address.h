@@ -19,4 +19,10 @@ bool rq_host_is_own(const char *host);
  * and if it can't be known. */
 bool rq_address_is_refused(const char *address);
 
+/* Whether the advertised address is only IPv6 and the list of listened addresses only IPv4, or the reverse. kind:
+ * "http" or "raft", for the flags in the texts. Blocks while it resolves the advertised name. */
+typedef struct rq_family_finding { char cause[512], remedy[128]; } rq_family_finding;
+bool rq_address_misses_family(const char *kind, const char *listened, const char *advertised,
+                              rq_family_finding *ret_finding);
+
 #endif

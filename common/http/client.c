@@ -1,12 +1,17 @@
 #include "http/client.h"
 
 #include <curl/curl.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/cleanup.h"
 #include "http/trust.h"
 #include "http/url.h"
+#include "tls/validity.h"
 
 enum { BUFFER_BYTES = 256 * 1024, HEADER_BYTES_MAX = 300 * 1024, POLL_MS = 1000 };
 
@@ -14,7 +19,9 @@ struct rq_http {
         CURL *curl;
         CURLM *multi; /* only if there is a flag `canceled`: it lets another thread interrupt the wait */
         const atomic_bool *canceled;
+        bool trusts_environment;
         char message[CURL_ERROR_SIZE];
+        char dates[RQ_HTTP_MESSAGE_BYTES]; /* why the server's certificate is out of date, or "" */
 };
 
 typedef struct transfer {
@@ -139,9 +146,31 @@ static void set_text(CURL *curl, CURLoption option, const char *text) {
                 (void) curl_easy_setopt(curl, option, text);
 }
 
-static void set_tls(CURL *curl, const rq_http_tls *tls) {
-        if (!is_given(tls->ca_file) && !is_given(tls->ca_path))
+/* OpenSSL's own verification. libcurl's message would lack the date, and not tell a CA from the server. */
+static int on_verify(X509_STORE_CTX *store, void *arg) {
+        rq_http *http = arg;
+        const int result = X509_verify_cert(store);
+        if (result <= 0)
+                (void) validity_explain(store, "renew it on the server", http->dates, sizeof http->dates);
+        return result;
+}
+
+static CURLcode on_tls_context(CURL *curl, void *context, void *arg) {
+        const rq_http *http = arg;
+        (void) curl;
+        if (http->trusts_environment)
+                rq_trust_add_directories(context);
+        SSL_CTX_set_cert_verify_callback(context, on_verify, arg);
+        return CURLE_OK;
+}
+
+static void set_tls(rq_http *http, const rq_http_tls *tls) {
+        CURL *curl = http->curl;
+        http->trusts_environment = !is_given(tls->ca_file) && !is_given(tls->ca_path);
+        if (http->trusts_environment)
                 rq_trust_environment(curl);
+        (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_tls_context);
+        (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, http);
         set_text(curl, CURLOPT_CAINFO, tls->ca_file);
         set_text(curl, CURLOPT_CAPATH, tls->ca_path);
         set_text(curl, CURLOPT_SSLCERT, tls->cert_file);
@@ -166,7 +195,7 @@ static void set_connection(transfer *t) {
         if (request->direct)
                 (void) curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
         set_text(curl, CURLOPT_UNIX_SOCKET_PATH, request->unix_socket);
-        set_tls(curl, &request->tls);
+        set_tls(t->http, &request->tls);
         if (request->on_progress != NULL) {
                 (void) curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
                 (void) curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
@@ -295,8 +324,11 @@ static rq_http_result report(rq_http *http, CURLcode code, rq_http_response *res
         long error = 0;
         if (code == CURLE_OK)
                 return RQ_HTTP_OK;
+        response->is_out_of_date = code == CURLE_PEER_FAILED_VERIFICATION && http->dates[0] != '\0';
         (void) snprintf(response->message, sizeof response->message, "%s",
-                        http->message[0] != '\0' ? http->message : curl_easy_strerror(code));
+                        response->is_out_of_date   ? http->dates
+                        : http->message[0] != '\0' ? http->message
+                                                   : curl_easy_strerror(code));
         http->message[0] = '\0';
         /* The alerts of TLS 1.3 and 1.2, for which libcurl has no code. The first arrives after the request is sent. */
         response->wants_certificate = strstr(response->message, "certificate required") != NULL ||
@@ -305,6 +337,26 @@ static rq_http_result report(rq_http *http, CURLcode code, rq_http_response *res
                 (void) curl_easy_getinfo(http->curl, CURLINFO_OS_ERRNO, &error);
         response->connect_errno = (int) error;
         return result_of(code);
+}
+
+/* A server's alert has no date. With TLS 1.3, the connection may even break before the alert is read. */
+static void explain_client_certificate(const char *path, rq_http_response *response) {
+        BIO *file = BIO_new_file(path, "r");
+        X509 *cert = file != NULL ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
+        const int64_t now_s = time(NULL);
+        char state[VALIDITY_TEXT_BYTES];
+        if (cert != NULL && !validity_covers(validity_of(cert), now_s)) {
+                response->is_out_of_date = true;
+                response->wants_certificate |= strstr(response->message, "alert certificate expired") != NULL ||
+                                               strstr(response->message, "alert bad certificate") != NULL;
+                (void) snprintf(response->message, sizeof response->message,
+                                "the connection failed, and the client certificate %.100s %s: %s", path,
+                                validity_text(validity_of(cert), now_s, state),
+                                now_s < validity_of(cert).from_s ? VALIDITY_CLOCK_REMEDY : "replace it");
+        }
+        X509_free(cert);
+        (void) BIO_free(file);
+        ERR_clear_error();
 }
 
 static CURLcode perform_cancelable(const rq_http *http) {
@@ -326,7 +378,7 @@ static rq_err begin(transfer *t) {
         rq_http_response *response = t->response;
         *response = (rq_http_response) { .headers = response->headers, .body = response->body };
         response->headers.size = response->body.size = 0;
-        t->http->message[0] = '\0';
+        t->http->message[0] = t->http->dates[0] = '\0';
         curl_easy_reset(t->http->curl);
         set_connection(t);
         if (append_text(&response->headers, "", 0) != RQ_HTTP_OK || append_text(&response->body, "", 0) != RQ_HTTP_OK)
@@ -352,6 +404,9 @@ static rq_http_result send_once(rq_http *http, const rq_http_request *request, r
         (void) curl_easy_getinfo(http->curl, CURLINFO_RETRY_AFTER, &retry_after_s);
         response->retry_after_s = retry_after_s > 0 ? (uint64_t) retry_after_s : 0;
         const rq_http_result result = report(http, code, response);
+        if ((result == RQ_HTTP_NO_HANDSHAKE || result == RQ_HTTP_BROKEN) && response->status == 0 &&
+            is_given(request->tls.cert_file))
+                explain_client_certificate(request->tls.cert_file, response);
         return t.aborted != RQ_HTTP_OK ? t.aborted : result;
 }
 

@@ -47,6 +47,7 @@ typedef struct rq_http_response {
         rq_err error;                        /* RQ_HTTP_LOCAL_ERROR: from on_body, or from reading the upload */
         int connect_errno;                   /* RQ_HTTP_NO_CONNECTION; 0: unknown */
         bool wants_certificate;              /* the server demands a client certificate, or another one */
+        bool is_out_of_date;                 /* a certificate has expired or is not valid yet: see message */
 } rq_http_response;
 
 typedef struct rq_http_progress {

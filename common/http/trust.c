@@ -28,10 +28,8 @@ static void add_folder(X509_STORE *store, const char *path) {
 }
 
 /* libcurl's own way to name a folder wants the links in it that "openssl rehash" makes. */
-static CURLcode add_folders(CURL *curl, void *context, void *arg) {
+void rq_trust_add_directories(SSL_CTX *context) {
         char path[4096];
-        (void) curl;
-        (void) arg;
         for (const char *at = variable("SSL_CERT_DIR"); at != NULL && *at != '\0';) {
                 const size_t size = strcspn(at, ":");
                 if (size > 0 && size < sizeof path) {
@@ -40,15 +38,12 @@ static CURLcode add_folders(CURL *curl, void *context, void *arg) {
                 }
                 at += size + (at[size] == ':');
         }
-        return CURLE_OK;
 }
 
 void rq_trust_environment(CURL *curl) {
         const char *file = variable("SSL_CERT_FILE");
         if (file != NULL)
                 (void) curl_easy_setopt(curl, CURLOPT_CAINFO, file);
-        if (variable("SSL_CERT_DIR") == NULL)
-                return;
-        (void) curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-        (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, add_folders);
+        if (variable("SSL_CERT_DIR") != NULL)
+                (void) curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 }

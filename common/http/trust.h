@@ -6,7 +6,10 @@
 
 #include <curl/curl.h>
 
-/* For a handle without a file of its own; to be called after each curl_easy_reset(). */
+struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
+
+/* For a handle without a file of its own: the first after each curl_easy_reset(), the second for each connection. */
 void rq_trust_environment(CURL *curl);
+void rq_trust_add_directories(struct ssl_ctx_st *context);
 
 #endif

@@ -13,7 +13,9 @@
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/health.h"
+#include "tls/validity.h"
 
 enum {
         FILE_BYTES_MAX      = 1024 * 1024,
@@ -45,7 +47,7 @@ struct rq_tls {
         char *files[FILES], *client_common_name, *server_name;
         bool verify_client, no_verify, resumption;
         SSL_CTX *context;
-        int64_t valid_from_s, expires_s;
+        validity dates;
         rq_buf authorities;    /* an array of rq_tls_authority */
         file_marks loaded;
         file_marks refused;    /* what was there when it couldn't be loaded */
@@ -143,17 +145,9 @@ static int no_passphrase(char *buf, int size, int writes, void *arg) {
         return -1;
 }
 
-static int64_t time_of(const ASN1_TIME *time) {
-        struct tm parts;
-        if (time == NULL || ASN1_TIME_to_tm(time, &parts) != 1)
-                return 0;
-        return (int64_t) timegm(&parts);
-}
-
 static rq_err note_authority(const rq_tls *tls, tls_file file, SSL_CTX *context, X509 *cert, rq_buf *authorities) {
-        rq_tls_authority a = { .file = tls->files[file],
-                               .valid_from_s = time_of(X509_get0_notBefore(cert)),
-                               .expires_s = time_of(X509_get0_notAfter(cert)) };
+        const validity dates = validity_of(cert);
+        rq_tls_authority a = { .file = tls->files[file], .valid_from_s = dates.from_s, .expires_s = dates.until_s };
         if (tls->files[CERT] != NULL && X509_cmp(cert, SSL_CTX_get0_certificate(context)) == 0)
                 return RQ_OK; /* ours vouches for itself */
         (void) X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, a.name, sizeof a.name);
@@ -164,8 +158,8 @@ static rq_err note_authority(const rq_tls *tls, tls_file file, SSL_CTX *context,
 }
 
 /* Loads the certificates of a file: this node's own first, then those that lead from it to a root. */
-static rq_err load_cert(const rq_tls *tls, SSL_CTX *context, int64_t *ret_valid_from_s, int64_t *ret_expires_s,
-                        rq_buf *authorities, rq_buf *problem) {
+static rq_err load_cert(const rq_tls *tls, SSL_CTX *context, validity *ret_dates, rq_buf *authorities,
+                        rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
         rq_err r = read_file(tls, CERT, &content, problem);
         if (r < 0)
@@ -176,8 +170,7 @@ static rq_err load_cert(const rq_tls *tls, SSL_CTX *context, int64_t *ret_valid_
         X509 *cert = PEM_read_bio_X509_AUX(bio, NULL, no_passphrase, NULL);
         if (cert == NULL)
                 return refuse(tls, CERT, problem, "has no certificate in PEM form");
-        *ret_valid_from_s = time_of(X509_get0_notBefore(cert));
-        *ret_expires_s = time_of(X509_get0_notAfter(cert));
+        *ret_dates = validity_of(cert);
         int ok = SSL_CTX_use_certificate(context, cert);
         X509_free(cert);
         if (ok != 1) {
@@ -280,13 +273,13 @@ static rq_err configure(const rq_tls *tls, SSL_CTX *context) {
 
 static rq_err load(rq_tls *tls, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf authorities = {0};
-        int64_t valid_from_s = 0, expires_s = 0;
+        validity dates = {0};
         SSL_CTX *context = SSL_CTX_new(TLS_method());
         if (context == NULL)
                 return RQ_ENOMEM;
         rq_err r = configure(tls, context);
         if (r >= 0 && tls->files[CERT] != NULL)
-                r = load_cert(tls, context, &valid_from_s, &expires_s, &authorities, problem);
+                r = load_cert(tls, context, &dates, &authorities, problem);
         if (r >= 0 && tls->files[KEY] != NULL)
                 r = load_key(tls, context, problem);
         if (r >= 0)
@@ -298,8 +291,7 @@ static rq_err load(rq_tls *tls, rq_buf *problem) {
         }
         SSL_CTX_free(tls->context); /* connections made with it keep it */
         tls->context = context;
-        tls->valid_from_s = valid_from_s;
-        tls->expires_s = expires_s;
+        tls->dates = dates;
         rq_buf_done(&tls->authorities);
         tls->authorities = RQ_TAKE(authorities, ((rq_buf) {0}));
         return RQ_OK;
@@ -394,6 +386,15 @@ static void common_name_of(X509 *cert, char *text, size_t size) {
                 text[0] = '\0';
 }
 
+/* Only this callback sees which certificate of the chain has failed. Its text waits for rq_tls_failure() in the
+ * thread's error queue, so that a connection needs no memory for it. */
+static int on_verify_dates(int ok, X509_STORE_CTX *store) {
+        char text[256];
+        if (ok != 1 && validity_explain(store, VALIDITY_RENEW_REMEDY, text, sizeof text))
+                ERR_raise_data(ERR_LIB_USER, 1, "%s", text);
+        return ok;
+}
+
 /* Checks the exact common name of a client, besides what OpenSSL has checked. This happens within
  * the handshake, so that the other side hears of it, too. */
 static int on_verify(int ok, X509_STORE_CTX *store) {
@@ -401,7 +402,7 @@ static int on_verify(int ok, X509_STORE_CTX *store) {
         const rq_tls *tls = SSL_get_app_data(ssl);
         char name[NAME_BYTES_MAX];
         if (ok != 1 || X509_STORE_CTX_get_error_depth(store) != 0 || tls->client_common_name == NULL)
-                return ok;
+                return on_verify_dates(ok, store);
         X509 *cert = X509_STORE_CTX_get_current_cert(store);
         common_name_of(cert, name, sizeof name);
         /* A name with a NUL in it, at which text would end, is another name. */
@@ -452,7 +453,7 @@ rq_err rq_tls_connect(rq_tls *tls, const char *host, SSL **ret_ssl) {
                 if (!is_literal(expected))
                         (void) SSL_set_tlsext_host_name(ssl, expected);
         } else {
-                SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
+                SSL_set_verify(ssl, SSL_VERIFY_PEER, on_verify_dates);
                 if (!expect_host(ssl, expected)) {
                         SSL_free(ssl);
                         ERR_clear_error();
@@ -467,6 +468,12 @@ rq_err rq_tls_connect(rq_tls *tls, const char *host, SSL **ret_ssl) {
 
 static void describe_verdict(const SSL *ssl, long verdict, char *text, size_t size) {
         const rq_tls *tls = SSL_get_app_data(ssl);
+        const char *dates = NULL;
+        for (unsigned long error; (error = ERR_get_error_all(NULL, NULL, NULL, &dates, NULL)) != 0;)
+                if (ERR_GET_LIB(error) == ERR_LIB_USER) {
+                        (void) snprintf(text, size, "%s", dates);
+                        return;
+                }
         switch (verdict) {
         case X509_V_ERR_APPLICATION_VERIFICATION:
                 (void) snprintf(text, size, "its certificate hasn't the common name \"%s\"", tls->client_common_name);
@@ -475,9 +482,6 @@ static void describe_verdict(const SSL *ssl, long verdict, char *text, size_t si
         case X509_V_ERR_IP_ADDRESS_MISMATCH:
                 (void) snprintf(text, size, "its certificate is not for the host that was expected there (subject "
                                             "alternative names)");
-                return;
-        case X509_V_ERR_CERT_HAS_EXPIRED:
-                (void) snprintf(text, size, "its certificate has expired");
                 return;
         case X509_V_ERR_INVALID_PURPOSE:
                 (void) snprintf(text, size,
@@ -501,7 +505,9 @@ static const char *known_reason(int reason) {
         case SSL_R_TLSV1_ALERT_ACCESS_DENIED:
         case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
                 return "it refuses this node's certificate, or has no cipher in common";
-        case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED: return "it says that this node's certificate has expired";
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+                return "it says that this node's certificate has expired, which is still valid here: check its clock, "
+                       "and the dates of its CA certificate";
         case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
                 return "it says that this node's certificate is not allowed for this use (extended key usage: nodes "
                        "need serverAuth and clientAuth)";
@@ -512,23 +518,34 @@ static const char *known_reason(int reason) {
         }
 }
 
+/* An alert has no date, and there is none for a certificate that is not valid yet. */
+static bool describe_own_dates(const SSL *ssl, int reason, char *text, size_t size) {
+        const X509 *own = SSL_get_certificate(ssl);
+        const int64_t now_s = (int64_t) (rq_clock_wall_us() / 1000000);
+        char state[VALIDITY_TEXT_BYTES];
+        if (own == NULL || validity_covers(validity_of(own), now_s) ||
+            (reason != SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED && reason != SSL_R_SSLV3_ALERT_BAD_CERTIFICATE))
+                return false;
+        (void) snprintf(text, size, "it says that this node's certificate %s: %s",
+                        validity_text(validity_of(own), now_s, state),
+                        now_s < validity_of(own).from_s ? VALIDITY_CLOCK_REMEDY : VALIDITY_RENEW_REMEDY);
+        return true;
+}
+
 const char *rq_tls_failure(const SSL *ssl, char *text, size_t size) {
         const unsigned long error = ERR_peek_last_error();
         const long verdict = SSL_get_verify_result(ssl);
         const char *known = known_reason(ERR_GET_REASON(error)), *reason = ERR_reason_error_string(error);
         if (ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED && verdict != X509_V_OK)
                 describe_verdict(ssl, verdict, text, size);
-        else if (known != NULL)
-                (void) snprintf(text, size, "%s", known);
-        else
-                (void) snprintf(text, size, "%s",
-                                reason != NULL ? reason : "it closed the connection during the handshake");
+        else if (!describe_own_dates(ssl, ERR_GET_REASON(error), text, size))
+                (void) snprintf(text, size, "%s", known ?: reason ?: "it closed the connection during the handshake");
         ERR_clear_error();
         return text;
 }
 
-int64_t rq_tls_valid_from_s(const rq_tls *tls) { return tls->valid_from_s; }
-int64_t rq_tls_expires_s(const rq_tls *tls) { return tls->expires_s; }
+int64_t rq_tls_valid_from_s(const rq_tls *tls) { return tls->dates.from_s; }
+int64_t rq_tls_expires_s(const rq_tls *tls) { return tls->dates.until_s; }
 const char *rq_tls_cert_file(const rq_tls *tls) { return tls->files[CERT]; }
 
 const rq_tls_authority *rq_tls_worst_authority(const rq_tls *tls, int64_t now_s) {

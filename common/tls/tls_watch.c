@@ -1,14 +1,14 @@
 #include "tls/tls_watch.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "tls/validity.h"
 
 enum {
         LOOK_INTERVAL_US   = 1000000,
@@ -16,57 +16,61 @@ enum {
         EXPIRY_INTERVAL_S  = 24 * 3600,
 };
 
+/* The last warning about a certificate's dates. */
+typedef struct warning {
+        uint64_t at_us; /* monotonic; 0: none */
+        bool was_valid;
+} warning;
+
 struct rq_tls_watch {
         rq_tls *tls;
         const char *what;
         void (*on_change)(void *arg);
         void *arg;
         rq_timer timer;
-        uint64_t expiry_told_us; /* monotonic; 0: not yet */
+        warning of_own, of_ca;
 };
-
-static const char *day_text(int64_t at_s, char text[static 32]) {
-        const time_t at = (time_t) at_s;
-        struct tm parts;
-        if (gmtime_r(&at, &parts) == NULL || strftime(text, 32, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0)
-                text[0] = '\0';
-        return text;
-}
 
 /* Says how to renew a certificate. A file that systemd hands over with LoadCredential= stays as it was
  * when the service started. */
 static const char *remedy(const rq_tls_watch *watch) {
         return strncmp(rq_tls_cert_file(watch->tls), "/run/credentials/", 17) == 0
                        ? "replace its source and restart the service"
-                       : "replace the file, it is read by itself";
+                       : VALIDITY_RENEW_REMEDY;
 }
 
-static int64_t notice_s(const rq_tls *tls) {
-        const int64_t quarter_s = (rq_tls_expires_s(tls) - rq_tls_valid_from_s(tls)) / 4;
-        return quarter_s < EXPIRY_NOTICE_S ? quarter_s : EXPIRY_NOTICE_S;
+static void warn(const rq_tls_watch *watch, const char *whose, const char *path, validity v, warning *last) {
+        const uint64_t now_us = rq_clock_mono_us();
+        const int64_t now_s = (int64_t) (rq_clock_wall_us() / 1000000), quarter_s = (v.until_s - v.from_s) / 4;
+        const bool is_valid = validity_covers(v, now_s);
+        char file[1024], state[VALIDITY_TEXT_BYTES];
+        if ((is_valid && v.until_s - now_s > (quarter_s < EXPIRY_NOTICE_S ? quarter_s : EXPIRY_NOTICE_S)) ||
+            (last->at_us != 0 && is_valid == last->was_valid &&
+             now_us - last->at_us < (uint64_t) EXPIRY_INTERVAL_S * 1000000))
+                return;
+        *last = (warning) { .at_us = now_us, .was_valid = is_valid };
+        const char *fields[] = { RQ_MSG_CERTIFICATE_EXPIRES, rq_log_field_text(file, sizeof file, RQ_FIELD_FILE, path),
+                                 NULL };
+        rq_log_write(LOG_WARNING, fields, "%s: the certificate %s%s %s%s: %s", watch->what, whose, path,
+                     validity_text(v, now_s, state), is_valid ? "" : ", so new connections that depend on it fail",
+                     now_s < v.from_s ? VALIDITY_CLOCK_REMEDY : remedy(watch));
 }
 
 static void tell_expiry(rq_tls_watch *watch) {
-        const uint64_t now_us = rq_clock_mono_us();
-        const int64_t left_s = rq_tls_expires_s(watch->tls) - (int64_t) (rq_clock_wall_us() / 1000000);
-        char file[1024], day[32];
-        const char *fields[] = { RQ_MSG_CERTIFICATE_EXPIRES,
-                                 rq_log_field_text(file, sizeof file, RQ_FIELD_FILE, rq_tls_cert_file(watch->tls)),
-                                 NULL };
-        if (left_s > notice_s(watch->tls) ||
-            (watch->expiry_told_us != 0 && now_us - watch->expiry_told_us < (uint64_t) EXPIRY_INTERVAL_S * 1000000))
+        const rq_tls *tls = watch->tls;
+        const rq_tls_authority *ca = rq_tls_worst_authority(tls, (int64_t) (rq_clock_wall_us() / 1000000));
+        char whose[sizeof ca->name + 32];
+        warn(watch, "", rq_tls_cert_file(tls), (validity) { rq_tls_valid_from_s(tls), rq_tls_expires_s(tls) },
+             &watch->of_own);
+        if (ca == NULL)
                 return;
-        watch->expiry_told_us = now_us;
-        rq_log_write(LOG_WARNING, fields,
-                     left_s > 0 ? "%s: the certificate %s ends at %s: %s"
-                                : "%s: the certificate %s has ended at %s, new connections with it are refused: %s",
-                     watch->what, rq_tls_cert_file(watch->tls), day_text(rq_tls_expires_s(watch->tls), day),
-                     remedy(watch));
+        (void) snprintf(whose, sizeof whose, "of the CA \"%s\" in ", ca->name);
+        warn(watch, whose, ca->file, (validity) { ca->valid_from_s, ca->expires_s }, &watch->of_ca);
 }
 
 static void look(rq_tls_watch *watch, bool forced) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        char file[1024], day[32];
+        char file[1024], day[VALIDITY_DATE_BYTES];
         const char *fields[] = { RQ_MSG_RELOADED,
                                  rq_log_field_text(file, sizeof file, RQ_FIELD_FILE, rq_tls_cert_file(watch->tls)),
                                  NULL };
@@ -74,8 +78,8 @@ static void look(rq_tls_watch *watch, bool forced) {
         if (r >= 0) {
                 rq_log_write(LOG_NOTICE, fields,
                              "%s: read the certificate %s anew (valid until %s); new connections use it", watch->what,
-                             rq_tls_cert_file(watch->tls), day_text(rq_tls_expires_s(watch->tls), day));
-                watch->expiry_told_us = 0;
+                             rq_tls_cert_file(watch->tls), validity_date(rq_tls_expires_s(watch->tls), day));
+                watch->of_own = watch->of_ca = (warning) {0};
                 if (watch->on_change != NULL)
                         watch->on_change(watch->arg);
         } else if (r != RQ_EAGAIN) {

@@ -14,6 +14,7 @@ _rqctl() {
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
   --access) mapfile -t COMPREPLY < <(compgen -W 'replace skip' -- "$cur") ;;
   foreign-keys) mapfile -t COMPREPLY < <(compgen -W 'check off on' -- "$cur") ;;
+  certificates) mapfile -t COMPREPLY < <(compgen -W 'renew' -- "$cur") ;;
   clock) mapfile -t COMPREPLY < <(compgen -W 'confirm reset' -- "$cur") ;;
   history) mapfile -t COMPREPLY < <(compgen -W 'forget off on' -- "$cur") ;;
   leader) mapfile -t COMPREPLY < <(compgen -W 'transfer' -- "$cur") ;;
@@ -31,7 +32,7 @@ _rqctl() {
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --role --scheme --seconds --secure --size-limit --skewed --socket
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel clock consistency database debug doctor dump foreign-keys grant history init install jwt-key leader load logs mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug doctor dump foreign-keys grant history init install jwt-key leader load logs mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
     fi ;;
   esac
 }

@@ -166,4 +166,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Put a new one in its place: the node reads it by itself."
+          description: "Replace the file, or run `rqctl certificates renew` if `rqctl init` issued it. The node reloads it automatically."

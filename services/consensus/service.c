@@ -40,6 +40,7 @@
 #include "node_state.h"
 #include "probes.h"
 #include "purge.h"
+#include "service/advertised.h"
 #include "shipping.h"
 #include "snapshot/position.h"
 #include "snapshot/snapshot_in.h"
@@ -241,7 +242,10 @@ static rq_err open_peers(consensus *c) {
         rq_err r = peers_new(&options, &c->peers);
         if (r < 0)
                 return rq_log_error(r, "Cannot prepare the connections to other nodes");
-        return c->o.config.offline ? RQ_OK : peers_listen(c->peers); /* logs */
+        if (c->o.config.offline)
+                return RQ_OK;
+        rq_advertised_check("raft", c->o.config.raft_listen_addr, c->o.config.raft_addr);
+        return peers_listen(c->peers); /* logs */
 }
 
 static rq_err open_sockets(consensus *c) {

@@ -27,6 +27,7 @@
 #include "links.h"
 #include "log/log_fields.h"
 #include "request/shares.h"
+#include "service/advertised.h"
 #include "session/idle_transactions.h"
 #include "session/named.h"
 #include "session/response_budget.h"
@@ -106,7 +107,11 @@ static rq_err open_http(gateway *gw) {
         if (r < 0)
                 return r;
         http_server_allow_credentials(gw->http, access_is_on(gw->access));
-        return http_server_listen(gw->http, &gw->config->http_place);
+        r = http_server_listen(gw->http, &gw->config->http_place);
+        const char *listened = gw->config->http_place.addresses;
+        if (r >= 0 && strstr(listened, http_server_address(gw->http)) != NULL) /* a socket unit may listen elsewhere */
+                rq_advertised_check("http", listened, gw->config->http_adv_addr);
+        return r;
 }
 
 static rq_err open_links(gateway *gw) {

@@ -224,7 +224,7 @@ def certificates(d):
     for number, machine in enumerate(d.machines, 1):
         if machine is not first:
             scp(d, first, machine, ("n%d.pem" % number, "n%d-key.pem" % number))
-        d.types(machine, put(block("docs/security.md", "Certificate rotation", "node.pem.new"), ("n1", "n%d" % number)))
+        d.types(machine, put(block("docs/security.md", "Other certificates", "node.pem.new"), ("n1", "n%d" % number)))
     deadline = time.monotonic() + 60
     while any(expiry(m) == b for m, b in zip(d.machines, before)):
         if time.monotonic() > deadline:

@@ -84,8 +84,10 @@ def it_can_be_repeated(operator, nodes, tally):
 
 
 def a_renewed_node_stays_installed(operator, nodes, tally):
-    types(operator, block("docs/security.md", "Certificate rotation", "node add") +
-          "scp cluster/n1/node.pem cluster/n1/node-key.pem 10.0.0.1:/etc/rq/credentials/consensus/")
+    said = types(operator, block("docs/security.md", "Certificates from rqctl init", "renew"))
+    tally.check(said.count("serves new certificates") == 3, f"the renewal: {said}")
+    operator.sh("cd; scp -r cluster 10.0.0.1:/tmp/")
+    tally.check("n1 serves" in nodes[0].sh("rqctl certificates renew --dir /tmp/cluster n1 && rm -r /tmp/cluster"), "a renewal on the node")
     before = fingerprint(nodes)
     said = operator.sh("cd; rqctl install --replace --yes")
     tally.check(fingerprint(nodes) == before, f"after a renewal: {said}")

@@ -1,11 +1,13 @@
 """A Hrana stream over HTTP: the state of one SQLite connection. It never resends a request; that is rq-proxy's job."""
 
 import base64
+import contextlib
 import http.client
 import json
 import selectors
 import sqlite3
 import ssl
+import time
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -19,6 +21,9 @@ ERRORS: dict[str, type[sqlite3.Error]] = {
     "SQLITE_CORRUPT": sqlite3.DatabaseError,
     "SQLITE_RANGE": sqlite3.ProgrammingError,
 }
+
+# From OpenSSL.
+ERR_CERT_NOT_YET_VALID, ERR_CERT_HAS_EXPIRED, FLAG_NO_CHECK_TIME = 9, 10, 0x200000
 
 
 def error(code: str, message: str) -> sqlite3.Error:
@@ -39,12 +44,37 @@ def tls_context(ca_file: str | None) -> ssl.SSLContext:
         raise error("SQLITE_CANTOPEN", f"cannot load the CA certificate {ca_file}: {e}. Check ca_file in OPTIONS") from e
 
 
+def explain_dates(url: str, tls: ssl.SSLContext, failure: OSError) -> str:
+    """Names the certificate whose dates have failed, and the remedy. Returns "" for any other failure."""
+    code = getattr(failure, "verify_code", None)
+    if code not in (ERR_CERT_NOT_YET_VALID, ERR_CERT_HAS_EXPIRED):
+        return ""
+    has_expired = code == ERR_CERT_HAS_EXPIRED
+    remedy = "Replace it, or run rqctl certificates renew if rqctl init issued it. " if has_expired else "Check the clocks. "
+    # Python reveals no certificate that has failed. This second handshake verifies all but the dates, and sends no request.
+    try:
+        context = ssl.create_default_context(cadata=b"".join(tls.get_ca_certs(binary_form=True)))
+        context.verify_flags |= FLAG_NO_CHECK_TIME
+        with contextlib.closing(http.client.HTTPSConnection(urlsplit(url).netloc, timeout=5, context=context)) as probe:
+            probe.connect()
+            server: Any = probe.sock.getpeercert()  # type: ignore[attr-defined]
+    except (OSError, ValueError):
+        return remedy
+    issuers: list[Any] = [ca for ca in tls.get_ca_certs() if ca["subject"] == server["issuer"]]
+    for whose, certificate in [("The server's", server), *(("The CA's", ca) for ca in issuers)]:
+        date = certificate["notAfter" if has_expired else "notBefore"]
+        if (ssl.cert_time_to_seconds(date) <= time.time()) == has_expired:
+            return f"{whose} certificate {'was valid until' if has_expired else 'is valid from'} {date}. {remedy}"
+    return remedy
+
+
 class Endpoint:
     """A keep-alive connection to one URL."""
 
     def __init__(self, url: str, timeout: float | None, tls: ssl.SSLContext | None) -> None:
         parts = urlsplit(url)
         self.url = url
+        self.tls = tls
         self.has_responded = False
         self.path = parts.path.rstrip("/") + "/v3/pipeline" + ("?" + parts.query if parts.query else "")
         self.http = (http.client.HTTPSConnection(parts.netloc, timeout=timeout, context=tls) if tls
@@ -62,7 +92,8 @@ class Endpoint:
             self.http.connect()
         except OSError as e:
             self.http.close()
-            raise error("SQLITE_CANTOPEN", f"cannot connect to rq at {self.url}: {e}. The statement was not sent") from e
+            remedy = explain_dates(self.url, self.tls, e) if self.tls else ""
+            raise error("SQLITE_CANTOPEN", f"cannot connect to rq at {self.url}: {e}. {remedy}The statement was not sent") from e
 
     def post(self, body: bytes, headers: dict[str, str]) -> tuple[int, bytes]:
         self.connect()

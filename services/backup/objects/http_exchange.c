@@ -127,7 +127,8 @@ static rq_err run_once(const http_client *client, http_exchange *x) {
         const rq_http_result result = rq_http_send(client->http, &request, &x->response);
         (void) snprintf(x->failure, sizeof x->failure, "%s%s",
                         x->gave_up ? "timed out waiting for the server" : x->response.message,
-                        result == RQ_HTTP_UNTRUSTED ? "; set \"ca_file\" to the server's CA certificate" : "");
+                        result == RQ_HTTP_UNTRUSTED && !x->response.is_out_of_date
+                                ? "; set \"ca_file\" to the server's CA certificate" : "");
         return error_of(result, x);
 }
 

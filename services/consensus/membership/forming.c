@@ -301,6 +301,10 @@ void forming_look(forming *f) {
         look_around(f, &c);
         f->count = c.members.count;
         (void) snprintf(text, sizeof text, "%u of %u nodes are there", c.members.count, f->o.expect);
+        peers_seed rejected;
+        if (unseen_find_rejected(f->o.peers, &rejected))
+                (void) snprintf(text + strlen(text), sizeof text - strlen(text), "; %s: %s", rejected.address,
+                                rejected.problem);
         /* If users are asked for, a caller's word that there is a cluster doesn't stop the founding: a
          * node that has shown no user may say what it likes. */
         const bool founded = c.cluster != NULL && (c.cluster_listed || !f->o.asks_users);

@@ -10,6 +10,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "membership/join_check.h"
+#include "membership/unseen.h"
 #include "peer/peer_link.h"
 
 enum { TEXT_BYTES_MAX = PEER_TEXT_MAX + 256, ASK_INTERVAL_US = 250000, REFUSAL_US = 5000000 };
@@ -156,6 +157,9 @@ static void on_ask(void *arg) {
         const bool there = is_one_cluster(j);
         rq_bytes credentials = {0};
         const uint64_t now_us = rq_clock_mono_us();
+        peers_seed rejected;
+        if (!there && unseen_find_rejected(j->o.peers, &rejected))
+                say(j, "%s: %s", rejected.address, rejected.problem);
         if (!there && report_http_port(j))
                 return;
         if (!there)

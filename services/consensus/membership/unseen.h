@@ -18,6 +18,9 @@ typedef struct unseen {
  * there. */
 void unseen_look(const peers *p, const char *own, uint64_t start_us, uint64_t now_us, unseen *ret_unseen);
 
+/* Finds a seed whose connection has failed on a certificate. Waiting does not help there, so status names it. */
+bool unseen_find_rejected(const peers *p, peers_seed *ret_seed);
+
 /* Whether this node can be reached at the address: it is what it advertises, or an address of this machine with the
  * same port. */
 bool unseen_is_own(const char *address, const char *own);

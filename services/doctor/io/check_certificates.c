@@ -17,6 +17,7 @@
 #include "base/health.h"
 #include "core/judge.h"
 #include "io/checks.h"
+#include "tls/validity.h"
 
 static const char check[] = "certificates";
 
@@ -27,43 +28,33 @@ static void fclosep(FILE **file) {
 static void x509_freep(X509 **x) { X509_free(*x); }
 static void pkey_freep(EVP_PKEY **key) { EVP_PKEY_free(*key); }
 
-static bool read_asn1_time(const ASN1_TIME *time, int64_t *ret_seconds) {
-        struct tm tm;
-        if (ASN1_TIME_to_tm(time, &tm) != 1)
-                return false;
-        *ret_seconds = (int64_t) timegm(&tm);
-        return true;
-}
-
 static void judge_one(findings *f, const char *flag, const char *path, const X509 *x, int64_t now) {
-        int64_t from, to, days;
-        char subject[256] = "";
+        const validity v = validity_of(x);
+        int64_t days;
+        char subject[256] = "", text[VALIDITY_TEXT_BYTES];
         (void) X509_NAME_oneline(X509_get_subject_name(x), subject, sizeof subject);
-        if (!read_asn1_time(X509_get0_notBefore(x), &from) || !read_asn1_time(X509_get0_notAfter(x), &to)) {
+        if (v.until_s == 0) {
                 (void) findings_add(f, check, CRITICAL_AS(config_invalid), "-%s %s: %s has no valid dates", flag, path,
                                     subject);
                 return;
         }
         /* Or node_certificate_expires, or authority_expires: that depends on the file and on the place in it. */
-        finding_state state = HEALTH_AS(certificate_expires, rq_health_of_certificate(now, from, to, &days));
+        finding_state state = HEALTH_AS(certificate_expires, rq_health_of_certificate(now, v.from_s, v.until_s, &days));
         finding *found;
-        if (now < from)
-                found = findings_add(f, check, state, "-%s %s: %s is not valid yet", flag, path, subject);
-        else if (now > to && (now - to) / 86400 < 2)
-                found = findings_add(f, check, state, "-%s %s: %s has expired", flag, path, subject);
-        else if (now > to)
-                found = findings_add(f, check, state, "-%s %s: %s expired %" PRId64 " days ago", flag, path,
-                                     subject, (now - to) / 86400);
+        if (now - v.until_s >= 2 * INT64_C(86400))
+                found = findings_add(f, check, state, "-%s %s: %s expired %" PRId64 " days ago, at %s", flag, path,
+                                     subject, (now - v.until_s) / 86400, validity_date(v.until_s, text));
+        else if (!validity_covers(v, now))
+                found = findings_add(f, check, state, "-%s %s: %s %s", flag, path, subject,
+                                     validity_text(v, now, text));
         else
                 found = findings_add(f, check, state, "-%s %s: %s is valid for %" PRId64 " more days", flag, path,
                                      subject, days);
         finding_value(found, "days_left", days);
-        if (now < from)
+        if (now < v.from_s)
                 finding_remedy(found, "check the clock, or install a certificate that is valid now");
         else if (state != FINDING_OK)
-                finding_remedy(found,
-                               "replace the file; the node reloads it automatically. Connections fail after it "
-                               "expires");
+                finding_remedy(found, VALIDITY_RENEW_REMEDY "; the node reloads it automatically");
 }
 
 /* All certificates of the file: a chain, or CAs. *ret_first is the caller's. */
@@ -141,19 +132,14 @@ static int64_t end_in_use(const json_t *status, bool http) {
 static void check_use(findings *f, const char *flag, const char *path, const X509 *x, int64_t in_use) {
         const int64_t now = (int64_t) (rq_clock_wall_us() / 1000000);
         struct stat st;
-        int64_t to;
-        if (x == NULL || in_use == 0 || !read_asn1_time(X509_get0_notAfter(x), &to) || to == in_use ||
-            stat(path, &st) != 0 || now - st.st_ctime < 15)
+        if (x == NULL || in_use == 0 || validity_of(x).until_s == in_use || stat(path, &st) != 0 ||
+            now - st.st_ctime < 15)
                 return;
-        char day[32] = "";
-        const time_t end = (time_t) in_use;
-        struct tm tm;
-        if (gmtime_r(&end, &tm) != NULL)
-                (void) strftime(day, sizeof day, "%Y-%m-%dT%H:%M:%SZ", &tm);
+        char day[VALIDITY_DATE_BYTES];
         finding_remedy(findings_add(f, check,
                                     in_use < now + 7 * 86400 ? CRITICAL_AS(certificate_expires) : FINDING_WARNING,
                                     "-%s %s: the node still uses another certificate, which expires at %s", flag, path,
-                                    day),
+                                    validity_date(in_use, day)),
                        "run systemctl reload rq-gateway rq-consensus (or send SIGHUP to rqd); the log shows why the "
                        "new one is rejected");
 }

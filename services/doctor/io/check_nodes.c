@@ -34,7 +34,7 @@ static json_t *get_json(findings *f, const char *check, const http_user *user, c
                                ? json_loadb((const char *) got.body.data, got.body.size, 0, NULL)
                                : NULL;
         rq_buf_done(&got.body);
-        *ret_answered = r == RQ_OK || r == RQ_EACCES || r == RQ_ECONFIG;
+        *ret_answered = r == RQ_OK || r == RQ_EACCES || r == RQ_ECONFIG || r == RQ_ETLS;
         if (r == RQ_EACCES)
                 finding_remedy(findings_add(f, check, FINDING_UNKNOWN,
                                             "%s requires a client certificate: cannot request %s", who, url),
@@ -45,6 +45,9 @@ static json_t *get_json(findings *f, const char *check, const http_user *user, c
                                             "certificate is not trusted here",
                                             who),
                                "pass --ca-cert FILE, the CA of the nodes' HTTPS certificates");
+        else if (r == RQ_ETLS)
+                finding_remedy(findings_add(f, check, FINDING_WARNING, "%s cannot be queried: %s", who, problem),
+                               HTTP_GET_DATES_REMEDY);
         else if (r == RQ_EINVAL)
                 finding_remedy(findings_add(f, check, FINDING_UNKNOWN, "%s cannot be queried: %s", who, problem),
                                HTTP_GET_FILES_REMEDY);

@@ -175,6 +175,12 @@ static void check_port(findings *f, const char *flag, const char *address, const
         }
 }
 
+static void check_family(findings *f, const char *kind, const char *listened, const char *advertised) {
+        rq_family_finding found;
+        if (rq_address_misses_family(kind, listened, advertised, &found))
+                finding_remedy(findings_add(f, "ports", FINDING_WARNING, "%s", found.cause), "%s", found.remedy);
+}
+
 void check_ports(findings *f, const rq_config *config, const own_node *own, const json_t *status) {
         char address[RQ_ADDRESS_BYTES_MAX];
         const char *http = rq_config_bool(config, "witness") ? "" : rq_config_string(config, "http-addr");
@@ -185,5 +191,8 @@ void check_ports(findings *f, const rq_config *config, const own_node *own, cons
                 if (strncmp(address, "unix:", 5) == 0)
                         check_unix(f, address + 5, own->running && !waits_for_restart(status, "http-addr"));
         check_port(f, "raft-addr", rq_config_string(config, "raft-addr"), own, status);
+        if (!own->of_unit)
+                check_family(f, "http", http, rq_config_http_adv_addr(config));
+        check_family(f, "raft", rq_config_string(config, "raft-addr"), rq_config_raft_adv_addr(config));
         check_sockets(f, config, own->running);
 }

@@ -116,7 +116,10 @@ bool check_running(findings *f, const rq_config *config, const http_user *user, 
                 return false;
         own_node_url(config, own, "/readyz?timeout=2s", url);
         rq_err r = http_get(url, own->way, user, &got, problem);
-        if (own->wants_certificate || r == RQ_EACCES) {
+        if (r == RQ_ETLS) {
+                finding_remedy(findings_add(f, check, FINDING_UNKNOWN, "this node cannot be queried: %s", problem),
+                               HTTP_GET_DATES_REMEDY);
+        } else if (own->wants_certificate || r == RQ_EACCES) {
                 finding *found = findings_add(
                         f, check, FINDING_UNKNOWN,
                         "this node requires a client certificate (-http-verify-client), so it cannot be queried");

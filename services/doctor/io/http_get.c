@@ -9,6 +9,8 @@
 #include "http/fields.h"
 
 static rq_err error_of(rq_http_result result, const rq_http_response *response, const char *ca_file) {
+        if (response->is_out_of_date)
+                return RQ_ETLS;
         if (response->wants_certificate)
                 return RQ_EACCES;
         if (result == RQ_HTTP_UNTRUSTED ||

@@ -9,6 +9,7 @@
 
 enum { HTTP_GET_MS = 3000, HTTP_GET_BYTES_MAX = 8 * 1024 * 1024, HTTP_GET_PROBLEM_BYTES = 256, HTTP_WAY_BYTES = 4096 };
 
+#define HTTP_GET_DATES_REMEDY "rqctl certificates renew replaces the certificates that rqctl init issued"
 #define HTTP_GET_FILES_REMEDY                                                                                          \
         "--ca-cert FILE: the authority of the nodes' HTTPS certificates; --client-cert FILE --client-key FILE: PEM, "  \
         "without a password"
@@ -34,7 +35,7 @@ typedef struct http_got {
  * sent that must stay secret, and their check is another one.
  * Errors: RQ_EPIPE (no answer), RQ_EACCES (it wants a certificate, or another one), RQ_ECONFIG (nobody here vouches for
  * its certificate: the password wasn't sent), RQ_EINVAL (a file of the user is no good: it wasn't asked), RQ_ETOOBIG,
- * RQ_ENOMEM; problem says why. */
+ * RQ_ETLS (a certificate has expired or is not valid yet), RQ_ENOMEM; problem says why. */
 rq_err http_get(const char *url, const char *way, const http_user *user, http_got *ret_got,
                 char problem[static HTTP_GET_PROBLEM_BYTES]);
 

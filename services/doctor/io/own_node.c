@@ -16,7 +16,8 @@ static bool answers(const rq_config *config, const http_user *user, own_node *ow
                                 rq_config_http_adv_addr(config));
                 rq_err r = http_get(url, own->way, &nobody, &got, problem);
                 own->running = r == RQ_OK && got.by_rq;
-                own->wants_certificate = r == RQ_EACCES && rq_config_bool(config, "http-verify-client");
+                own->wants_certificate = (r == RQ_EACCES || r == RQ_ETLS) &&
+                                         rq_config_bool(config, "http-verify-client");
                 rq_buf_done(&got.body);
                 if (own->wants_certificate)
                         own->running = true;

@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "compat_0_3.h"
 #include "json/json_figures.h"
+#include "tls/validity.h"
 
 enum { AWAY_US = 10 * 1000 * 1000, UNKNOWN = -1, YEARS_BEHIND_S = 1700000000 /* this was written later */ };
 #define SECOND_NS INT64_C(1000000000)
@@ -208,10 +209,10 @@ static int of_certificate(int64_t now_s, int64_t from_s, int64_t until_s, const 
         if (until_s == 0)
                 return UNKNOWN;
         const rq_health level = rq_health_of_certificate(now_s, from_s, until_s, &days);
-        if (now_s < from_s)
-                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.250s is not valid yet", whose);
-        else if (now_s >= until_s)
-                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.250s has expired", whose);
+        const validity v = { from_s, until_s };
+        if (!validity_covers(v, now_s))
+                (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.235s %s", whose,
+                                validity_text(v, now_s, (char[VALIDITY_TEXT_BYTES]) {0}));
         else
                 (void) snprintf(text, ALARM_TEXT_BYTES, "the certificate %.250s expires in %" PRId64 " %s", whose,
                                 days > 0 ? days : (until_s - now_s) / 3600, days > 0 ? "days" : "hours");
@@ -440,14 +441,14 @@ static const row rows[] = {
         { "disk_low", "a disk is nearly full", "free some space: writes fail when the disk is full", .judge = disk_low,
           .level = RQ_HEALTH_WARNING },
         { "certificate_expires", "the certificate for HTTPS expires soon",
-          "replace the certificate file; the node reloads it automatically", .judge = certificate_expires,
+          VALIDITY_RENEW_REMEDY "; the node reloads it automatically", .judge = certificate_expires,
           .level = RQ_HEALTH_WARNING },
         { "node_certificate_expires", "the certificate for connections between nodes expires soon",
-          "replace the certificate file; the node reloads it automatically", .judge = node_certificate_expires,
+          VALIDITY_RENEW_REMEDY "; the node reloads it automatically", .judge = node_certificate_expires,
           .level = RQ_HEALTH_WARNING },
         { "authority_expires", "a CA certificate expires soon",
-          "add a new CA certificate to that file on all nodes; they reload it automatically. Remove the old one when "
-          "no certificate depends on it",
+          "run rqctl certificates renew if rqctl init created the CA. Otherwise add a new CA certificate to that file "
+          "on all nodes, and remove the old one when no certificate depends on it",
           .judge = authority_expires, .level = RQ_HEALTH_WARNING },
         { "backup_failed", "the last automatic backup failed",
           "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -224,11 +225,30 @@ func (c *Client) post(ctx context.Context, url, key string, body []byte) ([]byte
 	}
 }
 
+// explainDates describes a certificate that is not valid now.
+func explainDates(certificate *x509.Certificate) error {
+	name := certificate.Subject.CommonName
+	if time.Now().Before(certificate.NotBefore) {
+		return fmt.Errorf("the certificate %q is not valid yet (valid from %s): check the clocks", name, certificate.NotBefore.Format(time.RFC3339))
+	}
+	remedy := "replace it"
+	if certificate.IsCA {
+		remedy = "restart rq-kine with a renewed -ca-cert"
+	}
+	return fmt.Errorf("the certificate %q has expired (valid until %s): %s (rqctl certificates renew, if rqctl init issued it)",
+		name, certificate.NotAfter.Format(time.RFC3339), remedy)
+}
+
 // explain adds the remedy to failures of TLS.
 func explain(err error) error {
 	var untrusted *tls.CertificateVerificationError
 	var alert *net.OpError
+	var invalid x509.CertificateInvalidError
 	switch {
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		return Refusal{explainDates(invalid.Cert)}
+	case errors.As(err, &alert) && alert.Op == "remote error" && strings.Contains(alert.Error(), "expired certificate"):
+		return Refusal{fmt.Errorf("%w (check the node's clock, and the dates of its -http-ca-cert)", err)}
 	case errors.As(err, &untrusted):
 		return Refusal{fmt.Errorf("%w (-ca-cert names the authority, and the node's certificate must have this address)", err)}
 	case errors.As(err, &tls.RecordHeaderError{}):

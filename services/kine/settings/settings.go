@@ -175,8 +175,12 @@ func clientTLS(authority, certificate, key string) (*tls.Config, error) {
 	}
 	if certificate != "" {
 		// Each connection reads the files, so a renewed certificate needs no restart.
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			pair, err := tls.LoadX509KeyPair(certificate, key)
+			// The node's alert would have no date.
+			if now := time.Now(); err == nil && request != nil && (now.Before(pair.Leaf.NotBefore) || now.After(pair.Leaf.NotAfter)) {
+				err = x509.CertificateInvalidError{Cert: pair.Leaf, Reason: x509.Expired}
+			}
 			return &pair, err
 		}
 		if _, err := config.GetClientCertificate(nil); err != nil {

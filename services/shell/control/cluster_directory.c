@@ -12,7 +12,7 @@ enum { FILE_BYTES_MAX = 64 * 1024 * 1024 };
 
 /* False: it is not a node's directory. */
 static bool read_member(const char *parent, const char *name, cluster_member *m) {
-        char witness[SETTING_BYTES];
+        char witness[SETTING_BYTES], port[RQ_PORT_BYTES_MAX], script[PATH_MAX + 16];
         (void) snprintf(m->directory, sizeof m->directory, "%s/%s", parent, name);
         if (member_setting(m->directory, "raft-adv-addr", m->raft_address)[0] == '\0')
                 (void) member_setting(m->directory, "raft-addr", m->raft_address);
@@ -20,24 +20,63 @@ static bool read_member(const char *parent, const char *name, cluster_member *m)
                 (void) member_setting(m->directory, "http-addr", m->http_address);
         (void) member_setting(m->directory, "node-id", m->id);
         m->is_witness = strspn(member_setting(m->directory, "witness", witness), "tT1") > 0;
+        m->host[0] = '\0';
+        (void) rq_address_split(m->raft_address, m->host, port);
+        (void) snprintf(script, sizeof script, "%s/install.sh", m->directory);
+        m->is_packaged = !host_is_here(m->host) || access(script, F_OK) == 0;
         return name[0] != '.' && m->raft_address[0] != '\0';
 }
 
-bool cluster_members_read(session *s, const char *directory, cluster_members *members) {
+#define WRONG_DIRECTORY "%s: %s. Run this where rqctl init ran, or pass its output directory with --dir"
+
+bool cluster_members_list(session *s, const char *directory, cluster_members *members) {
         struct dirent **entries = NULL;
         const int count = scandir(directory, &entries, NULL, alphasort);
         members->all = count > 0 ? calloc((size_t) count, sizeof *members->all) : NULL;
-        const char *problem = members->all == NULL ? strerror(errno) : "it has no members";
+        const bool ok = members->all != NULL;
+        if (!ok)
+                session_error(s, WRONG_DIRECTORY, directory, strerror(errno));
         for (int i = 0; i < count; i++) {
-                if (members->all != NULL && read_member(directory, entries[i]->d_name, &members->all[members->count]))
+                if (ok && read_member(directory, entries[i]->d_name, &members->all[members->count]))
                         members->count++;
                 free(entries[i]);
         }
         free((void *) entries);
+        return ok;
+}
+
+bool cluster_members_read(session *s, const char *directory, cluster_members *members) {
+        if (!cluster_members_list(s, directory, members))
+                return false;
         if (members->count == 0)
-                session_error(s, "%s: %s. Run this where rqctl init ran, or pass its output directory with --dir",
-                              directory, problem);
+                session_error(s, WRONG_DIRECTORY, directory, "it has no members");
+        for (size_t i = 0; i < members->count; i++)
+                if (members->all[i].host[0] == '\0') {
+                        session_error(s, "%s/rq.conf: the Raft address must be HOST:PORT", members->all[i].directory);
+                        return false;
+                }
         return members->count > 0;
+}
+
+bool cluster_member_is_named(const cluster_member *member, int count, char **names) {
+        for (int i = 0; i < count; i++)
+                if (strcmp(names[i], member->id) == 0)
+                        return true;
+        return count == 0;
+}
+
+bool cluster_members_have(session *s, const char *directory, const cluster_members *members, int count, char **names) {
+        bool ok = true;
+        for (int i = 0; i < count; i++) {
+                size_t at = 0;
+                while (at < members->count && strcmp(names[i], members->all[at].id) != 0)
+                        at++;
+                if (at == members->count)
+                        session_error(s, "%s has no node %s. To create one, run rqctl node add NODE=ADDRESS", directory,
+                                      names[i]);
+                ok &= at < members->count;
+        }
+        return ok;
 }
 
 void cluster_members_done(cluster_members *members) {

@@ -5,8 +5,11 @@
 
 #include <sys/types.h>
 
+#include "base/address.h"
 #include "control/member_settings.h"
 #include "session.h"
+
+#define CLUSTER_HAS_NO_CA "%s contains no CA: run this where rqctl init ran, or pass that directory with --dir"
 
 /* The exit codes of a node's "install.sh --check". */
 typedef enum machine_state {
@@ -20,13 +23,24 @@ typedef enum machine_state {
 typedef struct cluster_member {
         char id[SETTING_BYTES], directory[PATH_MAX];
         char http_address[SETTING_BYTES], raft_address[SETTING_BYTES]; /* as others reach it: HOST:PORT */
+        char host[RQ_HOST_BYTES_MAX]; /* of raft_address */
         bool is_witness;
+        bool is_packaged;             /* it is installed with install.sh; otherwise rqd runs it from this directory */
 } cluster_member;
 
 typedef struct cluster_members { cluster_member *all; size_t count; } cluster_members;
 
-/* Sorted by directory name. It is an error if there are none. */
+static inline bool host_is_here(const char *host) {
+        return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+}
+
+/* Sorted by directory name. For the second function, it is an error if there are none. */
+bool cluster_members_list(session *s, const char *directory, cluster_members *members);
 bool cluster_members_read(session *s, const char *directory, cluster_members *members);
+/* Whether a command's arguments select the member. Without any, they select all. */
+bool cluster_member_is_named(const cluster_member *member, int count, char **names);
+/* It is an error if a name is no member's. */
+bool cluster_members_have(session *s, const char *directory, const cluster_members *members, int count, char **names);
 void cluster_members_done(cluster_members *members);
 
 /* Names are relative to the directory descriptors. No existing file is overwritten. */

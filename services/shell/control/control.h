@@ -46,8 +46,8 @@ typedef struct control {
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         bool secure;            /* of init */
-        const char *ssh;        /* of install, or NULL */
-        uint64_t wait_us;       /* of install; 0: the default */
+        const char *ssh;        /* of install and certificates renew, or NULL */
+        uint64_t wait_us;       /* of those too; 0: the default */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
         bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
@@ -167,6 +167,8 @@ char *control_read_password(control *c);
 void control_hash_password(control *c, int count, char **words);
 /* install.c */
 void control_install(control *c, int count, char **words);
+/* renewal.c */
+void control_renew(control *c, int count, char **words);
 /* new_cluster.c */
 void control_init(control *c, int count, char **words);
 void control_add(control *c, int count, char **words);

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <time.h>
 
-#include "base/address.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "control/new_cluster.h"
@@ -15,8 +14,6 @@ enum { POLL_MS = 200, REQUEST_MS = 10000, NOTICE_MS = 10000, WAIT_DEFAULT_MS = 1
 
 typedef struct target {
         const cluster_member *node;
-        char host[RQ_HOST_BYTES_MAX];
-        bool is_remote; /* otherwise the user starts it on this machine */
         machine_state state;
 } target;
 
@@ -29,63 +26,41 @@ typedef struct installation {
 
 /* --- which nodes ----------------------------------------------------------------------- */
 
-static bool read_target(control *c, const cluster_member *node, target *t) {
+static bool can_be_installed(installation *job, const cluster_member *node) {
         RQ_CLEANUP(rq_buf_done) rq_buf script = {0};
-        char port[RQ_PORT_BYTES_MAX], path[PATH_MAX + 16];
+        session *s = &job->c->s;
+        char path[PATH_MAX + 16];
         (void) snprintf(path, sizeof path, "%s/install.sh", node->directory);
-        *t = (target) { .node = node };
-        if (rq_address_split(node->raft_address, t->host, port) < 0) {
-                session_error(&c->s, "%s/rq.conf: the Raft address must be HOST:PORT", node->directory);
+        if (!cluster_file_read(s, AT_FDCWD, path, &script))
+                return false;
+        /* Such a script ignores its arguments, and would replace a running member. */
+        if (strstr((const char *) script.data, "--check") == NULL) {
+                session_error(s, "%s is from rq 0.4 or earlier, and is not safe to repeat. Name only the nodes "
+                                 "that you added since: rqctl install NODE", path);
                 return false;
         }
-        t->is_remote = !host_is_here(t->host) || access(path, F_OK) == 0;
-        if (!t->is_remote || !cluster_file_read(&c->s, AT_FDCWD, path, &script))
-                return !t->is_remote;
-        /* Such a script ignores its arguments, and would replace a running member. */
-        if (strstr((const char *) script.data, "--check") == NULL)
-                session_error(&c->s, "%s is from rq 0.4 or earlier, and is not safe to repeat. Name only the nodes "
-                                     "that you added since: rqctl install NODE", path);
-        return !c->s.failed;
-}
-
-static bool add_target(installation *job, const cluster_member *node) {
-        target t;
-        if (!read_target(job->c, node, &t))
-                return false;
-        for (size_t i = 0; i < job->members.count && t.is_remote; i++) {
+        for (size_t i = 0; i < job->members.count; i++) {
                 const cluster_member *other = &job->members.all[i];
-                char host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX];
-                if (other != node && rq_address_split(other->raft_address, host, port) >= 0 &&
-                    strcmp(host, t.host) == 0) {
-                        session_error(&job->c->s, "%s and %s are both for %s, but a machine takes only one node. "
-                                      "Delete the wrong directory", other->directory, node->directory, t.host);
+                if (other != node && strcmp(other->host, node->host) == 0) {
+                        session_error(s, "%s and %s are both for %s, but a machine takes only one node. Delete the "
+                                      "wrong directory", other->directory, node->directory, node->host);
                         return false;
                 }
         }
-        job->targets[job->count++] = t;
         return true;
 }
 
 /* names: none for all nodes. */
 static bool choose_targets(installation *job, int count, char **names) {
-        const cluster_member *first = job->members.all, *end = first + job->members.count;
-        for (size_t at = 0; at < job->members.count; at++) {
-                const cluster_member *node = first + at;
-                bool is_chosen = count == 0;
-                for (int i = 0; i < count; i++)
-                        is_chosen |= strcmp(names[i], node->id) == 0;
-                if (is_chosen && !add_target(job, node))
+        for (size_t i = 0; i < job->members.count; i++) {
+                const cluster_member *node = &job->members.all[i];
+                if (!cluster_member_is_named(node, count, names))
+                        continue;
+                if (node->is_packaged && !can_be_installed(job, node))
                         return false;
+                job->targets[job->count++] = (target) { .node = node };
         }
-        for (int i = 0; i < count; i++) {
-                const cluster_member *node = first;
-                while (node < end && strcmp(names[i], node->id) != 0)
-                        node++;
-                if (node == end)
-                        session_error(&job->c->s, "%s has no node %s. To create one, run rqctl node add NODE=ADDRESS",
-                                      job->c->folder, names[i]);
-        }
-        return !job->c->s.failed;
+        return cluster_members_have(&job->c->s, job->c->folder, &job->members, count, names);
 }
 
 /* --- the machines ---------------------------------------------------------------------- */
@@ -95,8 +70,8 @@ static bool is_for_witness(const char *name) { return strcmp(name, ADMIN_PASSWOR
 static bool is_any(const char *name) { return name != NULL; }
 
 static int run_script(control *c, const target *t, bool (*sends)(const char *name), const char *command) {
-        return ssh_run(&c->s, &(ssh_job) { .ssh = c->ssh ?: "ssh", .host = t->host, .directory = t->node->directory,
-                                           .sends = sends, .command = command });
+        return ssh_run(&c->s, &(ssh_job) { .ssh = c->ssh ?: "ssh", .host = t->node->host,
+                                           .directory = t->node->directory, .sends = sends, .command = command });
 }
 
 /* Returns why the result of "install.sh --check" prevents the installation, or NULL. */
@@ -115,7 +90,7 @@ static const char *objection(int code, bool replaces) {
                 return replaces ? NULL : "it is a member of a cluster that was installed from other files. To keep it, "
                                          "use the directory of the original rqctl init. --replace would take its data "
                                          "out of service, so run rqctl backup --all first";
-        case SSH_FAILED: return "ssh failed. To choose a user, port or key, use ~/.ssh/config or --ssh 'ssh -l USER'";
+        case SSH_FAILED: return SSH_FAILED_TEXT;
         default: return "the check failed. The machine needs the package rq-server, and an ssh login with root or "
                         "passwordless sudo";
         }
@@ -135,13 +110,13 @@ static bool check_machines(installation *job) {
         control *c = job->c;
         for (size_t i = 0; i < job->count && !http_cancelled; i++) {
                 target *t = &job->targets[i];
-                const int code = t->is_remote ? run_script(c, t, is_for_check, "sh install.sh --check")
-                                              : MACHINE_EMPTY;
+                const int code = t->node->is_packaged ? run_script(c, t, is_for_check, "sh install.sh --check")
+                                                      : MACHINE_EMPTY;
                 const char *problem = objection(code, c->replace);
                 if (problem == NULL)
                         t->state = (machine_state) code;
                 else if (code >= 0 && !http_cancelled)
-                        session_error(&c->s, "%s (%s): %s", t->node->id, t->host, problem);
+                        session_error(&c->s, "%s (%s): %s", t->node->id, t->node->host, problem);
         }
         c->s.failed = c->s.failed || http_cancelled || !confirms_replacing_members(job);
         if (c->s.failed)
@@ -152,12 +127,12 @@ static bool check_machines(installation *job) {
 /* --replace never reaches an installed node, so repeating the whole command line keeps the cluster's data. */
 static bool install_machine(control *c, const target *t) {
         const bool is_installed = t->state == MACHINE_INSTALLED;
-        control_done(c, "%s %s on %s.", is_installed ? "Starting" : "Installing", t->node->id, t->host);
+        control_done(c, "%s %s on %s.", is_installed ? "Starting" : "Installing", t->node->id, t->node->host);
         if (run_script(c, t, is_installed ? is_for_check : t->node->is_witness ? is_for_witness : is_any,
                        t->state == MACHINE_OTHER_MEMBER ? "sh install.sh --replace" : "sh install.sh") == 0)
                 return !http_cancelled;
-        session_error(&c->s, "%s (%s): the installation %s. Run this command again to continue", t->node->id, t->host,
-                      http_cancelled ? "was interrupted" : "failed");
+        session_error(&c->s, "%s (%s): the installation %s. Run this command again to continue", t->node->id,
+                      t->node->host, http_cancelled ? "was interrupted" : "failed");
         return false;
 }
 
@@ -205,10 +180,10 @@ static bool is_ready(const installation *job, const cluster_member *node, char w
 
 static void report_timeout(control *c, const target *t, const char *why) {
         const cluster_member *n = t->node;
-        if (t->is_remote)
+        if (t->node->is_packaged)
                 session_error(&c->s, "%s is installed, but not ready: %s. All nodes must be running and reach %s, and "
                               "this machine must reach %s. See rqctl doctor and rqctl logs on %s. Then run this "
-                              "command again", n->id, why, n->raft_address, n->http_address, t->host);
+                              "command again", n->id, why, n->raft_address, n->http_address, t->node->host);
         else
                 session_error(&c->s, "%s is not ready: %s. Start every node on this machine yourself, as in: rqd "
                               "-config %s/rq.conf %s/data", n->id, why, n->directory, n->directory);
@@ -259,10 +234,10 @@ static void install(installation *job) {
         bool has_remote = false;
         for (size_t i = 0; i < job->count; i++) {
                 const target *t = &job->targets[i];
-                if (t->is_remote && !install_machine(c, t))
+                if (t->node->is_packaged && !install_machine(c, t))
                         return;
                 asked = t->node->is_witness ? asked : t->node;
-                has_remote |= t->is_remote;
+                has_remote |= t->node->is_packaged;
         }
         if (has_remote && c->s.profile.origin != PROFILE_NONE && !profile_remember(&c->s.profile))
                 session_warning(&c->s, "cannot write ~/.config/rq/installed: %s. In other directories, rqctl and rqsql "

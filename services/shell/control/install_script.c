@@ -79,8 +79,9 @@ static const char replace_node[] =
 /* A witness is trusted less than a full node, so it keeps only the user that it joins as. */
 static const char add_users[] =
         "if grep -Eq '^[[:space:]]*witness[[:space:]]*=[^#]*[tT1]' rq.conf; then\n"
-        "  printf '[%s]\\n' \"$(tr -d '\\r\\n' <users.json | grep -o '{[^{}]*\"" JOIN_USER "\"[^{}]*}')\" |\n"
-        "    install -m 0600 /dev/stdin /etc/rq/credentials/consensus/users.json\n"
+        "  joiner=$(tr -d '\\r\\n' <users.json | grep -o '{[^{}]*\"" JOIN_USER "\"[^{}]*}') || true\n"
+        "  rm -f /etc/rq/credentials/consensus/users.json\n"
+        "  (umask 077; printf '[%s]\\n' \"$joiner\" >/etc/rq/credentials/consensus/users.json)\n"
         "  rm -f /etc/rq/credentials/gateway/users.json\n"
         "  sed -i 's|gateway/users.json|consensus/users.json|' /etc/rq/rq.conf\n"
         "else\n"
@@ -96,7 +97,7 @@ static const char allow_public_peers[] =
         "if sed -En 's/^(join|raft-addr|raft-adv-addr) = //p' rq.conf | tr , '\\n' | sed 's/:[0-9]*$//; s/[][]//g' |\n"
         "  while read -r host; do\n"
         "    case $host in\n"
-        "      0.0.0.0) ;;\n"
+        "      0.0.0.0 | '') ;;\n"
         "      *:*) echo \"$host\" ;;\n"
         "      *[!0-9.]*) getent ahosts \"$host\" | cut -d' ' -f1 ;;\n"
         "      *) echo \"$host\" ;;\n"

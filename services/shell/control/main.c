@@ -49,6 +49,8 @@ static const control_task all[] = {
           .run = control_init, .least = 1, .most = -1, .group = "Cluster" },
         { "install", "[NODE...]", "install those nodes through ssh, and wait for them; safe to repeat",
           .run = control_install, .most = -1, .no_json = "its only result is the exit status" },
+        { "certificates renew", "[NODE...]", "renew the certificates of init on running nodes; safe to repeat",
+          .run = control_renew, .most = -1, .no_json = "its only result is the exit status" },
         { "node add", "NODE=ADDRESS", "create the configuration and certificates for a new node", .run = control_add,
           .least = 1, .most = 1 },
         { "node remove", "NODE", "remove a node from the cluster", .run = control_remove, .least = 1, .most = 1,
@@ -183,16 +185,20 @@ static const control_task all[] = {
         { 0 },
 };
 
+enum { OPTION_TASKS_MAX = 4 };
+
 /* Options of particular tasks. Rows with the same tasks are adjacent. */
 static const struct {
-        const char *tasks[3];
+        const char *tasks[OPTION_TASKS_MAX];
         const char *name, *help;
 } options[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
         { { "init" }, "--secure", "also create an administrator, a client profile, and users for nodes and proxies" },
-        { { "init", "install", "node add" }, "--dir DIR", "directory of the cluster's files (default: cluster)" },
-        { { "install" }, "--ssh COMMAND", "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
-        { { "install" }, "--wait TIME", "how long to wait for the nodes (default: 2m)" },
+        { { "init", "install", "node add", "certificates renew" }, "--dir DIR",
+          "directory of the cluster's files (default: cluster)" },
+        { { "install", "certificates renew" }, "--ssh COMMAND",
+          "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
+        { { "install", "certificates renew" }, "--wait TIME", "how long to wait for the nodes (default: 2m)" },
         { { "install" }, "--replace", "move aside the data of any other node on those machines" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
@@ -261,10 +267,10 @@ static void print_general_options(bool has_json, bool asks) {
         text_put_entry(stdout, "  -h, --help", "print this help");
 }
 
-static void print_option_heading(const char *const tasks[static 3]) {
+static void print_option_heading(const char *const tasks[static OPTION_TASKS_MAX]) {
         (void) printf("\nOptions for %s", tasks[0]);
-        for (size_t i = 1; i < 3 && tasks[i] != NULL; i++)
-                (void) printf("%s%s", i == 1 && tasks[2] != NULL ? ", " : " and ", tasks[i]);
+        for (size_t i = 1; i < OPTION_TASKS_MAX && tasks[i] != NULL; i++)
+                (void) printf("%s%s", i + 1 < OPTION_TASKS_MAX && tasks[i + 1] != NULL ? ", " : " and ", tasks[i]);
         (void) puts(":");
 }
 
@@ -314,9 +320,9 @@ static void print_help_of(const control_task *task) {
         (void) printf("Usage: rqctl [options] %s %s\n\n%c%s.\n\nOptions:\n", task->name, task->arguments,
                       toupper((unsigned char) help[0]), help + 1);
         for (size_t i = 0; i < OPTION_COUNT; i++)
-                if (is_same(task->name, options[i].tasks[0]) || is_same(task->name, options[i].tasks[1]) ||
-                    is_same(task->name, options[i].tasks[2]))
-                        print_option(options[i].name, options[i].help);
+                for (size_t k = 0; k < OPTION_TASKS_MAX; k++)
+                        if (is_same(task->name, options[i].tasks[k]))
+                                print_option(options[i].name, options[i].help);
         if (takes_database(task))
                 print_option("--database NAME", "use this database");
         print_general_options(task->no_json == NULL,
@@ -608,10 +614,11 @@ static const char *misplaced_option(const control *c, const control_task *task, 
                        "only to restore";
         if (c->secure && task->run != control_init)
                 return "--secure applies only to init";
-        if ((c->ssh != NULL || c->wait_us > 0) && task->run != control_install)
-                return "--ssh and --wait apply only to install";
+        if ((c->ssh != NULL || c->wait_us > 0) && task->run != control_install && task->run != control_renew)
+                return "--ssh and --wait apply only to install and certificates renew";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
-            task->run != control_init && task->run != control_add && task->run != control_install)
+            task->run != control_init && task->run != control_add && task->run != control_install &&
+            task->run != control_renew)
                 return "--dir names a directory that does not exist";
         if (c->strict && task->run != control_undo)
                 return "--strict applies only to undo";
@@ -639,7 +646,8 @@ int main(int argc, char **argv) {
         c.s = (session) { .http = { .scheme = "http", .prefix = "" }, .null_text = "", .table = "t" };
         c.s.style = (row_style) { .form = ROWS_TABLE, .null_text = c.s.null_text, .table = c.s.table };
         c.folder = PROFILE_DEFAULT_DIR;
-        if (is_same(connection_first_word(argc, argv, "jvh", flags), "install"))
+        const char *first = connection_first_word(argc, argv, "jvh", flags);
+        if (is_same(first, "install") || is_same(first, "certificates"))
                 c.s.cluster_dir = c.folder; /* no other cluster's profile applies */
         c.bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
         c.s.has_no_script = true;

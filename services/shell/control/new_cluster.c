@@ -71,9 +71,8 @@ static bool write_configuration(const new_cluster *k, const new_node *n, int fd)
                 (void) fprintf(f, "http-addr = %s\nraft-addr = %s\n", node_address(n, n->port, text),
                                node_address(n, n->port + 1, own));
         else /* a name may stand for an address that this machine sees as another one */
-                (void) fprintf(
-                        f, "http-addr = 0.0.0.0:%u\nhttp-adv-addr = %s\nraft-addr = 0.0.0.0:%u\nraft-adv-addr = %s\n",
-                        n->port, node_address(n, n->port, text), n->port + 1, node_address(n, n->port + 1, own));
+                (void) fprintf(f, "http-addr = :%u\nhttp-adv-addr = %s\nraft-addr = :%u\nraft-adv-addr = %s\n",
+                               n->port, node_address(n, n->port, text), n->port + 1, node_address(n, n->port + 1, own));
         if (k->join != NULL) {
                 (void) fprintf(f, "join = %s\n", k->join);
         } else if (k->count > 1) {
@@ -114,7 +113,8 @@ static bool certify(const new_cluster *k, const new_node *n, int fd) {
 static bool write_node(new_cluster *k, const new_node *n) {
         if (mkdirat(k->folder_fd, n->id, 0700) < 0) {
                 session_error(k->s, "%s/%s: %s%s", k->folder, n->id, strerror(errno),
-                              errno == EEXIST ? ". Choose another name, or delete it to replace that node" : "");
+                              errno == EEXIST ? ". Choose another name, or delete it to replace that node. For new "
+                                                "certificates, run rqctl certificates renew" : "");
                 return false;
         }
         RQ_CLEANUP(rq_closep) int fd = openat(k->folder_fd, n->id, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -151,8 +151,10 @@ static void say_nodes(const new_cluster *k, const char *folder) {
                 if (k->here)
                         say_command(k, "rqd -config %s/%s/rq.conf %s/%s/data &", folder, n->id, folder, n->id);
                 else
-                        say_command(k, "scp -r %s/%s root@%s: && ssh root@%s sh %s/install.sh", folder, n->id, n->host,
-                                    n->host, n->id);
+                        say_command(k, strchr(n->host, ':') != NULL
+                                               ? "scp -r %s/%s 'root@[%s]:' && ssh root@%s sh %s/install.sh"
+                                               : "scp -r %s/%s root@%s: && ssh root@%s sh %s/install.sh",
+                                    folder, n->id, n->host, n->host, n->id);
                 (void) fputs(k->s->style.form == ROWS_JSON ? "," : "", k->s->out);
         }
 }
@@ -179,8 +181,10 @@ static void say_secure_steps(const new_cluster *k, const char *folder, bool is_n
 
 static void say_next(const new_cluster *k, const char *typed_folder, bool is_new) {
         const bool json = k->s->style.form == ROWS_JSON;
-        char text[HOST_BYTES + 16], folder[SHELL_WORD_BYTES];
+        char text[HOST_BYTES + 16], folder[SHELL_WORD_BYTES], first[HOST_BYTES + 18];
         FILE *out = k->s->out;
+        const char *address = node_address(&k->nodes[0], k->nodes[0].port, text);
+        (void) snprintf(first, sizeof first, address[0] == '[' ? "'%s'" : "%s", address); /* a shell's pattern */
         (void) shell_word(typed_folder, folder);
         if (json) {
                 (void) fputs("{\"folder\":", out);
@@ -196,15 +200,14 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
         if (k->secure)
                 say_secure_steps(k, folder, is_new);
         else
-                say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder,
-                            node_address(&k->nodes[0], k->nodes[0].port, text));
+                say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder, first);
         if (json)
                 (void) fputs("]}\n", out);
         else if (is_new && !k->secure)
                 (void) fprintf(out, "\nThe cluster has no authentication: anyone who can reach it has full access. "
                                     "Use rqctl init --secure, or see -auth in rqd(8).\n"
                                     "Foreign keys are not enforced by default. To enforce them, run: rqctl -s https "
-                                    "-c %s/clients-ca.pem -H %s foreign-keys on\n", folder, text);
+                                    "-c %s/clients-ca.pem -H %s foreign-keys on\n", folder, first);
 }
 
 static bool understand(new_cluster *k, int count, char **words) {
@@ -264,12 +267,12 @@ static void write_all(new_cluster *k, const char *folder) {
 
 /* --- one more node --------------------------------------------------------------------- */
 
-/* The members are those whose folders are here. */
+/* The members are those whose directories are here. Without any, the node is the cluster's only one. */
 static bool find_members(new_cluster *k, const new_node *n) {
         RQ_CLEANUP(rq_buf_done) rq_buf join = {0};
         RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
         char own_id[SETTING_BYTES];
-        if (!cluster_members_read(k->s, k->folder, &members))
+        if (!cluster_members_list(k->s, k->folder, &members))
                 return false;
         (void) member_setting("/etc/rq", "node-id", own_id);
         for (const cluster_member *m = members.all; m < members.all + members.count; m++) {
@@ -283,10 +286,12 @@ static bool find_members(new_cluster *k, const new_node *n) {
                 if (k->like[0] == '\0' || is_this)
                         (void) snprintf(k->like, sizeof k->like, "%s", is_this ? "/etc/rq" : m->directory);
         }
-        k->join = join.size > 0 ? strndup((const char *) join.data, join.size) : NULL;
-        if (k->join == NULL)
-                session_error(k->s, "%s has no members", k->folder);
-        return k->join != NULL && list_urls(k);
+        k->join = join.size > 0 ? (char *) RQ_TAKE(join, (rq_buf) {0}).data : NULL;
+        if (members.count == 0)
+                session_warning(k->s, "%s has no other node, so %s is configured as a cluster of one. If it is running "
+                                "and only needs new certificates, do not install it: run rqctl certificates renew",
+                                k->folder, n->id);
+        return list_urls(k);
 }
 
 void control_add(control *c, int count, char **words) {
@@ -302,11 +307,11 @@ void control_add(control *c, int count, char **words) {
         else if (k.folder_fd < 0 || k.folder == NULL ||
                  authority_load(k.folder_fd, "nodes-ca.pem", "nodes-ca-key.pem", &k.nodes_ca) < 0 ||
                  authority_load(k.folder_fd, "clients-ca.pem", "clients-ca-key.pem", &k.clients_ca) < 0)
-                session_error(
-                        &c->s,
-                        "%s contains no CA: run this where rqctl init ran, or pass that directory with --dir",
-                        c->folder);
+                session_error(&c->s, CLUSTER_HAS_NO_CA, c->folder);
         else {
+                if (authority_is_due(k.nodes_ca) || authority_is_due(k.clients_ca))
+                        session_warning(&c->s, "the CA expires before the new certificates do. After installing the "
+                                               "node, run rqctl certificates renew, which also renews the CA");
                 k.here = host_is_here(k.nodes[0].host);
                 k.secure = faccessat(k.folder_fd, PROFILE_NAME, F_OK, 0) == 0;
                 if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0]) &&

@@ -31,10 +31,6 @@ typedef struct new_cluster {
         member_settings settings; /* and what the new node copies from it */
 } new_cluster;
 
-static inline bool host_is_here(const char *host) {
-        return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
-}
-
 static inline const char *node_address(const new_node *n, unsigned port, char text[static HOST_BYTES + 16]) {
         const bool v6 = strchr(n->host, ':') != NULL;
         (void) snprintf(text, HOST_BYTES + 16, "%s%s%s:%u", v6 ? "[" : "", n->host, v6 ? "]" : "", port);

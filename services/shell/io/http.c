@@ -103,6 +103,9 @@ static rq_http_request describe(transfer *t, const char *url) {
 }
 
 static const char *remedy(rq_http_result code, const rq_http_response *response, const char *text) {
+        if (response->is_out_of_date)
+                return code == RQ_HTTP_UNTRUSTED && strstr(text, "has expired") != NULL
+                               ? " (rqctl certificates renew, if rqctl init issued it)" : "";
         if (response->wants_certificate)
                 return "; the node requires a client certificate: pass --client-cert and --client-key";
         if (strstr(text, "wrong version number") != NULL || strstr(text, "packet length too long") != NULL)

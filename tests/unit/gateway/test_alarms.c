@@ -168,7 +168,7 @@ static void authorities_and_addresses(void **state) {
                "the certificate of the CA \"nodes\" in n.pem expires in 20 days");
         j = judge(consensus, NULL, NULL, (alarm_facts) { .ready = true, .authority = &expired });
         expect(&j, 1, "authority_expires", RQ_HEALTH_CRITICAL,
-               "the certificate of the CA \"clients\" in h.pem has expired");
+               "the certificate of the CA \"clients\" in h.pem has expired (valid until 2024-10-03T00:00:00Z)");
         j = judge("{\"raft\":{\"num_peers\":0,\"tls\":{\"not_for\":\"db1\"}}}", NULL, NULL,
                   (alarm_facts) { .ready = true });
         assert_true(j.raised == 1 && j.list[0].level == RQ_HEALTH_WARNING);
