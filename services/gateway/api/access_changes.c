@@ -12,6 +12,7 @@
 #include "api/access_request.h"
 #include "api/access_restore.h"
 #include "api/access_revoke.h"
+#include "api/access_tables.h"
 #include "api/access_upload.h"
 #include "auth/password_thread.h"
 #include "base/cleanup.h"
@@ -20,7 +21,7 @@
 #include "request/endpoint.h"
 #include "request/parsing.h"
 
-enum { REMOVAL_WAIT_US = 5000000, ADDITION_WAIT_US = 1000000, MEMBERS_WAIT_US = 3000000 };
+enum { REMOVAL_WAIT_US = 5000000, ADDITION_WAIT_US = 1000000, MEMBERS_WAIT_US = 3000000, TABLES_WAIT_US = 1000000 };
 
 typedef struct action action;
 
@@ -29,8 +30,11 @@ typedef struct job {
         const action *action;
         access_order *order;
         json_t *body, *response;
-        Rq__AccessOperation *user; /* waits for the hash of its password */
-        uint64_t index;
+        union {
+                Rq__AccessOperation *user; /* waits for the hash of its password */
+                uint64_t index;            /* of the catalog that was compared, then of the change */
+        };
+        table_check *tables;
         access_upload *upload;     /* NULL: the endpoint takes only small bodies */
 } job;
 
@@ -57,6 +61,7 @@ static void on_free(exchange *ex) {
         json_decref(j->response);
         (void) access_order_free(j->order);
         (void) access_upload_free(j->upload);
+        (void) table_check_free(j->tables);
 }
 
 /* --- proposing ------------------------------------------------------------------------- */
@@ -173,6 +178,62 @@ static void switch_over(exchange *ex, const char *name) {
 
 /* --- roles ----------------------------------------------------------------------------- */
 
+/* The member is absent if there are none. */
+static void warn(job *j, json_t *take_warnings) {
+        if (take_warnings == NULL || json_array_size(take_warnings) > 0)
+                j->response = document_set(j->response, "warnings", take_warnings);
+        else
+                json_decref(take_warnings);
+}
+
+/* Lists the tables of the order's grants. An unknown database is left for the catalog to refuse. */
+static table_check *list_tables(const access_order *o, const database_catalog *databases) {
+        table_check *tables = table_check_new();
+        for (size_t i = 0; !access_order_failed(o) && i < o->change.n_operations; i++) {
+                const Rq__AccessOperation *op = o->change.operations[i];
+                if (op->kind != ACCESS_KIND(GRANT) || op->table[0] == '\0')
+                        continue;
+                const catalog_entry *entry = catalog_find_live(databases, op->database);
+                if (entry != NULL || strcmp(op->database, DEFAULT_DATABASE_NAME) == 0)
+                        table_check_add(tables, op->name, entry != NULL ? entry->number : DEFAULT_DATABASE,
+                                        op->database, op->table);
+        }
+        return tables;
+}
+
+/* A grant may precede the migration that creates its table, so this never refuses it, and delays it only briefly. */
+static void check_tables(exchange *ex, table_check_done *done) {
+        const uint64_t half_us = exchange_time_left_us(ex) / 2;
+        table_check_start(job_of(ex)->tables, ex, half_us < TABLES_WAIT_US ? half_us : TABLES_WAIT_US, done);
+}
+
+static void warn_of_tables(job *j, const json_t *problems) {
+        json_t *warnings = json_array();
+        for (size_t i = 0; i < json_array_size(problems); i++)
+                if (json_object_get(json_array_get(problems, i), "table") != NULL)
+                        warnings = document_append(warnings, json_incref(json_object_get(json_array_get(problems, i),
+                                                                                         "message")));
+        warn(j, warnings);
+}
+
+static void on_grants_checked(exchange *ex, json_t *problems) {
+        warn_of_tables(job_of(ex), problems);
+        propose(ex);
+}
+
+static void on_grants_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
+        (void) access;
+        job_of(ex)->tables = list_tables(job_of(ex)->order, databases);
+        check_tables(ex, on_grants_checked);
+}
+
+static bool names_tables(const Rq__AccessChange *change) {
+        for (size_t i = 0; i < change->n_operations; i++)
+                if (change->operations[i]->table[0] != '\0')
+                        return true;
+        return false;
+}
+
 static void on_revocation_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         job *j = job_of(ex);
         j->response = document_set(j->response, "warnings", access_revoke_warnings(&j->order->change, access,
@@ -195,6 +256,8 @@ static void change_role(exchange *ex, const char *name) {
                                       "\"permissions\" or \"audit\"");
         if (kind == ACCESS_KIND(REVOKE))
                 load(ex, on_revocation_loaded);
+        else if (names_tables(&j->order->change))
+                load(ex, on_grants_loaded);
         else
                 propose(ex);
 }
@@ -281,14 +344,6 @@ static void revoke_token(exchange *ex, const char *id) {
         propose_plain(ex, id);
 }
 
-/* The member is absent if there are none. */
-static void warn(job *j, json_t *take_warnings) {
-        if (take_warnings == NULL || json_array_size(take_warnings) > 0)
-                j->response = document_set(j->response, "warnings", take_warnings);
-        else
-                json_decref(take_warnings);
-}
-
 static void on_keys_known(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         (void) databases;
         warn(job_of(ex), access_keys_plan(job_of(ex)->order, access));
@@ -332,6 +387,7 @@ typedef struct planning {
         database_catalog databases;
         access_order *order;
         json_t *body, *warnings;
+        table_check *tables;
 } planning;
 
 static void plan(parsing *work) {
@@ -343,6 +399,7 @@ static void plan(parsing *work) {
         else
                 access_import_plan(o, p->body, p->access, &p->databases);
         json_decref(RQ_TAKE(p->body, NULL));
+        p->tables = p->kind != PLAN_RESTORE ? list_tables(o, &p->databases) : NULL;
         /* A restore into an empty catalog adds everything, as the client has asked. */
         if (access_order_failed(o) || (p->kind == PLAN_RESTORE && p->access->n_roles + p->access->n_users == 0))
                 return;
@@ -351,6 +408,17 @@ static void plan(parsing *work) {
         if (outcome.error != ERROR_NONE && p->kind == PLAN_DIFF) /* otherwise the log decides whether it is refused */
                 access_order_complain(o, "%s", outcome.text);
         o->lacks_memory |= o->effect == NULL;
+}
+
+static void on_import_checked(exchange *ex, json_t *problems) {
+        job *j = job_of(ex);
+        warn_of_tables(j, problems);
+        if (j->action->effect != REMOVES) /* a diff */
+                access_request_respond_after(ex, 0, j->order->effect, RQ_TAKE(j->response, NULL));
+        else if (j->order->change.n_operations == 0)
+                confirm(ex, j->index);
+        else
+                propose(ex);
 }
 
 static void on_planned(parsing *work, exchange *ex) {
@@ -362,20 +430,21 @@ static void on_planned(parsing *work, exchange *ex) {
         if (ex == NULL) {
                 json_decref(p->warnings);
                 (void) access_order_free(p->order);
+                (void) table_check_free(p->tables);
                 return;
         }
         job *j = job_of(ex);
         j->order = p->order;
+        j->tables = p->tables;
+        j->index = index;
         if (p->kind == PLAN_RESTORE)
                 j->response = document_set(j->response, "warnings", p->warnings);
         if (refuses(ex))
                 return;
-        if (p->kind == PLAN_DIFF)
-                access_request_respond_after(ex, 0, j->order->effect, RQ_TAKE(j->response, NULL));
-        else if (p->kind == PLAN_IMPORT && j->order->change.n_operations == 0)
-                confirm(ex, index);
-        else
+        if (p->kind == PLAN_RESTORE)
                 propose(ex);
+        else
+                check_tables(ex, on_import_checked);
 }
 
 static void start_planning(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {

@@ -1,27 +1,16 @@
 /* GET /access/check: grants that have no effect, credentials that don't work, and members that weaken the rules. */
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "api/access_documents.h"
 #include "api/access_members.h"
 #include "api/access_request.h"
-#include "base/cleanup.h"
-#include "cluster/backend.h"
-#include "json/json_results.h"
-#include "messages/statement.h"
+#include "api/access_tables.h"
 #include "request/endpoint.h"
 
 enum { MEMBERS_WAIT_US = 2000000 };
 
-/* The positions, in its parameter, of the grants without a table. */
-static const char missing_sql[] = "SELECT key FROM json_each(?) WHERE (value ->> 'table') COLLATE NOCASE NOT IN "
-                                  "(SELECT name FROM main.sqlite_master WHERE type IN ('table', 'view'))";
-
 typedef struct check {
         access_request_then *then; /* for access_request_load() */
         json_t *problems;          /* NULL: out of memory */
-        json_t *table_grants;      /* for each database's number in decimal, an array of {role, database, table} */
-        void *next;                /* iterates over table_grants */
+        table_check *tables;
         uint64_t index;
         bool is_enabled;
 } check;
@@ -31,7 +20,7 @@ _Static_assert(sizeof(check) <= EXCHANGE_OWN_BYTES, "it has its place in the exc
 static void on_free(exchange *ex) {
         check *c = exchange_own(ex);
         json_decref(c->problems);
-        json_decref(c->table_grants);
+        (void) table_check_free(c->tables);
 }
 
 static void report(check *c, json_t *take_subject, const char *kind, json_t *take_message) {
@@ -59,93 +48,11 @@ static void on_members_known(exchange *ex, const roll *result) {
         access_request_respond(ex, 200, 0, json_pack("{s:b,s:O}", "enabled", c->is_enabled, "problems", c->problems));
 }
 
-/* --- tables ---------------------------------------------------------------------------- */
-
-static void on_late(exchange *ex) { exchange_hold(ex, ex->wait, exchange_timeout_us(ex)); } /* the read has a limit */
-static const exchange_wait for_tables = { .on_deadline = on_late };
-
-static void read_next_database(exchange *ex);
-
-/* False: the result has no rows, but an error. */
-static bool report_missing(check *c, rq_bytes result) {
-        const json_t *grants = json_object_iter_value(c->next);
-        rq_bytes only, error;
-        json_results_split(result, &only, &error);
-        json_auto_t *document = json_loadb((const char *) only.data, only.size, 0, NULL);
-        const json_t *rows = json_object_get(document, "values");
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-                const json_int_t position = json_integer_value(json_array_get(json_array_get(rows, i), 0));
-                const json_t *grant = json_array_get(grants, (size_t) position);
-                report(c, json_deep_copy(grant), "no_table",
-                       json_sprintf("role \"%s\" has a grant on \"%s\", but the database %s has no such table or view. "
-                                    "A future table of that name would be covered",
-                                    json_string_value(json_object_get(grant, "role")),
-                                    json_string_value(json_object_get(grant, "table")),
-                                    json_string_value(json_object_get(grant, "database"))));
-        }
-        return json_object_get(document, "columns") != NULL && json_object_get(document, "error") == NULL;
-}
-
-static void on_tables_read(exchange *read, unsigned status, rq_bytes result) {
-        exchange *ex = exchange_find(&read->gw->exchanges, *(const uint64_t *) exchange_own(read));
-        if (ex == NULL || !exchange_waits_for(ex, &for_tables)) {
-                exchange_free(read);
-                return;
-        }
+static void on_tables_checked(exchange *ex, json_t *problems) {
         check *c = exchange_own(ex);
-        const json_t *name = json_object_get(json_array_get(json_object_iter_value(c->next), 0), "database");
-        if (status != 200 || read->op->result_cut || !report_missing(c, result))
-                report(c, json_pack("{s:O}", "database", name), "unchecked",
-                       json_sprintf("the tables of the database %s could not be read", json_string_value(name)));
-        exchange_free(read);
-        exchange_end_wait(ex);
-        c->next = json_object_iter_next(c->table_grants, c->next);
-        read_next_database(ex);
-}
-
-static rq_err put_question(operation *op, const json_t *grants) {
-        RQ_CLEANUP(rq_freep) char *text = json_dumps(grants, JSON_COMPACT);
-        size_t start = 0;
-        rq_err r = text != NULL ? statement_begin(&op->statements, &start) : RQ_ENOMEM;
-        if (r >= 0)
-                r = statement_put_sql(&op->statements, rq_bytes_text(missing_sql));
-        if (r >= 0)
-                r = statement_put_parameter(&op->statements, (rq_bytes) {0},
-                                            &(value) { .kind = VALUE_TEXT, .bytes = rq_bytes_text(text) });
-        op->statement_count = 1;
-        return r < 0 ? r : statement_end(&op->statements, start);
-}
-
-static void read_next_database(exchange *ex) {
-        const check *c = exchange_own(ex);
-        if (c->next == NULL) {
-                roll_call_start(ex, (roll_question) { .index = c->index, .wait_us = MEMBERS_WAIT_US },
-                                on_members_known);
-                return;
-        }
-        exchange *read = exchange_open_internal(ex->gw, exchange_time_left_us(ex));
-        if (read == NULL || put_question(read->op, json_object_iter_value(c->next)) < 0) {
-                if (read != NULL)
-                        exchange_free(read);
-                api_refuse_busy(ex);
-                return;
-        }
-        *(uint64_t *) exchange_own(read) = ex->id;
-        read->params.database = strtoull(json_object_iter_key(c->next), NULL, 10);
-        read->op->kind = EXCHANGE_OWN;
-        operation_read_committed(read->op, READ_LINEARIZABLE);
-        exchange_hold(ex, &for_tables, exchange_timeout_us(ex));
-        backend_start_call(read, on_tables_read);
-}
-
-static void note_table(check *c, const char *role, const Rq__AccessGrant *g, const char *database) {
-        char number[24];
-        (void) snprintf(number, sizeof number, "%llu", (unsigned long long) g->database);
-        if (json_object_get(c->table_grants, number) == NULL)
-                (void) json_object_set_new(c->table_grants, number, json_array());
-        if (json_array_append_new(json_object_get(c->table_grants, number),
-                                  json_pack("{s:s,s:s,s:s}", "role", role, "database", database, "table", g->table)))
+        if (c->problems != NULL && json_array_extend(c->problems, problems) != 0)
                 c->problems = document_append(c->problems, NULL);
+        roll_call_start(ex, (roll_question) { .index = c->index, .wait_us = MEMBERS_WAIT_US }, on_members_known);
 }
 
 /* --- the catalog ----------------------------------------------------------------------- */
@@ -159,7 +66,7 @@ static void check_grant(check *c, const char *role, const Rq__AccessGrant *g, co
                                     "that database is restored, but not to a new one of the same name", role,
                                     (unsigned long long) g->database));
         else if (g->table[0] != '\0')
-                note_table(c, role, g, database);
+                table_check_add(c->tables, role, g->database, database, g->table);
         else if (idle != 0)
                 report(c, json_pack("{s:s,s:s}", "role", role, "database", database), "no_effect",
                        json_sprintf("role \"%s\" has %s on the database %s, which has no effect without %s there", role,
@@ -169,7 +76,7 @@ static void check_grant(check *c, const char *role, const Rq__AccessGrant *g, co
 static void on_loaded(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         check *c = exchange_own(ex);
         const uint64_t now_us = gateway_date_us(ex->gw);
-        *c = (check) { .problems = json_array(), .table_grants = json_object(), .index = access->index,
+        *c = (check) { .problems = json_array(), .tables = table_check_new(), .index = access->index,
                        .is_enabled = access->enabled };
         ex->on_free = on_free;
         for (size_t i = 0; i < access->n_roles; i++)
@@ -190,8 +97,7 @@ static void on_loaded(exchange *ex, const Rq__AccessCatalog *access, const datab
                         report(c, json_pack("{s:s,s:s}", "user", t->user, "token", t->id), "expired_token",
                                json_sprintf("the token %s of user \"%s\" has expired", t->id, t->user));
         }
-        c->next = json_object_iter(c->table_grants);
-        read_next_database(ex);
+        table_check_start(c->tables, ex, exchange_time_left_us(ex), on_tables_checked);
 }
 
 static void complete(exchange *ex) {

@@ -83,9 +83,11 @@ void control_access_diff(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
         (void) count;
-        if (body_read_file(c, words[1], &text) && reply_ask(c, "POST", "access/diff", (const char *) text.data, &r) &&
-            !reply_show_changes(c, &r))
+        if (!body_read_file(c, words[1], &text) || !reply_ask(c, "POST", "access/diff", (const char *) text.data, &r))
+                return;
+        if (!reply_show_changes(c, &r))
                 control_done(c, "An import would change nothing.");
+        reply_show_warnings(c, &r);
 }
 
 void control_access_import(control *c, int count, char **words) {

@@ -84,6 +84,6 @@ void control_history_forget(control *c, int count, char **words) {
         else
                 control_done(c,
                              "The history is deleted, and leaves the nodes' logs within seconds. A node that is down "
-                             "deletes it when it returns.\nDeleted data may still be in backups, mirrors, full-text "
+                             "deletes it when it returns. Deleted data may still be in backups, mirrors, full-text "
                              "indexes, and a node's before-... directory.");
 }

@@ -76,7 +76,7 @@ def all_nodes_forget(c):
     nodes[2].stop()
     led(nodes[:2])
     code, out, err = rqctl(c, nodes[1], "--yes", "history", "forget")
-    c.check(code == 0 and "backups" in out + err, "rqctl history forget: %s %s" % (out, err))
+    c.check(code == 0 and "backups" in out + err and "\\n" not in out, "rqctl history forget: %s %s" % (out, err))
     nodes[0].kill_tree()
     cluster.start([nodes[0], nodes[2]])
     cluster.wait_ready()
