@@ -1958,6 +1958,7 @@ paths:
     get:
       operationId: nodes
       summary: List the members
+      description: A user with any grant needs no permission, and gets no `lag`, `time` or `error`.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2209,6 +2210,7 @@ paths:
     get:
       operationId: status
       summary: Describe the node
+      description: A user with any grant needs no permission, and gets only the version and the leader, marked as `reduced`.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2679,6 +2681,7 @@ paths:
     get:
       operationId: console
       summary: Show the web console
+      description: A user with any grant needs no permission.
       security: [{basic: [ui]}, {token: [ui]}]
       responses:
         '200':
@@ -3236,8 +3239,9 @@ components:
     BadRequest:
       description: A parameter or the body is wrong, and nothing was done. The text says what
     Denied:
-      description: The user is unknown or the password is wrong. If the permission is missing, the body says which
+      description: The credentials are missing or wrong. If the permission is missing, the body says which
       headers:
+        X-Rq-Reason: {description: 'Why the credentials were refused, and the remedy', schema: {type: string}}
         Www-Authenticate: {schema: {type: string}}
     Foreign:
       description: A web page of another site may not write here

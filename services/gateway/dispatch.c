@@ -1,5 +1,6 @@
 #include "dispatch.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -11,6 +12,7 @@
 #include "api/hrana_socket.h"
 #include "api/misplaced_name.h"
 #include "api/past_request.h"
+#include "auth/denials.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/access_refresh.h"
@@ -55,16 +57,23 @@ static void answer_method(http_conn *conn, const endpoint *e) {
 }
 
 /* As in rqlite, a user who lacks the permission gets 401, too. The text and the code tell the difference. */
-static void answer_denied(gateway *gw, const audit_request *request, const char *problem) {
+static void answer_denied(gateway *gw, const audit_request *request, const access_answer *answer) {
         http_conn *conn = request->conn;
         const endpoint *e = request->endpoint;
-        char text[ACCESS_LACKS_BYTES];
+        char text[DENIAL_TEXT_BYTES], field[DENIAL_TEXT_BYTES + 32];
         audit_target target;
         audit_describe(request, &target);
         const bool lacks = access_lacks(gw->access, conn, &e->route, target.request, target.database.text, text);
+        if (!lacks) {
+                const denial_text why = denial_of_header(answer, http_conn_request(conn)->authorization,
+                                                         gw->access_copy.is_enabled);
+                (void) snprintf(text, sizeof text, "%.*s", why.body_size, why.reason);
+                (void) snprintf(field, sizeof field, "X-Rq-Reason: %s\r\n", why.reason);
+        }
         const http_head head = { .status = 401, .error = lacks ? ERROR_FORBIDDEN : ERROR_UNAUTHORIZED,
-                                 .content_type = e->json ? API_JSON : NULL, .authenticate = true };
-        http_refuse_with(conn, head, lacks ? text : problem != NULL ? problem : "");
+                                 .content_type = e->json ? API_JSON : NULL, .authenticate = true,
+                                 .fields = lacks ? NULL : field };
+        http_refuse_with(conn, head, text);
 }
 
 /* Refuses a user of the catalog. libSQL's clients take the code from the body. */
@@ -281,11 +290,18 @@ static void begin(exchange *ex, rq_bytes path) {
                 ex->awaits_database = true;
 }
 
+static void refuse_too_large(exchange *ex, uint64_t limit) {
+        char text[96];
+        (void) snprintf(text, sizeof text, "request body too large: the limit for this path is %" PRIu64 " bytes",
+                        limit);
+        api_refuse(ex, 413, ERROR_REQUEST_TOO_LARGE, text);
+}
+
 /* Gathers a small body, which the endpoint reads when it is complete. */
 static void gather(exchange *ex, rq_bytes piece) {
         const uint64_t limit = ex->endpoint->body_bytes_max;
         if (limit != BODY_NONE && (ex->body.size + piece.size > limit || rq_buf_append_bytes(&ex->body, piece) < 0))
-                api_refuse(ex, 413, ERROR_REQUEST_TOO_LARGE, "request body too large");
+                refuse_too_large(ex, limit);
         else if (ex->endpoint->functions->gathered != NULL)
                 ex->endpoint->functions->gathered(ex, piece);
 }
@@ -402,7 +418,7 @@ static void answer_refused(gateway *gw, const audit_request *request, const acce
         else if (answer->verdict == ACCESS_UNAVAILABLE)
                 refuse_for_now(conn, ERROR_UNAVAILABLE, answer->problem);
         else
-                answer_denied(gw, request, answer->problem);
+                answer_denied(gw, request, answer);
 }
 
 static rq_bytes user_of(gateway *gw, const http_conn *conn, const access_answer *answer) {

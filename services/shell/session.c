@@ -131,6 +131,11 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
         } else if (answer->status == 0) {
                 session_error(s, "%s%s", answer->problem,
                               answer->sent && may_write ? "; it is unknown whether a write was applied" : "");
+        } else if (answer->status == 401 && answer->reason[0] != '\0' &&
+                   (s->http.token != NULL || s->http.user != NULL)) {
+                session_error_with_code(s, code, "%s%s%s (401)", answer->reason,
+                                        s->login_is_implied ? ". The credentials are from the profile " : "",
+                                        s->login_is_implied ? s->profile.path : "");
         } else if (answer->status == 401 && size == 0 && s->login_is_implied) {
                 session_error_with_code(s, code, "the credentials in the profile %s are wrong, or lack the permission "
                                         "(401)", s->profile.path);

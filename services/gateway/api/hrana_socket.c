@@ -4,6 +4,7 @@
 
 #include "api/database_request.h"
 #include "api/hrana_socket.h"
+#include "auth/denials.h"
 #include "base/cleanup.h"
 #include "cluster/catalog_requests.h"
 #include "hrana/results.h"
@@ -90,8 +91,21 @@ static void forget_token(hrana_socket *s) {
         s->token = (rq_buf) {0};
 }
 
+enum { EXPLANATION_BYTES = sizeof NO_SUCH_USER ": " + DENIAL_TEXT_BYTES };
+
+static void explain_denial(const hrana_socket *s, const access_answer *answer, char text[static EXPLANATION_BYTES]) {
+        const gateway *gw = s->ex->gw;
+        const denial_text why = denial_of_token(answer, rq_buf_bytes(&s->token), gw->access_copy.is_enabled);
+        const bool lacks_query = access_token_user(gw->access, s->shown).size > 0;
+        (void) snprintf(text, EXPLANATION_BYTES, "%s%s", answer->why == DENIAL_UNTOLD ? NO_SUCH_USER ": " : "",
+                        lacks_query ? "the user lacks that permission. Add it in the -auth file" : why.reason);
+}
+
 /* The socket may be gone after it. */
 static void take_answer(hrana_socket *s, const access_answer *answer) {
+        char explanation[EXPLANATION_BYTES];
+        if (answer->verdict == ACCESS_DENIED)
+                explain_denial(s, answer, explanation);
         s->check = answer->verdict == ACCESS_LATER ? answer->check : 0;
         if (s->check == 0)
                 forget_token(s);
@@ -111,8 +125,7 @@ static void take_answer(hrana_socket *s, const access_answer *answer) {
                 refuse(s, answer->problem, "SQLITE_BUSY", ERROR_UNAVAILABLE, WEBSOCKET_TRY_LATER);
                 return;
         case ACCESS_DENIED:
-                refuse(s, answer->problem != NULL ? answer->problem : NO_SUCH_USER,
-                       "AUTH_JWT_INVALID", ERROR_UNAUTHORIZED, WEBSOCKET_NORMAL);
+                refuse(s, explanation, "AUTH_JWT_INVALID", ERROR_UNAUTHORIZED, WEBSOCKET_NORMAL);
                 return;
         case ACCESS_GRANTED:
                 greet(s, answer);
@@ -127,9 +140,12 @@ static void check_hello(hrana_socket *s, access_stage stage) {
 
 /* The socket may be gone after it. */
 static void take_hello(hrana_socket *s, rq_bytes token) {
+        token = basic_auth_trim(token);
         s->shown = access_token_hash(s->ex->gw->access, token);
         s->owner = access_token_identity(s->ex->gw->access, token);
-        if (token.size > 0 && token.size <= JWT_BYTES_MAX && rq_buf_append_bytes(&s->token, token) < 0)
+        if (token.size > JWT_BYTES_MAX)
+                token.size = JWT_BYTES_MAX + 1; /* enough to be refused as too long */
+        if (token.size > 0 && rq_buf_append_bytes(&s->token, token) < 0)
                 hrana_socket_end(s, WEBSOCKET_TRY_LATER, "no memory for this message");
         else
                 check_hello(s, STAGE_FIRST);

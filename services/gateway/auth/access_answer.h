@@ -15,6 +15,16 @@ typedef enum access_verdict {
         ACCESS_UNAVAILABLE,      /* this node cannot tell now */
 } access_verdict;
 
+/* The rows of the table in denials.c. */
+typedef enum denial_id {
+        DENIAL_UNTOLD,           /* denials.c derives the reason from the form of the credentials */
+        DENIAL_NO_CREDENTIALS, DENIAL_PASSWORD, DENIAL_BASIC_FORM, DENIAL_BASIC_TOKEN, DENIAL_BASIC_JWT, DENIAL_SCHEME,
+        DENIAL_EMPTY_TOKEN, DENIAL_NO_TOKEN, DENIAL_TOKEN_FORM, DENIAL_TOKEN, DENIAL_DISABLED,
+        DENIAL_JWT_SIZE, DENIAL_JWT_FORM, DENIAL_JWT_ALGORITHM, DENIAL_JWT_SIGNER,
+        /* For credentials that are genuine: */
+        DENIAL_JWT_CLAIM, DENIAL_NOT_YET_VALID, DENIAL_EXPIRED, DENIAL_REVOKED,
+} denial_id;
+
 typedef struct access_answer {
         access_verdict verdict;
         rq_permissions may;      /* for ACCESS_GRANTED: all that it may do; with an identity, only in the cluster */
@@ -22,9 +32,10 @@ typedef struct access_answer {
          * until the next check. */
         struct identity *identity;
         bool is_unchecked;       /* for ACCESS_GRANTED: this node has no users */
+        uint8_t why;             /* for ACCESS_DENIED: a denial_id */
         uint32_t wait_s;         /* for ACCESS_SLOWED */
         uint64_t check;          /* for ACCESS_LATER: the number that on_checked() will name */
-        const char *problem;     /* for ACCESS_UNAVAILABLE, and perhaps ACCESS_DENIED; borrowed until the next check */
+        const char *problem;     /* for ACCESS_UNAVAILABLE, and with a `why`; borrowed until the next check */
 } access_answer;
 
 /* What a check has waited for. */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "auth/denials.h"
 #include "auth/node_date.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -11,7 +12,8 @@ static const access_answer denied = { .verdict = ACCESS_DENIED },
                                          .problem = "out of memory, nothing was done, try again" },
                            unconfirmed = { .verdict = ACCESS_UNAVAILABLE,
                                            .problem = "this node does not know the token or user, and cannot ask the "
-                                                      "leader whether it is new. Nothing was done: try another node" },
+                                                      "leader whether it is new. Nothing was done: try another node, "
+                                                      "and check the credentials" },
                            restoring = { .verdict = ACCESS_UNAVAILABLE,
                                          .problem = "this node does not know the token or user yet, because it is "
                                                     "waiting for the cluster to be restored from a backup "
@@ -29,7 +31,7 @@ const char *catalog_users_explain(const access_copy *copy, copy_state state) {
                 return "a service of this node is not available, nothing was done: rq-store does not answer";
         case COPY_STALE:
                 return "this node has not confirmed its users with a leader within -access-staleness. Nothing was "
-                       "done: try another node, or a user of the -auth file";
+                       "done: try another node, or a user of the -auth file with its correct password";
         case COPY_DAMAGED:
                 return copy->damage;
         case COPY_OFF:
@@ -40,8 +42,14 @@ const char *catalog_users_explain(const access_copy *copy, copy_state state) {
         return NULL;
 }
 
-const char *catalog_users_explain_status(identity_status status) {
-        return status == IDENTITY_EXPIRED ? "the token has expired" : "these credentials were revoked";
+static denial_id denial_of(identity_status status) {
+        return status == IDENTITY_EXPIRED ? DENIAL_EXPIRED : DENIAL_REVOKED;
+}
+
+const char *catalog_users_explain_status(identity_status status) { return denial_cause(denial_of(status)); }
+
+static access_answer deny(denial_id why) {
+        return (access_answer) { .verdict = ACCESS_DENIED, .why = (uint8_t) why, .problem = denial_cause(why) };
 }
 
 bool catalog_users_are_known(catalog_users *u, uint64_t now_us, access_stage stage, access_answer *ret_answer) {
@@ -72,12 +80,30 @@ bool catalog_users_are_absent(catalog_users *u, const client_credentials *c, acc
         return false;
 }
 
+bool catalog_users_are_current(const catalog_users *u) {
+        const access_copy *copy = u->identities.copy;
+        return access_copy_is_off(copy) ? copy->was_confirmed && !copy->awaits_restore
+                                        : access_copy_state(copy, rq_clock_mono_us()) == COPY_CURRENT;
+}
+
+bool catalog_users_may_deny(catalog_users *u, const client_credentials *c, access_stage stage,
+                            access_answer *ret_answer) {
+        if (access_copy_is_off(u->identities.copy))
+                return catalog_users_are_absent(u, c, stage, ret_answer);
+        if (!catalog_users_are_known(u, rq_clock_mono_us(), stage, ret_answer))
+                return false;
+        if (stage == STAGE_CONFIRMED || !token_text_is_valid(c->basic->password))
+                return true;
+        *ret_answer = stage == STAGE_FAILED ? unconfirmed : read_catalog(u, true);
+        return false;
+}
+
 static access_answer answer_of(identity *who) {
         if (who == NULL)
                 return no_memory;
         const identity_status status = identity_check(who);
         if (status != IDENTITY_VALID)
-                return (access_answer) { .verdict = ACCESS_DENIED, .problem = catalog_users_explain_status(status) };
+                return deny(denial_of(status));
         return (access_answer) { .verdict = ACCESS_GRANTED, .may = who->may, .identity = who };
 }
 
@@ -143,11 +169,12 @@ static access_answer check_jwt(catalog_users *u, const client_credentials *c, ac
                 r = jwt_read_claims(c->token, key, &claims, u->problem);
         if (r < 0 && r != RQ_EINVAL)
                 return no_memory;
-        if (r < 0 || claims.not_before_us > node_date_us(u->identities.clock_start_us)) {
-                const char *problem = r < 0 ? u->problem : "the token is not valid yet (nbf)";
-                const access_answer invalid = { .verdict = ACCESS_DENIED, .problem = problem };
-                return log_if_refused(u, c, key->name, invalid);
-        }
+        if (r < 0)
+                return log_if_refused(u, c, key->name, (access_answer) { .verdict = ACCESS_DENIED,
+                                                                         .why = DENIAL_JWT_CLAIM,
+                                                                         .problem = u->problem });
+        if (claims.not_before_us > node_date_us(u->identities.clock_start_us) + JWT_SKEW_S * UINT64_C(1000000))
+                return log_if_refused(u, c, key->name, deny(DENIAL_NOT_YET_VALID));
         identity *who = identities_add_jwt(&u->identities, c->shown, key, &claims);
         return who != NULL ? log_if_refused(u, c, who->label, answer_of(who)) : no_memory;
 }

@@ -75,15 +75,27 @@ static rq_err verify(const Rq__AccessKey *key, rq_bytes message, const uint8_t s
         return r;
 }
 
+static jwt_fault read_signature(rq_bytes text, parts *ret_parts, uint8_t signature[static SIGNATURE_BYTES]) {
+        size_t size;
+        json_auto_t *header = split(text, ret_parts) ? parse_part(ret_parts->header) : NULL;
+        if (header == NULL)
+                return JWT_DAMAGED;
+        if (!is_text(json_object_get(header, "alg"), "EdDSA") || json_object_get(header, "crit") != NULL)
+                return JWT_OTHER_ALGORITHM;
+        return base64_decode(ret_parts->signature, signature, SIGNATURE_BYTES, &size) && size == SIGNATURE_BYTES
+                       ? JWT_NO_FAULT
+                       : JWT_DAMAGED;
+}
+
+jwt_fault jwt_find_fault(rq_bytes text) {
+        uint8_t signature[SIGNATURE_BYTES];
+        return read_signature(text, &(parts) {0}, signature);
+}
+
 rq_err jwt_find_signer(rq_bytes text, const Rq__AccessCatalog *catalog, const Rq__AccessKey **ret_key) {
         uint8_t signature[SIGNATURE_BYTES];
-        size_t size;
-        parts p;
-        if (catalog == NULL || catalog->n_keys == 0 || !split(text, &p) ||
-            !base64_decode(p.signature, signature, sizeof signature, &size) || size != sizeof signature)
-                return RQ_ENOENT;
-        json_auto_t *header = parse_part(p.header);
-        if (!is_text(json_object_get(header, "alg"), "EdDSA") || json_object_get(header, "crit") != NULL)
+        parts p = {0};
+        if (catalog == NULL || catalog->n_keys == 0 || read_signature(text, &p, signature) != JWT_NO_FAULT)
                 return RQ_ENOENT;
         const rq_bytes message = rq_bytes_of(text.data, p.header.size + 1 + p.payload.size);
         for (size_t i = 0; i < catalog->n_keys; i++) {
@@ -183,7 +195,10 @@ static const char *check_claim(const char *name, const json_t *value, const Rq__
                 return is_text(value, "ro") || is_text(value, "rw") ? NULL : "must be \"ro\" or \"rw\"";
         if (strcmp(name, "p") == 0 || access_list_has(key->claims, key->n_claims, rq_bytes_text(name)))
                 return NULL;
-        return "is unknown: correct it, or list it among the claims of the key";
+        if (strcmp(name, "aud") == 0)
+                return "is unknown: rq checks no audience. If this key signs only for rq, list aud among the claims of "
+                       "the key (rqctl jwt-key add --claims)";
+        return "is unknown: correct it, or list it among the claims of the key (rqctl jwt-key add --claims)";
 }
 
 static rq_err read_reach(const json_t *payload, jwt_claims *claims, char problem[static JWT_PROBLEM_BYTES]) {

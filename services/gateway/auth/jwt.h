@@ -6,6 +6,7 @@
 #include <access.h> /* of proto/, not of this directory */
 
 enum { JWT_BYTES_MAX = 4000, JWT_PROBLEM_BYTES = 192, JWT_SUB_BYTES_SHOWN = 128 };
+enum { JWT_SKEW_S = 60 }; /* how far an issuer's clock may be ahead, for nbf. exp gets no allowance */
 
 typedef enum jwt_reach { JWT_NOTHING, JWT_READS, JWT_WRITES } jwt_reach;
 
@@ -22,6 +23,10 @@ void jwt_claims_done(jwt_claims *claims);
 
 /* Whether the text has the form of a JWT: three parts in base64url. */
 bool jwt_is_well_formed(rq_bytes text);
+
+/* Why no key can have signed this text. */
+typedef enum jwt_fault { JWT_NO_FAULT, JWT_DAMAGED, JWT_OTHER_ALGORITHM } jwt_fault;
+jwt_fault jwt_find_fault(rq_bytes text);
 
 /* Finds the key that has signed the token. Errors: RQ_ENOENT (none has, or the header is not acceptable), RQ_ENOMEM. */
 rq_err jwt_find_signer(rq_bytes text, const Rq__AccessCatalog *catalog, const Rq__AccessKey **ret_key);

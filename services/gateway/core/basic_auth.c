@@ -4,36 +4,45 @@
 
 #include "base/base64.h"
 
-/* The size of the scheme, with the blank behind it. 0: it is another scheme. */
-static size_t scheme_size(rq_bytes header) {
-        static const char *const schemes[] = { "Basic ", "Bearer " };
-        for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++)
-                if (header.size >= strlen(schemes[i]) &&
-                    strncasecmp((const char *) header.data, schemes[i], strlen(schemes[i])) == 0)
-                        return strlen(schemes[i]);
-        return 0;
+static const char *const schemes[] = { [SCHEME_BASIC] = "Basic", [SCHEME_BEARER] = "Bearer" };
+
+static bool is_padding(uint8_t c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '"' || c == '\''; }
+
+auth_scheme basic_auth_scheme(rq_bytes header) {
+        for (auth_scheme scheme = 0; scheme < SCHEME_OTHER; scheme++) {
+                const size_t size = strlen(schemes[scheme]);
+                if (header.size >= size && strncasecmp((const char *) header.data, schemes[scheme], size) == 0 &&
+                    (header.size == size || header.data[size] == ' '))
+                        return scheme;
+        }
+        return SCHEME_OTHER;
 }
 
-static rq_bytes value_after(rq_bytes header, size_t size) {
-        header = rq_bytes_of(header.data + size, header.size - size);
-        while (header.size > 0 && header.data[0] == ' ')
-                header = rq_bytes_of(header.data + 1, header.size - 1);
-        while (header.size > 0 && header.data[header.size - 1] == ' ')
-                header.size--;
-        return header;
+rq_bytes basic_auth_trim(rq_bytes value) {
+        while (value.size > 0 && is_padding(value.data[0]))
+                value = rq_bytes_of(value.data + 1, value.size - 1);
+        while (value.size > 0 && is_padding(value.data[value.size - 1]))
+                value.size--;
+        return value;
+}
+
+static rq_bytes value_after(rq_bytes header, auth_scheme scheme) {
+        const size_t size = strlen(schemes[scheme]);
+        return basic_auth_trim(rq_bytes_of(header.data + size, header.size - size));
 }
 
 rq_bytes basic_auth_bearer_token(rq_bytes header) {
-        const size_t size = scheme_size(header);
-        return size == strlen("Bearer ") ? value_after(header, size) : (rq_bytes) {0};
+        return basic_auth_scheme(header) == SCHEME_BEARER ? value_after(header, SCHEME_BEARER) : (rq_bytes) {0};
 }
 
 bool basic_auth_parse(rq_bytes header, basic_auth *ret_auth) {
-        size_t size = scheme_size(header);
-        if (size == 0)
-                return false;
-        header = value_after(header, size);
-        if (!base64_decode(header, ret_auth->text, sizeof ret_auth->text, &size))
+        const auth_scheme scheme = basic_auth_scheme(header);
+        return scheme != SCHEME_OTHER && basic_auth_decode(value_after(header, scheme), ret_auth);
+}
+
+bool basic_auth_decode(rq_bytes value, basic_auth *ret_auth) {
+        size_t size;
+        if (!base64_decode(value, ret_auth->text, sizeof ret_auth->text, &size))
                 return false;
         const uint8_t *colon = memchr(ret_auth->text, ':', size);
         if (colon == NULL)

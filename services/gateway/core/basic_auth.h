@@ -18,6 +18,14 @@ typedef struct basic_auth {
 
 /* False: there are no credentials, or none that can be understood. Wipe *ret_auth after use. */
 bool basic_auth_parse(rq_bytes header, basic_auth *ret_auth);
+/* The same for the base64 alone. */
+bool basic_auth_decode(rq_bytes value, basic_auth *ret_auth);
+
+typedef enum auth_scheme { SCHEME_BASIC, SCHEME_BEARER, SCHEME_OTHER } auth_scheme;
+auth_scheme basic_auth_scheme(rq_bytes header);
+
+/* Removes the whitespace and quotes that files of settings leave around a value. No credentials contain any. */
+rq_bytes basic_auth_trim(rq_bytes value);
 
 /* What follows "Bearer"; empty: the header has another scheme. */
 rq_bytes basic_auth_bearer_token(rq_bytes header);

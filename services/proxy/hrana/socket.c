@@ -13,7 +13,7 @@
 #include "server/namespace.h"
 #include "server/websocket_conn.h"
 
-enum { TOKEN_BYTES_MAX = 4000 }; /* a node accepts no longer JWT */
+enum { TOKEN_BYTES_MAX = 4004 }; /* a little more than a node accepts, so that it names the limit */
 enum { WAITING_BYTES_MAX = 16 * 1024 * 1024 }; /* of requests in the queues; then nothing more is read */
 
 static const char no_memory[] = "rq-proxy could not buffer this message, try again";
@@ -32,9 +32,19 @@ static rq_err start_check(client_socket *s, stream_call_done *done) {
 
 /* --- hello ------------------------------------------------------------------------------ */
 
+/* Nodes before version 0.6 give no reason. */
+static void explain_denial(const call_response *response, char text[static REFUSAL_BYTES]) {
+        const rq_bytes reason = response->error == ERROR_FORBIDDEN
+                                        ? rq_bytes_text("the user lacks that permission. Add it in the -auth file")
+                                        : header_value(response->fields, "x-rq-reason");
+        (void) snprintf(text, REFUSAL_BYTES, "no user with the permission query has this token%s%.*s",
+                        reason.size > 0 ? ": " : "", (int) reason.size,
+                        reason.size > 0 ? (const char *) reason.data : "");
+}
+
 static void refuse_hello(client_socket *s, const call_response *response, const stream_failure *failure) {
-        static const stream_failure unauthorized = { 401, ERROR_UNAUTHORIZED, "AUTH_JWT_INVALID",
-                                                     "no user with the permission query has this token" };
+        char text[REFUSAL_BYTES];
+        const stream_failure unauthorized = { 401, ERROR_UNAUTHORIZED, "AUTH_JWT_INVALID", text };
         static const stream_failure slowed = {
                 429, ERROR_RATE_LIMITED, "SQLITE_BUSY",
                 "too many wrong passwords for this user from this address, wait, and try again",
@@ -43,8 +53,12 @@ static void refuse_hello(client_socket *s, const call_response *response, const 
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
         const bool is_transient =
                 failure != NULL ? failure != &misplaced : response->status == 503 || response->status == 429;
-        if (failure == NULL && (response->status == 401 || response->status == 429))
-                failure = response->status == 401 ? &unauthorized : &slowed;
+        if (failure == NULL && response->status == 401) {
+                explain_denial(response, text);
+                failure = &unauthorized;
+        } else if (failure == NULL && response->status == 429) {
+                failure = &slowed;
+        }
         rq_err r = socket_put_error(&error, response, failure);
         if (r >= 0)
                 r = hrana_message_hello_error(&message, s->encoding, rq_buf_bytes(&error));
@@ -127,22 +141,23 @@ static void on_suspect_checked(void *arg, const call_response *response, const s
         socket_leave(s);
 }
 
-/* A token that can't be a header value is no user's, and counts as none. It must not add header lines. */
-static bool fits_header(rq_bytes token) {
-        for (size_t i = 0; i < token.size; i++)
-                if (token.data[i] <= ' ' || token.data[i] > '~')
-                        return false;
-        return token.size > 0 && token.size <= TOKEN_BYTES_MAX;
+/* A token must not add header lines. The replacements mean the same to a node: it ignores whitespace around a token,
+ * and refuses any other such byte. */
+static rq_err put_authorization(rq_buf *fields, rq_bytes token) {
+        char text[TOKEN_BYTES_MAX];
+        const size_t size = token.size < sizeof text ? token.size : sizeof text;
+        for (size_t i = 0; i < size; i++) {
+                const uint8_t c = token.data[i];
+                text[i] = (char) (c == '\t' || c == '\r' || c == '\n' ? ' ' : c < ' ' || c > '~' ? '?' : c);
+        }
+        return size > 0 ? rq_buf_printf(fields, "Authorization: Bearer %.*s\r\n", (int) size, text) : RQ_OK;
 }
 
 static void take_hello(client_socket *s, rq_bytes token) {
-        rq_err r = RQ_OK;
         holding_release(&s->ex.holding);
         s->scope.accepted_us = rq_clock_mono_us();
         header_remove(&s->scope.fields, "authorization");
-        if (fits_header(token))
-                r = rq_buf_printf(&s->scope.fields, "Authorization: Bearer %.*s\r\n", (int) token.size,
-                                  (const char *) token.data);
+        const rq_err r = put_authorization(&s->scope.fields, token);
         const bool is_suspect = s->suspect.size > 0; /* a node looks up names only for a client with credentials */
         if (is_suspect)
                 swap_prefix(s);

@@ -134,6 +134,7 @@ static rq_http_result perform(transfer *t, const char *url, rq_http_response *re
         t->answer->index = strtoull(index, NULL, 10);
         take_header(response, "X-Rq-Error", name, sizeof name);
         t->answer->error = error_code_parse(rq_bytes_text(name));
+        (void) rq_http_header(&response->headers, "X-Rq-Reason", t->answer->reason, sizeof t->answer->reason);
         size_t count = 0;
         while (count < HTTP_WARNINGS_MAX &&
                rq_http_nth_header(&response->headers, "X-Rq-Warning", count, t->answer->warnings[count],

@@ -62,6 +62,7 @@ typedef struct http_answer {
         char served_by[HTTP_NODE_BYTES];   /* X-Rqlite-Served-By; "": none */
         unsigned long long index;          /* X-Rq-Index; 0: none */
         error_code error;       /* X-Rq-Error; ERROR_NONE: none. Use http_answer_error() */
+        char reason[HTTP_WARNING_BYTES];   /* X-Rq-Reason: why credentials were refused; "": none */
         char warnings[HTTP_WARNINGS_MAX][HTTP_WARNING_BYTES]; /* X-Rq-Warning */
         size_t warning_count;
         rq_buf body;

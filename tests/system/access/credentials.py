@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from access import streams
-from access.harness import ADMIN, FILE_USERS, Caller, add_node, basic, bearer, grant, started, write_users
+from access.harness import ADMIN, FILE_USERS, Caller, add_node, basic, bearer, grant, started, tool, write_users
 from cluster_nodes import processes, signal_all, wait_for
 
 READ = ["SELECT * FROM t"]
@@ -193,7 +193,7 @@ def jwts(c):
     admin.json("PUT", "/access/jwt-keys/web", {"public_key": web.public, "role": "app", "claims": ["email"]})
     now, every = int(time.time()), {"ns": ["default", "shop", "other"]}
 
-    for claims, expected in (({}, "ww-"), ({"a": "rw", "exp": now + 3600, "nbf": now - 60, "iat": now, "iss": "i", "sub": "s", "email": [1]}, "ww-"),
+    for claims, expected in (({}, "ww-"), ({"a": "rw", "exp": now + 3600, "nbf": now + 50, "iat": now, "iss": "i", "sub": "s", "email": [1]}, "ww-"),
                              ({"a": "ro"}, "rr-"), ({"id": "shop"}, "-w-"), ({"id": "shop", "a": "ro"}, "-r-"), ({"id": "other"}, "---"),
                              ({"id": ""}, "---"), ({"p": {}}, "---"), ({"p": {"rw": {"tags": ["shop"]}}}, "---"), ({"p": {"rw": every}}, "ww-"),
                              ({"p": {"roa": every, "rwa": {"ns": ["shop"]}}}, "rw-"), ({"p": {"ddl": {"ns": ["default"]}}}, "w--"),
@@ -241,7 +241,68 @@ def jwts(c):
     c.check(status(second) == 401, "a key that was removed")
 
 
-TESTS = [passwords_and_tokens, expiry, without_a_file, with_a_file, jwts]
+def reasons(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    token = admin.member("alice", grant("select")).token
+    wrong = token[:-1] + "01"[token[-1] == "0"]
+    web, unknown = Signer(admin.node.work_dir, "web"), Signer(admin.node.work_dir, "unknown")
+    admin.json("PUT", "/access/jwt-keys/web", {"public_key": web.public, "role": "alice"})
+    places = [admin, admin.on(rqproxy.started(c, [admin.node]))]
+
+    def expect(header, words):
+        for who in (place.using(header) for place in places):
+            what = f"{str(header)[:40]} at {who.node.node_id}"
+            for path, body in (("/db/query", READ), ("/v2/pipeline", {"requests": []})):
+                response = who.request("POST", path, body)
+                reason, text = response.get("X-Rq-Reason") or "", response.body.decode().strip()
+                has_body = header is not None and not header.startswith("Basic")
+                c.check(response.status == 401 and words in reason and (text and reason.startswith(text) if has_body else not text),
+                        f"{what}, {path}: {response.status} {reason!r} {text!r}")
+            if header is not None and header.startswith("Bearer "):
+                said = streams.hello(who)[1]
+                c.check(words in said["error"]["message"] and said["error"]["code"] == "AUTH_JWT_INVALID", f"{what}, a WebSocket: {said}")
+
+    for header, words in ((None, "no credentials"), (token, "neither Bearer nor Basic"), ("Token " + token, "neither Bearer nor Basic"), ("Bearer", "is empty"),
+                          (bearer("undefined"), "neither a token"), (bearer(token[:-3]), "truncated"), (bearer(wrong), "rqctl token list"),
+                          ("Basic " + token, "USER:PASSWORD"), (basic("alice", token[:-3]), "truncated"), (basic("alice", web.sign({})[7:]), "cannot be a password"),
+                          *[(basic(name, password), words) for name in (ADMIN, "nobody")
+                            for password, words in (("x", "wrong user name or password"), (token, "another user's"))],
+                          (web.sign({"sub": "x" * 2900}), "4000 bytes"), (web.sign({})[:-4], "truncated"), (unknown.sign({}), "jwt-key add"),
+                          (web.sign({}, {"alg": "HS256"}), "EdDSA"), (web.sign({"aud": "x"}), "audience"), (web.sign({"x": 1}), "--claims"),
+                          (web.sign({"exp": 1}), "expired. Get"), (web.sign({"nbf": int(time.time()) + 3600}), "clocks")):
+        expect(header, words)
+    for who in places:
+        c.check(status(who.using(bearer(f'"{token}"'))) == 200, "a token in quotes")
+        c.check(streams.hello(who.using(bearer(f" '{token}'\r\n")))[1] == {"type": "hello_ok"}, "a WebSocket's token with whitespace")
+    for program, words in (("rqsql", READ), ("rqctl", ["whoami"])):
+        said = tool(c, admin.node, program, *words, env={"RQSQL_TOKEN": token[:-3]}).stderr
+        c.check("truncated or mistyped. Copy it again" in said, f"{program}: {said}")
+    admin.json("DELETE", "/access")
+    for header in (bearer(token), web.sign({}), basic("alice", token)):
+        expect(header, "rqctl access enable")
+
+
+def names_stay_secret_without_a_leader(c):
+    hashed = {"username": "hashed", "password": Signer.openssl("passwd", "-6", "right").decode().strip(), "perms": ["all"]}
+    admin = started(c, flags=["-access-staleness", "1s"], users=[*FILE_USERS, hashed])
+    consensus, found = processes(admin.node, "rq-consensus"), {}
+
+    def log_in(name, password):
+        response = admin.using(basic(name, password)).request("GET", "/access/me")
+        found[name] = response.status, response.body
+    signal_all(consensus, signal.SIGSTOP)
+    try:
+        wait_for("stale users", 60, lambda: log_in("nobody", "first") or found["nobody"][0] == 503)
+        c.at_once([(log_in, name, "wrong") for name in ("nobody", ADMIN, "hashed")])
+        c.check(found["nobody"] == found[ADMIN] == found["hashed"], f"wrong passwords: {found}")
+        log_in("hashed", "right")
+        c.check(found["hashed"][0] == 200, f"the right password: {found['hashed']}")
+    finally:
+        signal_all(consensus, signal.SIGCONT)
+
+
+TESTS = [passwords_and_tokens, expiry, without_a_file, with_a_file, jwts, reasons, names_stay_secret_without_a_leader]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -260,6 +260,7 @@ def export_and_import(c):
 def an_import_names_its_changes(c):
     admin = started(c)
     former = admin.using(bearer(admin.json("PUT", "/databases/portal", {"owner": "former"})["owner"]["token"]))
+    admin.sql("CREATE TABLE t(x)")
     export = admin.json("GET", "/access/export")
     c.check(admin.json("POST", "/access/diff", export) == {"added": [], "removed": []}, "an export equals the catalog")
     c.check(admin.json("POST", "/databases/portal/fork/copy")["warnings"] == ["these roles have grants on the source, but not on the fork: former"], "fork")
@@ -363,8 +364,23 @@ def without_a_users_file(c):
     c.check((said["added"], said["removed"]) == (['role "app"'], []), said)
 
 
+def grants_on_missing_tables(c):
+    admin = started(c)
+    admin.json("PUT", "/databases/shop")
+    admin.within("shop").sql("CREATE TABLE orders(x)", "CREATE VIEW recent AS SELECT 1")
+    grants = [grant("select", "shop", name) for name in ("ORDERS", "recent", "ordres")]
+    said = [admin.role("app", *grants), admin.json("POST", "/access/roles/app/grant", grant("insert", "shop", "ordres"))]
+    export = admin.json("GET", "/access/export")
+    said += [admin.json("POST", "/access/" + action, export) for action in ("diff", "import")]
+    c.check(all(len(s.get("warnings", [])) == 1 and '"ordres", but the database shop has no such' in s["warnings"][0] for s in said), said)
+    c.check(len(admin.json("GET", "/access/roles/app")["grants"]) == 3, "a grant was left out")
+    c.check("warnings" not in admin.json("POST", "/access/roles/app/grant", grant("insert", "shop", "orders")), "a table that exists")
+    response = admin.request("PUT", "/access/roles/large", b" " * 65537)
+    c.check((response.status, response.body) == (413, b"request body too large: the limit for this path is 65536 bytes\n"), response.body)
+
+
 TESTS = (objects, bad_requests, limits, retries, revocations_and_problems, export_and_import, an_import_names_its_changes,
-         a_key_file_with_several_keys, members, without_a_users_file)
+         a_key_file_with_several_keys, members, without_a_users_file, grants_on_missing_tables)
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
