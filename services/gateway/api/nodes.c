@@ -45,21 +45,8 @@ static const char *url_for_client(const exchange *ex, const char *address, char 
         return gateway_url(address, url);
 }
 
-static void put_health(json_writer *w, const node_element *e) {
-        char seconds[JSON_SECONDS_BYTES], duration[32];
-        if (e->reachable) {
-                (void) json_seconds(e->took_ns, seconds);
-                writer_raw(w, "time", seconds);
-                writer_text(w, "time_s", rq_duration_text((int64_t) e->took_ns, duration, sizeof duration));
-        }
-        if (e->lag != NULL)
-                put_integer(w, "lag", json_integer_value(e->lag));
-        if (e->error[0] != '\0')
-                writer_text(w, "error", e->error);
-}
-
 static void put_element(json_writer *w, const exchange *ex, const char *key, const node_element *e) {
-        char url[GATEWAY_URL_BYTES];
+        char url[GATEWAY_URL_BYTES], seconds[JSON_SECONDS_BYTES], duration[32];
         writer_open(w, key, '{');
         writer_text(w, "id", e->id);
         if (e->api_addr[0] != '\0')
@@ -71,8 +58,15 @@ static void put_element(json_writer *w, const exchange *ex, const char *key, con
                 writer_bool(w, "witness", true);
         writer_bool(w, "reachable", e->reachable);
         writer_bool(w, "leader", e->leader);
-        if (!permit_is_tenant(ex))
-                put_health(w, e);
+        if (e->reachable) { /* rqlite-rs requires these */
+                (void) json_seconds(e->took_ns, seconds);
+                writer_raw(w, "time", seconds);
+                writer_text(w, "time_s", rq_duration_text((int64_t) e->took_ns, duration, sizeof duration));
+        }
+        if (e->lag != NULL && !permit_is_tenant(ex))
+                put_integer(w, "lag", json_integer_value(e->lag));
+        if (e->error[0] != '\0' && !permit_is_tenant(ex))
+                writer_text(w, "error", e->error);
         writer_close(w, '}');
 }
 

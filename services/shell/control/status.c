@@ -485,14 +485,6 @@ static bool is_in_no_cluster(control *c) {
         return removed || why != NULL;
 }
 
-/* A tenant gets the list of nodes without their response times, and no node's health. */
-static bool is_reduced(const json_value *nodes) {
-        for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
-                if (document_is_true(json_member(n, "reachable")))
-                        return json_member(n, "time") == NULL;
-        return false;
-}
-
 static void look(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0}, leaders = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0}, leaders_tree = {0};
@@ -508,7 +500,7 @@ static void look(control *c) {
                 return;
         }
         const json_value *nodes = json_member(root, "nodes");
-        if (is_reduced(nodes) && user_lacks_permission(&c->s, "status", false)) {
+        if (user_lacks_permission(&c->s, "status", false)) { /* a tenant gets the list, but no node's health */
                 session_error_with_code(&c->s, ERROR_SQLITE_AUTH, "the user lacks the permission status (403)");
                 return;
         }

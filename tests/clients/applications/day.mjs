@@ -3,7 +3,7 @@
 // Each line of input starts one round of every user. Except on a file, the migration also waits halfway for a line.
 // Each line of output is a JSON event for tests/system/client_libraries/applications.py.
 //
-// app.mjs exports open(url, watch), which returns { migrate(step), round(step, user, number), hidesFailedCommits }.
+// app.mjs exports open(config, watch), which returns { migrate(step), round(step, user, number), hidesFailedCommits }.
 // Users must not depend on each other's progress, so that any interleaving gives the same results.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createInterface } from "node:readline";
@@ -56,7 +56,7 @@ const watch = {
     },
 };
 
-const app = await open(url, watch);
+const app = await open({ url, authToken: process.env.DATABASE_TOKEN || undefined }, watch);
 
 /**
  * step(name, work, state) reports what work() returns. If work() uses a transaction, state() reads what that would change:

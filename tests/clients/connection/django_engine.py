@@ -1,11 +1,12 @@
 """Django's connection, which does what it reads: a line is begin, commit, rollback or SQL."""
 
+import os
 import sys
 
 import django
 from django.conf import settings
 
-settings.configure(DATABASES={"default": {"ENGINE": "rq_django", "NAME": sys.argv[1]}})
+settings.configure(DATABASES={"default": {"ENGINE": "rq_django", "NAME": sys.argv[1], "USER": os.environ["DATABASE_USER"], "PASSWORD": os.environ["DATABASE_TOKEN"]}})
 django.setup()
 
 from django.db import connection, transaction

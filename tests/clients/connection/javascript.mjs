@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline";
 import { createClient } from "@libsql/client";
 
-const db = createClient({ url: process.argv[2] });
+const db = createClient({ url: process.argv[2], authToken: process.env.DATABASE_TOKEN });
 let open = null;
 
 async function run(line) {

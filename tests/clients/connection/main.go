@@ -36,7 +36,7 @@ func run(db *sql.DB, line string) (string, error) {
 }
 
 func main() {
-	db, err := sql.Open("libsql", os.Args[1])
+	db, err := sql.Open("libsql", os.Args[1]+"?authToken="+os.Getenv("DATABASE_TOKEN"))
 	if err != nil {
 		panic(err)
 	}

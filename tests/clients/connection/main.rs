@@ -17,7 +17,7 @@ async fn run(db: &Connection, line: &str) -> libsql::Result<String> {
 #[tokio::main]
 async fn main() -> libsql::Result<()> {
     let url = std::env::args().nth(1).expect("a URL");
-    let db = Builder::new_remote(url, String::new()).build().await?.connect()?;
+    let db = Builder::new_remote(url, std::env::var("DATABASE_TOKEN").expect("a token")).build().await?.connect()?;
     for line in stdin().lock().lines() {
         match run(&db, &line.expect("text")).await {
             Ok(value) => println!("ok {value}"),

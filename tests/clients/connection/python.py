@@ -1,10 +1,11 @@
 """One connection of libsql, which does what it reads: a line is begin, commit, rollback or SQL."""
 
+import os
 import sys
 
 import libsql
 
-db = libsql.connect(database=sys.argv[1], auth_token="")
+db = libsql.connect(database=sys.argv[1], auth_token=os.environ["DATABASE_TOKEN"])
 for line in sys.stdin:
     command, value = line.strip(), ""
     try:

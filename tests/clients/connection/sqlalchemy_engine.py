@@ -1,10 +1,11 @@
 """An engine of SQLAlchemy with its single connection, which does what it reads: a line is begin, commit, rollback or SQL."""
 
+import os
 import sys
 
 from sqlalchemy import create_engine, event, exc
 
-engine = create_engine(sys.argv[1].replace("http:", "sqlite+libsql:") + "?secure=false")
+engine = create_engine(sys.argv[1].replace("http:", "sqlite+libsql:") + "?secure=false", connect_args={"auth_token": os.environ["DATABASE_TOKEN"]})
 event.listen(engine, "begin", lambda connection: connection.exec_driver_sql("BEGIN"))
 connection = None
 for line in sys.stdin:

@@ -18,7 +18,7 @@ import django
 from django.conf import settings
 
 URL = sys.argv.pop(1)
-RQ = {"ENGINE": "rq_django", "NAME": URL, "USER": os.environ.get("RQ_USER", ""), "PASSWORD": os.environ.get("RQ_PASSWORD", "")}
+RQ = {"ENGINE": "rq_django", "NAME": URL, "USER": os.environ["DATABASE_USER"], "PASSWORD": os.environ["DATABASE_TOKEN"]}
 PLAIN = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
 settings.configure(USE_TZ=True, TIME_ZONE="UTC", DEFAULT_AUTO_FIELD="django.db.models.AutoField", DATABASES={
     "default": RQ, "plain": PLAIN, "rq local": {**RQ, "TIME_ZONE": "America/New_York"}, "plain local": {**PLAIN, "TIME_ZONE": "America/New_York"},

@@ -1,4 +1,4 @@
-"""Settings for Django's own test suite. RQ_URLS names two empty nodes; without it the tests use SQLite files."""
+"""Settings for Django's own test suite. RQ_DATABASES has the settings of two empty databases; without them the tests use SQLite files."""
 
 import json
 import os
@@ -7,8 +7,8 @@ import unittest
 import django
 from django.test.runner import DiscoverRunner
 
-URLS = os.environ.get("RQ_URLS", "").split()
-DATABASES = {alias: {"ENGINE": "rq_django", "NAME": URLS[i], "TEST": {"NAME": URLS[i]}} if URLS else
+OURS = json.loads(os.environ["RQ_DATABASES"])
+DATABASES = {alias: {"ENGINE": "rq_django", **OURS[i], "TEST": {"NAME": OURS[i]["NAME"]}} if OURS else
              {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:", "OPTIONS": {"init_command": "PRAGMA synchronous=OFF"},
               "TEST": {"NAME": "%s.%s.db" % (os.environ["OUTCOMES"], alias)}}
              for i, alias in enumerate(("default", "other"))}

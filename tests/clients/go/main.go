@@ -26,8 +26,15 @@ func good(err error, what string) {
 	check(err == nil, "%s: %v", what, err)
 }
 
+func login() string {
+	if os.Getenv("DATABASE_TOKEN") == "" {
+		return ""
+	}
+	return os.Getenv("DATABASE_USER") + ":" + os.Getenv("DATABASE_TOKEN") + "@"
+}
+
 func run(address string, nodes int) {
-	conn, err := gorqlite.Open("http://" + address + "/?level=strong")
+	conn, err := gorqlite.Open("http://" + login() + address + "/?level=strong")
 	if err != nil {
 		check(false, "open: %v", err)
 		return
@@ -93,7 +100,7 @@ func run(address string, nodes int) {
 	_, err = conn.QueryOne("SELECT * FROM nope")
 	check(err != nil && strings.Contains(err.Error(), "no such table"), "an error of SQL: %v", err)
 	for _, level := range []string{"none", "weak", "linearizable", "strong"} {
-		again, err := gorqlite.Open("http://" + address + "/?level=" + level)
+		again, err := gorqlite.Open("http://" + login() + address + "/?level=" + level)
 		good(err, "open with "+level)
 		if err == nil {
 			_, err = again.QueryOne("SELECT count(*) FROM go_items")

@@ -15,7 +15,8 @@ function check (ok, text) {
 }
 
 async function run (addresses) {
-  const hosts = addresses.map((address) => 'http://' + address)
+  const { DATABASE_USER: user, DATABASE_TOKEN: token } = process.env
+  const hosts = addresses.map((address) => 'http://' + (token ? `${user}:${token}@` : '') + address)
   const client = new DataApiClient(hosts)
   let results = await client.execute('DROP TABLE IF EXISTS js_items')
   check(!results.hasError(), 'drop: ' + results.getFirstError())

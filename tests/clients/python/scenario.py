@@ -2,6 +2,7 @@
 first address is asked, the others may be dead. Ends with "N passed, M failed"."""
 
 import datetime
+import os
 import sys
 import time
 
@@ -13,6 +14,7 @@ from sqlalchemy.orm import Session, declarative_base, relationship
 
 from migrations import migrated
 
+USER, TOKEN = (os.environ[name] or None for name in ("DATABASE_USER", "DATABASE_TOKEN"))
 passed = failed = 0
 
 
@@ -35,7 +37,7 @@ def raises(kind, what, text):
 
 
 def dbapi(host, port):
-    connection = dbapi2.connect(host=host, port=port, detect_types=dbapi2.PARSE_DECLTYPES)
+    connection = dbapi2.connect(host=host, port=port, user=USER, password=TOKEN, detect_types=dbapi2.PARSE_DECLTYPES)
     cursor = connection.cursor()
     cursor.execute("DROP TABLE IF EXISTS py_items")
     cursor.execute("CREATE TABLE py_items (id INTEGER PRIMARY KEY, name TEXT UNIQUE, price REAL, made TIMESTAMP, data BLOB)")
@@ -90,7 +92,7 @@ class Book(Base):
 
 def orm(host, port):
     registry.register("rqlite.pyrqlite", "sqlalchemy_rqlite.pyrqlite", "dialect")
-    engine = create_engine("rqlite+pyrqlite://%s:%d/" % (host, port))
+    engine = create_engine(sqlalchemy.URL.create("rqlite+pyrqlite", USER, TOKEN, host, port))
     Base.metadata.drop_all(engine)
     Base.metadata.create_all(engine)
     names = sqlalchemy.inspect(engine).get_table_names()
@@ -113,7 +115,7 @@ def orm(host, port):
 
 
 def alembic(host, port):
-    engine = create_engine("rqlite+pyrqlite://%s:%d/" % (host, port))
+    engine = create_engine(sqlalchemy.URL.create("rqlite+pyrqlite", USER, TOKEN, host, port))
     with engine.connect() as connection:
         for table in ("py_jar", "py_board", "py_shelf"):
             connection.exec_driver_sql("DROP TABLE IF EXISTS " + table)

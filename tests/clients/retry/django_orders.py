@@ -1,5 +1,6 @@
 """Places orders with Django, through the manual's retry helper."""
 
+import os
 import sys
 
 import django
@@ -8,7 +9,7 @@ from django.db import models
 from driver import Pause, serve
 from retry import run_transaction
 
-settings.configure(DATABASES={"default": {"ENGINE": "rq_django", "NAME": sys.argv[1]}})
+settings.configure(DATABASES={"default": {"ENGINE": "rq_django", "NAME": sys.argv[1], "USER": os.environ["DATABASE_USER"], "PASSWORD": os.environ["DATABASE_TOKEN"]}})
 django.setup()
 
 

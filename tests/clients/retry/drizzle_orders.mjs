@@ -8,7 +8,7 @@ import { runTransaction } from "./retry.mjs";
 const products = sqliteTable("products", { id: integer().primaryKey(), stock: integer() });
 const orders = sqliteTable("orders", { id: integer().primaryKey(), label: text() });
 const lines = sqliteTable("lines", { id: integer().primaryKey(), order_id: integer() });
-const db = drizzle({ connection: { url: process.argv[2] + "/" } });
+const db = drizzle({ connection: { url: process.argv[2] + "/", authToken: process.env.DATABASE_TOKEN } });
 
 await serve((id, label, pause) => runTransaction(db, async (tx) => {
     const [product] = await tx.select().from(products).where(eq(products.id, id));

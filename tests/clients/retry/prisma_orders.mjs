@@ -6,7 +6,7 @@ import { runTransaction } from "./retry.mjs";
 
 // By default, Prisma ends a transaction after 5 s, which a failover on a busy machine can exceed.
 const transactionOptions = { maxWait: 60000, timeout: 60000 };
-const prisma = new PrismaClient({ adapter: new PrismaLibSql({ url: process.argv[2] + "/" }), transactionOptions });
+const prisma = new PrismaClient({ adapter: new PrismaLibSql({ url: process.argv[2] + "/", authToken: process.env.DATABASE_TOKEN }), transactionOptions });
 
 await serve((id, label, pause) => runTransaction(prisma, async (tx) => {
     const product = await tx.products.findUniqueOrThrow({ where: { id } });

@@ -1,5 +1,6 @@
 """Places orders with SQLAlchemy, through the manual's retry helper."""
 
+import os
 import sys
 
 from driver import Pause, serve
@@ -39,6 +40,6 @@ def place(session: Session, product_id: int, label: str, pause: Pause) -> list[i
     return [order.id, *(line.id for line in lines)]
 
 
-engine = create_engine(sys.argv[1].replace("http://", "sqlite+libsql://") + "?secure=false")
+engine = create_engine(sys.argv[1].replace("http://", "sqlite+libsql://") + "?secure=false", connect_args={"auth_token": os.environ["DATABASE_TOKEN"]})
 event.listen(engine, "begin", lambda connection: connection.exec_driver_sql("BEGIN"))
 serve(lambda *order: run_transaction(engine, lambda session: place(session, *order)))

@@ -233,7 +233,7 @@ def an_owner_sees_no_other_tenant(c):
         c.check(set(found) == {"reduced", "build", "services", "store"} and set(found["services"]) == {"links"} and store["leader"]["node_id"] == "n1"
                 and set(store) == {"node_id", "addr", "leader", "ready"} | ({"database_name"} if named else set()), f"/status at {where}: {found}")
         node = who.json("GET", "/nodes")["n1"]
-        c.check(set(node) == {"id", "api_addr", "addr", "version", "voter", "reachable", "leader"} and node["leader"]
+        c.check(set(node) == {"id", "api_addr", "addr", "version", "voter", "reachable", "leader", "time", "time_s"} and node["leader"]
                 and node["api_addr"].endswith(who.node.address()), f"/nodes at {where}: {node}")
         found = [who.request("GET", path).status for path in ("/", "/console", "/console/", "/console/?database=shop", "/console/rights", "/console/figures/0")]
         c.check(found == [302, 301, 200, 200, 200, 403], f"the console at {where}: {found}")

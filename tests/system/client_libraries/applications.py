@@ -22,6 +22,7 @@ import urllib.request
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import cluster_net
+import guide_form
 import rqproxy
 from client_libraries.clients import Skip, at_least, run, tool
 from client_libraries.content import content
@@ -55,10 +56,10 @@ def install(name, work):
 class Day:
     """A running day.mjs, and the events that it has reported."""
 
-    def __init__(self, directory, url):
+    def __init__(self, directory, url, token=""):
         self.events, self.other_output = [], collections.deque(maxlen=40)
         self.process = subprocess.Popen(["node", "day.mjs", url, str(USERS)], cwd=directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        stderr=subprocess.STDOUT, text=True)
+                                        stderr=subprocess.STDOUT, text=True, env={**os.environ, "DATABASE_TOKEN": token})
         self.reader = threading.Thread(target=self._read)
         self.reader.start()
 
@@ -209,7 +210,7 @@ def disturb(c, day, cluster, proxy):
     return count
 
 
-def compare(c, name, day, url, headers=None):
+def compare(c, name, day, url, token):
     """Repeats the day on a file, and compares it with the database at this base URL."""
     with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
         with Day(os.path.join(c.args.work, name), "file:%s/local.db" % top) as local:
@@ -220,7 +221,7 @@ def compare(c, name, day, url, headers=None):
         ours, theirs = day.results(), local.results()
         different = [(what, ours.get(what), theirs.get(what)) for what in sorted(ours | theirs) if ours.get(what, ...) != theirs.get(what, ...)]
         c.check(ours and not different, "%d results differ (step, rq, file): %s" % (len(different), different[:3]))
-        request = urllib.request.Request(url.rstrip("/") + "/db/backup", headers=headers or {})
+        request = urllib.request.Request(url.rstrip("/") + "/db/backup", headers={"Authorization": "Bearer " + token} if token else {})
         with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as backup, open(top + "/rq.db", "wb") as f:
             shutil.copyfileobj(backup, f)
         ours, theirs = (content("%s/%s.db" % (top, side), *APPLICATIONS[name]) for side in ("rq", "local"))
@@ -228,14 +229,15 @@ def compare(c, name, day, url, headers=None):
         return ours.total()
 
 
-def work_a_day(c, name, url, meanwhile):
+def work_a_day(c, name, url, token, meanwhile):
     """Runs the application on the empty database at a base URL, until meanwhile(day) returns its number of faults."""
-    enforce_foreign_keys(c, url)
-    with Day(os.path.join(c.args.work, name), url) as day:
+    if not guide_form.is_on():
+        enforce_foreign_keys(c, url)
+    with Day(os.path.join(c.args.work, name), url, token) as day:
         faults = meanwhile(day)
         day.finish()
     c.need(not day.problem(), day.problem())
-    rows = compare(c, name, day, url)
+    rows = compare(c, name, day, url, token)
     print("%s: %d faults, %d steps, %d tables and rows; SQLITE_BUSY in transactions %d times, %d steps repeated, %d failed commits hidden by the application"
           % (name, faults, len(day.results()), rows, len(day.of("busy")), len(day.of("repeated")), len(day.of("hidden"))))
 
@@ -249,15 +251,16 @@ def undisturbed(day):
 def test_of(name):
     def test(c):
         if c.args.url:
-            work_a_day(c, name, c.args.url, undisturbed)
+            work_a_day(c, name, c.args.url, "", undisturbed)
             return
         cluster = started(c)
         proxy = rqproxy.started(c, cluster)
-        work_a_day(c, name, proxy.url, lambda day: disturb(c, day, cluster, proxy))
+        work_a_day(c, name, guide_form.url(proxy) + "/", guide_form.token(cluster[0]), lambda day: disturb(c, day, cluster, proxy))
     test.__name__ = name.replace("-", "_")
     return test
 
 
+@guide_form.plain
 def fails_without_the_proxy(c):
     """Shows that the test can fail."""
     node = started(c).leader()

@@ -3,7 +3,6 @@
 node and against three of which one is down. A language whose tools aren't installed is skipped, and
 said so. Packages come from their registries, and are kept in --work for the next time."""
 
-import argparse
 import os
 import re
 import shutil
@@ -12,9 +11,12 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from cluster_nodes import Cluster, wait_for
-from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
-from rqproxy import Proxy
+import cases
+import guide_form
+import named_form
+import rqproxy
+from cluster_nodes import led
+from rqnode import NodeError
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCES = os.path.join(HERE, "../../clients")
@@ -96,122 +98,86 @@ SHELL = (("CREATE TABLE shell_items (id INTEGER PRIMARY KEY, name TEXT)", ""),
          ("SELECT count(*) FROM shell_items", "1"))
 
 
-def prepare(args, tally):
-    """(name, command) of each language that can be tried; how many can't. They are made ready beside each other, since most of
-    that is waiting for registries."""
-    wanted = [language for language in LANGUAGES if args.only in (None, language.__name__)]
-
+def prepare(args):
+    """{name: a future of its command}. The languages are prepared at the same time, since most of that is waiting for registries."""
     def make_ready(language):
         folder = os.path.join(args.work, language.__name__)
         shutil.copytree(os.path.join(SOURCES, language.__name__), folder, dirs_exist_ok=True)
         return language(folder)
-    ready, skipped = [], 0
     with ThreadPoolExecutor() as pool:
-        for language, result in [(language.__name__, pool.submit(make_ready, language)) for language in wanted]:
-            try:
-                ready.append((language, result.result()))
-            except Skip as e:
-                print("SKIPPED %s: %s" % (language, e), flush=True)
-                skipped += 1
-            except (NodeError, OSError, subprocess.SubprocessError) as e:
-                tally.check(False, "%s: not ready: %s" % (language, e))
-    return ready, skipped
+        return {language.__name__: pool.submit(make_ready, language) for language in LANGUAGES if args.language in (None, language.__name__)}
 
 
-def check_scenario(tally, where, name, command, addresses):
-    try:
-        done = subprocess.run([*command, ",".join(addresses)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
-    except subprocess.TimeoutExpired as e:
-        tally.check(False, "%s, %s: not done in %d s: %s" % (name, where, RUN_SECONDS, e.output))
-        return
+def check_scenario(tally, where, name, command, addresses, node):
+    """node: has the token."""
+    done = subprocess.run([*command, ",".join(addresses)], env=guide_form.environment(node), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
     found = re.search(r"^(\d+) passed, (\d+) failed$", done.stdout, re.M)
     good = done.returncode == 0 and found is not None and int(found[1]) > 0 and found[2] == "0"
     tally.check(good, "%s, %s: exit code %d\n%s" % (name, where, done.returncode, done.stdout[-3000:]))
     print("%s, %s: %s" % (name, where, found[0] if found else "no summary"), flush=True)
 
 
-def check_shell(tally, shell, node):
+def check_all(c, addresses, node):
+    for name, command in c.args.ready.items():
+        check_scenario(c.tally, c.name, name, command.result(), addresses, node)
+
+
+def proxy_of(c, nodes):
+    """These clients take no path, so the proxy chooses the database."""
+    return rqproxy.started(c, nodes, "-probe-timeout", "10s", *(["-database", named_form.NAME] if named_form.is_on else []))
+
+
+def one_node(c):
+    """gorqlite connects to the addresses in /nodes. Its scenario fails if they lead away from the proxy."""
+    node = c.node("n1")
+    node.wait_ready()
+    if not guide_form.is_on():
+        check_all(c, [node.address()], node)
+    check_all(c, [proxy_of(c, [node]).address()], node)
+
+
+def three_nodes_of_which_one_is_down(c):
+    cluster = c.started(3)
+    dead = cluster.leader()
+    dead.kill_tree()
+    alive = [n for n in cluster if n is not dead]
+    leader = led(alive)
+    cluster.wait_ready(nodes=alive)
+    follower = next(n for n in alive if n is not leader)
+    nodes = [follower, dead, leader]
+    check_all(c, [n.address() for n in ([proxy_of(c, nodes)] * len(nodes) if guide_form.is_on() else nodes)], follower)
+
+
+@guide_form.plain
+def rqlites_shell(c):
+    node = c.node("n1")
+    node.wait_ready()
     host, port = node.address().rsplit(":", 1)
     text = "\n".join(line for line, _ in SHELL) + "\n.quit\n"
-    done = subprocess.run([shell, "-H", host, "-p", port], input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    done = subprocess.run([c.args.shell, "-H", host, "-p", port], input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=RUN_SECONDS, check=False)
-    tally.check(done.returncode == 0, "shell: exit code %d: %s" % (done.returncode, done.stdout[-1000:]))
+    c.check(done.returncode == 0, "exit code %d: %s" % (done.returncode, done.stdout[-1000:]))
     for line, wanted in SHELL:
-        tally.check(wanted in done.stdout, "shell: %s: no %r in %s" % (line, wanted, done.stdout[-3000:]))
-
-
-def check_discovery(tally, args, node, command):
-    """gorqlite connects to the addresses in /nodes. Its scenario fails if they lead away from the proxy."""
-    proxy = Proxy(args.rqd, [node], node.work_dir)
-    try:
-        proxy.start()
-        proxy.wait_ready(RUN_SECONDS)
-        check_scenario(tally, "through rq-proxy", "go", command, [proxy.url.removeprefix("http://")])
-    finally:
-        proxy.stop()
-
-
-def one_node(tally, args, ready):
-    node = Node(args.rqd)
-    try:
-        node.start()
-        node.wait_ready()
-        for name, command in ready:
-            check_scenario(tally, "one node", name, command, [node.address()])
-            if name == "go":
-                check_discovery(tally, args, node, command)
-        if args.shell:
-            check_shell(tally, args.shell, node)
-    finally:
-        if tally.failed:
-            node.dump_log(20)
-        node.stop()
-        node.remove()
-
-
-def three_nodes(tally, args, ready):
-    cluster = Cluster(args.rqd, 3)
-    try:
-        cluster.start()
-        cluster.wait_ready()
-        dead = cluster.leader()
-        dead.kill_tree()
-        alive = [n for n in cluster if n is not dead]
-        follower = next(n for n in alive if n is not cluster.leader(nodes=alive))
-        wait_for("two of three serve", 30, lambda: all(n.wait_ready(30) is not None for n in alive))
-        others = [n for n in alive if n is not follower]
-        addresses = [n.address() for n in [follower, dead, *others]]
-        for name, command in ready:
-            check_scenario(tally, "three nodes, one down", name, command, addresses)
-    finally:
-        if tally.failed:
-            cluster.dump_logs(20)
-        cluster.kill()
-        cluster.remove()
+        c.check(wanted in done.stdout, "%s: no %r in %s" % (line, wanted, done.stdout[-3000:]))
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rqd", default=os.path.join(HERE, "../../../build-package/bin/rqd"))
-    parser.add_argument("--work", default=os.path.join(HERE, "../../../build/clients"), help="where packages and programs are kept")
-    parser.add_argument("--only", help="only this language")
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--work", type=os.path.abspath, default=os.path.join(cases.ROOT, "build/clients"), help="where packages and programs are kept")
+    parser.add_argument("--language", choices=[language.__name__ for language in LANGUAGES])
     parser.add_argument("--shell", help="path of rqlite's shell, to try that too")
     args = parser.parse_args()
-    args.work = os.path.abspath(args.work)
-    exit_on_sigterm()
-    tally = Tally()
-    ready, skipped = prepare(args, tally)
-    if not args.shell:
-        print("SKIPPED rqlite's shell: no --shell", flush=True)
-        skipped += 1
-    for case in (one_node, three_nodes):
-        try:
-            if ready:
-                case(tally, args, ready)
-        except (NodeError, HttpFailure, ValueError, subprocess.SubprocessError) as e:
-            tally.check(False, "%s: stopped: %s" % (case.__name__, e))
-    return tally.finish(skipped)
+    args.ready = prepare(args)
+    for name, command in list(args.ready.items()):
+        if isinstance(command.exception(), Skip):
+            print("SKIP %s: %s" % (name, args.ready.pop(name).exception()), flush=True)
+
+    def skip(test):
+        if test is rqlites_shell:
+            return None if args.shell else "no --shell"
+        return None if args.ready else "no language is installed"
+    return cases.main([*guide_form.also_plain(one_node, three_nodes_of_which_one_is_down), rqlites_shell], cases.Case, args, skip)
 
 
 if __name__ == "__main__":

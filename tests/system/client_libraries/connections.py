@@ -13,8 +13,9 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import guide_form
 from client_libraries import languages
-from client_libraries.clients import RUN_SECONDS, Skip, at_least, tool
+from client_libraries.clients import Skip, at_least, tool
 from cluster_nodes import execute as write, processes, query, signal_all, wait_for
 from rqnode import NodeError
 
@@ -24,8 +25,10 @@ PROGRAMS = os.path.join(cases.HERE, "../clients/connection")
 class Program:
     """One that has a connection, and a table of its own. It answers each line."""
 
-    def __init__(self, name, command, folder, url):
-        self.process = subprocess.Popen([*command, url], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    def __init__(self, name, command, folder, url, node):
+        """node: has the token."""
+        self.process = subprocess.Popen([*command, url], cwd=folder, env=guide_form.environment(node), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        stderr=subprocess.DEVNULL, text=True)
         self.name, self.count, self.refused = name, 0, ""
         self.begin = "begin", "SELECT count(*) FROM %s" % name
 
@@ -85,11 +88,12 @@ def lost(c, programs, why, lose):
         p.works_on()
 
 
+@guide_form.plain
 def all_of_them(c):
     """Each has one connection to the same node."""
     cluster = c.started(3, ["-transaction-idle-timeout", "4s"])
     node = next(n for n in cluster if n is not cluster.leader())
-    programs = [Program(name, command, folder, "%s://%s" % (scheme, node.address())) for name, command, folder, scheme in READY]
+    programs = [Program(name, command, folder, "%s://%s" % (scheme, node.address()), node) for name, command, folder, scheme in READY]
     write(node, *("CREATE TABLE %s(v)" % p.name for p in programs))
 
     def clash():
@@ -135,17 +139,17 @@ def session_url(node):
     return "http://%s%s" % (node.address(), json.loads(node.client().request("POST", "/session").body)["path"])
 
 
-def url_is_a_connection(c, start):
+def url_is_a_connection(c, command, folder, scheme):
     """The client opens a stream for each statement."""
     node = c.node("a", "-fk")
     node.wait_ready()
     write(node, "CREATE TABLE t(id INTEGER PRIMARY KEY)", "CREATE TABLE u(t REFERENCES t ON DELETE CASCADE)", "INSERT INTO t VALUES(1)", "INSERT INTO u VALUES(1)")
-    program = start("http://" + node.address())
+    program = Program("t", command, folder, guide_form.url(node, scheme) + "/", node)
     said = program.ask("PRAGMA foreign_keys=OFF"), program.ask("DELETE FROM u WHERE t = 9")
     c.check(any("foreign_keys=OFF" in why for _, why in said), "without a session it isn't told that the setting is for nothing: %s" % (said,))
     program.end()
-    program = start(session_url(node))
-    c.check(program.runs("PRAGMA foreign_keys=OFF", "BEGIN", "DROP TABLE t", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t(id) VALUES(1)", "COMMIT", "PRAGMA foreign_keys=ON"), "a migration")
+    program = Program("t", command, folder, session_url(node).replace("http", scheme, 1), node)
+    c.check(program.runs("PRAGMA foreign_keys=OFF", "BEGIN", "DROP TABLE t", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t(id) VALUES(1)", "COMMIT", "PRAGMA foreign_keys=ON"), "a migration: " + program.refused)
     c.check(program.runs("BEGIN", "DELETE FROM t", "ROLLBACK") and program.ask("SELECT last_insert_rowid() + count(*) FROM t, u") == ("2", ""), "what it remembers: %s" % (program.ask("SELECT last_insert_rowid() + count(*) FROM t, u"),))
     program.end()
 
@@ -170,13 +174,13 @@ def drizzle_kit(c):
 
     def push(url, name):
         languages.write(folder, "schema.ts", SCHEMA % name)
-        languages.write(folder, "drizzle.config.ts", 'export default { dialect: "sqlite", schema: "./schema.ts", dbCredentials: { url: "%s" } };' % url)
-        return subprocess.run(["node", "node_modules/drizzle-kit/bin.cjs", "push", "--force"], cwd=folder, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False).stdout
+        languages.write(folder, "drizzle.config.ts", 'export default { dialect: "sqlite", schema: "./schema.ts", dbCredentials: { url: "%s?authToken=%s" } };'
+                        % (url, guide_form.token(node)))
+        return languages.finished(["node", "node_modules/drizzle-kit/bin.cjs", "push", "--force"], folder, node).stdout
 
-    push("http://" + node.address(), "text()")
+    push(guide_form.url(node) + "/", "text()")
     write(node, "INSERT INTO authors VALUES(1, 'ida')", "INSERT INTO books VALUES(1, 1)")
-    for url, changed in (("http://" + node.address(), 0), (session_url(node), 1)):
+    for url, changed in ((guide_form.url(node) + "/", 0), (session_url(node), 1)):
         said = push(url, 'text().notNull().default("?")')
         c.check(query(node, "SELECT count(*) FROM books") == [(1,)] and query(node, "SELECT \"notnull\" FROM pragma_table_info('authors') WHERE name = 'name'") == [(changed,)],
                 "%s: %s" % (url, said[-600:]))
@@ -240,7 +244,7 @@ def test_of(name, prepare, scheme):
             c.check(False, "not ready: %s" % e)
             return
         if name.startswith("javascript"):
-            url_is_a_connection(c, lambda url: Program(*READY[-1][:3], url.replace("http:", scheme + ":")))
+            url_is_a_connection(c, *READY[-1][1:])
     test.__name__ = "connection_of_" + name
     return test
 

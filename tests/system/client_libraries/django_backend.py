@@ -20,6 +20,7 @@ import tomllib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import guide_form
 import rqproxy
 from client_libraries.clients import run
 from client_libraries.connections import PROGRAMS, Program
@@ -72,14 +73,11 @@ def installs_from_a_git_url(c):
 
 
 def own_tests(c):
-    with tempfile.NamedTemporaryFile("w", suffix=".json") as users:
-        json.dump([{"username": "app", "password": "secret", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}], users)
-        users.flush()
-        node = c.node("a", "-auth", users.name)
-        node.wait_ready()
-        environment = {**os.environ, "RQ_USER": "app", "RQ_PASSWORD": "secret", "PATH": os.path.dirname(c.args.rqd) + os.pathsep + os.environ["PATH"]}
-        done = subprocess.run([c.args.python, os.path.join(SOURCES, "backend_tests.py"), "http://" + node.address()], env=environment,
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, check=False)
+    node = c.node("a")
+    node.wait_ready()
+    environment = guide_form.environment(node) | {"PATH": os.path.dirname(c.args.rqd) + os.pathsep + os.environ["PATH"]}
+    done = subprocess.run([c.args.python, os.path.join(SOURCES, "backend_tests.py"), guide_form.url(node)], env=environment,
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, check=False)
     c.check(done.returncode == 0, done.stderr[-6000:])
 
 
@@ -89,6 +87,7 @@ def transaction(c, **database):
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False).stderr
 
 
+@guide_form.plain
 def with_a_private_ca(c):
     with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
         make_certificates(top)
@@ -104,6 +103,7 @@ def with_a_private_ca(c):
         c.check("CERTIFICATE_VERIFY_FAILED" in said and "was not sent" in said, "without the CA: " + said[-300:])
 
 
+@guide_form.plain
 def wrong_settings(c):
     with tempfile.NamedTemporaryFile("w", suffix=".json") as users:
         json.dump([{"username": "app", "password": "secret", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}], users)
@@ -121,6 +121,7 @@ def wrong_settings(c):
     c.check("OperationalError: database is locked" in said.splitlines()[-1], "without a node: " + said[-300:])
 
 
+@guide_form.plain
 def behind_a_round_robin_balancer(c):
     """A transaction continues at the URL that its node announces."""
     cluster = Cluster(c.args.rqd, 3, c.args.dir, c.args.flag)
@@ -140,7 +141,7 @@ def through_the_proxy(c):
     cluster = c.started(3)
     proxy = rqproxy.started(c, cluster, "-probe-timeout", "5s")
     execute(proxy, "CREATE TABLE t(v)", "CREATE TABLE parent(id INTEGER PRIMARY KEY)", "CREATE TABLE child(id REFERENCES parent)")
-    django = Program("t", [c.args.python, os.path.join(PROGRAMS, "django_engine.py")], c.args.work, proxy.url)
+    django = Program("t", [c.args.python, os.path.join(PROGRAMS, "django_engine.py")], c.args.work, guide_form.url(proxy), cluster[0])
 
     def killed_during(line):
         """The error of this statement, whose node dies before it responds."""
@@ -195,12 +196,13 @@ def django_tests(c):
     return source / "tests"
 
 
-def outcomes(c, urls):
+def outcomes(c, nodes):
     """{test: [outcome, detail]} on these nodes, or on SQLite files if there are none."""
+    databases = [{"NAME": guide_form.url(node), "USER": guide_form.OWNER, "PASSWORD": guide_form.token(node)} for node in nodes]
     with tempfile.TemporaryDirectory(dir=c.args.dir) as top:
         path = os.path.join(top, "outcomes.json")
         done = subprocess.run([c.args.python, django_tests(c) / "runtests.py", "--settings", "suite_settings", "--parallel", "1", "--noinput", *c.args.label],
-                              env={**os.environ, "OUTCOMES": path, "RQ_URLS": " ".join(urls)}, cwd=top,
+                              env={**os.environ, "OUTCOMES": path, "RQ_DATABASES": json.dumps(databases)}, cwd=top,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=7200, check=False)
         c.need(os.path.exists(path), "Django's tests didn't run: %s" % done.stderr[-3000:])
         with open(path, encoding="utf-8") as f:
@@ -213,8 +215,7 @@ def djangos_tests_as_on_sqlite(c):
         node.wait_ready()
     with open(os.path.join(SOURCES, "known_failures.toml"), "rb") as f:
         known = {test: group for group in tomllib.load(f)["failure"] for test in group["tests"]}
-    servers = [rqproxy.started(c, [node], "-probe-timeout", "30s") for node in nodes] if c.args.behind_proxy else nodes
-    ours, theirs = outcomes(c, ["http://" + server.address() for server in servers]), outcomes(c, [])
+    ours, theirs = outcomes(c, nodes), outcomes(c, [])
     # SQLite skips some classes that need several connections. A skipped class has one entry, for its setUpClass.
     absent = [test for test in theirs if test not in ours and theirs[test][0] != "skipped"]
     c.check(not absent, "tests that didn't run on rq: %s" % absent)
@@ -235,10 +236,9 @@ def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/rq_django"), help="where the package is installed")
     parser.add_argument("--long", action="store_true", help="all of Django's migrations, admin and transaction tests, those of dates and expressions, and more setups")
-    parser.add_argument("--behind-proxy", action="store_true", help="run Django's tests through rq-proxy")
     parser.add_argument("--label", action="append", help="run these of Django's tests instead")
     parser.add_argument("--current", action="store_true", help="use Django %s, which needs a newer Python than Debian 12 has" % CURRENT)
-    args = parser.parse_args()
+    args = parser.parse_args(["--guide", *sys.argv[1:]])    # the backend's own tests need credentials
     args.django = CURRENT if args.current else importlib.metadata.version("Django")
     args.python, missing = find_program("python3.13", "python=3.13", "RQ_TEST_NEW_PYTHON", "python3.13") if args.current else (sys.executable, None)
     args.work = os.path.abspath(os.path.join(args.work, args.django))

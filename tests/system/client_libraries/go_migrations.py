@@ -4,14 +4,15 @@ docs/languages.md. Packages are kept in --work."""
 
 import os
 import shutil
-import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from access.harness import Caller, grant, started
+import guide_form
+import named_form
+from access.harness import Caller
 from client_libraries import languages
-from client_libraries.clients import RUN_SECONDS, run
+from client_libraries.clients import run
 from proxying.hrana_case import Case
 from session.safeguards import is_guarded, is_intact, session_path, shop
 
@@ -35,7 +36,7 @@ import (
 )
 
 func main() {
-	db, err := sql.Open("libsql", os.Args[1])
+	db, err := sql.Open("libsql", os.Args[1]+"?authToken="+os.Getenv("DATABASE_TOKEN"))
 	if err == nil {
 		err = goose.SetDialect("turso")
 	}
@@ -51,12 +52,11 @@ func main() {
 
 def documented(title):
     """The page's program, with the URL as its argument."""
-    code = languages.example(title).replace('"http://localhost:4001"', "os.Args[1]")
-    return code if '\t"os"\n' in code else code.replace('\t"log"\n', '\t"log"\n\t"os"\n')
+    return languages.example(title).replace('"http://%s/' % languages.DOCUMENTED, 'os.Args[1]+"')
 
 
 def compiled(c, prepare, name, code, migration):
-    """Returns a function that runs the program on a URL, and returns its error; None if it succeeds."""
+    """Returns a function that runs the program on a Caller's URL, and returns its error; None if it succeeds."""
     folder = os.path.join(c.args.work, prepare.__name__)
     prepare(folder)
     shutil.rmtree(os.path.join(folder, "migrations"))
@@ -64,9 +64,9 @@ def compiled(c, prepare, name, code, migration):
     languages.write(folder, "main.go", code)
     run(["go", "build", "-o", name, "main.go"], folder)
 
-    def migrate(url):
-        done = subprocess.run(["./" + name, url], cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=RUN_SECONDS, check=False)
-        return (done.stderr or "failed") if done.returncode != 0 else None
+    def migrate(who, url):
+        done = languages.finished(["./" + name, url], folder, who.node)
+        return (done.stdout or "failed") if done.returncode != 0 else None
     return migrate
 
 
@@ -77,14 +77,14 @@ def expect_rebuilt(c, who, error, where):
 def targets(c):
     """Yields a description, a Caller and a URL, each for a new database."""
     nodes = list(c.started(3))
+    if guide_form.is_on():
+        yield "the guide's setup", shop(Caller(nodes[0]), named_form.NAME), guide_form.url(nodes[0]) + "/"
+        return
     with languages.Balancer(nodes) as balancer:
         addresses = {"node": nodes[0].address(), "proxy": c.front(nodes).address(), "balancer": "127.0.0.1:%d" % balancer.server_port}
         for name, address in addresses.items():
             yield name, shop(Caller(nodes[0]), name), "http://%s/databases/%s/" % (address, name)
         balancer.shutdown()
-    admin = started(c)
-    who = shop(admin)
-    yield "token", who, "http://%s/databases/shop/?authToken=%s" % (admin.node.address(), admin.member("owner", grant("schema", "shop")).token)
 
 
 def goose_with_a_pool_is_refused(c):
@@ -94,19 +94,19 @@ def goose_with_a_pool_is_refused(c):
         if where == "balancer":     # goose creates this table in a transaction, which needs one node
             who.sql("CREATE TABLE goose_db_version(id INTEGER PRIMARY KEY, version_id, is_applied, tstamp TIMESTAMP)",
                     "INSERT INTO goose_db_version VALUES(1, 0, 1, datetime('now'))")
-        error = pooled(url)
+        error = pooled(who, url)
         c.check(is_guarded(error) and is_intact(who), "%s: %s" % (where, error))
         if where == "node":
-            expect_rebuilt(c, who, pooled("http://%s%s/" % (who.node.address(), session_path(who))), "then at a session URL")
+            expect_rebuilt(c, who, pooled(who, "http://%s%s/" % (who.node.address(), session_path(who))), "then at a session URL")
         else:
-            expect_rebuilt(c, who, provider(url), where + ", then with a provider")
+            expect_rebuilt(c, who, provider(who, url), where + ", then with a provider")
 
 
 def golang_migrate_keeps_the_pragma(c):
     migrate = compiled(c, languages.golang_migrate, "migrate", documented("golang-migrate"), ("1_rebuild.up.sql", REBUILD))
     for where, who, url in targets(c):
         if where != "balancer":     # its own transactions need one node
-            expect_rebuilt(c, who, migrate(url), where)
+            expect_rebuilt(c, who, migrate(who, url), where)
             who.sql("DELETE FROM cascading WHERE id = 1")
             c.check(not is_intact(who), where + ": cascades work afterwards")
 
@@ -116,7 +116,7 @@ def main():
     parser.add_argument("--work", default=os.path.join(cases.ROOT, "build", "go-migrations"))
     args = parser.parse_args()
     args.work = os.path.abspath(args.work)
-    return cases.main([goose_with_a_pool_is_refused, golang_migrate_keeps_the_pragma], Case, args, languages.missing)
+    return cases.main(guide_form.also_plain(goose_with_a_pool_is_refused, golang_migrate_keeps_the_pragma), Case, args, languages.missing)
 
 
 if __name__ == "__main__":

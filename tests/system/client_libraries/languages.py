@@ -16,12 +16,16 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import guide_form
+import named_form
+from access.harness import Caller, grant
 from client_libraries.clients import RUN_SECONDS, Skip, at_least, run, tool
-from cluster_nodes import Cluster, wait_for
+from cluster_nodes import Cluster, execute, query, wait_for
 from http_api.http_tls import make_certificates
 from rqnode import NodeError
 
 PAGE = os.path.join(cases.ROOT, "docs/languages.md")
+DOCUMENTED = "localhost:4000/databases/shop"
 CONSTRAINTS = os.path.join(cases.ROOT, "tests/clients/python/constraints.txt")
 MIGRATIONS = ("CREATE TABLE items(id INTEGER PRIMARY KEY, name TEXT UNIQUE, stock INTEGER)", "INSERT INTO items(name, stock) VALUES('pen', 1)")
 JDBC_PROJECT = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
@@ -35,6 +39,19 @@ def example(title, number=0):
     with open(PAGE, encoding="utf-8") as f:
         section = re.split(r"^#+ %s$" % re.escape(title), f.read(), flags=re.M)[1]
     return re.findall(r"^```\w+\n(.*?)^```$", section, re.M | re.S)[number]
+
+
+def addressed(code, url):
+    """An example's code for the database at this URL."""
+    assert DOCUMENTED in code
+    code = code.replace("http://" + DOCUMENTED, url).replace(DOCUMENTED, url.removeprefix("http://"))
+    return code.replace('"USER": "shop"', '"USER": "%s"' % guide_form.OWNER)
+
+
+def finished(command, folder, node, **variables):
+    """Runs a program with the token for this node. Its errors are in stdout."""
+    return subprocess.run(command, cwd=folder, env=guide_form.environment(node) | variables, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
 
 
 def write(folder, name, text):
@@ -188,10 +205,9 @@ def missing(test):
     return None
 
 
-def try_example(c, title, folder, file, command, node, where, address=None):
-    code = example(title)
-    write(folder, file, code.replace("localhost:4001", address or node.address()))
-    done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
+def try_example(c, title, folder, file, command, node, where, url=None):
+    write(folder, file, addressed(example(title), url or guide_form.url(node)))
+    done = finished(command, folder, node)
     c.check(done.returncode == 0, "%s: exit code %d\n%s" % (where, done.returncode, done.stdout[-3000:]))
     left = node.client().request("POST", "/db/query?level=strong", '["SELECT name, stock FROM items"]').body
     c.check(b'"values":[["pen",1]]' in left, "%s: what is left: %r" % (where, left))
@@ -215,6 +231,20 @@ def test_of(title, language):
         try_example(c, title, folder, file, command, next(n for n in cluster if n is not dead), "three nodes")
     test.__name__ = language.__name__
     return test
+
+
+def sqlalchemy_with_table_grants(c):
+    """Its user may only read and write the example's table, which the owner has created."""
+    folder = os.path.join(c.args.work, "sqlalchemy")
+    os.makedirs(folder, exist_ok=True)
+    file, command = sqlalchemy(folder)
+    node = c.node("a")
+    node.wait_ready()
+    execute(node, MIGRATIONS[0])
+    token = Caller(node).member("checkout", grant("select,insert,update", named_form.NAME, "items")).token
+    write(folder, file, addressed(example("SQLAlchemy"), guide_form.url(node)))
+    done = finished(command, folder, node, DATABASE_TOKEN=token)
+    c.check(done.returncode == 0 and query(node, "SELECT name, stock FROM items") == [("pen", 1)], done.stdout[-3000:])
 
 
 class Balancer(http.server.ThreadingHTTPServer):
@@ -250,6 +280,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         pass
 
 
+@guide_form.plain
 def javascript_behind_a_load_balancer(c):
     """The client goes on with its transaction at the node where it began, if nodes say where that is."""
     folder = os.path.join(c.args.work, "javascript")
@@ -262,11 +293,12 @@ def javascript_behind_a_load_balancer(c):
     cluster.start()
     cluster.wait_ready()
     with Balancer(cluster) as balancer:
-        try_example(c, "JavaScript", folder, file, command, cluster[0], "behind a load balancer", "127.0.0.1:%d" % balancer.server_port)
+        try_example(c, "JavaScript", folder, file, command, cluster[0], "behind a load balancer", "http://127.0.0.1:%d" % balancer.server_port)
         c.check(next(balancer.turns) >= 3, "the load balancer wasn't asked")
         balancer.shutdown()
 
 
+@guide_form.plain
 def javascript_when_a_node_dies(c):
     folder = os.path.join(c.args.work, "javascript")
     os.makedirs(folder, exist_ok=True)
@@ -276,7 +308,7 @@ def javascript_when_a_node_dies(c):
     dead.kill_tree()
     other = next(n for n in cluster if n is not dead)
     write(folder, "example.mjs", example("Client failover").replace("localhost:4001", dead.address()).replace("localhost:4003", other.address()))
-    done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
+    done = finished(command, folder, other)
     left = other.client().request("POST", "/db/query?level=strong", '["SELECT name, stock FROM items"]').body
     c.check(done.returncode == 0 and b'"values":[["pen",1]]' in left, "exit code %d, %r is left\n%s" % (done.returncode, left, done.stdout[-3000:]))
 
@@ -290,11 +322,10 @@ def javascript_with_large_integers(c):
     with open(PAGE, encoding="utf-8") as f:
         calls = re.findall(r"`(createClient\(\{ url, intMode: .*?\}\))`", f.read())
     write(folder, "integers.mjs", """import { createClient } from "@libsql/client";
-const url = process.argv[2];
+const url = process.argv[2] + "/?authToken=" + process.env.DATABASE_TOKEN;
 console.log(typeof (await %s.execute("SELECT 9007199254740993")).rows[0][0]);
 """ % calls[0])
-    done = subprocess.run(["node", "integers.mjs", "http://" + node.address()], cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
+    done = finished(["node", "integers.mjs", guide_form.url(node)], folder, node)
     c.check(done.stdout == "bigint\n", "%s: %s" % (calls, done.stdout[-3000:]))
 
 
@@ -316,21 +347,21 @@ def with_an_authority(c, folder, language, title, variable):
         except OSError:
             return False
     wait_for("the node is ready", RUN_SECONDS, is_ready)
-    write(folder, file, example(title).replace("http://localhost:4001", "https://" + address))
+    write(folder, file, addressed(example(title), "https://" + address))
     for trusts in (False, True):
-        environment = {**os.environ, **({variable: os.path.join(folder, "http-ca.pem")} if trusts else {})}
-        done = subprocess.run(command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=RUN_SECONDS, check=False)
+        done = finished(command, folder, node, **({variable: os.path.join(folder, "http-ca.pem")} if trusts else {}))
         c.check((done.returncode == 0) == trusts, "%s, which trusts the node: %s: exit code %d\n%s" % (title, trusts, done.returncode, done.stdout[-3000:]))
     c.check(b'"values":[["pen",1]]' in ask("/db/query?q=SELECT+name,stock+FROM+items"), "%s: the rows" % title)
 
 
+@guide_form.plain
 def javascript_with_an_authority(c):
     folder = os.path.join(c.args.work, "javascript")
     os.makedirs(folder, exist_ok=True)
     with_an_authority(c, folder, javascript, "JavaScript", "NODE_EXTRA_CA_CERTS")
 
 
+@guide_form.plain
 def python_with_an_authority(c):
     folder = os.path.join(c.args.work, "python")
     os.makedirs(folder, exist_ok=True)
@@ -344,12 +375,11 @@ def drizzle_kit(c):
     npm(folder, "@libsql/client@0.18.0", "drizzle-orm@0.45.4", "drizzle-kit@0.31.11")
     node = c.node("a")
     node.wait_ready()
-    write(folder, "drizzle.config.js", example("Drizzle", 1).replace("localhost:4001", node.address()))
+    write(folder, "drizzle.config.js", addressed(example("Drizzle", 1), guide_form.url(node)))
     for stock in ("integer().default(3)", "integer().notNull().default(1)"):
         write(folder, "schema.js", 'const { integer, sqliteTable, text } = require("drizzle-orm/sqlite-core");\n'
               'exports.items = sqliteTable("items", { id: integer().primaryKey(), name: text().unique(), stock: %s });\n' % stock)
-        done = subprocess.run(["node", "node_modules/drizzle-kit/bin.cjs", "push", "--force"], cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
+        done = finished(["node", "node_modules/drizzle-kit/bin.cjs", "push", "--force"], folder, node)
         c.check(done.returncode == 0, "exit code %d\n%s" % (done.returncode, done.stdout[-3000:]))
     left = node.client().request("POST", "/db/request", """["INSERT INTO items(name) VALUES('pen')", "SELECT name, stock FROM items"]""").body
     c.check(b'"values":[["pen",1]]' in left, "the second push has changed nothing: %r" % left)
@@ -363,11 +393,10 @@ def javascript_with_an_embedded_replica(c):
     node = c.node("a")
     node.wait_ready()
     write(folder, "replica.mjs", """import { createClient } from "@libsql/client";
-const db = createClient({ url: "file:" + process.argv[2], syncUrl: process.argv[3] });
+const db = createClient({ url: "file:" + process.argv[2], syncUrl: process.argv[3], authToken: process.env.DATABASE_TOKEN });
 console.log(await db.execute("SELECT 1"));
 """)
-    done = subprocess.run(["node", "replica.mjs", os.path.join(node.work_dir, "replica.db"), "http://" + node.address()], cwd=folder, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=RUN_SECONDS, check=False)
+    done = finished(["node", "replica.mjs", os.path.join(node.work_dir, "replica.db"), guide_form.url(node)], folder, node)
     c.check(done.returncode != 0 and "/db/backup" in done.stdout, "exit code %d\n%s" % (done.returncode, done.stdout[-3000:]))
 
 
@@ -387,6 +416,7 @@ def main():
                   python_with_an_authority, drizzle_kit)
     else:
         tests += javascript_behind_a_load_balancer, *connections.TESTS, *retries.TESTS, clients_through_the_proxy
+        tests += [sqlalchemy_with_table_grants] * guide_form.is_on()
     tests = [test for test in tests if test.__name__.removeprefix("connection_of_") not in args.without]
 
     def skip(test):

@@ -41,7 +41,7 @@ def of_rqlite(language, takes_path):
                 create(node, name)
                 addresses[name] = "%s/databases/%s" % (server.address(), name)
         for name, address in addresses.items():
-            clients.check_scenario(c.tally, name, language.__name__, command, [address])
+            clients.check_scenario(c.tally, name, language.__name__, command, [address], node)
             c.check(len(Base(node, name).values(TABLES)) > 2, name + ": its tables are in its database")
         c.check(Base(node).values(TABLES) == [], "the default database has tables")
     test.__name__ = "rqlite_" + language.__name__
@@ -55,7 +55,7 @@ def of_libsql(name, prepare, scheme):
         command, node = prepare(folder), ready(c)
         for database, server in (("direct", node), ("proxied", rqproxy.started(c, [node], "-probe-timeout", "3s"))):
             b = create(node, database)
-            program = connections.Program("t", command, folder, "%s://%s/databases/%s/" % (scheme, server.address(), database))
+            program = connections.Program("t", command, folder, "%s://%s/databases/%s/" % (scheme, server.address(), database), node)
             try:
                 c.check(program.runs("begin") and program.ask("SELECT name FROM who") == (b.secret, ""), "%s: a read: %s" % (database, program.refused))
                 c.check(program.runs("INSERT INTO t(v) VALUES(1)", "commit", "begin", "INSERT INTO t(v) VALUES(2)", "rollback"),

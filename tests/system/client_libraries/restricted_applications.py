@@ -36,8 +36,8 @@ def applications_without_the_schema_privilege(c):
         for name, hidden in PASSWORD_TABLES.items():
             admin.json("PUT", "/databases/" + name)
             users[name] = admin.member(name, grant("select,insert,update,delete,schema", name)).within(name)
-            url = "%s/databases/%s/?authToken=%s" % (proxy.url, name, users[name].token)
-            days[name] = day = stack.enter_context(Day(os.path.join(c.args.work, name), url))
+            url = "%s/databases/%s/" % (proxy.url, name)
+            days[name] = day = stack.enter_context(Day(os.path.join(c.args.work, name), url, users[name].token))
             day.until("the migration", lambda day=day: day.of("migrating"))
             day.work(1)
             admin.json("POST", "/access/roles/%s/revoke" % name, grant("schema", name))
@@ -59,7 +59,7 @@ def applications_without_the_schema_privilege(c):
         other = next(other for other in days if other != name)
         refusal = users[name].within(other).request("POST", "/db/query", ["SELECT * FROM sqlite_master"])
         c.check(refusal.status in (403, 404), "%s read the database of %s: %s" % (name, other, refusal.body))
-        rows = applications.compare(c, name, day, "%s/databases/%s/" % (proxy.url, name), {"Authorization": admin.authorization})
+        rows = applications.compare(c, name, day, "%s/databases/%s/" % (proxy.url, name), admin.member("backup-" + name, grant("select,backup", name)).token)
         print("%s: %d steps, %d tables and rows" % (name, len(day.results()), rows))
 
 

@@ -13,13 +13,13 @@ from collections.abc import Callable
 from typing import Any
 
 import cases
+import guide_form
 import rqproxy
 from client_libraries import languages
 from client_libraries.clients import run
 from cluster_nodes import PATIENT, ask, execute, led, query, wait_for
 
 PROGRAMS = os.path.join(cases.ROOT, "tests/clients/retry")
-BASE = "/databases/shop"
 PRODUCTS, STOCK, CLIENTS, ORDERS = 6, 1000, 3, 15
 SCHEMA = ["CREATE TABLE products(id INTEGER PRIMARY KEY, stock INTEGER NOT NULL)",
           "CREATE TABLE orders(id INTEGER PRIMARY KEY AUTOINCREMENT, label TEXT NOT NULL UNIQUE)",
@@ -77,7 +77,7 @@ def overlap(c: cases.Case, first: Program, second: Program) -> None:
 
 def conflict(c: cases.Case, program: Program, proxy: rqproxy.Proxy) -> None:
     program.order(0, "conflict", waits=True)
-    execute(proxy, "UPDATE products SET stock = stock + 1 WHERE id = 0", base=BASE)
+    execute(proxy, "UPDATE products SET stock = stock + 1 WHERE id = 0")
     expect(c, program.resume(), 2, "a conflict at the commit")
     outcome = program.order(0, "conflict")
     c.check("UNIQUE" in outcome.get("error", ""), "another error is passed on: %s" % outcome)
@@ -92,11 +92,11 @@ def place_many(c: cases.Case, program: Program, number: int) -> None:
 
 def verify(c: cases.Case, programs: list[Program], proxy: rqproxy.Proxy) -> None:
     placed = {label: order for program in programs for label, order in program.placed.items()}
-    stored = query(proxy, "SELECT label, o.id, l.id FROM orders o LEFT JOIN lines l ON l.order_id = o.id", base=BASE)
+    stored = query(proxy, "SELECT label, o.id, l.id FROM orders o LEFT JOIN lines l ON l.order_id = o.id")
     told = [(label, ids[0], line) for label, (_, ids) in placed.items() for line in ids[1:]]
     c.check(sorted(stored) == sorted(told), "the rows differ from what the programs were told: %s" % (set(stored) ^ set(told)))
     wanted = [(n, STOCK + (n == 0) - 2 * sum(product == n for product, _ in placed.values())) for n in range(PRODUCTS)]
-    stocks = query(proxy, "SELECT id, stock FROM products ORDER BY id", base=BASE)
+    stocks = query(proxy, "SELECT id, stock FROM products ORDER BY id")
     c.check(stocks == wanted, "the stocks are %s, not %s" % (stocks, wanted))
 
 
@@ -105,14 +105,15 @@ def test_of(orm: str) -> Callable[[cases.Case], None]:
         folder = os.path.join(c.args.work, orm.lower())
         command = prepare(orm, folder)
         cluster = c.started(3, [*PATIENT, "-transaction-turn-timeout", "60s"])     # A busy machine must not cost a program its place.
-        c.need(ask(cluster[0], "PUT", BASE, {"concurrent": True}).status == 201, "the database is created")
-        execute(cluster[0], *SCHEMA, base=BASE)
+        c.need(ask(cluster[0], "PUT", "/db/concurrent").status == 200, "the setting is changed")
+        execute(cluster[0], *SCHEMA)
         proxy = rqproxy.started(c, cluster, "-probe-timeout", "10s")
         wait_for("the proxy uses the leader", 30, lambda: proxy.current(cluster) is led(cluster))
         with contextlib.ExitStack() as stack:
             programs = []
             for _ in range(CLIENTS):
-                process = stack.enter_context(subprocess.Popen([*command, proxy.url + BASE], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+                process = stack.enter_context(subprocess.Popen([*command, guide_form.url(proxy)], cwd=folder, env=guide_form.environment(cluster[0]),
+                                                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
                 stack.callback(process.kill)
                 programs.append(Program(process))
             for number, program in enumerate(programs):

@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import guide_form
 import rqproxy
 from backup import moments
 from client_libraries import applications
@@ -87,11 +88,13 @@ def kills_a_replacement_and_a_restore(c):
     cluster = c.cluster(3, moments.SMALL)
     proxy = rqproxy.started(c, cluster)
     urls = {name: "%s/databases/%s/" % (proxy.url, name) for name in c.args.application}
+    tokens = {}
     with contextlib.ExitStack() as stack:
         for name in urls:
-            response = ask(proxy, "PUT", "/databases/" + name, timeout=PATIENCE_SECONDS)
+            response = ask(proxy, "PUT", "/databases/" + name, {"owner": name} if guide_form.is_on() else None, PATIENCE_SECONDS)
             c.need(response.status == 201, "PUT %s: %s" % (name, response.body))
-        days = [stack.enter_context(Day(os.path.join(c.args.work, name), url)) for name, url in urls.items()]
+            tokens[name] = json.loads(response.body).get("owner", {}).get("token", "")
+        days = [stack.enter_context(Day(os.path.join(c.args.work, name), url, tokens[name])) for name, url in urls.items()]
         for day in days:
             day.until("the migration", lambda: day.of("migrating"))
         one_round(days)
@@ -105,7 +108,7 @@ def kills_a_replacement_and_a_restore(c):
             day.finish()
     for (name, url), day in zip(urls.items(), days):
         c.need(not day.problem(), "%s: %s" % (name, day.problem()))
-        rows = applications.compare(c, name, day, url.replace(proxy.address(), new.address()))
+        rows = applications.compare(c, name, day, url.replace(proxy.address(), new.address()), tokens[name])
         print("%s: %d steps, %d tables and rows; %d steps repeated after SQLITE_BUSY" % (name, len(day.results()), rows, len(day.of("repeated"))))
     c.check(proxy.status()["retries"], "no fault met a request")
 

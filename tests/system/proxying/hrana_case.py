@@ -26,7 +26,7 @@ class Front(Proxy):
 
 def node_in_use(front, cluster):
     address = Stream(front).answer().get("X-Rqlite-Served-By")
-    return next(node for node in cluster if address.endswith(node.address()))
+    return next(node for node in cluster if address.endswith(node.own_address))
 
 
 class Case(cases.Case):

@@ -15,6 +15,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import cluster_net
+import guide_form
 from client_libraries import connections, languages
 from client_libraries.clients import Skip, at_least, tool
 from cluster_nodes import Cluster, execute as write, processes, query, signal_all, wait_for
@@ -103,7 +104,8 @@ def clients_through_the_proxy(outer):
     try:
         cluster = c.started(3, ["-transaction-idle-timeout", "10m"])
         front = c.front(list(cluster))
-        programs += [connections.Program(name, command, folder, "%s://%s" % (scheme, front.address())) for name, command, folder, scheme in connections.READY]
+        programs += [connections.Program(name, command, folder, guide_form.url(front, scheme) + "/", cluster[0])
+                     for name, command, folder, scheme in connections.READY]
         write(front, *("CREATE TABLE %s(v)" % p.name for p in programs))
         for p in programs:
             c.check(p.runs(*p.begin, p.insert("first"), "commit"), "%s: a transaction: %s" % (p.name, p.refused))

@@ -6,15 +6,15 @@ import { organization } from "better-auth/plugins/organization";
 
 const password = "correct horse battery";
 
-export async function open(url, watch) {
-    const db = libsql.createClient({ url });
+export async function open(config, watch) {
+    const db = libsql.createClient(config);
     await watch.libsql(db);
     const options = (transaction, plugins) => ({
         baseURL: "http://localhost",
         secret: "only for tests: 0123456789abcdefghijklmnopqrstuvwxyz",
         telemetry: { enabled: false },
         logger: { disabled: true },
-        database: { dialect: new LibsqlDialect({ url }), type: "sqlite", transaction },
+        database: { dialect: new LibsqlDialect(config), type: "sqlite", transaction },
         // The default hash is salted, and costs 100 ms.
         emailAndPassword: { enabled: true, password: { hash: async (text) => "plain " + text, verify: async (given) => given.hash === "plain " + given.password } },
         user: { deleteUser: { enabled: true } },

@@ -15,11 +15,11 @@ const approval = createWorkflow({ id: "approval", ...schemas })
     }))
     .commit();
 
-export async function open(url, watch) {
-    const db = createClient({ url });
+export async function open(config, watch) {
+    const db = createClient(config);
     await watch.libsql(db);
-    const storage = new LibSQLStore({ id: "store", url });
-    const vectors = new LibSQLVector({ id: "vectors", url });
+    const storage = new LibSQLStore({ id: "store", ...config });
+    const vectors = new LibSQLVector({ id: "vectors", ...config });
     const indexName = "embeddings";
     const rows = (sql, ...args) => async () => (await db.execute({ sql, args })).rows.map((row) => ({ ...row }));
     let mastra;

@@ -26,8 +26,8 @@ const shown = (post) => ({
     links: post.links?.map((link) => link.url), layout: post.layout?.map((block) => block.words),
 });
 
-export async function open(url, watch) {
-    const db = createClient({ url });
+export async function open(config, watch) {
+    const db = createClient(config);
     await watch.libsql(db);
     const start = (key, authorFields, options) => getPayload({
         key,
@@ -39,7 +39,7 @@ export async function open(url, watch) {
             logger: { options: { level: "silent" } },
             localization: { locales: ["en", "de"], defaultLocale: "en" },
             collections: collections(authorFields),
-            db: sqliteAdapter({ client: { url }, ...options }),
+            db: sqliteAdapter({ client: config, ...options }),
         }),
     });
     const instances = [];

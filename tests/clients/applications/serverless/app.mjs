@@ -6,8 +6,8 @@ import { createClient as createCompatClient } from "@tursodatabase/serverless/co
 
 const values = (row) => Array.isArray(row) ? [...row] : Object.values(row);
 
-function serverless(url) {
-    const db = connect({ url }), compat = createCompatClient({ url });
+function serverless(config) {
+    const db = connect(config), compat = createCompatClient(config);
     const queries = (target) => ({
         run: async (sql, ...args) => (await target.run(sql, ...args)).changes,
         all: async (sql, ...args) => (await target.all(sql, ...args)).map(values),
@@ -22,8 +22,8 @@ function serverless(url) {
     };
 }
 
-function file(url) {
-    const db = createClient({ url });
+function file(config) {
+    const db = createClient(config);
     const queries = (target) => ({
         run: async (sql, ...args) => (await target.execute({ sql, args })).rowsAffected,
         all: async (sql, ...args) => (await target.execute({ sql, args })).rows.map(values),
@@ -47,12 +47,12 @@ function file(url) {
     };
 }
 
-export async function open(url, watch) {
+export async function open(config, watch) {
     watch.autocommit(Connection.prototype, ["run", "all", "exec", "batch", "prepare"]);
     watch.autocommit(Statement.prototype, ["all"]);
     watch.transaction(Transaction.prototype, ["run", "all", "exec"]);
     const connections = [];
-    const connection = (user) => connections[user] ??= (url.startsWith("file:") ? file : serverless)(url);
+    const connection = (user) => connections[user] ??= (config.url.startsWith("file:") ? file : serverless)(config);
 
     return {
         async migrate(step) {

@@ -34,6 +34,10 @@ async fn run(addresses: &[&str], tally: &mut Tally) -> Outcome {
     for address in addresses {
         builder = builder.known_host(address);
     }
+    let (user, token) = (std::env::var("DATABASE_USER")?, std::env::var("DATABASE_TOKEN")?);
+    if !token.is_empty() {
+        builder = builder.auth(&user, &token);
+    }
     let client = builder.build()?;
     tally.check(client.ready().await, "ready");
     client.exec(query!("DROP TABLE IF EXISTS rs_items")?).await?;
