@@ -69,9 +69,10 @@ def like_comparisons(c):
 
 def savepoints(c):
     node = c.single()
-    for what, names, beyond in (("64 savepoints", ["s%d" % i for i in range(64)], ["s%d" % i for i in range(65)]), ("a name of 128 bytes", ["s" * 128], ["s" * 129])):
-        c.accepted(what, post(node, "/db/execute", [*("SAVEPOINT " + name for name in names), "INSERT INTO t(v) VALUES(1)", "RELEASE " + names[0]]))
-        c.refused("more than " + what, post(node, "/db/execute", [*("SAVEPOINT " + name for name in beyond), "ROLLBACK"]), 200, "savepoint")
+    # A call counts as a write, so each savepoint takes 634 bytes.
+    for what, name, count, beyond in (("64 MiB of savepoints", "s", 105_000, "SAVEPOINT s; SELECT abs(1);" * 106_000), ("a name of 128 bytes", "s" * 128, 1, "SAVEPOINT " + "s" * 129)):
+        c.accepted(what, post(node, "/db/execute", ["BEGIN", f"SAVEPOINT {name}; SELECT abs(1);" * count, "INSERT INTO t(v) VALUES(1)", "COMMIT"]))
+        c.refused("more than " + what, post(node, "/db/execute", ["BEGIN", beyond, "ROLLBACK"]), 200, "savepoint")
     c.equal("rows", row(node, "SELECT count(*) FROM t"), [2])
 
 

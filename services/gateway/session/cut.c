@@ -65,11 +65,23 @@ size_t cut_run(rq_bytes run, size_t at) {
         return state.open ? begun : run.size;
 }
 
+static bool has_several_statements(rq_bytes text) {
+        sql_walk walk = { .rest = text };
+        rq_bytes at, name;
+        sql_move move;
+        unsigned count = 0;
+        while (count < 2 && sql_next_statement(&walk, &at, &move, &name))
+                count++;
+        return count == 2;
+}
+
 bool cut_text(rq_bytes text, bool open, rq_bytes savepoints, rq_bytes *ret_first, rq_bytes *ret_later) {
         RQ_CLEANUP(cut_state_done) cut_state state = { .open = open };
         sql_walk walk = { .rest = text };
         rq_bytes first = {0}, at, name, cut = {0}, behind = {0};
-        if (savepoints.size > 0 && rq_buf_append_bytes(&state.savepoints, savepoints) < 0)
+        /* Copying them for each single statement would take quadratic time. */
+        if (savepoints.size > 0 &&
+            (!has_several_statements(text) || rq_buf_append_bytes(&state.savepoints, savepoints) < 0))
                 return false;
         for (sql_move move; (!open || state.open) && sql_next_statement(&walk, &at, &move, &name);) {
                 const bool was_open = state.open;

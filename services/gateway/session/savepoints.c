@@ -58,7 +58,9 @@ rq_err savepoints_add(rq_buf *open, rq_bytes name) {
         return r;
 }
 
-bool savepoints_is_oldest(const rq_buf *open, rq_bytes name) { return open->size > 0 && find(open, name) == 0; }
+bool savepoints_is_oldest(const rq_buf *open, rq_bytes name) {
+        return open->size > 0 && means(name, open->data) && find(open, name) == 0;
+}
 
 bool savepoints_end(rq_buf *open, rq_bytes name, bool stays) {
         const size_t at = find(open, name);

@@ -1,8 +1,11 @@
 #include "core/transaction_stack.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+#include "base/keyed_hash.h"
 
 const char transaction_left_open[] = "the request left a transaction open, and it was rolled back: end it in the same "
                                      "request, or use the parameter 'transaction' or 'session'";
@@ -13,13 +16,86 @@ static void say(char problem[static MOVE_PROBLEM_BYTES], const char *text) {
 
 static bool is_open(const transaction_stack *s) { return s->open || s->by_parameter; }
 
-/* The newest savepoint of that name; 0: there is none. */
-static uint32_t find(const transaction_stack *s, const char *name) {
-        for (uint32_t n = s->depth; n > 0; n--)
-                if (strcasecmp(s->names[n - 1], name) == 0)
-                        return n;
-        return 0;
+/* --- savepoints by name. Positions count from 1, and 0 is none ---------------------------- */
+
+typedef struct savepoint {
+        uint32_t name_at, hash;
+        uint32_t older;  /* the position of the next one in its bucket */
+        uint32_t number; /* of SQLite's savepoint */
+} savepoint;
+
+/* Clients don't know the stack's address, so they can't choose names that collide. */
+static uint32_t hash_of(const transaction_stack *s, const char *name) {
+        uint8_t lower[SAVEPOINT_NAME_MAX];
+        size_t size = 0;
+        for (; size < sizeof lower && name[size] != '\0'; size++)
+                lower[size] = (uint8_t) (name[size] >= 'A' && name[size] <= 'Z' ? name[size] | 0x20 : name[size]);
+        return (uint32_t) rq_keyed_hash(&(rq_hash_key) { .low = (uintptr_t) s }, rq_bytes_of(lower, size)).low;
 }
+
+static savepoint *at(const transaction_stack *s, uint32_t position) { return &s->savepoints[position - 1]; }
+static uint32_t *bucket_of(const transaction_stack *s, uint32_t hash) { return &s->buckets[hash % s->capacity]; }
+
+static uint32_t number_at(const transaction_stack *s, uint32_t position) {
+        return position > 0 ? at(s, position)->number : 0;
+}
+
+/* The newest of that name. */
+static uint32_t find(const transaction_stack *s, const char *name) {
+        uint32_t position = s->depth > 0 ? *bucket_of(s, hash_of(s, name)) : 0;
+        while (position > 0 && strcasecmp((const char *) s->names.data + at(s, position)->name_at, name) != 0)
+                position = at(s, position)->older;
+        return position;
+}
+
+static void chain(transaction_stack *s, uint32_t position) {
+        uint32_t *bucket = bucket_of(s, at(s, position)->hash);
+        at(s, position)->older = *bucket;
+        *bucket = position;
+}
+
+static rq_err grow(transaction_stack *s) {
+        const uint32_t capacity = s->capacity > 0 ? 2 * s->capacity : 8;
+        savepoint *savepoints = reallocarray(s->savepoints, capacity, sizeof *savepoints);
+        if (savepoints == NULL)
+                return RQ_ENOMEM;
+        s->savepoints = savepoints;
+        uint32_t *buckets = calloc(capacity, sizeof *buckets);
+        if (buckets == NULL)
+                return RQ_ENOMEM;
+        free(s->buckets);
+        s->buckets = buckets;
+        s->capacity = capacity;
+        for (uint32_t position = 1; position <= s->depth; position++)
+                chain(s, position);
+        return RQ_OK;
+}
+
+static rq_err push(transaction_stack *s, const char *name, uint32_t number) {
+        const uint32_t name_at = (uint32_t) s->names.size;
+        if ((s->depth == s->capacity && grow(s) < 0) || rq_buf_append(&s->names, name, strlen(name) + 1) < 0)
+                return RQ_ENOMEM;
+        *at(s, ++s->depth) = (savepoint) { .name_at = name_at, .hash = hash_of(s, name), .number = number };
+        chain(s, s->depth);
+        s->sqlite_depth = number;
+        return RQ_OK;
+}
+
+static void pop_to(transaction_stack *s, uint32_t depth) {
+        for (; s->depth > depth; s->depth--) {
+                const savepoint *newest = at(s, s->depth);
+                *bucket_of(s, newest->hash) = newest->older;
+                s->names.size = newest->name_at;
+        }
+        s->sqlite_depth = number_at(s, depth);
+}
+
+uint64_t transaction_stack_bytes(const transaction_stack *s) {
+        return s->names.size + (uint64_t) s->depth * SAVEPOINT_BYTES +
+               (uint64_t) s->sqlite_depth * SQLITE_SAVEPOINT_BYTES;
+}
+
+/* --- moves ------------------------------------------------------------------------------------- */
 
 static transaction_move end(const transaction_stack *s, control_kind kind, char problem[static MOVE_PROBLEM_BYTES]) {
         const char *word = kind == CONTROL_COMMIT ? "commit" : "rollback";
@@ -37,9 +113,29 @@ static transaction_move end(const transaction_stack *s, control_kind kind, char 
 static transaction_move save(const transaction_stack *s, const char *name, char problem[static MOVE_PROBLEM_BYTES]) {
         if (strlen(name) > SAVEPOINT_NAME_MAX)
                 say(problem, "the name of a savepoint is too long");
-        else if (s->depth == SAVEPOINTS_MAX)
+        else if (!s->is_unlimited && s->depth >= SAVEPOINTS_OF_0_5)
                 say(problem, "too many savepoints are open");
-        return (transaction_move) { .kind = CONTROL_SAVEPOINT, .opens = !is_open(s), .savepoint = s->depth + 1 };
+        else if (transaction_stack_bytes(s) >= SAVEPOINTS_BYTES_MAX)
+                say(problem, "too many savepoints are open: they take 64 MiB. RELEASE those that are no longer needed");
+        const bool shares = s->is_unlimited && s->is_unwritten && s->depth > 0;
+        return (transaction_move) { .kind = CONTROL_SAVEPOINT, .opens = !is_open(s), .depth = s->depth + 1,
+                                    .savepoint = shares ? 0 : s->sqlite_depth + 1 };
+}
+
+/* RELEASE or ROLLBACK TO. */
+static transaction_move go_back(const transaction_stack *s, control_kind kind, const char *name,
+                                char problem[static MOVE_PROBLEM_BYTES]) {
+        const uint32_t position = find(s, name);
+        if (position == 0) {
+                (void) snprintf(problem, MOVE_PROBLEM_BYTES, "no such savepoint: %.*s", SAVEPOINT_NAME_MAX, name);
+                return (transaction_move) { .kind = kind };
+        }
+        if (kind == CONTROL_ROLLBACK_TO)
+                return (transaction_move) { .kind = kind, .undoes = true, .savepoint = number_at(s, position),
+                                            .depth = position };
+        const uint32_t kept = number_at(s, position - 1);
+        return (transaction_move) { .kind = kind, .closes = position == 1 && s->open && !s->begun,
+                                    .savepoint = kept < s->sqlite_depth ? kept + 1 : 0, .depth = position - 1 };
 }
 
 void transaction_stack_begin(transaction_stack *s, bool by_parameter) {
@@ -64,44 +160,37 @@ transaction_move transaction_stack_move(const transaction_stack *s, control_kind
                 return save(s, name, problem);
         case CONTROL_RELEASE:
         case CONTROL_ROLLBACK_TO:
-                move.savepoint = find(s, name);
-                if (move.savepoint == 0)
-                        (void) snprintf(problem, MOVE_PROBLEM_BYTES, "no such savepoint: %.*s", SAVEPOINT_NAME_MAX,
-                                        name);
-                move.undoes = kind == CONTROL_ROLLBACK_TO;
-                move.closes = kind == CONTROL_RELEASE && move.savepoint == 1 && s->open && !s->begun;
-                return move;
+                return go_back(s, kind, name, problem);
         case CONTROL_NONE:
                 break;
         }
         return move;
 }
 
-void transaction_stack_moved(transaction_stack *s, const transaction_move *move, const char *name) {
+rq_err transaction_stack_moved(transaction_stack *s, const transaction_move *move, const char *name) {
         if (move->closes) {
                 transaction_stack_ended(s);
-                return;
+                return RQ_OK;
         }
         if (move->opens) {
                 s->open = true;
                 s->begun = move->kind == CONTROL_BEGIN;
         }
-        switch (move->kind) {
-        case CONTROL_SAVEPOINT:
-                (void) snprintf(s->names[s->depth++], sizeof s->names[0], "%s", name);
-                return;
-        case CONTROL_RELEASE:
-                s->depth = move->savepoint - 1;
-                return;
-        case CONTROL_ROLLBACK_TO:
-                s->depth = move->savepoint;
-                return;
-        default:
-                return;
-        }
+        if (move->kind == CONTROL_BEGIN)
+                return RQ_OK;
+        s->is_unwritten = move->kind != CONTROL_RELEASE || (s->is_unwritten && move->savepoint == 0);
+        if (move->kind == CONTROL_SAVEPOINT)
+                return push(s, name, move->savepoint ?: s->sqlite_depth);
+        pop_to(s, move->depth);
+        return RQ_OK;
 }
 
 void transaction_stack_ended(transaction_stack *s) {
         s->open = s->begun = s->in_steps = s->reads_only = false;
-        s->depth = 0;
+        if (s->savepoints == NULL)
+                return;
+        free(s->savepoints);
+        free(s->buckets);
+        rq_buf_done(&s->names);
+        *s = (transaction_stack) { .is_unlimited = s->is_unlimited, .by_parameter = s->by_parameter };
 }

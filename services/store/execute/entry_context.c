@@ -119,6 +119,7 @@ void entry_context_done(entry_context *c) {
         writer_functions_done(&c->functions);
         vector_guard_done(&c->vectors);
         kept_answers_done(&c->kept);
+        transaction_stack_ended(&c->open);
         sqlite3_stmt **own[] = { &c->begin, &c->commit, &c->rollback, &c->savepoint, &c->release, &c->rollback_to,
                                  &c->begin_statement, &c->end_statement };
         for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
@@ -132,6 +133,7 @@ void entry_context_done(entry_context *c) {
 
 void entry_follow_level(entry_context *c, uint32_t level) {
         c->functions.hides_seed = level >= SQL_RULES_0_5;
+        c->open.is_unlimited = level >= SQL_RULES_0_6;
         statements_follow_level(c->statements, level);
 }
 

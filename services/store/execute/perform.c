@@ -21,6 +21,8 @@
 #include "sqlite/temporary_image.h"
 #include "transfer/db_copy.h"
 
+enum { SAVEPOINTS_PER_STEP = 256 };
+
 /* What a single statement came to. */
 typedef struct step_result {
         int code;            /* SQLite's primary code; SQLITE_DONE: well */
@@ -105,6 +107,8 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
                 ret->problem = budget_text;
                 return;
         }
+        /* SQLite notes each page that a statement writes in each open savepoint. */
+        c->functions.step_surcharge = st->readonly ? 0 : c->open.sqlite_depth / SAVEPOINTS_PER_STEP;
         const bool shows = show_rows && answers_rows(r, st);
         if (r->json != NULL && shows) {
                 r->shown = st->local ? NULL : st->stmt;
@@ -168,6 +172,8 @@ static const char *carry_out(request_run *r, const transaction_move *move, int *
                 return perform_end_open(r, !move->undoes, ret_code);
         if (move->opens && !unit_begin(r))
                 return unit_end_failed;
+        if (move->savepoint == 0)
+                return NULL;
         if (move->kind == CONTROL_SAVEPOINT)
                 (void) unit_at_savepoint(r, "SAVEPOINT", move->savepoint);
         else if (move->kind == CONTROL_RELEASE)
@@ -186,8 +192,8 @@ static run_next run_control(request_run *r, statement *st, bool last) {
         const char *problem = said[0] != '\0' ? said : carry_out(r, &move, &code);
 
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
-        if (problem == NULL)
-                transaction_stack_moved(&c->open, &move, st->savepoint);
+        if (problem == NULL && transaction_stack_moved(&c->open, &move, st->savepoint) < 0)
+                r->error = RQ_ENOMEM;
         /* To SQLite, libSQL's READONLY is only the name of the transaction. */
         if (problem == NULL && st->control == CONTROL_BEGIN && c->level >= SQL_RULES_0_6)
                 c->open.reads_only = sql_text_has_word(rq_bytes_text(sqlite3_sql(st->stmt)), "readonly");
@@ -531,6 +537,7 @@ run_next perform_alter(request_run *r, const sql_alter *alter, bool last) {
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
         atomic_store(&c->schema_index, r->index);
         r->schema_changed = r->writes = true;
+        c->open.is_unwritten = false;
         statements_forget(c->statements);
         if (own_unit && !unit_begin(r))
                 return run_next_of(r, true);

@@ -149,6 +149,8 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
         r->schema_changed |= st->changes_schema;
         r->writes |= !st->readonly;
         r->prepared_count++;
+        if (c->open.is_unwritten)
+                c->open.is_unwritten = st->readonly && !st->calls && st->setting == SETTING_NONE;
         const bool writes = !st->readonly && st->control == CONTROL_NONE && st->setting == SETTING_NONE;
         run_next next = writes && !may_write(r, st) ? refuse_write(r) : perform_statement(r, st, cursor, rest);
         /* A view checks deferred keys only at its end. In an entry, this statement's own end checks them. */
@@ -376,7 +378,7 @@ bool request_run_begin(request_run *r) {
         transaction_move move = transaction_stack_move(&r->c->open, CONTROL_BEGIN, "", said);
         if (!unit_begin(r))
                 return false;
-        transaction_stack_moved(&r->c->open, &move, "");
+        (void) transaction_stack_moved(&r->c->open, &move, ""); /* BEGIN needs no memory */
         r->c->open.in_steps = true;
         return true;
 }

@@ -213,6 +213,7 @@ rq_err db_reader_new_past(files *f, const applier *a, past_db *of, uint64_t inde
         r->files = f;
         r->past = of;
         r->past_index = index;
+        r->open.is_unlimited = true;
         r->applier = a;
         r->deadline_us = UINT64_MAX;
         rq_err e = of != NULL ? past_db_open_reader(of, &r->db) : files_open_reader(f, &r->db);
@@ -404,7 +405,7 @@ static bool run_control(db_reader *r, const statement *st, bool *ret_slot) {
         transaction_move move = transaction_stack_move(&r->open, st->control, st->savepoint, problem);
         bool good = problem[0] == '\0';
         if (good)
-                transaction_stack_moved(&r->open, &move, st->savepoint);
+                r->gave_up |= transaction_stack_moved(&r->open, &move, st->savepoint) < 0;
         else if (*ret_slot)
                 (void) snprintf(r->late_problem, sizeof r->late_problem, "%s", problem);
         else
@@ -657,7 +658,6 @@ static db_read_outcome run_in_snapshot(db_reader *r) {
         const db_read_outcome place = r->query->request_mode && !describe ? choose_place(r) : DB_READ_DONE;
         if (place != DB_READ_DONE)
                 return place == DB_READ_FAILED ? fail(r, "out of memory") : place;
-        transaction_stack_begin(&r->open, false);
         r->late_problem[0] = '\0';
         for (size_t i = 0; i < r->query->n_statements && r->over == NULL; i++) {
                 /* Many small results are sent before the end, too. */
@@ -746,6 +746,7 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
                         rq_sqlite_watch(must_stop, r);
                 outcome = run_in_snapshot(r);
                 rq_sqlite_watch(NULL, NULL);
+                transaction_stack_ended(&r->open);
         }
         (void) sqlite3_reset(r->snapshot);
         r->is_skewed |= statements_take_skewed(r->statements);

@@ -425,6 +425,7 @@ static statement describe(const cached_statement *c) {
                       traits->asks_journal_mode;
         st.brief = !traits->lengthy && st.control == CONTROL_NONE;
         st.local = traits->reads_page || traits->asks_pragma || explains;
+        st.calls = traits->calls;
         st.uses_changes = traits->uses_changes;
         st.writes_temporary = traits->writes_temporary && !st.readonly;
         st.makes_temporary = traits->makes_temporary && !st.readonly;

@@ -63,6 +63,7 @@ typedef struct statement {
         bool readonly;        /* changes nothing, or only EXPLAINs */
         bool inserts;         /* INSERT or REPLACE at the top level */
         bool changes_rows;    /* INSERT, UPDATE, DELETE; false: DDL and others, 0 changes */
+        bool calls;           /* any function. Some write even in a SELECT, as optimize() of FTS3 does */
         bool uses_changes;    /* calls changes() */
         bool finds_tables;    /* it looks tables up while it runs, as pragma_table_info() does */
         bool analyzes;        /* ANALYZE */

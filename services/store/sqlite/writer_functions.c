@@ -141,7 +141,7 @@ static int on_progress(void *arg) {
         pulse_beat(w->pulse);
         if (!w->counting)
                 return 0; /* our own savepoints, and what virtual tables do for them, must not be interrupted */
-        w->steps += STEPS_PER_CALL;
+        w->steps += STEPS_PER_CALL * (1 + (uint64_t) w->step_surcharge);
         if (w->stops != NULL && w->stops(w->stops_arg))
                 return 1;
         if (w->step_budget == 0 || w->steps <= w->step_budget)
@@ -332,6 +332,7 @@ void writer_functions_begin_statement(writer_functions *w, sqlite3_stmt *stmt, b
         value_steps_count(!w->text.old_rules);
         value_steps_count_patterns(w->counts_patterns);
         w->counting = true;
+        w->step_surcharge = 0;
         pulse_begin(w->pulse);
         writer_functions_watch(w, true);
 }

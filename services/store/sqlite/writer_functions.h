@@ -24,6 +24,7 @@ typedef struct writer_functions {
         bool has_hidden_seed;          /* rng was seeded that way for the running statement */
         uint64_t draws;                /* by writer_functions_draw(), in the running statement */
         uint64_t steps, step_budget;   /* of the entry; budget 0: no limit */
+        uint32_t step_surcharge;       /* each step of the running statement counts as so many more */
         uint64_t peak_steps;           /* the most that steps was after a statement; the caller resets it */
         sqlite3_stmt *no_change;       /* a statement that changes no row: running it sets SQLite's changes() to 0.
                                         * NULL: packaging/sqlite/17-set-changes.patch does */

@@ -137,6 +137,8 @@ static void undo_steps(open_transaction *t) {
                 entry_reload_schema(&t->context);
         t->schema_changed = false;
         entry_rolled_back(&t->context);
+        if (t->savepoints.amount > 0)
+                global_quota_release(&t->savepoints);
         t->entry.size = 0;
         t->once = t->needs_replay = false;
 }
@@ -361,6 +363,13 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->entry = NULL;
 }
 
+/* Savepoints stay in memory between the steps. They count in whole MiB, so most transactions take no share. */
+static bool charge_savepoints(open_transaction *t) {
+        const uint64_t bytes = transaction_stack_bytes(&t->context.open) >> 20 << 20;
+        return bytes == t->savepoints.amount ||
+               global_quota_take(RESOURCE_READ_MEMORY, &t->savepoints, t->context.database, bytes);
+}
+
 static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Request *query, uint64_t seed) {
         const bool stopped = atomic_load(t->stop), late = rq_clock_mono_us() >= t->deadline_us;
         if (stopped || t->gave_up) {
@@ -394,6 +403,9 @@ static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Reques
         if (t->entry.size > TRANSACTION_STATEMENTS_BYTES_MAX)
                 return break_off(t, "the transaction's statements are larger than 64 MiB together: it was rolled back. "
                                     "Use several, or /db/load");
+        if (t->context.open.depth + t->savepoints.amount > 0 && !charge_savepoints(t))
+                return break_off(t, "the transaction's savepoints need more memory than its database has left of "
+                                    "-max-read-memory: it was rolled back. RELEASE those that are no longer needed");
         if (view_bytes(t->view) > TRANSACTION_CHANGES_BYTES_MAX)
                 return break_off(t, "the transaction has changed more than 4 GiB: it was rolled back. Use several");
         return TRANSACTION_GOES_ON;

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "execute/request_run.h"
+#include "share/global_quota.h"
 #include "sqlite/id_floors.h"
 #include "storage/view.h"
 #include "transactions/open_transaction.h"
@@ -26,6 +27,7 @@ struct open_transaction {
         request_run run;
         session_notes notes;     /* of its session, if run.notes isn't NULL */
         session_tables tables;
+        quota_hold savepoints;   /* of RESOURCE_READ_MEMORY */
         bool once;               /* the statements stand for themselves, and may yet become an entry */
         const char *request_problem; /* of such statements as a whole, or NULL */
         char problem[TRANSACTION_PROBLEM_BYTES];

@@ -16,7 +16,7 @@ static transaction_move does(transaction_stack *s, control_kind kind, const char
         transaction_move move = transaction_stack_move(s, kind, name, problem);
         assert_string_equal(problem, "");
         assert_int_equal(move.kind, kind);
-        transaction_stack_moved(s, &move, name);
+        assert_int_equal(transaction_stack_moved(s, &move, name), RQ_OK);
         return move;
 }
 
@@ -102,12 +102,37 @@ static void test_limits(void **state) {
         (void) snprintf(expected, sizeof expected, "no such savepoint: %.*s", SAVEPOINT_NAME_MAX, name);
         refuses(&s, CONTROL_RELEASE, name, expected); /* cut, not overrun */
         name[SAVEPOINT_NAME_MAX] = '\0';
-        for (int i = 0; i < SAVEPOINTS_MAX; i++)
+        for (int i = 0; i < SAVEPOINTS_OF_0_5; i++)
                 assert_int_equal(does(&s, CONTROL_SAVEPOINT, name).savepoint, i + 1);
         refuses(&s, CONTROL_SAVEPOINT, "one", "too many savepoints are open");
-        assert_int_equal(does(&s, CONTROL_ROLLBACK_TO, name).savepoint, SAVEPOINTS_MAX);
+        assert_int_equal(does(&s, CONTROL_ROLLBACK_TO, name).savepoint, SAVEPOINTS_OF_0_5);
         (void) does(&s, CONTROL_RELEASE, name);
-        assert_int_equal(does(&s, CONTROL_SAVEPOINT, "one").savepoint, SAVEPOINTS_MAX);
+        assert_int_equal(does(&s, CONTROL_SAVEPOINT, "one").savepoint, SAVEPOINTS_OF_0_5);
+        transaction_stack_ended(&s);
+}
+
+static void test_savepoints_without_writes_share_one(void **state) {
+        transaction_stack s = { .is_unlimited = true };
+        char name[16];
+        (void) state;
+        (void) does(&s, CONTROL_BEGIN, "");
+        for (int i = 0; i < 100000; i++) {
+                (void) snprintf(name, sizeof name, "sp_%d", i);
+                assert_int_equal(does(&s, CONTROL_SAVEPOINT, name).savepoint, i == 0);
+                s.is_unwritten = false;
+                assert_int_equal(does(&s, CONTROL_ROLLBACK_TO, name).savepoint, 1);
+                refuses(&s, CONTROL_RELEASE, "other", "no such savepoint: other");
+        }
+        s.is_unwritten = false;
+        assert_int_equal(does(&s, CONTROL_SAVEPOINT, "sp_7").savepoint, 2);
+        assert_int_equal(does(&s, CONTROL_RELEASE, "SP_7").savepoint, 2);
+        assert_int_equal(does(&s, CONTROL_SAVEPOINT, "last").savepoint, 2);
+        assert_int_equal(does(&s, CONTROL_RELEASE, "sp_7").savepoint, 2);
+        assert_int_equal(does(&s, CONTROL_RELEASE, "sp_6").savepoint, 0);
+        refuses(&s, CONTROL_ROLLBACK_TO, "sp_8", "no such savepoint: sp_8");
+        assert_int_equal(does(&s, CONTROL_RELEASE, "sp_0").savepoint, 1);
+        assert_int_equal(transaction_stack_bytes(&s), 0);
+        transaction_stack_ended(&s);
 }
 
 /* The request's parameter `transaction` holds it all: nothing within begins or ends it. */
@@ -145,6 +170,7 @@ int main(void) {
                 cmocka_unit_test(test_savepoints_open_and_close),
                 cmocka_unit_test(test_names),
                 cmocka_unit_test(test_limits),
+                cmocka_unit_test(test_savepoints_without_writes_share_one),
                 cmocka_unit_test(test_by_parameter),
                 cmocka_unit_test(test_the_next_request_begins_with_nothing),
         };

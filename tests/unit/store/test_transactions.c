@@ -255,7 +255,7 @@ static void test_limits_of_the_stack(void **state) {
         static transaction_stack s;
         char problem[MOVE_PROBLEM_BYTES], name[SAVEPOINT_NAME_MAX + 2];
         transaction_stack_begin(&s, false);
-        for (int i = 0; i < SAVEPOINTS_MAX; i++) {
+        for (int i = 0; i < SAVEPOINTS_OF_0_5; i++) {
                 transaction_move move = transaction_stack_move(&s, CONTROL_SAVEPOINT, "a", problem);
                 assert_string_equal(problem, "");
                 assert_int_equal(move.opens, i == 0);
@@ -265,7 +265,7 @@ static void test_limits_of_the_stack(void **state) {
         assert_string_equal(problem, "too many savepoints are open");
         (void) transaction_stack_move(&s, CONTROL_RELEASE, "b", problem);
         assert_string_equal(problem, "no such savepoint: b");
-        for (int i = SAVEPOINTS_MAX; i > 0; i--) {
+        for (int i = SAVEPOINTS_OF_0_5; i > 0; i--) {
                 transaction_move move = transaction_stack_move(&s, CONTROL_RELEASE, "A", problem);
                 assert_int_equal(move.savepoint, i);
                 assert_int_equal(move.closes, i == 1);
