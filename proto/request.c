@@ -26,7 +26,7 @@ bool request_is_valid(const Rq__Request *r) {
                 return members == 0;
         case RQ__REQUEST__KIND__TRANSACTION_STEP: /* it would run on the current state, whatever it names */
                 return members == 1 && r->interactive != NULL && r->as_of == NULL && r->branch == NULL &&
-                       (unsigned) r->interactive->step <= RQ__INTERACTIVE__STEP__ONCE;
+                       (unsigned) r->interactive->step <= RQ__INTERACTIVE__STEP__TRIAL;
         case RQ__REQUEST__KIND__BRANCH_OPERATION:
                 return members == 1 && r->branch_operation != NULL && r->branch != NULL &&
                        r->branch_operation->step >= RQ__BRANCH_OPERATION__STEP__WRITE &&

@@ -167,6 +167,7 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
                 .step_budget = propose->step_budget,
         };
         const uint64_t database = propose->database;
+        const bool is_limited = database != DEFAULT_DATABASE && !propose->passed_trial;
         const bool is_known = driver_takes(proposal.kind) && propose->kind <= UINT8_MAX;
         rq_err r = is_known && proposal.kind != RECORD_DATABASE ? RQ_OK : RQ_EINVAL;
         rq_arena_reset(c->arena);
@@ -180,7 +181,7 @@ static rq_err on_propose(void *arg, ipc_link *link, const ipc_frame *frame) {
                        (database != DEFAULT_DATABASE &&
                         !feature_level_admits(c, RECORD_DATABASE, (rq_bytes) {0}, &lacked))))
                 return refuse_feature(c, link, frame->request_id, &lacked);
-        if (r >= 0 && database != DEFAULT_DATABASE && databases_is_too_full(c, database, proposal.kind, frame->payload))
+        if (r >= 0 && is_limited && databases_is_too_full(c, database, proposal.kind, frame->payload))
                 r = RQ_EACCES;
         if (r >= 0)
                 r = write_check(c, proposal.kind, frame->payload);

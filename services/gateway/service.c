@@ -19,6 +19,7 @@
 #include "cluster/join_users.h"
 #include "cluster/queue.h"
 #include "cluster/restore_wait.h"
+#include "cluster/size_trials.h"
 #include "cluster/write_locks.h"
 #include "dispatch.h"
 #include "figures/otlp.h"
@@ -170,6 +171,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         if (r >= 0)
                 r = write_locks_init(gw);
         if (r >= 0)
+                r = size_trials_init(gw);
+        if (r >= 0)
                 r = restore_wait_init(gw);
         if (r >= 0)
                 r = drain_init(gw);
@@ -222,6 +225,7 @@ gateway *gateway_free(gateway *gw) {
         (void) http_server_free(gw->http); /* gives up every exchange of a client */
         queue_done(gw);
         write_locks_done(gw);
+        size_trials_done(gw);
         rq_timer_done(&gw->restore.timer);
         rq_timer_done(&gw->otlp_timer);
         alarm_watch_done(gw);

@@ -7,6 +7,7 @@
 #include "cluster/backend_results.h"
 #include "cluster/database_names.h"
 #include "cluster/idempotency.h"
+#include "cluster/size_trials.h"
 #include "cluster/write_locks.h"
 #include "cluster/writers.h"
 #include "messages/statement.h"
@@ -15,6 +16,7 @@
 #include "request/permit.h"
 #include "request/shares.h"
 #include "request/tally.h"
+#include "size_limit.h"
 
 enum { STALE_RIGHTS_MAX = 16 }; /* refusals of one request, after which it is not sent again */
 
@@ -37,6 +39,7 @@ static void finish_failed(exchange *ex, const failure_answer *answer) {
         gateway *gw = ex->gw;
         http_conn *conn = ex->conn;
         writers_end_write(ex);
+        size_trials_leave(ex);
         ex->op->done_status = (result_status) {0};
         if (ex->op->waits_for_news && ex->state != EX_STREAMING &&
             (ex->op->failed_for == FAILED_TIMEOUT || answer->error == ERROR_CANCELED)) {
@@ -146,7 +149,9 @@ static bool take_read(exchange *ex) {
 
 static void try_send(exchange *ex) {
         ex->op->error = ERROR_NONE;
-        if (operation_is_write(ex) && (backend_confirms_name(ex) || writers_hold_back(ex, try_send)))
+        /* During its trial a write stays in progress, so the write lock is waiting for it. */
+        if (operation_is_write(ex) && ex->op->trial == NULL &&
+            (backend_confirms_name(ex) || writers_hold_back(ex, try_send)))
                 return;
         uint64_t now = now_us();
         if (now >= ex->deadline_us || backend_write_is_too_late(ex, now)) {
@@ -316,6 +321,7 @@ static void on_stale_rights(exchange *ex) {
 
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece) {
         writers_end_write(ex);
+        size_trials_leave(ex);
         if (result->status.error == ERROR_NO_DATABASE && !ex->op->of_catalog &&
             result->status.request_error == ERROR_GONE) {
                 ex->params.database_is_hint = false; /* its database took it, and was purged: never repeat it */
@@ -367,7 +373,28 @@ static void wait_for_restart(exchange *ex) {
         wait_for_link(ex, exchange_time_left_us(ex));
 }
 
+static void on_tried(exchange *ex, bool has_passed) {
+        if (!has_passed) {
+                finish_with(ex, FAILED_REFUSED, FAILED_DATABASE_FULL, SIZE_LIMIT_EXCEEDED_TEXT);
+                return;
+        }
+        ex->op->trip.passed_trial = true;
+        ex->op->trip.link_lost = false;
+        try_send(ex);
+}
+
+/* Whether the size limit has refused statements for their first words, and they now get a trial. */
+static bool starts_trial(exchange *ex, const failure *f) {
+        if (f->reason != FAILED_DATABASE_FULL || f->outcome != FAILED_REFUSED || !operation_is_write(ex) ||
+            operation_is_own(ex) || ex->op->send != NULL || ex->op->trip.passed_trial || ex->state != EX_SENT)
+                return false;
+        begin_anew(ex);
+        return size_trials_enter(ex, on_tried);
+}
+
 void backend_on_failed(exchange *ex, const failure *f) {
+        if (starts_trial(ex, f))
+                return;
         if (can_wait_for_restart(ex, f)) {
                 wait_for_restart(ex);
                 return;
@@ -614,6 +641,7 @@ static void on_exchange_end(exchange *ex) {
                 ex->tally.ns = (now_us() - ex->op->trip.first_sent_us) * 1000;
         tally_settle(ex);
         writers_end_write(ex);
+        size_trials_leave(ex);
         operation_reset(ex->op);
         write_locks_look_soon(ex->gw);
 }

@@ -107,11 +107,9 @@ uint64_t backend_file_user(const exchange *ex) {
         return ex->identity == NULL ? user_hash_of(rq_buf_bytes(&ex->user)) : 0;
 }
 
-static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
+static inline message_entry entry_of(const exchange *ex, uint64_t left_us) {
         const gateway *gw = ex->gw;
-        if (ex->op->send != NULL)
-                return ex->op->send(ex, link, before_ours_us(left_us));
-        message_entry entry = {
+        return (message_entry) {
                 .incarnation = gw->incarnation,
                 .request_id = ex->id,
                 .database = ex->params.database,
@@ -127,7 +125,19 @@ static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
                 .rights = permit_rights(ex),
                 .user = gw->node.feature_level >= SQL_RULES_0_6 ? backend_file_user(ex) : 0,
                 .session = rq_bytes_text(ex->op->session),
+                .passed_trial = ex->op->trip.passed_trial,
         };
+}
+
+rq_err backend_put_entry(const exchange *ex, rq_buf *out) {
+        const message_entry entry = entry_of(ex, 0);
+        return message_put_entry(out, &entry);
+}
+
+static rq_err send_write(exchange *ex, ipc_link *link, uint64_t left_us) {
+        if (ex->op->send != NULL)
+                return ex->op->send(ex, link, before_ours_us(left_us));
+        const message_entry entry = entry_of(ex, left_us);
         return ex->op->of_catalog ? message_send_catalog_change(link, &entry) : message_send_propose(link, &entry);
 }
 
@@ -198,8 +208,11 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us) {
         }
         query.interactive.clock_start_us = ex->gw->node.clock_start_us;
         query.interactive.feature_level = ex->gw->node.feature_level;
-        if (query.interactive.step != STEP_NONE)
+        if (query.interactive.step != STEP_NONE) {
                 query.interactive.cluster_time_us = idempotency_clock_us(ex->gw);
+                if (query.interactive.step == STEP_TRIAL)
+                        query.export = rq_buf_bytes(&ex->op->more);
+        }
         if (ex->op->way == WAY_QUERY || ex->op->trip.past_consensus)
                 return message_send_query(link, ex->id, &query);
         query.timeout_us = before_ours_us(left_us);

@@ -11,6 +11,9 @@ const char *backend_why_unlinked(const exchange *ex);
 /* link: of backend_link_of(). Notes the route in op->trip. Errors: RQ_EPIPE, RQ_ETOOBIG, and others for overload. */
 rq_err backend_send_message(exchange *ex, ipc_link *link, uint64_t left_us);
 
+/* Appends the SqlEntry of a write of statements. Errors: RQ_ENOMEM. */
+rq_err backend_put_entry(const exchange *ex, rq_buf *out);
+
 /* Whether db_timeout of a write has passed. This limit counts only until the write is sent: its outcome must not
  * depend on any node's clock (hazard 3). */
 bool backend_write_is_too_late(const exchange *ex, uint64_t now);

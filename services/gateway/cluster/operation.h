@@ -40,6 +40,7 @@ typedef struct operation_trip {
         bool proposed_here;     /* it was proposed while this node led: the write is in this node's log, or nowhere */
         bool store_lost;        /* the link to the store broke since the request was sent */
         bool tried_log;         /* by its first words the request was a read, but it had to be proposed */
+        bool passed_trial;      /* size_trials.h */
         bool was_audited;
         uint8_t stale_count;    /* how often the store has refused its rights as stale */
         uint64_t rights_index;  /* the catalog index of the rights that it was sent with */
@@ -118,6 +119,7 @@ struct operation {
         /* Private to the cluster client. */
         operation_trip trip;
         rq_list sent_write;                 /* in write_locks.sent_writes, until the exchange ends; else zero */
+        struct size_trial *trial;           /* while it has a place among the trials (size_trials.h); else NULL */
         bool was_admitted, locks_briefly;   /* of a step (writers.c) */
         uint64_t queue_key, queue_database; /* of a plain insert in a commit queue; key 0: it is in none */
         documents documents;

@@ -134,21 +134,14 @@ rq_err message_put_key(rq_buf *out, const message_key *k) {
         return r < 0 ? r : wire_end(out, start);
 }
 
-/* Propose: kind 1, timeout_us 2, step_budget 3, database 4. SqlEntry: origin 1, principal 4, statements 16,
- * transaction 17, mode 18, render 19, session 23, error_codes 26, user 28. */
-rq_err message_send_propose(ipc_link *link, const message_entry *e) {
-        size_t room = FIXED_BYTES_MAX + origin_size(e) + statements_size(e->statements, STATEMENTS_OF_ENTRY) +
-                      e->more.size + e->session.size + e->rights.size;
-        uint8_t *body;
-        rq_err r = reserve(link, FIXED_BYTES_MAX, room, &body);
-        if (r < 0)
-                return r;
+static inline size_t entry_room(const message_entry *e) {
+        return FIXED_BYTES_MAX + origin_size(e) + statements_size(e->statements, STATEMENTS_OF_ENTRY) + e->more.size +
+               e->session.size + e->rights.size;
+}
 
-        uint8_t *p = wire_put_number(body, 1, RECORD_SQL);
-        p = wire_put_number(p, 2, e->timeout_us);
-        p = wire_put_number(p, 3, e->step_budget);
-        p = wire_put_number(p, 4, e->database);
-        uint8_t *payload = p;
+/* SqlEntry: origin 1, principal 4, statements 16, transaction 17, mode 18, render 19, session 23, error_codes 26,
+ * user 28. */
+static inline uint8_t *put_entry(uint8_t *p, const message_entry *e) {
         const bool more_first = session_is_of(e->more);
         if (more_first)
                 p = (uint8_t *) memcpy(p, e->more.data, e->more.size) + e->more.size;
@@ -162,7 +155,29 @@ rq_err message_send_propose(ipc_link *link, const message_entry *e) {
         p = wire_put_number(p, 28, e->user);
         if (e->more.size > 0 && !more_first)
                 p = (uint8_t *) memcpy(p, e->more.data, e->more.size) + e->more.size;
-        p = wire_put_bytes(p, 4, e->rights.data, e->rights.size); /* last: it replaces that of a prepared commit */
+        return wire_put_bytes(p, 4, e->rights.data, e->rights.size); /* last: it replaces that of a prepared commit */
+}
+
+rq_err message_put_entry(rq_buf *out, const message_entry *e) {
+        const rq_err r = rq_buf_reserve(out, entry_room(e));
+        if (r >= 0)
+                out->size = (size_t) (put_entry(out->data + out->size, e) - out->data);
+        return r;
+}
+
+/* Propose: kind 1, timeout_us 2, step_budget 3, database 4, passed_trial 5. */
+rq_err message_send_propose(ipc_link *link, const message_entry *e) {
+        uint8_t *body;
+        rq_err r = reserve(link, FIXED_BYTES_MAX, entry_room(e), &body);
+        if (r < 0)
+                return r;
+
+        uint8_t *p = wire_put_number(body, 1, RECORD_SQL);
+        p = wire_put_number(p, 2, e->timeout_us);
+        p = wire_put_number(p, 3, e->step_budget);
+        p = wire_put_number(p, 4, e->database);
+        uint8_t *payload = wire_put_number(p, 5, e->passed_trial);
+        p = put_entry(payload, e);
         ipc_link_commit(link, IPC_PROPOSE, e->request_id, (size_t) (payload - body), (size_t) (p - payload));
         return RQ_OK;
 }
@@ -305,7 +320,8 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
         p = wire_put_number(p, 31, q->in_read_transaction); /* never with 25 or 30 */
         if (kind == RQ__REQUEST__KIND__CATALOG)
                 return wire_put_message(p, 30, q->export);
-        return kind == RQ__REQUEST__KIND__EXPORT ? wire_put_message(p, 25, q->export) : p;
+        return q->export.size > 0 && kind != RQ__REQUEST__KIND__BRANCH_OPERATION
+                       ? wire_put_message(p, kind == RQ__REQUEST__KIND__EXPORT ? 25 : 32, q->export) : p;
 }
 
 /* Writes the payload after a body in reserved space, and sends both. */

@@ -24,6 +24,7 @@ typedef struct message_entry {     /* PROPOSE with a SqlEntry */
         uint64_t timeout_us, step_budget;
         rq_bytes statements;       /* a run of messages/statement.h */
         bool transaction, request_mode;
+        bool passed_trial;         /* of the Propose */
         message_render render;
         /* More fields of the SqlEntry, as they are: those of message_put_group(), or a transaction.
          * Empty: none. */
@@ -57,7 +58,9 @@ rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction
                          rq_bytes rights);
 
 /* A step of a transaction that the store keeps open (Interactive). */
-typedef enum message_step { STEP_NONE, STEP_RUN, STEP_BEGIN, STEP_COMMIT, STEP_ROLLBACK, STEP_ONCE } message_step;
+typedef enum message_step {
+        STEP_NONE, STEP_RUN, STEP_BEGIN, STEP_COMMIT, STEP_ROLLBACK, STEP_ONCE, STEP_TRIAL
+} message_step;
 typedef enum message_lock { STEP_AS_IT_IS, STEP_OFFERS_LOCK, STEP_CATCHES_UP } message_lock; /* Interactive.WriteLock */
 
 typedef struct message_interactive {
@@ -89,7 +92,7 @@ typedef struct message_query {     /* the Request of READ and QUERY */
         message_wait wait;         /* READ only */
         bool reads_only, hides_answers; /* its Principal, with user and rights */
         rq_bytes user, rights;
-        rq_bytes export;           /* from message_put_export(); empty: it is no export */
+        rq_bytes export;           /* from message_put_export(); empty: it is no export. Of STEP_TRIAL: its entry */
         message_interactive interactive;
         uint64_t database;
         bool as_query, in_read_transaction;
@@ -104,6 +107,9 @@ typedef struct message_query {     /* the Request of READ and QUERY */
 
 /* Appends an encoded Export. content: a Backup, Rows, Pages or ForeignKeys. Errors: RQ_ENOMEM. */
 rq_err message_put_export(rq_buf *out, Rq__Export__ContentCase what, const ProtobufCMessage *content);
+
+/* Appends the SqlEntry that message_send_propose() would send. Errors: RQ_ENOMEM. */
+rq_err message_put_entry(rq_buf *out, const message_entry *entry);
 
 /* Appends the key of a write (SqlEntry.idempotency). Errors: RQ_ENOMEM. */
 rq_err message_put_key(rq_buf *out, const message_key *key);

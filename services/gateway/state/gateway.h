@@ -160,6 +160,7 @@ typedef struct gateway {
         uint64_t leaderless_since_us; /* monotonic; 0: a leader is known */
         struct write_queues *queues;  /* cluster/queue.h */
         struct write_locks *locks;    /* cluster/write_locks.h */
+        struct size_trials *trials;   /* cluster/size_trials.h */
         struct database_names *names; /* cluster/database_names.h */
         restore_wait restore;
         drain drain;

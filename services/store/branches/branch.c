@@ -260,18 +260,19 @@ static void put_session(const branch *b) {
         json_put_session(b->context.json, text);
 }
 
-/* Returns a problem of the request as a whole, or NULL. */
-static const char *run(branch *b, const Rq__Request *query) {
+/* Returns a problem of the request as a whole, or NULL. A trial has no answer, and leaves its transaction open. */
+static const char *run(branch *b, const Rq__Request *query, uint64_t seed, bool is_trial) {
         entry_context *c = &b->context;
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
-        uint64_t seed;
         entry.n_statements = query->n_statements;
         entry.statements = query->statements;
         entry.mode = query->request_mode ? RQ__SQL_MODE__SQL_REQUEST : RQ__SQL_MODE__SQL_EXECUTE;
         entry.render = query->render;
         b->index += !request_reads_only(query);
-        b->run = (request_run) { .c = c, .entry = &entry, .json = c->json, .flush = flush, .alone = true,
+        b->run = (request_run) { .c = c, .entry = &entry, .json = is_trial ? NULL : c->json, .flush = flush,
+                                 .alone = !is_trial, .is_nested = is_trial,
+                                 .counting = is_trial ? COUNT_REPEAT : COUNT_ALL,
                                  .spill_fd = -1, .index = b->index, .count = query->n_statements,
                                  .transaction = query->transaction, .no_writes = write_refusal_of(query),
                                  .user = request_user(query) };
@@ -280,12 +281,11 @@ static const char *run(branch *b, const Rq__Request *query) {
         c->clock_us = b->clock_us;
         if (b->capture != NULL)
                 capture_entry(b->capture, b->index, b->clock_us);
-        rq_random_bytes(&seed, sizeof seed);
         writer_functions_begin_entry(&c->functions, seed, query->branch_operation->step_budget);
         json_begin(c->json, &options);
         crash_reading(query->n_statements > 0 ? query : NULL);
         const char *problem = query->session != NULL ? enter_session(b, query->session) : NULL;
-        if (problem == NULL)
+        if (problem == NULL && (!is_trial || sqlite3_exec(c->db, "BEGIN", NULL, NULL, NULL) == SQLITE_OK))
                 problem = request_run_all(&b->run);
         crash_reading(NULL);
         b->run.entry = NULL;
@@ -328,9 +328,20 @@ static bool may_grow(const Rq__Request *query) {
         return false;
 }
 
+/* Runs the request, and undoes it. *ret_fits: it has needed no further page. */
+static rq_err try_request(branch *b, const Rq__Request *query, uint64_t seed, bool *ret_fits) {
+        if (!entry_forbid_growth(&b->context, true))
+                return RQ_ENOMEM;
+        (void) run(b, query, seed, true);
+        *ret_fits = request_run_has_fit(&b->run) && b->problem == NULL;
+        const rq_err r = past_db_failure(b->db) ?: failure(b) ?: settle(b);
+        return r < 0 || entry_forbid_growth(&b->context, false) ? r : RQ_ENOMEM;
+}
+
 branch_outcome branch_write(branch *b, const Rq__Request *query, const atomic_bool *stop, branch_send send, void *arg) {
-        if (is_above_limit(b) && may_grow(query))
-                return BRANCH_FULL;
+        uint64_t seed;
+        bool fits = true;
+        rq_random_bytes(&seed, sizeof seed);
         b->query = query;
         b->stop = stop;
         b->send = send;
@@ -341,12 +352,15 @@ branch_outcome branch_write(branch *b, const Rq__Request *query, const atomic_bo
         b->gave_up = false;
         b->memory_failures = sqlite_memory_failures();
         sqlite_memory_read_begin(); /* no other node runs it, so it may fail for what this node's reads hold */
-        const char *problem = run(b, query);
+        rq_err r = is_above_limit(b) && may_grow(query) ? try_request(b, query, seed, &fits) : RQ_OK;
+        const char *problem = r >= 0 && fits ? run(b, query, seed, false) : NULL;
         sqlite_memory_read_end();
         const bool stopped = b->gave_up || atomic_load(stop);
         b->stop = NULL;
 
-        rq_err r = past_db_failure(b->db) ?: failure(b) ?: settle(b);
+        if (r >= 0 && !fits)
+                return BRANCH_FULL;
+        r = r ?: past_db_failure(b->db) ?: failure(b) ?: settle(b);
         if (r >= 0 && !stopped && b->problem == NULL) {
                 json_note_cause(b->context.json, b->run.request_code);
                 json_end(b->context.json, problem);

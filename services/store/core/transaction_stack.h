@@ -27,7 +27,7 @@ typedef enum control_kind {
         CONTROL_SAVEPOINT, CONTROL_RELEASE, CONTROL_ROLLBACK_TO,
 } control_kind;
 
-/* {0} is ready. It holds memory only while savepoints are open.
+/* {0} is ready. It holds memory from a savepoint until transaction_stack_ended().
  * Each of SQLite's savepoints slows down every later write, so consecutive ones with no write between them share one.
  * That is what a series of SAVEPOINT, a failed statement and ROLLBACK TO leaves. */
 typedef struct transaction_stack {

@@ -620,7 +620,7 @@ static bool enter_temporary(request_run *r, const char **ret_problem) {
         *ret_problem = NULL;
         if (t == NULL || r->notes == NULL)
                 return true;
-        if (!r->alone) { /* only outside a transaction can they be ended */
+        if (!r->alone && !r->is_nested) { /* only outside a transaction can they be ended */
                 r->again_alone = true;
                 return false;
         }
@@ -673,6 +673,29 @@ static const char *run_entry(request_run *r, const record_header *header, json_w
         r->json = json;
         writer_functions_begin_entry(&r->c->functions, header->seed, header->step_budget);
         return request_run_all(r);
+}
+
+entry_trial entry_try(entry_context *c, const record_header *header, uint64_t time_us, rq_bytes body) {
+        RQ_CLEANUP(rq_buf_done) rq_buf kept = {0};
+        rq_arena_reset(c->arena);
+        const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(c->arena), body.size, body.data);
+        error_code refusal = ERROR_NONE;
+        bool again = false;
+        if (entry == NULL || entry->n_groups > 0 || !groups_fit(entry) ||
+            (key_of(c, entry).size > 0 && admit(c, entry, time_us, &kept, &again, &refusal) < 0) || again)
+                return (entry_trial) { .fits = again };
+
+        session_notes notes = {0};
+        request_run r = { .c = c, .entry = entry, .is_nested = true, .spill_fd = -1, .count = entry->n_statements,
+                          .transaction = entry->transaction, .time_us = time_us, .counting = COUNT_REPEAT };
+        c->exhausted_index = UINT64_MAX;
+        c->home.set_clock(c->home.arg, header->clock_us);
+        statements_set_rights(c->statements, rq_bytes_of(entry->principal.data, entry->principal.len));
+        const bool is_whole = take_session(c, entry, &r, &notes) && run_entry(&r, header, NULL) == NULL && !r.failed;
+        statements_set_rights(c->statements, (rq_bytes) {0});
+        rq_arena_reset(c->arena);
+        return (entry_trial) { .fits = request_run_has_fit(&r), .changes_rows = r.changes_rows || !is_whole,
+                               .changes_schema = r.schema_changed };
 }
 
 /* One stale group refuses the whole entry, so that the gateway can resend the others in their order. */

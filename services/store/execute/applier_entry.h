@@ -51,6 +51,16 @@ typedef struct kept_record {
 /* Keeps one. alone: as entry_run(). Errors: likewise. */
 rq_err entry_keep(entry_context *c, bool alone, const kept_record *kept);
 
+typedef struct entry_trial {
+        bool fits;           /* it has needed no further page */
+        bool changes_rows;   /* it has an INSERT, UPDATE or DELETE, or may have one that wasn't reached */
+        bool changes_schema; /* or has tried to */
+} entry_trial;
+
+/* Runs an entry that isn't in the log, inside a view's transaction and under entry_forbid_growth(). The caller rolls it
+ * back, and ends its temporary tables. Its idempotency record doesn't count. time_us: the cluster's time. */
+entry_trial entry_try(entry_context *c, const record_header *header, uint64_t time_us, rq_bytes body);
+
 /* Runs the entry. alone: it runs outside any transaction and makes its own, which a statement may
  * end. Otherwise it runs inside the caller's transaction. Its JSON is appended to results.
  * Errors: RQ_ECANCELED: a statement ended the caller's transaction (never if alone); RQ_ENOSPC,

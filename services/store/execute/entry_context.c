@@ -170,6 +170,13 @@ void entry_set_foreign_keys(entry_context *c, bool enforced) {
         statements_set_foreign_keys(c->statements, enforced);
 }
 
+bool entry_forbid_growth(entry_context *c, bool forbids) {
+        rq_assert(c->home.is_view || c->home.is_branch);
+        /* SQLite raises a lower maximum to the current number of pages. */
+        return sqlite3_exec(c->db, forbids ? "PRAGMA max_page_count=1" : "PRAGMA max_page_count=4294967294", NULL, NULL,
+                            NULL) == SQLITE_OK;
+}
+
 const struct extensions *entry_extensions(const entry_context *c) {
         return c->level < SQL_RULES_0_2 ? NULL : c->home.extensions;
 }

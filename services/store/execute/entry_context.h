@@ -59,6 +59,7 @@ typedef struct entry_context {
         sqlite3_stmt *begin, *commit, *rollback, *savepoint, *release, *rollback_to;
         sqlite3_stmt *begin_statement, *end_statement; /* the savepoint around each statement of a transaction */
         kept_answers kept;
+        uint64_t skips_local_index; /* a local read of this entry has ended the transaction, and isn't run again */
         bool committing;            /* we are committing; any other commit is refused */
         uint32_t level;             /* the SQL level by whose rules the entry runs (record.h) */
         sqlite_3_40 *old_sqlite;    /* for entries below SQL_RULES_0_2 */
@@ -115,6 +116,10 @@ void entry_set_foreign_keys(entry_context *c, bool enforced);
 static inline bool entry_foreign_keys(const entry_context *c) { return c->settings.foreign_keys; }
 /* The extensions that copies and loads may use by the rules of this level; NULL: none. */
 const struct extensions *entry_extensions(const entry_context *c);
+
+/* While it is forbidden, a statement that needs more than the file's free pages fails with SQLITE_FULL. Only for views
+ * and branches, since page counts differ between nodes. False: out of memory. */
+bool entry_forbid_growth(entry_context *c, bool forbids);
 
 /* Commits, and returns SQLite's code. This is the only way to commit. Refused is what a statement
  * would commit by itself, because its transaction is gone. Refused, too, is a transaction in which

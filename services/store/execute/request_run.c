@@ -34,6 +34,7 @@ void request_run_problem(request_run *r, error_code code, const char *problem) {
 void request_run_answer_problem(request_run *r, int code, error_code cause, bool rows_begun, const char *problem,
                                 bool of_query) {
         request_run_problem(r, cause != ERROR_NONE ? cause : sql_error_code(code), problem);
+        r->met_full |= code == SQLITE_FULL;
         if (r->counting == COUNT_ALL)
                 statement_figures_note_error(r->c->figures, true, code);
         if (r->json == NULL)
@@ -148,6 +149,7 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
                 atomic_store(&c->schema_index, r->index);
         r->schema_changed |= st->changes_schema;
         r->writes |= !st->readonly;
+        r->changes_rows |= st->changes_rows;
         r->prepared_count++;
         if (c->open.is_unwritten)
                 c->open.is_unwritten = st->readonly && !st->calls && st->setting == SETTING_NONE;
@@ -317,9 +319,9 @@ static rq_err keep_temporary(request_run *r) {
 
 /* Ends what belonged to the request alone. */
 static void end_request(request_run *r) {
-        if (r->error >= 0 && r->temporary != NULL)
+        if (r->error >= 0 && r->temporary != NULL && !r->is_nested)
                 r->error = keep_temporary(r);
-        if (r->error >= 0)
+        if (r->error >= 0 && !r->is_nested) /* otherwise the caller does, after its transaction */
                 r->error = entry_end_temporary(r->c);
         if (r->c->settings.said != 0) {
                 if (!request_settings_are_plain(&r->c->settings))

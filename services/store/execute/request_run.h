@@ -43,6 +43,8 @@ typedef struct request_run {
         size_t prepared_count; /* statements that SQLite has taken; a text may hold several */
         bool transaction;    /* the group is done as a whole or not at all */
         bool writes;         /* a statement that isn't a read was prepared */
+        bool changes_rows;   /* an INSERT, UPDATE or DELETE was */
+        bool met_full;       /* a statement has failed with SQLITE_FULL */
         const write_refusal *no_writes; /* what a statement that writes is told; NULL: it may write */
         bool has_unused_keys_off; /* these three belong to cascade_guard.h: no statement has used the pragma yet; */
         bool ends_guard;          /* one has, or foreign keys were turned on; */
@@ -93,6 +95,11 @@ const char *request_run_all(request_run *r);
 const char *request_run_nested(request_run *r);
 static inline bool request_run_lost_nest(const request_run *r) {
         return r->again_alone || sqlite3_get_autocommit(r->c->db) != 0;
+}
+
+/* Whether a nested run under entry_forbid_growth() has needed no further page, as far as that is known. */
+static inline bool request_run_has_fit(const request_run *r) {
+        return r->error >= 0 && !r->met_full && !request_run_lost_nest(r);
 }
 
 /* Makes the connection what the session remembers, behind writer_functions_begin_entry(); and notes what it has become.

@@ -32,6 +32,8 @@ void store_note_size(store *s, const database *d) {
                 return;
         /* The previous e->bytes is no guide to what consensus knows: the slot may have noted this size already. */
         e->bytes = applier_used_bytes(d->applier);
+        if (e->bytes <= e->size_limit && d->transactions != NULL)
+                transactions_reset_trials(d->transactions);
         if (e->bytes > e->size_limit || s->told_full.size > 0)
                 store_tell_full_databases(s, false);
 }

@@ -12,6 +12,7 @@
 #include "execute/temporaries.h"
 #include "record.h"
 #include "request.h"
+#include "sqlite/connection.h"
 #include "sqlite/cpu_slots.h"
 #include "sqlite/extensions.h"
 #include "sqlite/stmt_describe.h"
@@ -519,6 +520,30 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request
         t->entry = field;
         t->answer_is_entry = true;
         return r < 0 ? break_off(t, "out of memory: nothing was done") : TRANSACTION_OVER;
+}
+
+size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *query, const atomic_bool *stop) {
+        entry_context *c = &t->context;
+        const uint64_t pages = (uint32_t) connection_get_number(c->db, "PRAGMA page_count"),
+                       page_bytes = (uint32_t) connection_get_number(c->db, "PRAGMA page_size");
+        const int schema = connection_get_number(c->db, "PRAGMA schema_version");
+        entry_trial trial = {0};
+        open_transaction_advance_clock(t, query);
+        const record_header header = { .index = t->index + 1, .clock_us = t->clock_us, .seed = t->seed,
+                                       .step_budget = query->interactive->step_budget };
+        entry_follow_level(c, feature_level_of(t, query));
+        t->stop = stop;
+        t->deadline_us = UINT64_MAX;
+        if (pages > 0 && page_bytes > 0 && entry_forbid_growth(c, true))
+                trial = entry_try(c, &header, t->cluster_time_us,
+                                  rq_bytes_of(query->trial_entry.data, query->trial_entry.len));
+        t->stop = NULL;
+        t->schema_changed |= trial.changes_schema;
+        const bool is_void = !trial.changes_rows && connection_get_number(c->db, "PRAGMA schema_version") == schema;
+        t->suspect |= !entry_forbid_growth(c, false) || view_failure(t->view) < 0;
+        open_transaction_roll_back(t);
+        return (size_verdict) { .fits = trial.fits && !t->suspect && !atomic_load(stop), .is_void = is_void,
+                                .file_bytes = pages * page_bytes };
 }
 
 /* --- the commit ---------------------------------------------------------------------------- */

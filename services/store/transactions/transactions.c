@@ -54,6 +54,7 @@ struct transactions {
         bool thread_runs, thread_works; /* runs: it is to be joined */
         pthread_t thread;
         quota_hold share;       /* stats.open */
+        _Atomic uint64_t trial_base_bytes; /* the smallest file that a trial has seen above the limit; 0: none */
         transactions_stats stats;
 };
 
@@ -448,6 +449,30 @@ static step_outcome run_once(transactions *t, const Rq__Request *query, const at
         return STEP_STOPPED;
 }
 
+/* A write that has passed its trial can still grow the file: another node's write may come between, and random() and
+ * the clock differ. Once that has added 1 MiB and a sixteenth, only void writes pass. */
+static bool admits(transactions *t, size_verdict verdict) {
+        uint64_t base = atomic_load(&t->trial_base_bytes);
+        if (base == 0 || verdict.file_bytes < base)
+                atomic_store(&t->trial_base_bytes, base = verdict.file_bytes);
+        return verdict.fits && (verdict.is_void || verdict.file_bytes <= base + base / 16 + 1024 * 1024);
+}
+
+void transactions_reset_trials(transactions *t) {
+        atomic_store_explicit(&t->trial_base_bytes, 0, memory_order_relaxed);
+}
+
+static step_outcome run_trial(transactions *t, const Rq__Request *query, const atomic_bool *stop, step_result *result) {
+        if (take_connection(t, spares_take(&t->spares, 0), &result->in) < 0) {
+                result->problem = "the trial can't begin now, try again";
+                return STEP_REFUSED;
+        }
+        result->status.transaction = admits(t, open_transaction_trial(result->in, query, stop)) ? TX_PREPARED
+                                                                                                : TX_ABORTED;
+        result->answer = rq_bytes_text("{\"results\":[]");
+        return STEP_ENDED;
+}
+
 /* Continues on the current state if the earlier steps have the same results there. Otherwise the transaction keeps its
  * snapshot, and this returns false. */
 static bool move_to_present(transactions *t, entry *e, const Rq__Request *query, const atomic_bool *stop) {
@@ -480,6 +505,8 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
         *ret_result = (step_result) { .problem = "" };
         if (step->step == RQ__INTERACTIVE__STEP__ONCE)
                 return run_once(t, query, stop, ret_result);
+        if (step->step == RQ__INTERACTIVE__STEP__TRIAL)
+                return run_trial(t, query, stop, ret_result);
         if (step->id.len != RQ_UUID_BYTES)
                 return STEP_MISSING;
         memcpy(id.bytes, step->id.data, RQ_UUID_BYTES);
@@ -589,7 +616,7 @@ bool transactions_try(transactions *t, const Rq__Request *query, step_outcome *r
         const Rq__Interactive *step = query->interactive;
         rq_uuid id;
         *ret_result = (step_result) { .problem = "" };
-        if (step->id.len != RQ_UUID_BYTES || step->step == RQ__INTERACTIVE__STEP__ONCE)
+        if (step->id.len != RQ_UUID_BYTES || step->step >= RQ__INTERACTIVE__STEP__ONCE)
                 return false;
         memcpy(id.bytes, step->id.data, RQ_UUID_BYTES);
         const bool begins = step->step == RQ__INTERACTIVE__STEP__BEGIN,

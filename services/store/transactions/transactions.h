@@ -59,6 +59,9 @@ bool transactions_try(transactions *t, const Rq__Request *query, step_outcome *r
  * step of its transaction runs, unless the ROLLBACK meets a running step that has not been cancelled. */
 void transactions_note_arrival(transactions *t, const Rq__Request *query);
 
+/* The database is within its size limit, so later trials measure its growth from a new start. */
+void transactions_reset_trials(transactions *t);
+
 /* Records why the open transactions will end with this object. why: a static text for their clients. */
 void transactions_note_loss(transactions *t, const char *why);
 

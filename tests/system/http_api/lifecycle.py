@@ -141,13 +141,13 @@ def size_limits(c):
     before = small.state()
     c.check(refusal(small.ask("POST", "/db/load", root.ask("GET", "/db/backup").body)) == (507, "DATABASE_FULL") and small.state() == before, "a file above the limit")
     small.execute(BLOBS % 50)
-    wait_for("writes are refused", 60, lambda: refusal(small.ask("POST", "/db/execute", [WRITE])) == (507, "DATABASE_FULL"))
+    wait_for("writes are refused", 60, lambda: refusal(small.ask("POST", "/db/execute", [BLOBS % 1])) == (507, "DATABASE_FULL"))
     c.check(refusal(small.ask("POST", "/db/execute?queue&wait", [WRITE])) == (507, "DATABASE_FULL"), "a queued write is refused, and blocks no other")
     c.check(refusal(small.ask("POST", "/db/execute?queue", ["DELETE FROM t WHERE 0", WRITE])) == (507, "DATABASE_FULL"), "also one that doesn't wait")
     small.execute("DELETE FROM t WHERE id = 1", params="queue&wait")
-    c.check(b"DATABASE_FULL" in small.pipeline(WRITE, close=True).body and small.values(READ) == [small.secret], "Hrana is told, and reads continue")
+    c.check(b"DATABASE_FULL" in small.pipeline(BLOBS % 9, close=True).body and small.values(READ) == [small.secret], "Hrana is told, and reads continue")
     c.check(root.json("PUT", "/databases/small/size-limit", {"size_limit": 0})["size_limit"] == 0, "the limit is lifted")
-    wait_for("writes continue", 60, lambda: small.ask("POST", "/db/execute", [WRITE]).status == 200)
+    wait_for("writes continue", 60, lambda: small.ask("POST", "/db/execute", [BLOBS % 9]).status == 200)
 
 
 def acknowledged_queued_writes(c):

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A size limit applies to every kind of write and load, and always admits deletion: directly and through rq-proxy."""
 
+import concurrent.futures
 import contextlib
 import glob
 import gzip
@@ -12,11 +13,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from cluster_nodes import processes, wait_for
-from http_api.base_urls import READ, WRITE, Base, refusal, started
+from http_api.base_urls import READ, Base, refusal, started
 from http_api.lifecycle import BLOBS, made
 from rqnode import Node
 
 LIMIT, FULL, VALUE = 200_000, (507, "DATABASE_FULL"), "v" * 10_000
+WRITE, GROW = BLOBS % 1, BLOBS % 100  # the second needs more pages than are free
 
 
 def loads(b, rows):
@@ -41,7 +43,7 @@ def write(b, sql):
 
 
 def wait_until_full(b, is_full=True):
-    wait_for("the limit", 60, lambda: (refusal(b.ask("POST", "/db/execute", ["UPDATE t SET v = 1 WHERE 0"])) == FULL) == is_full)
+    wait_for("the limit", 60, lambda: (refusal(b.ask("POST", "/db/execute?queue", ["UPDATE t SET v = 1 WHERE 0"])) == FULL) == is_full)
 
 
 def loads_count_the_bytes_in_use(c):
@@ -120,8 +122,55 @@ def an_alarm_precedes_the_limit(c):
 
 def the_next_write_sees_the_size(c):
     b = made(started(c), "shop", size_limit=LIMIT)
-    seen = {tuple(b.ask("POST", "/db/execute", [sql]).status for sql in (BLOBS % 30, WRITE, "DELETE FROM t")) for _ in range(50)}
+    seen = {tuple(b.ask("POST", "/db/execute", [sql]).status for sql in (BLOBS % 30, GROW, "DELETE FROM t")) for _ in range(50)}
     c.check(seen == {(200, 507, 200)}, "only the write after the large one is refused: %s" % seen)
+
+
+def writers(b: Base) -> dict:
+    """By name, functions that send statements, and return the response that decides about them."""
+    def transaction(texts):
+        return b.ask("POST", "/db/tx/%s/commit" % b.json("POST", "/db/tx", texts)["transaction"])
+
+    def with_temporary(texts):
+        session = b.json("POST", "/db/request?session", ["CREATE TEMP TABLE mine AS SELECT 1 AS x"])["session"]
+        return b.ask("POST", "/db/request?session=" + session, [*texts, "UPDATE who SET name = name FROM mine"])
+    branch = b.json("POST", "/db/branches")["branch"]
+    return {"execute": lambda texts: b.ask("POST", "/db/execute", texts), "transaction": transaction, "temporary": with_temporary,
+            "request": lambda texts: b.ask("POST", "/db/request?transaction", texts, Idempotency_Key=os.urandom(8).hex()),
+            "BEGIN": lambda texts: b.ask("POST", "/db/request", ["BEGIN IMMEDIATE", *texts, "COMMIT"]),
+            "stream": lambda texts: b.pipeline(*texts, close=True), "branch": lambda texts: b.ask("POST", "/db/execute?branch=" + branch, texts),
+            "stream transaction": lambda texts: b.pipeline("BEGIN IMMEDIATE", *texts, "COMMIT", close=True)}
+
+
+def writes_that_fit_are_accepted(c: cases.Case) -> None:
+    b = made(started(c), "shop", size_limit=LIMIT)
+    b.execute("CREATE TABLE n(k PRIMARY KEY, v)", "INSERT INTO n VALUES(1, 0)", BLOBS % 60, "DELETE FROM t WHERE id > 40")
+    wait_until_full(b)
+    harmless = ["CREATE TABLE IF NOT EXISTS n(k)", "INSERT OR IGNORE INTO n VALUES(1, 0)", "UPDATE n SET v = v + 1", WRITE]
+    sends = writers(b)
+    for name, send in sends.items():
+        response = send(harmless)
+        c.check(response.status == 200 and b'"error"' not in response.body, f"{name}: {response.status} {response.body}")
+        response = send(["UPDATE n SET v = 100; " + GROW] if name != "stream" else [GROW])
+        c.check(refusal(response) == FULL or b"DATABASE_FULL" in response.body, f"{name}, growing: {response.status} {response.body}")
+    c.check(b.values("SELECT v FROM n") == [len(sends) - 1] and count(b) == 39 + len(sends), "each accepted write ran once, and no other")
+    response = sends["branch"](["UPDATE n SET v = v RETURNING v"])
+    c.check(b"[[1]]" in response.body, f"likewise on the branch: {response.body}")
+
+
+def writes_that_fit_cannot_grow_a_database(c: cases.Case) -> None:
+    b = made(started(c), "shop", size_limit=LIMIT)
+    b.execute(BLOBS % 60, "DELETE FROM t WHERE id > 40")
+    wait_until_full(b)
+    pages = b.values("PRAGMA page_count")
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        seen = set(pool.map(lambda _: b.ask("POST", "/db/execute", [WRITE]).status, range(100)))
+    c.check(seen == {200, 507} and b.values("PRAGMA page_count") == pages, f"concurrent writes fill the free pages: {seen}")
+    for _ in range(150):
+        b.ask("POST", "/db/execute", ["INSERT INTO t(v) SELECT zeroblob(500000) WHERE random() > 0"])
+    size = b.values("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size")[0]
+    c.check(1_500_000 < size < 2_500_000, f"writes that pass their trials by chance: {size} bytes")
+    c.check(b.ask("POST", "/db/execute", ["CREATE TABLE IF NOT EXISTS t(x)"]).status == 200, "an application still starts")
 
 
 def unnamed_bytes(node: Node) -> int:
@@ -160,7 +209,8 @@ def branches_are_bounded(c: cases.Case) -> None:
     c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 1000, "a transaction may exceed the limit, as a write may")
 
 
-TESTS = [branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
+TESTS = [writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database,
+         branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -147,6 +147,7 @@ static void test_by_parameter(void **state) {
         assert_false(does(&s, CONTROL_SAVEPOINT, "a").opens);
         assert_false(does(&s, CONTROL_RELEASE, "a").closes);
         assert_false(s.open);
+        transaction_stack_ended(&s);
 }
 
 static void test_the_next_request_begins_with_nothing(void **state) {
@@ -162,6 +163,7 @@ static void test_the_next_request_begins_with_nothing(void **state) {
         transaction_stack_ended(&s); /* OR ROLLBACK */
         refuses(&s, CONTROL_COMMIT, "", "cannot commit - no transaction is active");
         assert_true(does(&s, CONTROL_SAVEPOINT, "c").opens);
+        transaction_stack_ended(&s);
 }
 
 int main(void) {

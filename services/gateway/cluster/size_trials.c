@@ -1,0 +1,140 @@
+#include "cluster/size_trials.h"
+
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "cluster/backend.h"
+#include "cluster/backend_messages.h"
+
+/* The writes of one database, in the order of their arrival. Only the first one is active. */
+typedef struct trial_queue {
+        rq_list node, trials;
+        uint64_t database;
+} trial_queue;
+
+typedef struct size_trial {
+        rq_list node;
+        exchange *write;
+        exchange *step; /* at the store; NULL: not yet, or no longer */
+        bool has_started;
+        void (*done)(exchange *ex, bool has_passed);
+} size_trial;
+
+typedef struct size_trials {
+        rq_list queues;
+        rq_task advance;
+} size_trials;
+
+static void conclude(exchange *write, bool has_passed) {
+        exchange_end_wait(write);
+        write->op->trial->done(write, has_passed);
+}
+
+static void on_deadline(exchange *write) { conclude(write, false); }
+static const exchange_wait for_trial = { .on_deadline = on_deadline };
+
+static void on_step_done(exchange *step, unsigned status, rq_bytes result) {
+        size_trial *t = *(size_trial **) exchange_own(step);
+        const bool has_passed = status == 200 && step->op->done_status.transaction == TX_PREPARED;
+        (void) result;
+        t->step = NULL;
+        exchange_free(step);
+        conclude(t->write, has_passed);
+}
+
+static void start(size_trial *t) {
+        exchange *write = t->write, *step = exchange_open_internal(write->gw, exchange_time_left_us(write));
+        t->has_started = true;
+        t->step = step;
+        if (step == NULL || backend_put_entry(write, &step->op->more) < 0) {
+                conclude(write, false);
+                return;
+        }
+        *(size_trial **) exchange_own(step) = t;
+        step->params.database = write->params.database;
+        step->op->kind = EXCHANGE_OWN;
+        step->op->way = WAY_QUERY;
+        step->op->interactive = (message_interactive) { .step = STEP_TRIAL,
+                                                        .step_budget = write->gw->config->write_step_budget };
+        backend_start_call(step, on_step_done);
+}
+
+/* Only this function frees a queue, since a trial may end within start(). */
+static void advance(void *arg) {
+        size_trials *all = arg;
+        for (rq_list *at = all->queues.next, *next; at != &all->queues; at = next) {
+                trial_queue *q = RQ_LIST_ENTRY(at, trial_queue, node);
+                next = at->next;
+                if (rq_list_empty(&q->trials)) {
+                        rq_list_remove(&q->node);
+                        free(q);
+                } else if (!RQ_LIST_ENTRY(q->trials.next, size_trial, node)->has_started) {
+                        start(RQ_LIST_ENTRY(q->trials.next, size_trial, node));
+                }
+        }
+}
+
+/* NULL: out of memory. */
+static trial_queue *queue_of(size_trials *all, uint64_t database) {
+        for (rq_list *at = all->queues.next; at != &all->queues; at = at->next)
+                if (RQ_LIST_ENTRY(at, trial_queue, node)->database == database)
+                        return RQ_LIST_ENTRY(at, trial_queue, node);
+        trial_queue *q = calloc(1, sizeof *q);
+        if (q == NULL)
+                return NULL;
+        q->database = database;
+        rq_list_init(&q->trials);
+        rq_list_append(&all->queues, &q->node);
+        return q;
+}
+
+bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, bool has_passed)) {
+        size_trials *all = ex->gw->trials;
+        trial_queue *q = queue_of(all, ex->params.database);
+        size_trial *t = q != NULL ? malloc(sizeof *t) : NULL;
+        rq_task_post(&all->advance);
+        if (t == NULL)
+                return false;
+        *t = (size_trial) { .write = ex, .done = done };
+        rq_list_append(&q->trials, &t->node);
+        ex->op->trial = t;
+        exchange_hold(ex, &for_trial, exchange_time_left_us(ex));
+        return true;
+}
+
+void size_trials_remove(exchange *ex) {
+        size_trial *t = RQ_TAKE(ex->op->trial, NULL);
+        if (t->step != NULL)
+                backend_on_gone(t->step);
+        rq_list_remove(&t->node);
+        free(t);
+        rq_task_post(&ex->gw->trials->advance);
+}
+
+rq_err size_trials_init(gateway *gw) {
+        size_trials *all = gw->trials = calloc(1, sizeof *all);
+        if (all == NULL)
+                return RQ_ENOMEM;
+        rq_list_init(&all->queues);
+        return rq_task_init(&all->advance, gw->loop, advance, all);
+}
+
+/* The exchanges are freed with their pool. */
+void size_trials_done(gateway *gw) {
+        size_trials *all = RQ_TAKE(gw->trials, NULL);
+        if (all == NULL)
+                return;
+        for (rq_list *at = all->queues.next, *next; at != &all->queues; at = next) {
+                trial_queue *q = RQ_LIST_ENTRY(at, trial_queue, node);
+                next = at->next;
+                for (rq_list *one = q->trials.next, *later; one != &q->trials; one = later) {
+                        size_trial *t = RQ_LIST_ENTRY(one, size_trial, node);
+                        later = one->next;
+                        t->write->op->trial = NULL;
+                        free(t);
+                }
+                free(q);
+        }
+        rq_task_done(&all->advance);
+        free(all);
+}
