@@ -67,6 +67,12 @@ static const char *const brief_functions[] = {
         "typeof",       "unixepoch",    "upper",
 };
 
+/* Those that describe this node's SQLite, or that only reads have had, in the same order. */
+static const char *const local_functions[] = {
+        "fts5_source_id", "sqlite_compileoption_get", "sqlite_compileoption_used", "sqlite_log", "sqlite_source_id",
+        "sqlite_version", "subtype",
+};
+
 /* Only readers have the first one. */
 enum { FOR_READERS = 2 };
 static const char *modules[] = {
@@ -101,6 +107,11 @@ bool allowed_is_vector_function(const char *name) {
 bool allowed_brief_function(const char *name) {
         return bsearch(name, brief_functions, sizeof brief_functions / sizeof brief_functions[0],
                        sizeof brief_functions[0], compare) != NULL;
+}
+
+bool allowed_is_local_function(const char *name) {
+        return bsearch(name, local_functions, sizeof local_functions / sizeof local_functions[0],
+                       sizeof local_functions[0], compare) != NULL;
 }
 
 bool allowed_module(const char *name) {

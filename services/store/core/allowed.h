@@ -24,4 +24,7 @@ bool allowed_brief_function(const char *name);
  * sqlite_dbpage for what the store itself asks. */
 const char **allowed_modules(bool reader);
 
+/* Whether only a statement that writes nothing replicated may call it. */
+bool allowed_is_local_function(const char *name);
+
 #endif

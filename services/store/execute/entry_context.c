@@ -96,7 +96,8 @@ rq_err entry_context_init_at(entry_context *c, sqlite3 *db, const entry_home *ho
         if (r >= 0)
                 r = prepare(db, "RELEASE \"rq:0\"", &c->end_statement);
         if (r >= 0)
-                r = statements_new(db, STATEMENTS_WRITER, home->extensions, &c->statements);
+                r = statements_new(db, home->is_view || home->is_branch ? STATEMENTS_PRIVATE_WRITER : STATEMENTS_WRITER,
+                                   home->extensions, &c->statements);
         if (r < 0)
                 return r;
         c->figures = options->figures;

@@ -8,6 +8,7 @@
 #include "core/sql_start.h"
 #include "core/sql_text.h"
 #include "execute/answer_digest.h"
+#include "execute/local_statements.h"
 #include "execute/perform.h"
 #include "execute/temporaries.h"
 #include "execute/unit.h"
@@ -185,6 +186,39 @@ static run_next run_alter(request_run *r, const sql_alter *alter, bool last) {
                                               : perform_alter(r, alter, last);
 }
 
+static rq_err prepare(entry_context *c, rq_bytes sql, bool is_local, statement *st, rq_bytes *ret_rest) {
+        writer_functions_watch(&c->functions, true);
+        const rq_err e = is_local ? statements_prepare_local(c->statements, sql, st, ret_rest)
+                                  : statements_prepare(c->statements, sql, st, ret_rest);
+        writer_functions_watch(&c->functions, false);
+        return e;
+}
+
+/* Runs a statement that was refused for what differs between nodes, unless replicated data could depend on it. */
+static run_next run_local(request_run *r, const Rq__Statement *text, rq_bytes sql, parameter_cursor *cursor,
+                          bool is_first, rq_bytes *ret_rest) {
+        entry_context *c = r->c;
+        statement st;
+        r->error = prepare(c, sql, true, &st, ret_rest);
+        if (r->error < 0 || st.problem != NULL)
+                return r->error < 0 ? RUN_FAILED : answer_unprepared(r, &st, text);
+        const bool last = statements_blank(*ret_rest);
+        const local_use use = local_use_of(r, &st, is_first && last);
+        if (use == LOCAL_REFUSED) {
+                statements_release(c->statements, &st);
+                r->error = prepare(c, sql, false, &st, ret_rest); /* for its message */
+                return r->error < 0         ? RUN_FAILED
+                       : st.problem != NULL ? answer_unprepared(r, &st, text)
+                                            : run_prepared(r, &st, cursor, *ret_rest);
+        }
+        c->functions.allows_local = true;
+        const run_next next = use == LOCAL_PRIVATE ? run_prepared(r, &st, cursor, *ret_rest)
+                                                   : local_read(r, &st, cursor, last);
+        c->functions.allows_local = false;
+        statements_release(c->statements, &st);
+        return next;
+}
+
 /* Runs the first statement of *rest, and makes *rest what follows it. *ret_any: there was one. */
 static run_next run_first(request_run *r, const Rq__Statement *text, parameter_cursor *cursor, rq_bytes *rest,
                           bool *ret_any) {
@@ -206,16 +240,17 @@ static run_next run_first(request_run *r, const Rq__Statement *text, parameter_c
                 *ret_any = true;
                 return run_alter(r, &alter, statements_blank(*rest));
         }
-        writer_functions_watch(&c->functions, true);
-        const rq_err e = statements_prepare(c->statements, *rest, &st, rest);
-        writer_functions_watch(&c->functions, false);
+        const rq_bytes sql = *rest;
+        const bool is_first = !*ret_any;
+        const rq_err e = prepare(c, sql, false, &st, rest);
         if (e < 0) {
                 r->error = e;
                 return RUN_FAILED;
         }
         *ret_any |= st.problem != NULL || st.stmt != NULL;
         if (st.problem != NULL)
-                return answer_unprepared(r, &st, text);
+                return st.needs_local ? run_local(r, text, sql, cursor, is_first, rest)
+                                      : answer_unprepared(r, &st, text);
         return st.stmt == NULL ? RUN_GOES_ON : run_prepared(r, &st, cursor, *rest);
 }
 
@@ -387,7 +422,8 @@ bool request_run_begin(request_run *r) {
 
 void request_run_step(request_run *r) {
         r->denials = 0;
-        r->failed = false;
+        r->local_steps = 0;
+        r->failed = r->is_local_step = false;
         if (disallowed(r)) {
                 request_run_count(r, SQLITE_AUTH, 0, 0);
                 request_run_answer_problem(r, SQLITE_AUTH, ERROR_NONE, false, "disallowed pragma", false);

@@ -143,6 +143,7 @@ static int on_function(authorizer *a, const char *name) {
                 return SQLITE_OK;
         }
         a->seen.calls = true;
+        a->seen.may_flush |= a->allows_local && strcasecmp(name, "optimize") == 0;
         a->seen.uses_changes |= strcasecmp(name, "changes") == 0;
         /* A quick step can interrupt the others, but neither an extension nor the compiler of patterns. */
         const bool is_extension = extensions_has(a->extensions, name, a->level);
@@ -158,11 +159,21 @@ static int on_function(authorizer *a, const char *name) {
                 return refuse(a, "no such function: %s, until all nodes of the cluster have version %s", name,
                               is_vector ? "0.3" : "0.2");
         }
+        a->needs_local = allowed_is_local_function(name) && !extensions_define(a->extensions, name);
+        if (a->needs_local && a->allows_local) {
+                a->needs_local = false;
+                return SQLITE_OK;
+        }
         return refuse(a, "function %s is not available in a write: its result may differ between nodes", name);
 }
 
+/* pragma_optimize would run ANALYZE. */
+static bool only_shows(const char *pragma) { return pragma_judge(pragma, NULL, false, false).act == PRAGMA_RUN; }
+
 static bool is_local_in_write(const authorizer *a, const char *table) {
         if (a->rules != STATEMENTS_WRITER || strncasecmp(table, "pragma_", 7) != 0)
+                return false;
+        if (a->allows_local && only_shows(table + 7))
                 return false;
         const pragma_of_first how = pragma_first(table + 7);
         return how != FIRST_READS_NAMED && how != FIRST_STORES;
@@ -205,8 +216,30 @@ static int on_read(authorizer *a, const char *table) {
                 a->missing = true; /* as version 0.1 answered */
                 return refuse(a, "no such table: %s", table);
         }
-        if (is_local_in_write(a, table))
-                return refuse(a, "%s is not available in a write: its content may differ between nodes", table);
+        if (!is_local_in_write(a, table))
+                return SQLITE_OK;
+        a->needs_local = only_shows(table + 7);
+        return refuse(a, "%s is not available in a write: its content may differ between nodes", table);
+}
+
+/* Notes what a local statement reads. For other statements, a private writer hides the modules that the real one
+ * lacks. flags: of the use. */
+static int on_local_read(authorizer *a, const char *table, int flags) {
+        const bool is_function = (flags & USE_EPONYMOUS) != 0,
+                   is_private = is_function && (strcasecmp(table, "dbstat") == 0 ||
+                                                extensions_module(a->extensions, table) == EXTENSION_MODULE_LOCAL);
+        if (is_private && !a->allows_local) {
+                a->missing = a->needs_local = true;
+                return refuse(a, "no such table: %s", table);
+        }
+        if (!a->allows_local)
+                return SQLITE_OK;
+        const bool is_passive = is_private || (is_function && (strncasecmp(table, "json", 4) == 0 ||
+                                                               (strncasecmp(table, "pragma_", 7) == 0 &&
+                                                                strcasestr(table, "_check") == NULL)));
+        a->seen.uses_private_module |= is_private;
+        a->seen.may_flush |= (is_function || (flags & USE_VIRTUAL) != 0) && !is_passive;
+        a->seen.reads_rows |= !is_passive && (flags & USE_VIEW) == 0 && !is_schema_table(table);
         return SQLITE_OK;
 }
 
@@ -371,6 +404,8 @@ static int on_use(void *arg, int use, const char *name, const char *second, int 
                     on_read(a, name) != SQLITE_OK)
                         return SQLITE_DENY;
         }
+        if (use == USE_READ && a->rules == STATEMENTS_WRITER && on_local_read(a, name, flags) != SQLITE_OK)
+                return SQLITE_DENY;
         return a->restricted ? needs_note(&a->recorder, use, name, second, flags) : SQLITE_OK;
 }
 
@@ -378,8 +413,12 @@ rq_err authorizer_init(authorizer *a, sqlite3 *db, statements_rules rules, const
         int on = 0;
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &on);
         /* A virtual table whose module isn't listed can't even be made. */
-        if (sqlite3_drop_modules(db, extensions_kept_modules(e, rules == STATEMENTS_READER)) != SQLITE_OK)
+        if (sqlite3_drop_modules(db, extensions_kept_modules(e, rules != STATEMENTS_WRITER)) != SQLITE_OK)
                 return RQ_ENOMEM;
+        if (rules == STATEMENTS_PRIVATE_WRITER) {
+                (void) sqlite3_create_module(db, "sqlite_dbpage", NULL, NULL);
+                rules = STATEMENTS_WRITER;
+        }
         *a = (authorizer) { .rules = rules, .level = RECORD_FEATURE_LEVEL, .extensions = e, .foreign_keys = on != 0 };
         (void) sqlite3_set_authorizer(db, authorize, a);
         rq_sqlite_use_hook(db, on_use, a);
@@ -403,7 +442,7 @@ void authorizer_set_level(authorizer *a, sqlite3 *db, uint32_t level) {
 
 void authorizer_begin(authorizer *a) {
         a->preparing = true;
-        a->refused = a->missing = a->is_write = a->needs_view = false;
+        a->refused = a->missing = a->is_write = a->needs_view = a->needs_local = false;
         a->seen = (statement_traits) {0};
 }
 

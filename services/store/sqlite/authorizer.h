@@ -23,6 +23,7 @@ typedef struct statement_traits {
         bool lengthy; /* it may not run on the loop */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
         bool asks_pragma, finds_tables;
+        bool reads_rows, may_flush, uses_private_module; /* only with allows_local; see statement */
         bool sets_header;   /* user_version or application_id */
         bool reads_answers; /* it reads the idempotency records */
         bool asks_journal_mode; /* it asks for the journal mode, and sets none */
@@ -39,6 +40,7 @@ typedef struct authorizer {
         uint32_t level;    /* of SQL, whose rules hold (record.h): authorizer_set_level() */
         bool has_settings; /* a reader has those of a session: to make one isn't nothing, even the usual one */
         bool shows_pages;  /* to be true while a statement is prepared that stores nothing */
+        bool allows_local; /* to be true while a local statement is prepared, and runs */
         bool hides_answers; /* a reader's client may not read the idempotency records */
         bool restricted;    /* the client has rights (rights.h), so needs are recorded */
         /* A client's statement is running: SQLite may prepare it again, and its virtual tables prepare statements of
@@ -51,6 +53,7 @@ typedef struct authorizer {
         bool missing;      /* and for a client of version 0.1 what it names doesn't exist */
         bool is_write;     /* or it is a write on a connection that reads */
         bool needs_view;   /* or it would change such a connection's temporary tables or settings */
+        bool needs_local;  /* or it uses what only allows_local allows */
         char refusal[REFUSAL_BYTES];
         bool skewed;       /* a statement skews; stays true until the owner sets it back */
         /* Its own: */

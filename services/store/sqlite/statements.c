@@ -291,6 +291,7 @@ static rq_err explain_failure(statements *s, rq_bytes sql, int code, uint64_t me
                 ret->place = offset >= 0 && (size_t) offset <= sql.size ? sql.data + offset : NULL;
         }
         ret->is_write = a->is_write;
+        ret->needs_local = a->needs_local && s->followed_level >= SQL_RULES_0_6;
         ret->needs_view = a->needs_view;
         return RQ_OK;
 }
@@ -321,6 +322,8 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
                 remember = false; /* if SQLite itself prepared it anew, it would show no page numbers */
         if (seen->skews && s->authorizer.level >= SQL_RULES_0_3)
                 remember = false; /* the authorizer must hear of each run */
+        if (s->authorizer.allows_local)
+                remember = false; /* the next caller may not allow it */
         if (seen->reads_answers)
                 remember = false; /* the next client may lack the permission */
         cached_statement *c = cached_statement_new(sql, remember, stmt);
@@ -483,6 +486,21 @@ rq_err statements_prepare(statements *s, rq_bytes sql, statement *ret, rq_bytes 
         return RQ_OK;
 }
 
+rq_err statements_prepare_local(statements *s, rq_bytes sql, statement *ret, rq_bytes *ret_rest) {
+        s->authorizer.allows_local = true;
+        const rq_err r = statements_prepare(s, sql, ret, ret_rest);
+        if (r < 0 || ret->stmt == NULL) {
+                s->authorizer.allows_local = false;
+                return r;
+        }
+        rq_assert(s->loose != NULL);
+        ret->local = true;
+        ret->reads_rows = s->loose->traits.reads_rows;
+        ret->may_flush = s->loose->traits.may_flush;
+        ret->uses_private_module = s->loose->traits.uses_private_module;
+        return RQ_OK;
+}
+
 void statements_release(statements *s, statement *st) {
         if (st->stmt == NULL)
                 return;
@@ -490,6 +508,7 @@ void statements_release(statements *s, statement *st) {
         if (s->loose != NULL && s->loose->stmt == st->stmt) {
                 cached_statement_free(&s->cache, s->loose);
                 s->loose = NULL;
+                s->authorizer.allows_local = false;
         } else {
                 cached_statement *c = statement_cache_of(&s->cache, st->stmt);
                 (void) sqlite3_reset(st->stmt);

@@ -22,6 +22,7 @@ typedef struct statements statements;
 /* Which rules the authorizer applies (docs/sql.md). */
 typedef enum statements_rules {
         STATEMENTS_WRITER, /* an allow list: only what is equal on all nodes */
+        STATEMENTS_PRIVATE_WRITER, /* the same on a view or a branch, whose local statements have a reader's modules */
         STATEMENTS_READER, /* nothing that changes the database or the connection's state */
 } statements_rules;
 
@@ -74,6 +75,10 @@ typedef struct statement {
         bool makes_temporary; /* and creates something there */
         bool is_void;         /* CREATE … IF NOT EXISTS or DROP … IF EXISTS that has found nothing to do */
         bool local;           /* its rows may differ between nodes: they show page numbers, pragmas or plans */
+        /* Of statements_prepare_local(): */
+        bool reads_rows;      /* of a table, except for the schema */
+        bool may_flush;       /* it uses a virtual table in a way that may write what that holds back */
+        bool uses_private_module; /* one that STATEMENTS_WRITER lacks, such as dbstat */
         bool brief;           /* it calls only functions that are brief (core/allowed.h) */
         /* BEGIN, SAVEPOINT and the like: the statement must not be stepped, the caller does what it
          * means. */
@@ -90,6 +95,7 @@ typedef struct statement {
         int extended_code;    /* and its extended code */
         bool is_write;        /* the problem is that it writes, and this connection reads */
         bool needs_view;      /* the problem is that a reader has no temporary tables or settings of its own */
+        bool needs_local;     /* the problem is something that statements_prepare_local() allows */
         bool denied;          /* the problem is a missing privilege, and valid until the next denial */
 } statement;
 
@@ -98,6 +104,9 @@ typedef struct statement {
  * its bindings. Errors: RQ_ENOMEM, for a real lack of memory. Everything that a client can cause is
  * in ret->problem, with RQ_OK. */
 rq_err statements_prepare(statements *s, rq_bytes sql, statement *ret, rq_bytes *ret_rest);
+/* The same, but the statement may use what differs between nodes, such as sqlite_version(). The caller sees to it that
+ * no replicated data depends on it (execute/local_statements.h). It isn't cached. */
+rq_err statements_prepare_local(statements *s, rq_bytes sql, statement *ret, rq_bytes *ret_rest);
 void statements_release(statements *s, statement *st);
 /* Between prepare and release: whether the store runs SQL of its own, which may read its private tables. */
 void statements_run_own(statements *s, bool is_own);

@@ -136,6 +136,50 @@ static void on_local(sqlite3_context *context, int count, sqlite3_value **values
         sqlite3_result_error(context, "not available in a write: its result may differ between nodes", -1);
 }
 
+/* The authorizer doesn't see the functions of a DEFAULT, so these check for themselves. */
+static bool refuses_local(sqlite3_context *context) {
+        if (!self(context)->allows_local)
+                on_local(context, 0, NULL);
+        return !self(context)->allows_local;
+}
+
+static void on_version(sqlite3_context *context, int count, sqlite3_value **values) {
+        (void) count;
+        (void) values;
+        if (!refuses_local(context))
+                sqlite3_result_text(context, sqlite3_libversion(), -1, SQLITE_STATIC);
+}
+
+static void on_source_id(sqlite3_context *context, int count, sqlite3_value **values) {
+        (void) count;
+        (void) values;
+        if (!refuses_local(context))
+                sqlite3_result_text(context, sqlite3_sourceid(), -1, SQLITE_STATIC);
+}
+
+static void on_fts5_source_id(sqlite3_context *context, int count, sqlite3_value **values) {
+        char text[128];
+        (void) count;
+        (void) values;
+        if (!refuses_local(context))
+                sqlite3_result_text(context, sqlite3_snprintf(sizeof text, text, "fts5: %s", sqlite3_sourceid()), -1,
+                                    SQLITE_TRANSIENT);
+}
+
+static void on_option_get(sqlite3_context *context, int count, sqlite3_value **values) {
+        (void) count;
+        if (!refuses_local(context))
+                sqlite3_result_text(context, sqlite3_compileoption_get(sqlite3_value_int(values[0])), -1,
+                                    SQLITE_STATIC);
+}
+
+static void on_option_used(sqlite3_context *context, int count, sqlite3_value **values) {
+        const char *name = (const char *) sqlite3_value_text(values[0]);
+        (void) count;
+        if (!refuses_local(context) && name != NULL)
+                sqlite3_result_int(context, sqlite3_compileoption_used(name));
+}
+
 static int on_progress(void *arg) {
         writer_functions *w = arg;
         pulse_beat(w->pulse);
@@ -212,11 +256,11 @@ rq_err writer_functions_install(writer_functions *w, sqlite3 *db, bool with_tabl
                 { "changes", 0, on_changes },
                 { "total_changes", 0, on_total_changes },
                 { "last_insert_rowid", 0, on_last_insert_rowid },
-                { "sqlite_version", 0, on_local },
-                { "sqlite_source_id", 0, on_local },
-                { "sqlite_compileoption_get", 1, on_local },
-                { "sqlite_compileoption_used", 1, on_local },
-                { "fts5_source_id", 0, on_local },
+                { "sqlite_version", 0, on_version },
+                { "sqlite_source_id", 0, on_source_id },
+                { "sqlite_compileoption_get", 1, on_option_get },
+                { "sqlite_compileoption_used", 1, on_option_used },
+                { "fts5_source_id", 0, on_fts5_source_id },
                 { "load_extension", 1, on_local },
                 { "load_extension", 2, on_local },
         };

@@ -37,6 +37,7 @@ typedef struct writer_functions {
         uint32_t unknown;              /* which of them the session has lost */
         bool has_changed;              /* a statement of this entry has set changes */
         bool budget_exhausted;
+        bool allows_local;             /* sqlite_version() and the like work: execute/local_statements.h */
         int (*stops)(void *arg);       /* asked often; nonzero ends the statement. May be NULL */
         void *stops_arg;
         bool is_watched;               /* stops is asked within instructions, too. Never for log entries */

@@ -399,7 +399,7 @@ static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Reques
                 open_transaction_roll_back(t);
                 return TRANSACTION_OVER;
         }
-        if (query->n_statements > 0 && note_step(t, query, seed) < 0)
+        if (query->n_statements > 0 && !t->run.is_local_step && note_step(t, query, seed) < 0)
                 return break_off(t, "out of memory: the transaction was rolled back");
         if (t->entry.size > TRANSACTION_STATEMENTS_BYTES_MAX)
                 return break_off(t, "the transaction's statements are larger than 64 MiB together: it was rolled back. "

@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+"""What differs between nodes can be read wherever nothing replicated is written, and never makes replicas differ."""
+
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+from cluster_nodes import PATIENT, led, wait_for
+from http_api.base_urls import Base, started
+
+WRITE = "INSERT INTO t(v) VALUES(random())"
+DBSTAT = "SELECT count(*) > 0 FROM dbstat"
+READS = ["SELECT sqlite_version()", "SELECT sqlite_source_id(), fts5_source_id()", "SELECT sqlite_compileoption_get(0), sqlite_compileoption_used('THREADSAFE')",
+         "SELECT subtype(json('1'))", "SELECT page_size FROM pragma_page_size", "SELECT name FROM pragma_database_list LIMIT 1",
+         "SELECT count(*) FROM pragma_compile_options", "SELECT page_count > 0 FROM pragma_page_count, sqlite_schema LIMIT 1"]
+
+
+def results(b: Base, path: str, texts: list[str], **headers: str) -> list[dict]:
+    return json.loads(b.ask("POST", path, texts, **headers).body)["results"]
+
+
+def in_transaction(b: Base, texts: list[str], params: str = "") -> list[dict]:
+    path = "/db/tx/" + b.json("POST", "/db/tx" + params)["transaction"]
+    found = [results(b, path, [text])[0] for text in texts]
+    b.json("POST", path + "/commit")
+    return found
+
+
+def in_session(b: Base, texts: list[str]) -> list[dict]:
+    path = b.json("POST", "/session")["path"] + "db/request"
+    return [results(b, path, [text])[0] for text in texts]
+
+
+def every_place(c: cases.Case) -> None:
+    b = Base(started(c))
+    branch = "/db/request?branch=" + b.json("POST", "/db/branches")["branch"]
+    in_entries = {"next to writes": lambda texts: results(b, "/db/request", texts), "?transaction": lambda texts: results(b, "/db/request?transaction", texts),
+                  "with a key": lambda texts: results(b, "/db/request", texts, Idempotency_Key=os.urandom(8).hex())}
+    others = {"/db/tx": lambda texts: in_transaction(b, texts), "concurrent": lambda texts: in_transaction(b, texts, "?concurrent"),
+              "BEGIN IMMEDIATE": lambda texts: in_session(b, ["BEGIN IMMEDIATE", *texts, "COMMIT"])[1:-1], "branch": lambda texts: results(b, branch, texts),
+              "with temporary tables": lambda texts: in_session(b, ["CREATE TEMP TABLE x(y)", *texts])[1:]}
+    for name, send in (in_entries | others).items():
+        for sql in READS + [DBSTAT] * (name in others):
+            expected, found = results(b, "/db/request?level=strong", [sql])[0]["values"], send([sql, WRITE, sql])
+            c.check(found[0].get("values") == found[2].get("values") == expected and "error" not in found[1], f"{name}, {sql}: {found}")
+        for sql in ("INSERT INTO t(v) VALUES(sqlite_version())", "INSERT INTO t(v) SELECT pgno FROM dbstat", "CREATE TABLE p AS SELECT * FROM pragma_page_count",
+                    "SELECT sqlite_version() FROM pragma_optimize"):
+            c.check("error" in send([WRITE, sql])[1], f"{name} refuses {sql}")
+    stream = b.pipeline("BEGIN IMMEDIATE", READS[0], WRITE, DBSTAT, "COMMIT", close=True).body
+    c.check(b'"error"' not in stream, f"on a stream: {stream}")
+    temporary = ["CREATE TEMP TABLE x AS SELECT sqlite_version(), count(*) FROM dbstat", "SELECT count(*) FROM x"]
+    c.check(in_session(b, temporary)[1].get("values") == results(b, branch, temporary)[1].get("values") == [[1]], "in a temporary table")
+    c.check("error" in in_transaction(b, ["SELECT sqlite_version(), v FROM t", WRITE])[0], "rows that a commit could not check")
+
+
+def replicas_agree(c: cases.Case) -> None:
+    """Only the node that was asked runs these reads. They draw random numbers, fail, and use up a step budget."""
+    nodes = c.started(3, [*PATIENT, "-write-step-budget", "100000"])
+    b = Base(led(nodes)).fill()
+    reads = ["SELECT sqlite_version(), random()", "SELECT abs(-9223372036854775807 - (file != '')) FROM pragma_database_list",
+             "WITH RECURSIVE n(i) AS (SELECT sqlite_version() UNION ALL SELECT i FROM n) SELECT count(*) FROM n"]
+    long_write = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 500) INSERT INTO t(v) SELECT random() + total_changes() + max(i) FROM n"
+    texts = [text for read in reads for text in (read, long_write)]
+    for node in nodes:
+        found = results(Base(node), "/db/request?transaction", texts)
+        c.check([result.get("code") for result in found] == [None, None, "RESULT_LOST", None, "RESULT_LOST", None], f"in a request: {found}")
+        c.check(["error" in result for result in in_transaction(Base(node), texts, "?write")] == [False, False, True, False, True, False], "in a transaction")
+    rows = b.values("SELECT v FROM t")
+    c.check(len(rows) == 18, f"all writes are committed: {rows}")
+    for node in nodes:
+        wait_for("the same rows", 60, lambda node=node: results(Base(node), "/db/query?level=none", ["SELECT v FROM t"])[0].get("values") == [[v] for v in rows])
+
+
+if __name__ == "__main__":
+    sys.exit(cases.main([every_place, replicas_agree], cases.Case, cases.arguments(__doc__).parse_args()))
