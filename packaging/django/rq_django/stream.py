@@ -57,7 +57,7 @@ def explain_dates(url: str, tls: ssl.SSLContext, failure: OSError) -> str:
         context.verify_flags |= FLAG_NO_CHECK_TIME
         with contextlib.closing(http.client.HTTPSConnection(urlsplit(url).netloc, timeout=5, context=context)) as probe:
             probe.connect()
-            server: Any = probe.sock.getpeercert()  # type: ignore[attr-defined]
+            server: Any = probe.sock.getpeercert()
     except (OSError, ValueError):
         return remedy
     issuers: list[Any] = [ca for ca in tls.get_ca_certs() if ca["subject"] == server["issuer"]]

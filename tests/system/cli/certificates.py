@@ -178,7 +178,7 @@ def expired_certificates_are_named_and_renewed(c):
     c.start(members)
     proxy = c.proxy([one])
     for node, text in ((one, "n1/node.pem "), (one, "n1/http-cert.pem "), (one, "this node's certificate "), (two, "its certificate ")):
-        wait_for(f"{node.node_id} to log {text}", HANG, lambda: re.search(re.escape(text + EXPIRED) + ".*" + RENEW, node.log()))  # noqa: B023
+        wait_for(f"{node.node_id} to log {text}", HANG, lambda: re.search(re.escape(text + EXPIRED) + ".*" + RENEW, node.log()))
     options = "-c cluster/clients-ca.pem -H "
     for line in (f"rqsql {options}{one.address()} 'SELECT 1'", f"rqctl {options}{one.address()} status", "rqctl install n1 --wait 1ms",
                  f"rqctl {options}{one.address()} mirror --once m.db"):

@@ -68,6 +68,10 @@ def a_member_keeps_its_data(m):
     m.put("etc/rq/credentials/consensus/node.pem", "renewed")
     before = m.files()
     m.check(m.install("n1")[0] == 0 and m.install("n1", "--help")[0] == 2 and m.files() == before, "after a certificate was renewed")
+    m.init("n1=192.0.2.1", "n2=192.0.2.2")
+    m.put("etc/rq/credentials/consensus/node.pem", (m.root / "cluster/n1/node.pem").read_text())
+    before = m.files()
+    m.check(m.install("n1")[0] == 0 and m.files() == before, "after the certificate of a new directory was installed by hand")
     code, said, _ = m.install("n2", "--replace")
     m.check(code == 0 and m.moved() == ["member", "single"], "--replace: " + said)
 
