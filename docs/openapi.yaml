@@ -1958,7 +1958,7 @@ paths:
     get:
       operationId: nodes
       summary: List the members
-      description: A user with any grant needs no permission, and gets no `lag`, `time` or `error`.
+      description: A user with any grant needs no permission, and gets no `lag` or `error`.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}

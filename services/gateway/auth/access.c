@@ -99,8 +99,7 @@ static void on_hashed(void *arg, uint64_t check, const login *l, const char *sto
                 may = password_was_right(a, l, user);
         else
                 login_fail(a->logins, l, as_now);
-        const bool is_decided = (fits && as_now) || catalog_users_are_current(&a->catalog); /* see check_file_user() */
-        a->hooks.on_checked(a->hooks.arg, check, is_decided ? STAGE_DECIDED : STAGE_FIRST, may);
+        a->hooks.on_checked(a->hooks.arg, check, STAGE_DECIDED, may);
 }
 
 static access_answer check_password(access_control *a, const client_credentials *c, const rq_user *user,
@@ -117,15 +116,6 @@ static access_answer check_password(access_control *a, const client_credentials 
                 return answer_of(a, password_was_right(a, &l, user), needed);
         login_fail(a->logins, &l, true);
         return (access_answer) { .verdict = ACCESS_DENIED };
-}
-
-static access_answer check_file_user(access_control *a, const client_credentials *c, const rq_user *user,
-                                     rq_permissions needed, access_stage stage) {
-        const access_answer answer = check_password(a, c, user, needed);
-        const bool is_wrong = answer.verdict == ACCESS_SLOWED ||
-                              (answer.verdict == ACCESS_DENIED && access_cache_name(&a->right, c->shown) == NULL);
-        access_answer undecided;
-        return is_wrong && !catalog_users_may_deny(&a->catalog, c, stage, &undecided) ? undecided : answer;
 }
 
 /* --- requests --------------------------------------------------------------- */
@@ -163,7 +153,7 @@ static access_answer check_new(access_control *a, client_credentials c, rq_permi
         if (!is_valid)
                 return answer_of(a, everybody(a), needed);
         if (user != NULL)
-                return check_file_user(a, &c, user, needed, stage);
+                return check_password(a, &c, user, needed);
         if (access_copy_is_off(a->copy) && !catalog_users_are_absent(&a->catalog, &c, stage, &answer))
                 return answer;
         if (access_copy_is_off(a->copy))

@@ -31,7 +31,7 @@ const char *catalog_users_explain(const access_copy *copy, copy_state state) {
                 return "a service of this node is not available, nothing was done: rq-store does not answer";
         case COPY_STALE:
                 return "this node has not confirmed its users with a leader within -access-staleness. Nothing was "
-                       "done: try another node, or a user of the -auth file with its correct password";
+                       "done: try another node, or a user of the -auth file";
         case COPY_DAMAGED:
                 return copy->damage;
         case COPY_OFF:
@@ -77,24 +77,6 @@ bool catalog_users_are_absent(catalog_users *u, const client_credentials *c, acc
         if (!copy->awaits_restore && (stage == STAGE_CONFIRMED || (copy->was_confirmed && !is_token)))
                 return true;
         *ret_answer = copy->awaits_restore ? restoring : stage == STAGE_FAILED ? unconfirmed : read_catalog(u, true);
-        return false;
-}
-
-bool catalog_users_are_current(const catalog_users *u) {
-        const access_copy *copy = u->identities.copy;
-        return access_copy_is_off(copy) ? copy->was_confirmed && !copy->awaits_restore
-                                        : access_copy_state(copy, rq_clock_mono_us()) == COPY_CURRENT;
-}
-
-bool catalog_users_may_deny(catalog_users *u, const client_credentials *c, access_stage stage,
-                            access_answer *ret_answer) {
-        if (access_copy_is_off(u->identities.copy))
-                return catalog_users_are_absent(u, c, stage, ret_answer);
-        if (!catalog_users_are_known(u, rq_clock_mono_us(), stage, ret_answer))
-                return false;
-        if (stage == STAGE_CONFIRMED || !token_text_is_valid(c->basic->password))
-                return true;
-        *ret_answer = stage == STAGE_FAILED ? unconfirmed : read_catalog(u, true);
         return false;
 }
 

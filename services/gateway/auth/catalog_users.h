@@ -41,13 +41,6 @@ bool catalog_users_are_known(catalog_users *u, uint64_t now_us, access_stage sta
 bool catalog_users_are_absent(catalog_users *u, const client_credentials *c, access_stage stage,
                               access_answer *ret_answer);
 
-/* For a wrong password with a name of the file. False: any other name would get *ret_answer now, so this one must too.
- * Otherwise the response would reveal the file's names. */
-bool catalog_users_may_deny(catalog_users *u, const client_credentials *c, access_stage stage,
-                            access_answer *ret_answer);
-/* Whether a wrong password can be denied without a read of the catalog. */
-bool catalog_users_are_current(const catalog_users *u);
-
 /* Both only after catalog_users_are_known(). The first takes a cached identity, and returns false if it is revoked or
  * has expired. The second then logs that. */
 bool catalog_users_check_cached(identity *who, access_answer *ret_answer);

@@ -283,26 +283,7 @@ def reasons(c):
         expect(header, "rqctl access enable")
 
 
-def names_stay_secret_without_a_leader(c):
-    hashed = {"username": "hashed", "password": Signer.openssl("passwd", "-6", "right").decode().strip(), "perms": ["all"]}
-    admin = started(c, flags=["-access-staleness", "1s"], users=[*FILE_USERS, hashed])
-    consensus, found = processes(admin.node, "rq-consensus"), {}
-
-    def log_in(name, password):
-        response = admin.using(basic(name, password)).request("GET", "/access/me")
-        found[name] = response.status, response.body
-    signal_all(consensus, signal.SIGSTOP)
-    try:
-        wait_for("stale users", 60, lambda: log_in("nobody", "first") or found["nobody"][0] == 503)
-        c.at_once([(log_in, name, "wrong") for name in ("nobody", ADMIN, "hashed")])
-        c.check(found["nobody"] == found[ADMIN] == found["hashed"], f"wrong passwords: {found}")
-        log_in("hashed", "right")
-        c.check(found["hashed"][0] == 200, f"the right password: {found['hashed']}")
-    finally:
-        signal_all(consensus, signal.SIGCONT)
-
-
-TESTS = [passwords_and_tokens, expiry, without_a_file, with_a_file, jwts, reasons, names_stay_secret_without_a_leader]
+TESTS = [passwords_and_tokens, expiry, without_a_file, with_a_file, jwts, reasons]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
