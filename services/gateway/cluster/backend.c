@@ -149,10 +149,12 @@ static bool take_read(exchange *ex) {
 
 static void try_send(exchange *ex) {
         ex->op->error = ERROR_NONE;
-        /* During its trial a write stays in progress, so the write lock is waiting for it. */
-        if (operation_is_write(ex) && ex->op->trial == NULL &&
-            (backend_confirms_name(ex) || writers_hold_back(ex, try_send)))
+        if (operation_is_write(ex) && backend_confirms_name(ex))
                 return;
+        if (operation_is_write(ex) && writers_hold_back(ex, try_send)) {
+                size_trials_leave(ex); /* the commit that it waits for may need a trial, too */
+                return;
+        }
         uint64_t now = now_us();
         if (now >= ex->deadline_us || backend_write_is_too_late(ex, now)) {
                 finish_with(ex, FAILED_REFUSED, FAILED_TIMEOUT, "");
@@ -389,6 +391,7 @@ static bool starts_trial(exchange *ex, const failure *f) {
             operation_is_own(ex) || ex->op->send != NULL || ex->op->trip.passed_trial || ex->state != EX_SENT)
                 return false;
         begin_anew(ex);
+        write_locks_look_soon(ex->gw); /* it is no longer in progress */
         return size_trials_enter(ex, on_tried);
 }
 

@@ -61,8 +61,8 @@ bool writes_are_in_progress(const gateway *gw, uint64_t database) {
         const rq_list *all = &gw->locks->sent_writes;
         for (rq_list *at = all->next; at != all; at = at->next) {
                 const exchange *ex = exchange_of_operation(RQ_LIST_ENTRY(at, operation, sent_write));
-                if ((ex->state == EX_SENT || ex->op->trial != NULL) && ex->op->way == WAY_PROPOSE &&
-                    !ex->op->has_ended && ex->params.database == database)
+                if (ex->state == EX_SENT && ex->op->way == WAY_PROPOSE && !ex->op->has_ended &&
+                    ex->params.database == database)
                         return true;
         }
         return false;

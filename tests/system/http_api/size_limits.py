@@ -173,6 +173,16 @@ def writes_that_fit_cannot_grow_a_database(c: cases.Case) -> None:
     c.check(b.ask("POST", "/db/execute", ["CREATE TABLE IF NOT EXISTS t(x)"]).status == 200, "an application still starts")
 
 
+def trials_respect_the_write_lock(c: cases.Case) -> None:
+    b = made(started(c), "shop", size_limit=LIMIT)
+    b.execute("CREATE TABLE n(v)", "INSERT INTO n VALUES(0)", BLOBS % 60)
+    wait_until_full(b)
+    sql = "UPDATE n SET v = v + 1 RETURNING v"
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda i: b.pipeline(*(["BEGIN IMMEDIATE", sql, "COMMIT"] if i % 2 else [sql]), close=True), range(100)))
+    c.check(b.values("SELECT v FROM n") == [100], f"no transaction conflicts: {b.values('SELECT v FROM n')}")
+
+
 def unnamed_bytes(node: Node) -> int:
     """The size of the store's files that have no name, such as those of branches and transactions."""
     total = 0
@@ -209,7 +219,7 @@ def branches_are_bounded(c: cases.Case) -> None:
     c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 1000, "a transaction may exceed the limit, as a write may")
 
 
-TESTS = [writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database,
+TESTS = [writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, trials_respect_the_write_lock,
          branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
